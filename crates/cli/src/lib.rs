@@ -244,7 +244,7 @@ impl ConfigArgs {
 #[must_use]
 pub fn main(commit: &str) -> ExitCode {
     let code = run(commit);
-    logging::tell_repetitions(true);
+    logging::log_repeats(true);
     output::finish();
     code
 }

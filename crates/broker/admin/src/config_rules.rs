@@ -122,9 +122,9 @@ fn check_certificates(
             run_blocking(|| ServerTls::check(before, &after, clock::now().0 / 1000))
                 .map_err(|error| error.to_string())
         });
-        checked.map_err(|why| {
+        checked.map_err(|reason| {
             let message = format!(
-                "Invalid value org.apache.kafka.common.config.ConfigException: SSL reconfiguration failed due to {why} for \
+                "Invalid value org.apache.kafka.common.config.ConfigException: SSL reconfiguration failed due to {reason} for \
                  configuration Invalid dynamic configuration"
             );
             ApiError::new(ErrorCode::InvalidRequest, message)

@@ -106,7 +106,7 @@ fn security_apis() -> Vec<Api> {
         })
         .forwarded_with(delegation_tokens::FORWARDING),
         Api::new(ApiKey::DescribeDelegationToken, describe_delegation_token::VERSIONS, |context, input| {
-            context.answer_from_disk(input, describe_delegation_token::handle)
+            context.answer_blocking(input, describe_delegation_token::handle)
         })
         .on(Listeners::All),
         Api::new(

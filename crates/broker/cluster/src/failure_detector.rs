@@ -21,14 +21,14 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// Interval at which a node checks whether it has become the active controller, and probes suspected brokers.
-const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// The same interval when there is no other broker.
-const LOOK_INTERVAL_ALONE: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL_SINGLE_BROKER: Duration = Duration::from_secs(2);
 /// Delay between probes: long enough for a process that is restarted at once to bind its port again.
-const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(100);
+const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 const ATTEMPTS: usize = 2;
 /// Number of brokers that are probed concurrently.
-const LOOKS_MAX: usize = 64;
+const CONCURRENT_PROBES_MAX: usize = 64;
 
 /// Tracks the brokers that are suspected to be dead.
 #[derive(Debug)]
@@ -49,19 +49,19 @@ impl FailureDetector {
     }
 
     /// Clears the suspicion. Any heartbeat counts, whatever its contents.
-    pub fn heard(&self, id: BrokerId) {
+    pub fn record_heartbeat(&self, id: BrokerId) {
         self.suspects.lock().remove(&id);
     }
 
     /// Fences dead brokers whenever this node is the active controller. Runs until the broker stops.
-    pub(crate) async fn fence_gone_brokers(self: Arc<Self>) {
+    pub(crate) async fn fence_dead_brokers(self: Arc<Self>) {
         let mut was_active = false;
         loop {
             let is_alone =
                 self.node.controller.image().brokers().all(|broker| broker.id == self.node.node_id);
             tokio::select! {
                 () = self.suspected.notified() => {}
-                () = tokio::time::sleep(if is_alone { LOOK_INTERVAL_ALONE } else { LOOK_INTERVAL }) => {}
+                () = tokio::time::sleep(if is_alone { CHECK_INTERVAL_SINGLE_BROKER } else { CHECK_INTERVAL }) => {}
                 () = self.node.shutdown.cancelled() => return,
             }
             let is_active = self.node.controller.is_active();
@@ -76,7 +76,7 @@ impl FailureDetector {
             if !is_active {
                 self.suspects.lock().clear();
             } else if !suspects.is_empty() {
-                self.look_at(suspects).await;
+                self.probe(suspects).await;
             }
         }
     }
@@ -88,27 +88,27 @@ impl FailureDetector {
         suspects.retain(|id, epoch| {
             image.broker(*id).is_some_and(|broker| broker.epoch == *epoch && !broker.fenced)
         });
-        suspects.iter().take(LOOKS_MAX).map(|(id, epoch)| (*id, *epoch)).collect()
+        suspects.iter().take(CONCURRENT_PROBES_MAX).map(|(id, epoch)| (*id, *epoch)).collect()
     }
 
-    async fn look_at(&self, suspects: Vec<(BrokerId, BrokerEpoch)>) {
-        let looks = suspects
+    async fn probe(&self, suspects: Vec<(BrokerId, BrokerEpoch)>) {
+        let probes = suspects
             .into_iter()
-            .map(|(id, epoch)| async move { self.is_gone(id).await.then_some((id, epoch)) });
-        let gone: Vec<(BrokerId, BrokerEpoch)> = join_all(looks).await.into_iter().flatten().collect();
-        if gone.is_empty() {
+            .map(|(id, epoch)| async move { self.is_dead(id).await.then_some((id, epoch)) });
+        let dead: Vec<(BrokerId, BrokerEpoch)> = join_all(probes).await.into_iter().flatten().collect();
+        if dead.is_empty() {
             return;
         }
-        match self.node.controller.fence_brokers(&gone).await {
-            Ok(()) => tracing::warn!(brokers = ?gone, "fenced brokers whose hosts refuse connections"),
+        match self.node.controller.fence_brokers(&dead).await {
+            Ok(()) => tracing::warn!(brokers = ?dead, "fenced brokers whose hosts refuse connections"),
             // They are probed again later: this node may only just have become the active controller.
             Err(error) => {
-                tracing::info!(brokers = ?gone, %error, "failed to fence unreachable brokers; will retry");
+                tracing::info!(brokers = ?dead, %error, "failed to fence unreachable brokers; will retry");
             }
         }
     }
 
-    async fn is_gone(&self, id: BrokerId) -> bool {
+    async fn is_dead(&self, id: BrokerId) -> bool {
         let image = self.node.controller.image();
         let name = self.node.config.inter_broker_listener_name();
         let endpoint = image.broker(id).and_then(|broker| {
@@ -117,7 +117,7 @@ impl FailureDetector {
         let Some(endpoint) = endpoint else { return false };
         for attempt in 0..ATTEMPTS {
             if attempt > 0 {
-                tokio::time::sleep(BETWEEN_ATTEMPTS).await;
+                tokio::time::sleep(PROBE_INTERVAL).await;
             }
             if !is_refused(&endpoint.host, endpoint.port).await {
                 return false;

@@ -60,7 +60,7 @@ pub(crate) fn membership_apis() -> Vec<Api> {
         )
         .on(Listeners::Controller),
         Api::new(ApiKey::FetchSnapshot, fetch_snapshot::VERSIONS, |context, input| {
-            context.answer_from_disk(input, fetch_snapshot::handle)
+            context.answer_blocking(input, fetch_snapshot::handle)
         })
         .inline()
         .on(Listeners::Controller),
@@ -75,10 +75,10 @@ pub(crate) fn membership_apis() -> Vec<Api> {
 pub(crate) fn log_dir_apis(service: &Arc<LogMaintenance>) -> Vec<Api> {
     vec![
         Api::of(service, ApiKey::DescribeLogDirs, describe_log_dirs::VERSIONS, |context, input| {
-            context.answer_from_disk(input, describe_log_dirs::handle)
+            context.answer_blocking(input, describe_log_dirs::handle)
         }),
         Api::of(service, ApiKey::AlterReplicaLogDirs, alter_replica_log_dirs::VERSIONS, |context, input| {
-            context.answer_from_disk(input, alter_replica_log_dirs::handle)
+            context.answer_blocking(input, alter_replica_log_dirs::handle)
         }),
     ]
 }

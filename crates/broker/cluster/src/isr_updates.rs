@@ -14,7 +14,7 @@ use protocol::messages::alter_partition::{
 use replication::{IsrProposal, IsrResponse, Partition};
 
 /// Timeout for reaching an active controller.
-const ATTEMPT_MAX: Duration = Duration::from_secs(5);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// AlterPartition version.
 const VERSION: i16 = 3;
 /// Delay before unsent proposals are retried.
@@ -28,7 +28,7 @@ pub(crate) struct IsrUpdater {
 
 impl IsrUpdater {
     /// Maintains the ISRs until the broker stops.
-    pub(crate) async fn keep_in_sync(self: Arc<Self>) {
+    pub(crate) async fn maintain_isrs(self: Arc<Self>) {
         tokio::select! {
             () = self.check_lagging_followers() => {}
             () = self.propose() => {}
@@ -59,7 +59,7 @@ impl IsrUpdater {
                 continue;
             }
             let request = self.request(&with_proposals);
-            let to_repeat = match self.ask_controller(&request).await {
+            let to_repeat = match self.send_to_controller(&request).await {
                 Ok(response) => deliver(with_proposals, &response),
                 Err(error) => {
                     tracing::warn!(%error, "failed to send ISR changes to the controller");
@@ -73,11 +73,11 @@ impl IsrUpdater {
         }
     }
 
-    async fn ask_controller(
+    async fn send_to_controller(
         &self,
         request: &AlterPartitionRequest,
     ) -> Result<AlterPartitionResponse, ApiError> {
-        self.node.controller_channel.send(ATTEMPT_MAX, VERSION, request).await
+        self.node.controller_channel.send(ATTEMPT_TIMEOUT, VERSION, request).await
     }
 
     fn request(&self, proposals: &[(Arc<Partition>, IsrProposal)]) -> AlterPartitionRequest {
@@ -122,12 +122,12 @@ fn deliver(
     proposals: Vec<(Arc<Partition>, IsrProposal)>,
     response: &AlterPartitionResponse,
 ) -> Vec<Arc<Partition>> {
-    let of_all = ErrorCode::from_code(response.error_code);
+    let top_level_error = ErrorCode::from_code(response.error_code);
     let mut to_repeat = Vec::new();
     for (partition, proposal) in proposals {
         let found = find(response, proposal.topic_id, proposal.partition);
         let error = match found {
-            _ if of_all.is_error() => of_all,
+            _ if top_level_error.is_error() => top_level_error,
             Some(found) => ErrorCode::from_code(found.error_code),
             None => ErrorCode::UnknownServerError,
         };

@@ -23,15 +23,15 @@ const EAGER_INTERVAL: Duration = Duration::from_millis(50);
 /// Delay after a failed heartbeat. It doubles with each further failure, up to the heartbeat interval.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Interval between checks whether the broker is unfenced.
-const UNFENCED_LOOK: Duration = Duration::from_millis(5);
+const UNFENCED_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Timeout of one heartbeat; there may be no active controller.
-const HEARTBEAT_MAX: Duration = Duration::from_secs(2);
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The first version of the request with cordoned directories.
 const HEARTBEAT_VERSION: i16 = 2;
 /// A broker that may not stop for this long stops all the same: what it leads is led by others once its session ends.
-const CONTROLLED_SHUTDOWN_MAX: Duration = Duration::from_secs(30);
+const CONTROLLED_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 /// Shorter timeout that applies when no heartbeat is answered, because there is no active controller.
-const SILENCE_MAX: Duration = Duration::from_secs(5);
+const NO_RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// State shared between the broker and its heartbeat task.
 #[derive(Debug)]
@@ -44,7 +44,7 @@ pub struct Lifecycle {
     /// Number of heartbeats that were answered.
     answers: watch::Sender<u64>,
     /// Triggers an immediate heartbeat that the controller is waiting for.
-    is_asked: Notify,
+    heartbeat_requested: Notify,
 }
 
 impl Lifecycle {
@@ -56,19 +56,19 @@ impl Lifecycle {
             is_stopping: watch::Sender::new(false),
             may_stop: watch::Sender::new(false),
             answers: watch::Sender::new(0),
-            is_asked: Notify::new(),
+            heartbeat_requested: Notify::new(),
         }
     }
 
     /// Sends the next heartbeat now, because its contents have changed.
-    pub fn ask(&self) {
-        self.is_asked.notify_one();
+    pub fn request_heartbeat(&self) {
+        self.heartbeat_requested.notify_one();
     }
 
-    /// Returns once no heartbeat has been answered for `SILENCE_MAX`.
-    async fn silence(&self) {
+    /// Returns once no heartbeat has been answered for `NO_RESPONSE_TIMEOUT`.
+    async fn controller_unresponsive(&self) {
         let mut answers = self.answers.subscribe();
-        while let Ok(Ok(())) = tokio::time::timeout(SILENCE_MAX, answers.changed()).await {}
+        while let Ok(Ok(())) = tokio::time::timeout(NO_RESPONSE_TIMEOUT, answers.changed()).await {}
     }
 
     /// Sends a heartbeat at once if the controller is waiting for one after this change.
@@ -76,12 +76,12 @@ impl Lifecycle {
         let cordoned = cordons::cordoned_log_dirs(&self.node);
         let has_new_cordons = std::mem::replace(&mut *self.cordoned.lock(), cordoned.clone()) != cordoned;
         if has_new_cordons || is_other_leaving(self.node.node_id, image, delta) {
-            self.ask();
+            self.request_heartbeat();
         }
     }
 
     /// Sends heartbeats until the broker stops.
-    pub(crate) async fn keep_alive(&self) {
+    pub(crate) async fn send_heartbeats(&self) {
         let interval_ms = self.node.config.get_int(keys::BROKER_HEARTBEAT_INTERVAL_MS).unsigned_abs();
         let interval = Duration::from_millis(interval_ms.into());
         let mut retry = RETRY_INTERVAL;
@@ -106,7 +106,7 @@ impl Lifecycle {
             };
             tokio::select! {
                 () = tokio::time::sleep(wait) => {}
-                () = self.is_asked.notified() => {}
+                () = self.heartbeat_requested.notified() => {}
                 () = self.node.shutdown.cancelled() => return,
             }
         }
@@ -141,7 +141,8 @@ impl Lifecycle {
         if !heartbeat.full_log_dirs.is_empty() {
             metadata::write_full_log_dirs(&mut request.unknown_tags, &heartbeat.full_log_dirs);
         }
-        let response = self.node.controller_channel.send(HEARTBEAT_MAX, HEARTBEAT_VERSION, &request).await?;
+        let response =
+            self.node.controller_channel.send(HEARTBEAT_TIMEOUT, HEARTBEAT_VERSION, &request).await?;
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => Ok(HeartbeatReply {
                 is_caught_up: response.is_caught_up,
@@ -165,7 +166,7 @@ impl Lifecycle {
     /// Returns when this broker may lead partitions.
     pub async fn unfenced(&self) {
         while self.node.live.applied_image().broker(self.node.node_id).is_none_or(|broker| broker.fenced) {
-            tokio::time::sleep(UNFENCED_LOOK).await;
+            tokio::time::sleep(UNFENCED_POLL_INTERVAL).await;
         }
     }
 
@@ -190,16 +191,16 @@ impl Lifecycle {
         tracing::info!("starting controlled shutdown; moving leadership to other brokers");
         let mut may_stop = self.may_stop.subscribe();
         self.is_stopping.send_replace(true);
-        self.is_asked.notify_one();
+        self.heartbeat_requested.notify_one();
         tokio::select! {
             _ = may_stop.wait_for(|may_stop| *may_stop) => tracing::info!("controlled shutdown completed"),
-            () = tokio::time::sleep(CONTROLLED_SHUTDOWN_MAX) => {
+            () = tokio::time::sleep(CONTROLLED_SHUTDOWN_TIMEOUT) => {
                 tracing::warn!("controlled shutdown timed out; stopping anyway");
             }
             () = self.without_successors() => {
                 tracing::info!("no other broker can take over leadership; stopping");
             }
-            () = self.silence() => {
+            () = self.controller_unresponsive() => {
                 tracing::warn!("no active controller responds; stopping without controlled shutdown");
             }
         }
@@ -227,15 +228,15 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_leaves_makes_the_others_send_a_heartbeat() {
+    fn controlled_shutdown_of_another_broker_triggers_a_heartbeat() {
         let mut image = MetadataImage::default();
-        let mut is_asked = |records: &[MetadataRecord]| {
+        let mut heartbeat_requested = |records: &[MetadataRecord]| {
             let delta = image.apply(records, Offset(1)).unwrap();
             is_other_leaving(BrokerId(1), &image, &delta)
         };
-        assert!(!is_asked(&[register(1, false), register(2, false)]));
-        assert!(!is_asked(&[register(1, true)]), "its own");
-        assert!(is_asked(&[register(2, true)]));
-        assert!(!is_asked(&[]));
+        assert!(!heartbeat_requested(&[register(1, false), register(2, false)]));
+        assert!(!heartbeat_requested(&[register(1, true)]), "its own");
+        assert!(heartbeat_requested(&[register(2, true)]));
+        assert!(!heartbeat_requested(&[]));
     }
 }

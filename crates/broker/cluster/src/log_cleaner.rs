@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 use crate::throttle::Throttle;
 
 /// Longest delay before a configuration change is noticed.
-const NAP: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval between scans of logs that are not open, whose cleanup settings may have changed.
 const CLOSED_LOGS_INTERVAL: Duration = Duration::from_secs(60);
 /// Sanity limit on the number of cleaner threads.
@@ -48,13 +48,13 @@ pub(crate) struct LogCleaning {
     running: Mutex<Vec<bool>>,
     /// Wakes sleeping threads at shutdown.
     stopping: Condvar,
-    figures: Mutex<Figures>,
+    cleaner_stats: Mutex<CleanerStats>,
     shutdown: CancellationToken,
 }
 
 /// Statistics of the cleaner threads.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Figures {
+pub(crate) struct CleanerStats {
     /// The last run of each thread.
     pub last: BTreeMap<usize, LastRun>,
     pub runs: u64,
@@ -101,7 +101,7 @@ impl LogCleaning {
             throttle: Throttle::default(),
             running: Mutex::default(),
             stopping: Condvar::new(),
-            figures: Mutex::default(),
+            cleaner_stats: Mutex::default(),
             shutdown,
         })
     }
@@ -117,20 +117,20 @@ impl LogCleaning {
     }
 
     #[must_use]
-    pub(crate) fn figures(&self) -> Figures {
-        self.figures.lock().clone()
+    pub(crate) fn cleaner_stats(&self) -> CleanerStats {
+        self.cleaner_stats.lock().clone()
     }
 
     /// Keeps the configured number of threads running until the broker stops. Starts none if
     /// `log.cleaner.enable` is false.
-    pub(crate) async fn keep_threads(self: Arc<Self>) {
+    pub(crate) async fn supervise_threads(self: Arc<Self>) {
         if !self.config.get_bool(keys::LOG_CLEANER_ENABLE) {
             tracing::info!("log compaction is disabled because {} is false", keys::LOG_CLEANER_ENABLE);
             return;
         }
         while !self.shutdown.is_cancelled() {
             self.start_missing();
-            let nap = tokio::time::sleep(NAP);
+            let nap = tokio::time::sleep(POLL_INTERVAL);
             tokio::select! {
                 () = nap => {}
                 () = self.shutdown.cancelled() => {}
@@ -157,18 +157,18 @@ impl LogCleaning {
     fn start(self: &Arc<Self>, index: usize) -> io::Result<()> {
         let this = Arc::clone(self);
         let work = move || {
-            let _ended = Ended { of: Arc::clone(&this), index };
+            let _ended = ThreadExitGuard { of: Arc::clone(&this), index };
             this.work(index);
         };
         thread::Builder::new().name(format!("log-cleaner-{index}")).spawn(work).map(drop)
     }
 
     fn work(&self, index: usize) {
-        let mut looked_at = None::<Instant>;
+        let mut scanned_at = None::<Instant>;
         while !self.shutdown.is_cancelled() {
-            if index == 0 && looked_at.is_none_or(|at| at.elapsed() > CLOSED_LOGS_INTERVAL) {
+            if index == 0 && scanned_at.is_none_or(|at| at.elapsed() > CLOSED_LOGS_INTERVAL) {
                 self.open_dirty_logs();
-                looked_at = Some(Instant::now());
+                scanned_at = Some(Instant::now());
             }
             let settings = self.settings();
             if index >= settings.options.threads {
@@ -180,13 +180,13 @@ impl LogCleaning {
             self.cleaner.remove_replaced_files(clock::monotonic());
             match cleaned {
                 Some(cleaned) => self.note(index, &cleaned),
-                None => self.rest(index),
+                None => self.sleep_backoff(index),
             }
         }
     }
 
     /// Sleeps until the backoff expires, following changes to its setting.
-    fn rest(&self, index: usize) {
+    fn sleep_backoff(&self, index: usize) {
         let began = Instant::now();
         let mut running = self.running.lock();
         while !self.shutdown.is_cancelled() {
@@ -198,7 +198,7 @@ impl LogCleaning {
                 thread::sleep(Duration::from_millis(u64::from(settings.backoff.is_zero())));
                 return;
             }
-            self.stopping.wait_for(&mut running, left.min(NAP));
+            self.stopping.wait_for(&mut running, left.min(POLL_INTERVAL));
         }
     }
 
@@ -243,15 +243,15 @@ impl LogCleaning {
             let records = stats.records_without_key;
             tracing::warn!(%topic, partition, records, "compaction removed records that have no key");
         }
-        let mut figures = self.figures.lock();
-        figures.runs += 1;
-        figures.bytes_read += stats.map_bytes_read + stats.bytes_read;
-        figures.bytes_written += stats.bytes_written;
+        let mut cleaner_stats = self.cleaner_stats.lock();
+        cleaner_stats.runs += 1;
+        cleaner_stats.bytes_read += stats.map_bytes_read + stats.bytes_read;
+        cleaner_stats.bytes_written += stats.bytes_written;
         let recopied =
             if stats.bytes_read == 0 { 0.0 } else { stats.bytes_written as f64 / stats.bytes_read as f64 };
         let buffer_utilization = stats.map_utilization;
         let seconds = took_ms as f64 / 1000.0;
-        figures.last.insert(index, LastRun { seconds, recopied, buffer_utilization });
+        cleaner_stats.last.insert(index, LastRun { seconds, recopied, buffer_utilization });
     }
 
     fn settings(&self) -> Settings {
@@ -296,15 +296,15 @@ impl Pace for LogCleaning {
 }
 
 /// Marks a thread as ended, even on a panic, so that it is restarted if it is still needed.
-struct Ended {
+struct ThreadExitGuard {
     of: Arc<LogCleaning>,
     index: usize,
 }
 
-impl Drop for Ended {
+impl Drop for ThreadExitGuard {
     fn drop(&mut self) {
         if thread::panicking() {
-            self.of.figures.lock().dead_threads += 1;
+            self.of.cleaner_stats.lock().dead_threads += 1;
         }
         if let Some(runs) = self.of.running.lock().get_mut(self.index) {
             *runs = false;

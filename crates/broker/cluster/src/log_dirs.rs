@@ -51,21 +51,21 @@ pub(crate) struct LogDirMonitor {
 impl LogDirMonitor {
     /// Checks the directories and reports changes to the controller. Call this periodically; a failed report
     /// is retried by the next call.
-    pub(super) async fn look_after_log_dirs(&self, watch: &mut LogDirWatch) {
-        if let Some(reason) = self.cannot_go_on().or_else(|| self.replaced()) {
+    pub(super) async fn check_log_dirs(&self, watch: &mut LogDirWatch) {
+        if let Some(reason) = self.fatal_error().or_else(|| self.replaced()) {
             self.node.fail(reason);
             return;
         }
         let dirs = self.node.log_manager.dirs().iter();
         let offline: BTreeSet<PathBuf> =
             dirs.filter(|dir| dir.is_offline()).map(|dir| dir.path().to_owned()).collect();
-        if offline != watch.offline && self.tell_offline().await {
+        if offline != watch.offline && self.report_offline().await {
             watch.offline = offline;
         }
         let full = self.lifecycle.full_log_dirs();
         if full != watch.full {
             watch.full = full;
-            self.lifecycle.ask();
+            self.lifecycle.request_heartbeat();
         }
         if self.node.log_manager.has_unreadable() {
             let (log_manager, replicas) =
@@ -90,7 +90,7 @@ impl LogDirMonitor {
             let partition = topic.and_then(|topic| topic.partition(placed.partition.partition));
             partition.and_then(|partition| partition.directory(self.node.node_id)) != Some(placed.dir)
         });
-        if !watch.placed.is_empty() && self.tell_placed(&watch.placed).await {
+        if !watch.placed.is_empty() && self.report_assignments(&watch.placed).await {
             watch.placed.clear();
         }
     }
@@ -109,7 +109,7 @@ impl LogDirMonitor {
         })
     }
 
-    fn cannot_go_on(&self) -> Option<String> {
+    fn fatal_error(&self) -> Option<String> {
         let metadata_dir = self.node.log_manager.metadata_dir().filter(|dir| dir.is_offline());
         if let Some(dir) = metadata_dir {
             return Some(format!(
@@ -124,7 +124,7 @@ impl LogDirMonitor {
     }
 
     /// Closes the partitions in failed directories and asks the controller to move their leadership.
-    async fn tell_offline(&self) -> bool {
+    async fn report_offline(&self) -> bool {
         let lost = self.node.replicas.close_offline();
         let lost: Vec<_> = lost.iter().map(|lost| (lost.topic_id(), lost.id().partition)).collect();
         let online = self.node.log_manager.dirs().iter().filter(|dir| !dir.is_offline());
@@ -149,25 +149,25 @@ impl LogDirMonitor {
         }
     }
 
-    async fn tell_placed(&self, placed: &[LogPlacement]) -> bool {
+    async fn report_assignments(&self, placed: &[LogPlacement]) -> bool {
         let assignment = |placed: &LogPlacement| DirectoryAssignment {
             topic_id: placed.topic_id,
             partition: placed.partition.partition,
             directory: placed.dir,
         };
         let assignments: Vec<_> = placed.iter().map(assignment).collect();
-        let told = if self.node.controller.is_active() {
+        let reported = if self.node.controller.is_active() {
             self.node.controller.assign_replicas_to_dirs(self.node.node_id, &assignments).await
         } else {
-            self.tell_placed_to_other(&assignments).await
+            self.send_assignments(&assignments).await
         };
-        if let Err(error) = &told {
+        if let Err(error) = &reported {
             tracing::warn!(%error, "failed to report log directory assignments to the controller");
         }
-        told.is_ok()
+        reported.is_ok()
     }
 
-    async fn tell_placed_to_other(&self, assignments: &[DirectoryAssignment]) -> Result<(), ApiError> {
+    async fn send_assignments(&self, assignments: &[DirectoryAssignment]) -> Result<(), ApiError> {
         let mut directories: BTreeMap<_, BTreeMap<_, Vec<PartitionData>>> = BTreeMap::new();
         for assignment in assignments {
             let partition =

@@ -56,7 +56,7 @@ impl LogMaintenance {
         }
         // Ticks never overlap, so no other task misses the state meanwhile.
         let mut watch = std::mem::take(&mut *self.log_dir_watch.lock());
-        self.log_dirs.look_after_log_dirs(&mut watch).await;
+        self.log_dirs.check_log_dirs(&mut watch).await;
         *self.log_dir_watch.lock() = watch;
         let check_interval_ms = node.config.get_int(keys::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS);
         if tick.every(check_interval_ms.unsigned_abs().div_ceil(1000).max(1)) {
@@ -84,9 +84,9 @@ impl Service for LogMaintenance {
 
     fn run(self: Arc<Self>, _: &Tasks) {
         let retention = Arc::new(Retention { node: Arc::clone(&self.node) });
-        task::spawn(Arc::clone(&self.log_cleaning).keep_threads());
+        task::spawn(Arc::clone(&self.log_cleaning).supervise_threads());
         task::spawn(Arc::clone(&retention).enforce_retention());
-        task::spawn(retention.look_after_files());
+        task::spawn(retention.maintain_files());
         task::spawn(Arc::clone(&self.mover).move_replicas());
     }
 

@@ -42,20 +42,20 @@ impl Service for Membership {
     fn run(self: Arc<Self>, tasks: &Tasks) {
         let node = &self.node;
         if node.config.has_role(CONTROLLER) {
-            tasks.spawn_control(Arc::clone(&self.failure_detector).fence_gone_brokers());
+            tasks.spawn_control(Arc::clone(&self.failure_detector).fence_dead_brokers());
             let (duties, shutdown) = (Arc::clone(&node.controller).run_duties(), node.shutdown.clone());
             tasks.spawn_control(async move {
                 shutdown.run_until_cancelled(duties).await;
             });
             let voter = VoterRegistration { node: Arc::clone(node) };
             tasks.spawn_control(async move {
-                voter.node.shutdown.run_until_cancelled(voter.keep_place_in_quorum()).await;
+                voter.node.shutdown.run_until_cancelled(voter.maintain_registration()).await;
             });
         }
         if node.is_broker() {
             let lifecycle = Arc::clone(&self.lifecycle);
-            tasks.spawn_control(async move { lifecycle.keep_alive().await });
-            task::spawn(Arc::new(IsrUpdater { node: Arc::clone(node) }).keep_in_sync());
+            tasks.spawn_control(async move { lifecycle.send_heartbeats().await });
+            task::spawn(Arc::new(IsrUpdater { node: Arc::clone(node) }).maintain_isrs());
         }
     }
 }

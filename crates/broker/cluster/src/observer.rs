@@ -33,7 +33,7 @@ const FETCH_WAIT: Duration = Duration::from_millis(500);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(3);
 const FETCH_BYTES_MAX: i32 = 8 << 20;
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-const NOTICE_AFTER_ROUNDS: u32 = 100;
+const WARN_AFTER_ROUNDS: u32 = 100;
 
 /// The cluster id and the controllers' addresses.
 #[derive(Clone, Debug)]
@@ -68,14 +68,14 @@ pub async fn discover(config: &Config, security: &PeerSecurity) -> Discovered {
             if answer.error_code != ErrorCode::None.code() || answer.brokers.is_empty() {
                 continue;
             }
-            let told = answer.brokers.iter().filter_map(|controller| {
+            let reported = answer.brokers.iter().filter_map(|controller| {
                 let port = u16::try_from(controller.port).ok()?;
                 Some((BrokerId(controller.broker_id), controller.host.to_string(), port))
             });
-            let controllers = if voters.is_empty() { told.collect() } else { voters };
+            let controllers = if voters.is_empty() { reported.collect() } else { voters };
             return Discovered { cluster_id: answer.cluster_id.to_string(), controllers };
         }
-        if round.is_multiple_of(NOTICE_AFTER_ROUNDS) {
+        if round.is_multiple_of(WARN_AFTER_ROUNDS) {
             tracing::warn!(
                 "no controller responds yet; check controller.quorum.voters and controller.quorum.bootstrap.servers. \
                  For a new cluster, format the first controller with `ottla storage format --standalone`"
@@ -144,28 +144,28 @@ impl MetadataFetcher {
     }
 
     /// Returns the leader's address or, while the leader is unknown, that of each controller in turn. A bootstrap server has no id.
-    fn whom_to_ask(&self) -> Option<((String, u16), Option<BrokerId>)> {
+    fn next_target(&self) -> Option<((String, u16), Option<BrokerId>)> {
         let known = |id: BrokerId| Some((self.controller.address_of(id)?, Some(id)));
         let leader = self.controller.leader().and_then(|(leader, _)| known(leader));
         leader.or_else(|| {
             let voters = self.controller.voters();
-            let mut places: Vec<_> = voters.iter().filter_map(|voter| known(voter.id)).collect();
-            places.extend(self.bootstrap_servers.iter().map(|place| (place.clone(), None)));
-            places.get(self.next % places.len().max(1)).cloned()
+            let mut targets: Vec<_> = voters.iter().filter_map(|voter| known(voter.id)).collect();
+            targets.extend(self.bootstrap_servers.iter().map(|server| (server.clone(), None)));
+            targets.get(self.next % targets.len().max(1)).cloned()
         })
     }
 
     async fn fetch(&mut self) -> io::Result<()> {
-        let (place, id) = self.whom_to_ask().ok_or_else(|| io::Error::other("no controller is known"))?;
+        let (server, id) = self.next_target().ok_or_else(|| io::Error::other("no controller is known"))?;
         let request = request(self.node_id, self.directory_id, &self.controller);
-        let known = self.client.take().filter(|(known, _)| *known == place);
+        let known = self.client.take().filter(|(known, _)| *known == server);
         let (_, client) = self.client.insert(known.unwrap_or_else(|| {
             let client_id = format!("broker-{}-metadata", self.node_id);
             let Peers { controllers: security, quorum_traffic, .. } = self.peers.clone();
-            let new = PeerOptions::new(&place.0, place.1, &client_id);
+            let new = PeerOptions::new(&server.0, server.1, &client_id);
             let expected = id.map(|id| ExpectedNode::new(self.controller.image().cluster_id(), id));
             let options = PeerOptions { expected, security, traffic: Some(quorum_traffic), ..new };
-            (place.clone(), PeerClient::new(options))
+            (server.clone(), PeerClient::new(options))
         }));
         let answer = client.send_within(FETCH_TIMEOUT, FETCH_VERSION, &request).await;
         let answer = answer.map_err(io::Error::other)?;
@@ -173,9 +173,9 @@ impl MetadataFetcher {
         let partition = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
         let Some(partition) = partition else {
             let code = ErrorCode::from_code(answer.error_code);
-            return Err(io::Error::other(format!("controller at {}:{}: {code}", place.0, place.1)));
+            return Err(io::Error::other(format!("controller at {}:{}: {code}", server.0, server.1)));
         };
-        self.take(&place, &partition)?;
+        self.take(&server, &partition)?;
         let SnapshotIdOnWire { end_offset, epoch, .. } = partition.snapshot_id;
         if end_offset > 0 && partition.error_code == ErrorCode::None.code() {
             let snapshot = SnapshotId { end_offset: Offset(end_offset), epoch: LeaderEpoch(epoch) };
@@ -244,42 +244,44 @@ impl MetadataFetcher {
     /// Records unknown controller addresses. The leader may have become a voter in an entry that this node
     /// has not read yet.
     fn note_leader(&self, endpoints: &[NodeEndpoint]) {
-        let place = |endpoint: &NodeEndpoint| {
+        let server = |endpoint: &NodeEndpoint| {
             let port = u16::try_from(endpoint.port).ok()?;
             Some((BrokerId(endpoint.node_id), endpoint.host.to_string(), port))
         };
         let unknown =
-            endpoints.iter().filter_map(place).filter(|(id, ..)| self.controller.address_of(*id).is_none());
+            endpoints.iter().filter_map(server).filter(|(id, ..)| self.controller.address_of(*id).is_none());
         for (id, host, port) in unknown {
             self.controller.record_reported_controller(id, host, port);
         }
     }
 
     fn take(&self, from: &(String, u16), partition: &PartitionData) -> io::Result<()> {
-        let told = leader(&partition.current_leader);
+        let reported = leader(&partition.current_leader);
         match ErrorCode::from_code(partition.error_code) {
             ErrorCode::None => {
-                self.controller.record_reported_leader(told);
+                self.controller.record_reported_leader(reported);
                 if let Records::Bytes(batches) = &partition.records {
                     self.controller.apply_fetched(batches)?;
                 }
                 Ok(())
             }
-            ErrorCode::NotLeaderOrFollower if told.is_some_and(|told| self.is_elsewhere(told.0, from)) => {
-                self.controller.record_reported_leader(told);
+            ErrorCode::NotLeaderOrFollower
+                if reported.is_some_and(|reported| self.is_other_address(reported.0, from)) =>
+            {
+                self.controller.record_reported_leader(reported);
                 Ok(())
             }
             code => Err(io::Error::other(format!("controller at {}:{}: {code}", from.0, from.1))),
         }
     }
 
-    fn is_elsewhere(&self, leader: BrokerId, asked: &(String, u16)) -> bool {
-        self.controller.address_of(leader).is_some_and(|place| place != *asked)
+    fn is_other_address(&self, leader: BrokerId, requested: &(String, u16)) -> bool {
+        self.controller.address_of(leader).is_some_and(|server| server != *requested)
     }
 }
 
-fn leader(told: &LeaderIdAndEpoch) -> Option<(BrokerId, LeaderEpoch)> {
-    (told.leader_id >= 0).then_some((BrokerId(told.leader_id), LeaderEpoch(told.leader_epoch)))
+fn leader(reported: &LeaderIdAndEpoch) -> Option<(BrokerId, LeaderEpoch)> {
+    (reported.leader_id >= 0).then_some((BrokerId(reported.leader_id), LeaderEpoch(reported.leader_epoch)))
 }
 
 fn request(node_id: BrokerId, directory_id: Uuid, controller: &Controller) -> FetchRequest {

@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_voters_make_the_same_cluster_in_every_release() {
+    fn cluster_id_derived_from_voters_is_stable() {
         let id = |voters: &str| {
             let config = Config::from_pairs(&[
                 ("controller.quorum.voters", voters),

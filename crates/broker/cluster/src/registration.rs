@@ -15,7 +15,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Between attempts while the previous broker with this id still has a session. The controller logs each refusal.
 const DUPLICATE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// A round is said to wait after so long.
-const NOTICE_AFTER: Duration = Duration::from_secs(5);
+const WARN_AFTER: Duration = Duration::from_secs(5);
 
 /// Registers, and returns when the metadata of this node has caught up with the registration. An error says why the
 /// controller refuses this broker. A replacement with new disks is refused until its predecessor's session expires, and waits for that.
@@ -28,7 +28,7 @@ pub async fn register(
     let timeout_ms = config.get_int(keys::INITIAL_BROKER_REGISTRATION_TIMEOUT_MS).unsigned_abs();
     let deadline = Instant::now() + Duration::from_millis(timeout_ms.into());
     let id = registration.id;
-    let mut notice = Instant::now() + NOTICE_AFTER;
+    let mut notice = Instant::now() + WARN_AFTER;
     let epoch = loop {
         let mut pause = RETRY_INTERVAL;
         let failed = if controller.is_active() {
@@ -64,7 +64,7 @@ pub async fn register(
         }
         if Instant::now() >= notice {
             tracing::warn!(reason = failed, "waiting for the controllers");
-            notice = Instant::now() + NOTICE_AFTER;
+            notice = Instant::now() + WARN_AFTER;
         }
         tokio::time::sleep(pause).await;
     };

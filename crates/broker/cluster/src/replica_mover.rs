@@ -76,8 +76,8 @@ impl ReplicaMover {
 
     /// Runs pending moves until the broker stops.
     pub(crate) async fn move_replicas(self: Arc<Self>) {
-        let of_config = self.node.config.get_optional_long(keys::NUM_REPLICA_ALTER_LOG_DIRS_THREADS);
-        let threads = of_config.and_then(|threads| usize::try_from(threads).ok());
+        let configured = self.node.config.get_optional_long(keys::NUM_REPLICA_ALTER_LOG_DIRS_THREADS);
+        let threads = configured.and_then(|threads| usize::try_from(threads).ok());
         let threads = threads.unwrap_or(self.node.log_manager.dirs().len()).max(1);
         let (mut running, mut busy) = (JoinSet::new(), HashSet::new());
         loop {
@@ -143,7 +143,7 @@ impl ReplicaMover {
                 future.flush().map_err(PartitionError::Storage)?;
                 unflushed = 0;
             }
-            self.pay_for(copied.bytes, future);
+            self.wait_for_throttle(copied.bytes, future);
             if is_near && partition.finish_move(CHUNK_BYTES, clock::now())? {
                 return Ok(true);
             }
@@ -152,7 +152,7 @@ impl ReplicaMover {
     }
 
     /// Waits as the rate limit requires. Returns early if the limit changes or the move ends.
-    fn pay_for(&self, bytes: u64, future: &Arc<FutureLog>) {
+    fn wait_for_throttle(&self, bytes: u64, future: &Arc<FutureLog>) {
         let limit = self.move_bytes_per_second();
         let goes_on = || {
             let stands = self.move_bytes_per_second().to_bits() == limit.to_bits();

@@ -13,7 +13,7 @@ use storage::log_manager::RetentionPass;
 use storage::retention_clock::RetentionClock;
 
 /// Interval between retention passes while some logs are still unchecked.
-const CUT_SHORT_INTERVAL: Duration = Duration::from_secs(1);
+const INCOMPLETE_PASS_INTERVAL: Duration = Duration::from_secs(1);
 /// Longest interval between file maintenance runs.
 const FILES_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
@@ -49,7 +49,7 @@ impl Retention {
             };
             let pass = file_work::begin(pass).await.unwrap_or_default();
             self.node.metrics.retention.add(&pass.expired);
-            wait = if pass.is_cut_short { CUT_SHORT_INTERVAL.min(interval) } else { interval };
+            wait = if pass.is_cut_short { INCOMPLETE_PASS_INTERVAL.min(interval) } else { interval };
             if pass != RetentionPass::default() {
                 tracing::debug!(?pass, "retention");
             }
@@ -58,7 +58,7 @@ impl Retention {
 
     /// Flushes logs whose `flush.ms` has expired and removes the files of deleted segments, until the broker
     /// stops.
-    pub(crate) async fn look_after_files(self: Arc<Self>) {
+    pub(crate) async fn maintain_files(self: Arc<Self>) {
         let wait = self.duration(keys::LOG_FLUSH_SCHEDULER_INTERVAL_MS).min(FILES_INTERVAL_MAX);
         while self.sleep(wait).await {
             self.node.log_manager.flush_overdue(clock::monotonic());

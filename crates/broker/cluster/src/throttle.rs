@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// Interval at which a waiting thread checks whether the broker is stopping.
-const NAP: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A byte rate limit shared by several threads.
 #[derive(Debug, Default)]
@@ -16,7 +16,7 @@ pub(super) struct Throttle {
     /// The bits of an `f64`.
     bytes_per_second: AtomicU64,
     /// Time at which all bytes taken so far are within the limit.
-    paid_at: Mutex<Option<Instant>>,
+    within_limit_at: Mutex<Option<Instant>>,
 }
 
 /// Rates above this count as unlimited.
@@ -29,7 +29,7 @@ impl Throttle {
     pub(super) fn set_limit(&self, bytes_per_second: f64) {
         let bits = bytes_per_second.to_bits();
         if self.bytes_per_second.swap(bits, Ordering::Relaxed) != bits {
-            *self.paid_at.lock() = None;
+            *self.within_limit_at.lock() = None;
         }
     }
 
@@ -41,9 +41,9 @@ impl Throttle {
         }
         let cost = Duration::try_from_secs_f64(bytes as f64 / limit).unwrap_or(WAIT_MAX).min(WAIT_MAX);
         let now = Instant::now();
-        let mut paid_at = self.paid_at.lock();
-        let paid = paid_at.map_or(now, |paid| paid.max(now)) + cost;
-        *paid_at = Some(paid);
+        let mut within_limit_at = self.within_limit_at.lock();
+        let paid = within_limit_at.map_or(now, |paid| paid.max(now)) + cost;
+        *within_limit_at = Some(paid);
         paid.saturating_duration_since(now)
     }
 
@@ -56,7 +56,7 @@ impl Throttle {
             if left.is_zero() {
                 return;
             }
-            thread::sleep(left.min(NAP));
+            thread::sleep(left.min(POLL_INTERVAL));
         }
     }
 }
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_taken_has_to_be_waited_for() {
+    fn throttle_delays_in_proportion_to_bytes_taken() {
         let throttle = Throttle::default();
         throttle.set_limit(f64::MAX);
         assert_eq!(throttle.take(u64::MAX), Duration::ZERO);

@@ -24,26 +24,27 @@ pub(crate) struct VoterRegistration {
 
 impl VoterRegistration {
     /// Checks periodically, because the voters may change at any time.
-    pub(crate) async fn keep_place_in_quorum(&self) {
+    pub(crate) async fn maintain_registration(&self) {
         let joins = self.node.config.get_bool(keys::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE);
         loop {
             let me = self.node.controller.as_voter();
-            let wish = me.and_then(|me| next_voter_request(&me, &self.node.controller.voters(), joins));
-            if let Some(wish) = wish.filter(|_| self.node.controller.leader().is_some()) {
-                match self.ask_for(&wish).await {
-                    Ok(ErrorCode::None) => tracing::info!("{}", done(&wish)),
-                    Ok(code) => tracing::debug!(%code, "not now: {}", done(&wish)),
-                    Err(error) => tracing::debug!(%error, "not now: {}", done(&wish)),
+            let voter_request =
+                me.and_then(|me| next_voter_request(&me, &self.node.controller.voters(), joins));
+            if let Some(voter_request) = voter_request.filter(|_| self.node.controller.leader().is_some()) {
+                match self.send_request(&voter_request).await {
+                    Ok(ErrorCode::None) => tracing::info!("{}", done(&voter_request)),
+                    Ok(code) => tracing::debug!(%code, "not now: {}", done(&voter_request)),
+                    Err(error) => tracing::debug!(%error, "not now: {}", done(&voter_request)),
                 }
             }
             tokio::time::sleep(INTERVAL).await;
         }
     }
 
-    async fn ask_for(&self, wish: &VoterRequest) -> Result<ErrorCode, model::ApiError> {
+    async fn send_request(&self, voter_request: &VoterRequest) -> Result<ErrorCode, model::ApiError> {
         let cluster_id = Some((&**self.node.image().cluster_id()).into());
         let channel = &self.node.controller_channel;
-        let code = match wish {
+        let code = match voter_request {
             VoterRequest::Update(voter) => {
                 let request = UpdateRaftVoterRequest { cluster_id, ..update(voter) };
                 channel.send(TIMEOUT, 0, &request).await?.error_code
@@ -66,8 +67,8 @@ impl VoterRegistration {
     }
 }
 
-fn done(wish: &VoterRequest) -> String {
-    match wish {
+fn done(voter_request: &VoterRequest) -> String {
+    match voter_request {
         VoterRequest::Update(_) => "updated this controller's endpoints in the voter set".to_owned(),
         VoterRequest::RemoveOld(old) => {
             format!(

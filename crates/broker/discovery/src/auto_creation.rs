@@ -15,9 +15,9 @@ pub(crate) async fn create_missing_topics(
     names: BTreeSet<Arc<str>>,
 ) -> HashMap<Arc<str>, ErrorCode> {
     // This broker's settings take precedence over those of the controller, which may be another node.
-    let said = |key: &config::Key<i32>| node.config.static_value(key).map(|_| node.config.get_int(key));
-    let partitions = said(keys::NUM_PARTITIONS).unwrap_or(-1);
-    let factor = said(keys::DEFAULT_REPLICATION_FACTOR).and_then(|factor| i16::try_from(factor).ok());
+    let configured = |key: &config::Key<i32>| node.config.static_value(key).map(|_| node.config.get_int(key));
+    let partitions = configured(keys::NUM_PARTITIONS).unwrap_or(-1);
+    let factor = configured(keys::DEFAULT_REPLICATION_FACTOR).and_then(|factor| i16::try_from(factor).ok());
     let topic = |name: &Arc<str>| NewTopic {
         partitions,
         replication_factor: factor.unwrap_or(-1),

@@ -23,7 +23,7 @@ use crate::Groups;
 use end_history::EndHistory;
 
 /// Records whose timestamps are looked up in one scrape. What is not seen in this one is seen in one of the next.
-const LOOK_UPS_MAX: usize = 1000;
+const LOOKUPS_MAX: usize = 1000;
 /// How long a scrape waits for the end offsets of partitions that have no replica on this broker.
 const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Consecutive transaction markers that are skipped in search of the next record.
@@ -63,7 +63,7 @@ impl Collector for GroupCollector {
             remote_ends: &self.remote_ends,
             known: std::mem::take(&mut self.timestamps),
             next: Timestamps::new(),
-            left: LOOK_UPS_MAX,
+            left: LOOKUPS_MAX,
             now,
         };
         let coordinator = node.node_id.to_string();
@@ -142,17 +142,22 @@ fn collect_types(groups: &[GroupSnapshot], families: &mut Families) {
         ),
     ];
     for (metric, name, states) in types {
-        let of_type: Vec<&GroupSnapshot> = groups.iter().filter(|group| group.group_type == name).collect();
-        families.set(catalog::GROUPS_BY_PROTOCOL, &[name], of_type.len());
+        let groups_of_type: Vec<&GroupSnapshot> =
+            groups.iter().filter(|group| group.group_type == name).collect();
+        families.set(catalog::GROUPS_BY_PROTOCOL, &[name], groups_of_type.len());
         for &state in states {
-            families.set(metric, &[state], of_type.iter().filter(|group| group.state == state).count());
+            families.set(
+                metric,
+                &[state],
+                groups_of_type.iter().filter(|group| group.state == state).count(),
+            );
         }
     }
 }
 
 /// Sums over the partitions of one topic.
 #[derive(Default)]
-struct OfTopic {
+struct TopicTotals {
     offsets: i64,
     lag: Option<i64>,
 }
@@ -164,7 +169,7 @@ fn collect_offsets(
     lookups: &mut Lookups<'_>,
     families: &mut Families,
 ) {
-    let mut sums: HashMap<&Arc<str>, OfTopic> = HashMap::new();
+    let mut sums: HashMap<&Arc<str>, TopicTotals> = HashMap::new();
     for (topic, index, committed) in &group.offsets {
         let number = index.to_string();
         let labels = [&*group.group_id, &**topic, &*number];

@@ -98,23 +98,23 @@ impl GroupSettings<'_> {
 
     fn long(&self, name: &config::GroupKey<impl config::Integer>) -> i64 {
         let Some(key) = keys::group_key(name) else { return 0 };
-        let of_broker = |name: &str| match self.of_broker(name) {
+        let broker_setting = |name: &str| match self.broker_setting(name) {
             Some(Value::Number(number)) => Some(number),
             _ => None,
         };
         match self.own(name) {
             Some(Value::Number(number)) => {
-                let min = key.bound_keys.min.and_then(of_broker).unwrap_or(i64::MIN);
-                let max = key.bound_keys.max.and_then(of_broker).unwrap_or(i64::MAX);
+                let min = key.bound_keys.min.and_then(broker_setting).unwrap_or(i64::MIN);
+                let max = key.bound_keys.max.and_then(broker_setting).unwrap_or(i64::MAX);
                 number.min(max).max(min)
             }
-            _ => key.broker_key.and_then(of_broker).unwrap_or(0),
+            _ => key.broker_key.and_then(broker_setting).unwrap_or(0),
         }
     }
 
     fn list(&self, name: &config::GroupKey<Vec<String>>) -> Vec<String> {
-        let of_broker = || self.of_broker(keys::group_key(name)?.broker_key?);
-        match self.own(name).or_else(of_broker) {
+        let broker_setting = || self.broker_setting(keys::group_key(name)?.broker_key?);
+        match self.own(name).or_else(broker_setting) {
             Some(Value::List(list)) => list,
             _ => Vec::new(),
         }
@@ -125,7 +125,7 @@ impl GroupSettings<'_> {
         self.own.get(name).and_then(|text| Value::parse(key, text).ok())
     }
 
-    fn of_broker(&self, name: &str) -> Option<Value> {
+    fn broker_setting(&self, name: &str) -> Option<Value> {
         keys::broker_key(name).map(|key| broker_value(self.config, self.dynamic, key))
     }
 }
@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_group_has_its_own_settings_within_the_broker_s_bounds() {
+    fn group_overrides_are_clamped_to_broker_bounds() {
         let config = Config::from_pairs(&[("group.consumer.heartbeat.interval.ms", "6000")]).unwrap();
         let set = |name: &str, value: &str| -> MetadataRecord {
             ConfigRecord {

@@ -20,7 +20,7 @@ use model::{ApiError, Compression, ErrorCode, Offset, ProducerEpoch, ProducerId,
 use node::clock;
 use node::controller_channel::ControllerChannel;
 use node::shards::placement::partition_of;
-use node::shards::{self, Places};
+use node::shards::{self, ShardLoader};
 use node::topics::CONSUMER_OFFSETS;
 use parking_lot::Mutex;
 
@@ -28,7 +28,7 @@ use crate::group_cluster as cluster;
 
 #[derive(Debug)]
 pub struct GroupCoordinator {
-    places: Places,
+    shard_loader: ShardLoader,
     runtime: Arc<Runtime<GroupShard>>,
     config: Arc<Config>,
     shard_config: GroupConfig,
@@ -59,7 +59,7 @@ struct OffsetsTopicConfig {
 
 impl GroupCoordinator {
     #[must_use]
-    pub fn new(config: &Arc<Config>, places: Places) -> Self {
+    pub fn new(config: &Arc<Config>, shard_loader: ShardLoader) -> Self {
         let topic = OffsetsTopicConfig {
             partitions: config.get_int(keys::OFFSETS_TOPIC_NUM_PARTITIONS),
             replication_factor: i16::try_from(config.get_int(keys::OFFSETS_TOPIC_REPLICATION_FACTOR))
@@ -70,7 +70,7 @@ impl GroupCoordinator {
         let codec = u8::try_from(config.get_int(keys::OFFSETS_TOPIC_COMPRESSION_CODEC)).ok();
         let codec = codec.and_then(Compression::from_id).unwrap_or_default();
         Self {
-            places,
+            shard_loader,
             runtime: Arc::new(Runtime::new(CONSUMER_OFFSETS, codec)),
             config: Arc::clone(config),
             shard_config: shard_config(config),
@@ -230,7 +230,7 @@ impl GroupCoordinator {
         };
         let (runtime, deleted) = (Arc::clone(&self.runtime), Arc::clone(&self.deleted_while_loading));
         let cluster = Arc::clone(&self.cluster);
-        self.places.follow(topic, &self.runtime, shard, move |partition| {
+        self.shard_loader.follow(topic, &self.runtime, shard, move |partition| {
             // The cluster may have changed while the shard was loading.
             let changed = GroupRequest::ClusterChanged(Cluster::clone(&cluster.load()));
             drop(runtime.submit(partition, clock::read(), changed));
@@ -256,8 +256,8 @@ impl GroupCoordinator {
         let mut deleted = self.deleted_while_loading.lock();
         for partition in self.runtime.partitions() {
             let request = GroupRequest::TopicsDeleted { topics: topics.clone() };
-            let told = self.runtime.submit(partition, clock::read(), request);
-            if matches!(told, Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress))) {
+            let submitted = self.runtime.submit(partition, clock::read(), request);
+            if matches!(submitted, Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress))) {
                 deleted.entry(partition).or_default().extend(topics.iter().cloned());
             }
         }

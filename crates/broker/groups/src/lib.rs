@@ -20,7 +20,7 @@ use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
-use node::shards::{self, Places};
+use node::shards::{self, ShardLoader};
 
 use collector::GroupCollector;
 use group_coordinator::GroupCoordinator;
@@ -38,7 +38,7 @@ pub struct Groups {
 impl Groups {
     #[must_use]
     pub fn new(node: &Arc<Node>) -> Arc<Self> {
-        let coordinator = Arc::new(GroupCoordinator::new(&node.config, Places::of(node)));
+        let coordinator = Arc::new(GroupCoordinator::new(&node.config, ShardLoader::of(node)));
         Arc::new(Self { node: Arc::clone(node), coordinator, streams_topics: StreamsTopics::default() })
     }
 }

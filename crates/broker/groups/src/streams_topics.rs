@@ -77,7 +77,7 @@ impl Groups {
             task::spawn(async move {
                 let names: Vec<Arc<str>> = new.iter().map(|topic| Arc::clone(&topic.name)).collect();
                 let mut created = Vec::with_capacity(names.len());
-                for request in in_requests(new) {
+                for request in split_into_requests(new) {
                     let topics = request.into_iter().map(new_topic).collect();
                     created.extend(this.node.controller_channel.create_topics(topics).await);
                 }
@@ -91,7 +91,7 @@ impl Groups {
 }
 
 /// Splits the topics into requests that stay within the controller's partition limit.
-fn in_requests(topics: Vec<InternalTopic>) -> Vec<Vec<InternalTopic>> {
+fn split_into_requests(topics: Vec<InternalTopic>) -> Vec<Vec<InternalTopic>> {
     const PARTITIONS_MAX: i32 = 10_000;
     let (mut requests, mut partitions) = (vec![Vec::new()], 0_i32);
     for topic in topics {
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_is_made_once_and_after_a_failure_not_at_once_again() {
+    fn topic_is_created_once_and_retried_only_after_a_backoff() {
         let mut topics = Topics::default();
         let all = || vec![topic("a"), topic("b")];
         let (new, errors) = topics.begin(all(), Monotonic(0));

@@ -31,7 +31,7 @@ pub enum Dialect {
 
 /// A metric's name and labels in one dialect.
 #[derive(Clone, Debug)]
-pub(super) struct Spelling {
+pub(super) struct MetricAlias {
     pub name: Cow<'static, str>,
     pub kind: Kind,
     pub help: &'static str,
@@ -67,14 +67,14 @@ pub(super) struct Zero {
 
 impl Dialect {
     /// Returns all of the dialect's names for a metric.
-    pub(super) fn spellings(self, metric: &'static Metric) -> Vec<Spelling> {
+    pub(super) fn aliases(self, metric: &'static Metric) -> Vec<MetricAlias> {
         match self {
-            Self::Kafka => vec![Spelling::of(metric)],
-            Self::Confluent => confluent::spellings(metric),
-            Self::StrimziReporter => strimzi_reporter::spellings(metric),
+            Self::Kafka => vec![MetricAlias::of(metric)],
+            Self::Confluent => confluent::aliases(metric),
+            Self::StrimziReporter => strimzi_reporter::aliases(metric),
             Self::Kminion => in_table(kminion::TABLE, metric),
             Self::Redpanda => in_table(redpanda::TABLE, metric),
-            Self::CruiseControl => cruise_control::spellings(metric),
+            Self::CruiseControl => cruise_control::aliases(metric),
         }
     }
 
@@ -87,7 +87,7 @@ impl Dialect {
     }
 }
 
-impl Spelling {
+impl MetricAlias {
     /// Returns the catalog's own spelling.
     fn of(metric: &'static Metric) -> Self {
         Self {
@@ -124,8 +124,8 @@ impl Row {
         Self { factor, ..self }
     }
 
-    fn spelling(&self) -> Spelling {
-        Spelling {
+    fn alias(&self) -> MetricAlias {
+        MetricAlias {
             name: self.name.into(),
             labels: self.labels.iter().map(|label| (*label).into()).collect(),
             constant: self.constant,
@@ -133,13 +133,13 @@ impl Row {
             only: self.only,
             has_no_sums: true,
             help: if self.help.is_empty() { self.metric.help } else { self.help },
-            ..Spelling::of(self.metric)
+            ..MetricAlias::of(self.metric)
         }
     }
 }
 
-fn in_table(table: &[Row], metric: &'static Metric) -> Vec<Spelling> {
-    table.iter().filter(|row| row.metric.index == metric.index).map(Row::spelling).collect()
+fn in_table(table: &[Row], metric: &'static Metric) -> Vec<MetricAlias> {
+    table.iter().filter(|row| row.metric.index == metric.index).map(Row::alias).collect()
 }
 
 /// Returns whether the metric is a meter in Kafka. Its name ends in `PerSec` there, and in `_total` in the
@@ -157,7 +157,7 @@ fn is_meter(metric: &Metric) -> bool {
 
 /// Returns whether the metric has a raw JMX name. These serve programs that query only such names, at a fixed
 /// path.
-fn is_of_jmx(metric: &Metric) -> bool {
+fn has_jmx_name(metric: &Metric) -> bool {
     metric.name.contains(char::is_uppercase)
 }
 
@@ -172,14 +172,14 @@ mod tests {
         [Dialect::Kafka, Dialect::Confluent, Dialect::StrimziReporter, Dialect::Kminion, Dialect::Redpanda];
 
     #[test]
-    fn a_name_has_one_type_and_every_label_its_place() {
+    fn aliases_have_one_type_and_matching_labels() {
         for dialect in ALL {
             let mut kinds = BTreeMap::new();
             for metric in catalog::all() {
-                for spelling in dialect.spellings(metric) {
-                    let name = spelling.name.to_string();
-                    assert_eq!(spelling.labels.len(), metric.labels.len(), "{name}");
-                    assert_eq!(*kinds.entry(name.clone()).or_insert(spelling.kind), spelling.kind, "{name}");
+                for alias in dialect.aliases(metric) {
+                    let name = alias.name.to_string();
+                    assert_eq!(alias.labels.len(), metric.labels.len(), "{name}");
+                    assert_eq!(*kinds.entry(name.clone()).or_insert(alias.kind), alias.kind, "{name}");
                 }
             }
             for zero in dialect.zeros() {
@@ -190,7 +190,7 @@ mod tests {
 
     #[test]
     fn names_follow_the_rules_of_their_exporters() {
-        let name = |dialect: Dialect, metric| dialect.spellings(metric)[0].name.to_string();
+        let name = |dialect: Dialect, metric| dialect.aliases(metric)[0].name.to_string();
         for (metric, confluent, reporter) in [
             (
                 catalog::BYTES_IN,

@@ -9,7 +9,7 @@ use prometheus::proto::{
 };
 
 use crate::catalog::{self, Kind, Metric};
-use crate::dialect::{Dialect, Spelling};
+use crate::dialect::{Dialect, MetricAlias};
 pub use text::{Number, escaped, number};
 
 /// The quantiles of `jmx_exporter`, with its exact label text, because dashboards query `0.50`.
@@ -22,14 +22,14 @@ const BUCKET_ENDS: [u32; 9] = [8, 10, 12, 14, 16, 18, 20, 22, 24];
 #[derive(Debug)]
 pub struct Families {
     /// For each catalog metric, its spellings and the index of each one's family.
-    spelled: Vec<Vec<(Spelling, usize)>>,
+    aliased: Vec<Vec<(MetricAlias, usize)>>,
     families: Vec<Family>,
 }
 
 #[derive(Debug)]
 struct Family {
     /// The family's metadata, without its samples.
-    told: MetricFamily,
+    metadata: MetricFamily,
     kind: Kind,
     samples: Vec<Sample>,
 }
@@ -37,30 +37,30 @@ struct Family {
 impl Families {
     pub fn new(dialect: Dialect) -> Self {
         let (mut names, mut families) = (Vec::new(), Vec::new());
-        let mut spelled = Vec::new();
+        let mut aliased = Vec::new();
         for metric in catalog::all() {
-            let spellings = dialect.spellings(metric).into_iter().map(|spelling| {
-                let known = names.iter().position(|name| *name == spelling.name);
-                let place = known.unwrap_or_else(|| {
-                    names.push(spelling.name.clone());
-                    families.push(Family::new(&spelling.name, spelling.kind, spelling.help));
+            let aliases = dialect.aliases(metric).into_iter().map(|alias| {
+                let known = names.iter().position(|name| *name == alias.name);
+                let slot = known.unwrap_or_else(|| {
+                    names.push(alias.name.clone());
+                    families.push(Family::new(&alias.name, alias.kind, alias.help));
                     families.len() - 1
                 });
-                (spelling, place)
+                (alias, slot)
             });
-            spelled.push(spellings.collect());
+            aliased.push(aliases.collect());
         }
         for zero in dialect.zeros() {
             let mut family = Family::new(zero.name, Kind::Gauge, zero.help);
             family.samples.push(plain(Vec::new(), Kind::Gauge, 0.0));
             families.push(family);
         }
-        Self { spelled, families }
+        Self { aliased, families }
     }
 
     /// Returns whether the dialect exposes the metric. If not, it need not be collected.
     pub fn has(&self, metric: &'static Metric) -> bool {
-        self.spelled.get(metric.index).is_some_and(|spelled| !spelled.is_empty())
+        self.aliased.get(metric.index).is_some_and(|aliased| !aliased.is_empty())
     }
 
     /// Returns whether the dialect exposes the metrics of groups, transactions and fetchers, which are expensive
@@ -123,31 +123,32 @@ impl Families {
         labels: &[&str],
         sample: impl Fn(Vec<LabelPair>, Kind, f64) -> Sample,
     ) {
-        for (spelling, family) in self.spelled.get(metric.index).into_iter().flatten() {
+        for (alias, family) in self.aliased.get(metric.index).into_iter().flatten() {
             let Some(family) = self.families.get_mut(*family) else { continue };
             let first = labels.first().copied();
-            let renamed = spelling.only.iter().find(|(ours, _)| Some(*ours) == first);
-            let is_sum = labels.len() < spelling.labels.len();
-            if !spelling.only.is_empty() && renamed.is_none() || spelling.has_no_sums && is_sum {
+            let renamed = alias.only.iter().find(|(ours, _)| Some(*ours) == first);
+            let is_sum = labels.len() < alias.labels.len();
+            if !alias.only.is_empty() && renamed.is_none() || alias.has_no_sums && is_sum {
                 continue;
             }
             let values = renamed.map(|(_, theirs)| *theirs).into_iter();
             let values = values.chain(labels.iter().skip(usize::from(renamed.is_some())).copied());
-            let named = spelling.labels.iter().zip(values).filter(|(name, _)| !name.is_empty());
-            let named = spelling.constant.iter().copied().chain(named.map(|(name, value)| (&**name, value)));
+            let named = alias.labels.iter().zip(values).filter(|(name, _)| !name.is_empty());
+            let named = alias.constant.iter().copied().chain(named.map(|(name, value)| (&**name, value)));
             let pairs = named.map(|(name, value)| pair(name, value)).collect();
-            family.samples.push(sample(pairs, family.kind, spelling.factor));
+            family.samples.push(sample(pairs, family.kind, alias.factor));
         }
     }
 
     /// Renders the Prometheus text format. Metrics without samples are omitted.
     pub fn encode(self) -> String {
-        let told = self.families.into_iter().filter(|family| !family.samples.is_empty()).map(|mut family| {
-            family.told.set_metric(family.samples);
-            family.told
-        });
+        let metadata =
+            self.families.into_iter().filter(|family| !family.samples.is_empty()).map(|mut family| {
+                family.metadata.set_metric(family.samples);
+                family.metadata
+            });
         let mut text = String::new();
-        if let Err(error) = TextEncoder::new().encode_utf8(&told.collect::<Vec<_>>(), &mut text) {
+        if let Err(error) = TextEncoder::new().encode_utf8(&metadata.collect::<Vec<_>>(), &mut text) {
             tracing::error!(%error, "failed to encode metrics");
         }
         text
@@ -156,15 +157,15 @@ impl Families {
 
 impl Family {
     fn new(name: &str, kind: Kind, help: &str) -> Self {
-        let mut told = MetricFamily::default();
-        told.set_name(name.to_owned());
-        told.set_help(help.trim().to_owned());
-        told.set_field_type(match kind {
+        let mut metadata = MetricFamily::default();
+        metadata.set_name(name.to_owned());
+        metadata.set_help(help.trim().to_owned());
+        metadata.set_field_type(match kind {
             Kind::Counter => MetricType::COUNTER,
             Kind::Gauge => MetricType::GAUGE,
             Kind::Histogram => MetricType::HISTOGRAM,
         });
-        Self { told, kind, samples: Vec::new() }
+        Self { metadata, kind, samples: Vec::new() }
     }
 }
 
@@ -209,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_become_the_text_that_prometheus_reads() {
+    fn samples_render_as_prometheus_text() {
         let mut families = Families::new(Dialect::Kafka);
         families.set(catalog::BYTES_IN, &[], 7u64);
         families.set(catalog::BYTES_IN, &["a \"b\"\n"], 7u64);

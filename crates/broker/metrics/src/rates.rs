@@ -24,7 +24,7 @@ pub struct Rates {
 impl Meter {
     /// Samples the counter's current value and returns the rates. The first sample returns 0.
     #[allow(clippy::cast_precision_loss)]
-    pub fn look(&mut self, now: Monotonic, count: u64) -> Rates {
+    pub fn observe(&mut self, now: Monotonic, count: u64) -> Rates {
         let Some((at, before)) = self.last else {
             self.last = Some((now, count));
             return Rates::default();
@@ -53,13 +53,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rate_follows_what_is_new_and_the_longer_one_more_slowly() {
+    fn one_minute_rate_adapts_faster_than_fifteen_minute_rate() {
         let mut meter = Meter::default();
-        assert_eq!(meter.look(Monotonic(0), 100), Rates::default());
-        assert_eq!(meter.look(Monotonic(10_000), 200), Rates { minute: 10.0, quarter: 10.0 });
-        assert_eq!(meter.look(Monotonic(10_500), 900).minute, 10.0, "too soon");
-        let Rates { minute, quarter } = meter.look(Monotonic(70_000), 200);
+        assert_eq!(meter.observe(Monotonic(0), 100), Rates::default());
+        assert_eq!(meter.observe(Monotonic(10_000), 200), Rates { minute: 10.0, quarter: 10.0 });
+        assert_eq!(meter.observe(Monotonic(10_500), 900).minute, 10.0, "too soon");
+        let Rates { minute, quarter } = meter.observe(Monotonic(70_000), 200);
         assert!((3.6..3.8).contains(&minute) && quarter > 9.0, "{minute} {quarter}");
-        assert_eq!(meter.look(Monotonic(100_000_000), 0).quarter, 0.0, "the counter began anew");
+        assert_eq!(meter.observe(Monotonic(100_000_000), 0).quarter, 0.0, "the counter began anew");
     }
 }

@@ -17,7 +17,7 @@ pub struct Window(VecDeque<(Monotonic, Counted)>);
 
 impl Window {
     /// What of `counted`, seen `now`, came within the window; all of it until the first look has become old.
-    pub fn look(&mut self, now: Monotonic, counted: &Counted) -> Counted {
+    pub fn observe(&mut self, now: Monotonic, counted: &Counted) -> Counted {
         let age = |taken: &Monotonic| now.0.saturating_sub(taken.0);
         // One look that is old enough is where the window begins.
         while self.0.get(1).is_some_and(|(taken, _)| age(taken) >= LENGTH_MS) {
@@ -41,29 +41,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_older_than_the_window_is_forgotten() {
+    fn samples_older_than_the_window_are_dropped() {
         let histogram = Histogram::default();
         let mut window = Window::default();
-        let mut look = |now: i64, record: u64| {
+        let mut observe = |now: i64, record: u64| {
             (0..record).for_each(|_| histogram.record(Duration::from_micros(1)));
             let mut counted = Counted::default();
             histogram.add_to(&mut counted);
-            window.look(Monotonic(now), &counted).count()
+            window.observe(Monotonic(now), &counted).count()
         };
-        assert_eq!(look(0, 5), 5);
-        assert_eq!(look(1000, 1), 6);
-        assert_eq!(look(200_000, 1), 7);
-        assert_eq!(look(300_000, 1), 3, "since the look at 0");
-        assert_eq!(look(499_999, 0), 3);
-        assert_eq!(look(500_000, 0), 1, "since the look at 200 s");
-        assert_eq!(look(9_000_000, 2), 2, "since the look at 500 s");
+        assert_eq!(observe(0, 5), 5);
+        assert_eq!(observe(1000, 1), 6);
+        assert_eq!(observe(200_000, 1), 7);
+        assert_eq!(observe(300_000, 1), 3, "since the look at 0");
+        assert_eq!(observe(499_999, 0), 3);
+        assert_eq!(observe(500_000, 0), 1, "since the look at 200 s");
+        assert_eq!(observe(9_000_000, 2), 2, "since the look at 500 s");
     }
 
     #[test]
-    fn looks_that_are_kept_are_bounded() {
+    fn stored_snapshots_are_bounded() {
         let mut window = Window::default();
         for now in 0..2000 {
-            window.look(Monotonic(now * 1000), &Counted::default());
+            window.observe(Monotonic(now * 1000), &Counted::default());
         }
         assert!(window.0.len() <= 7, "{}", window.0.len());
     }

@@ -15,7 +15,7 @@ use serde::Serialize;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Time for which shutdown waits for the last entries to be written.
-const LAST_MAX: Duration = Duration::from_secs(2);
+const FINAL_WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Size of a record apart from its value, in bytes.
 const RECORD_OVERHEAD: usize = 32;
 const TOPIC: &str = "topic";
@@ -46,7 +46,7 @@ impl<'a> Line<'a> {
         Self {
             time: model::calendar::to_rfc3339(entry.time),
             node,
-            principal: event.principal_in_words(),
+            principal: event.principal_string(),
             host: &event.host,
             client_id: &event.client_id,
             listener: &event.listener,
@@ -91,7 +91,7 @@ impl AuditLog {
                 () = tokio::time::sleep(INTERVAL) => {}
                 () = self.node.shutdown.cancelled() => is_stopping = true,
             }
-            let mut entries = summary.take_in(audit.take(), clock::now());
+            let mut entries = summary.aggregate(audit.take(), clock::now());
             if is_stopping {
                 entries.extend(summary.finish(clock::now()));
             }
@@ -100,7 +100,7 @@ impl AuditLog {
                 Some(topic) => {
                     let write = topic.write(&entries);
                     let written = if is_stopping {
-                        tokio::time::timeout(LAST_MAX, write).await.unwrap_or(entries.len())
+                        tokio::time::timeout(FINAL_WRITE_TIMEOUT, write).await.unwrap_or(entries.len())
                     } else {
                         write.await
                     };
@@ -177,7 +177,7 @@ mod tests {
     use node::authorization::audit::{Event, Reason};
 
     #[test]
-    fn a_line_has_the_fields_that_the_page_names() {
+    fn audit_line_has_the_documented_fields() {
         let event = Event {
             principal: ["User".into(), "a\n\"".into()],
             host: "10.0.0.9".into(),

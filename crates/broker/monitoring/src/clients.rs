@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_clients_say_is_told_with_who_they_are_and_never_twice() {
+    fn client_metrics_are_labelled_by_client_and_deduplicated() {
         let mut receiver = Receiver::new(1000);
         let id = Uuid::from_u128(1 << 100);
         let details = Details { client_id: "app \"1\"\n".to_owned(), ..Details::default() };

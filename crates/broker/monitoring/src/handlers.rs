@@ -17,7 +17,7 @@ pub(crate) fn apis() -> Vec<Api> {
         .inline(),
         // Decoding a large push is slow.
         Api::new(ApiKey::PushTelemetry, push_telemetry::VERSIONS, |context, input| {
-            context.answer_from_disk(input, push_telemetry::handle)
+            context.answer_blocking(input, push_telemetry::handle)
         })
         .inline(),
     ]

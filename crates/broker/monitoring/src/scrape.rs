@@ -36,11 +36,11 @@ const STOPPING: i32 = 7;
 /// Keeps the state that carries over between scrapes.
 #[derive(Debug, Default)]
 pub struct Scraper {
-    memory: Mutex<Memory>,
+    memory: Mutex<ScrapeState>,
 }
 
 #[derive(Debug, Default)]
-struct Memory {
+struct ScrapeState {
     /// Total time and its parts, by request name.
     request_times: HashMap<&'static str, [Window; 5]>,
     request_rates: HashMap<&'static str, Meter>,
@@ -49,7 +49,7 @@ struct Memory {
     traffic_rates: jmx::TrafficRates,
     /// Rates of opened and closed connections, by listener.
     connection_rates: HashMap<Arc<str>, [Meter; 2]>,
-    quorum: cluster::Memory,
+    quorum: cluster::ScrapeState,
     /// Time of the last sample of the workers, and their total busy time by then.
     busy: Option<(Instant, Duration)>,
     /// Average idle time per worker since the first sample.

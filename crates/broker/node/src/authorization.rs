@@ -17,7 +17,7 @@ use model::Millis;
 use security::acl::{AccessRequest, AclIndex, Authorizer, Decision, Operation, ResourceType};
 
 use denials::Denials;
-pub use table::{Right, Without, operation_on, rights};
+pub use table::{OnDenial, Permission, operation_on, permissions};
 
 /// The authorizer of this node.
 #[derive(Debug)]
@@ -56,13 +56,13 @@ impl Authorization {
 
     /// Returns whether the principal may write to at least one topic.
     #[must_use]
-    pub fn may_write_somewhere(&self, acls: &AclIndex, question: &AccessRequest<'_>) -> bool {
+    pub fn may_write_any_topic(&self, acls: &AclIndex, question: &AccessRequest<'_>) -> bool {
         let wanted = (Operation::Write, ResourceType::Topic);
         self.authorizer.authorize_by_resource_type(acls, question.principal, question.host, wanted)
     }
 
     /// Logs how often previously logged denials have recurred.
-    pub fn tell_repetitions(&self, now: Millis) {
-        self.denials.tell_repetitions(now);
+    pub fn log_repeats(&self, now: Millis) {
+        self.denials.log_repeats(now);
     }
 }

@@ -102,13 +102,13 @@ impl ClientQuotas {
             if !limits.is_empty() {
                 set |= kind as u8;
             }
-            let place = match kind {
+            let kind_quotas = match kind {
                 QuotaKind::Produce => &self.produce.limits,
                 QuotaKind::Fetch => &self.fetch.limits,
                 QuotaKind::Request => &self.request.limits,
                 QuotaKind::ControllerMutation => &self.mutation.limits,
             };
-            place.store(Arc::new(limits));
+            kind_quotas.store(Arc::new(limits));
         }
         self.set.store(set, Ordering::Relaxed);
     }
@@ -143,7 +143,7 @@ impl ClientQuotas {
     /// Reverts [`Self::fetched`] for a response that is sent without records. Returns `false` and keeps the
     /// usage if the client has used nothing else: otherwise it could never fetch a batch larger than the
     /// quota windows allow.
-    pub(crate) fn take_back_fetched(&self, client: Client<'_>, bytes: usize) -> bool {
+    pub(crate) fn unrecord_fetched(&self, client: Client<'_>, bytes: usize) -> bool {
         let (now, limits) = (clock::monotonic(), self.fetch.limits.load());
         let mut meters = self.fetch.meters.lock();
         let samples = meters.of(limits.measured(client.user, client.client_id), now);
@@ -190,7 +190,7 @@ impl ClientQuotas {
     }
 
     /// Takes tokens unconditionally and returns the resulting throttle time.
-    pub fn change_at_once(&self, client: Client<'_>, partitions: usize) -> Duration {
+    pub fn record_mutations_unchecked(&self, client: Client<'_>, partitions: usize) -> Duration {
         let taken = self.mutation.tokens(client, |bucket, bound| {
             let (windows, now) = (self.mutation_windows, clock::monotonic());
             bucket.take(windows, bound, partitions as f64, now);

@@ -37,8 +37,8 @@ impl ClientTelemetry {
     /// Loads the subscriptions from the metadata image.
     pub fn update(&self, image: &MetadataImage) {
         let resources = image.config_resources();
-        let wishes = resources.filter(|(resource, _)| resource.kind == ConfigResourceKind::ClientMetrics);
-        let subscriptions = wishes.map(|(_, configs)| {
+        let configured = resources.filter(|(resource, _)| resource.kind == ConfigResourceKind::ClientMetrics);
+        let subscriptions = configured.map(|(_, configs)| {
             let value = |name: &str| configs.get(name);
             let list = |name: &str| {
                 let items = value(name).unwrap_or_default().split(',');

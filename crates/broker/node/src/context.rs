@@ -99,7 +99,7 @@ impl RequestContext {
     ///
     /// # Errors
     /// When the request cannot be decoded.
-    pub fn answer_from_disk<Q, S>(
+    pub fn answer_blocking<Q, S>(
         self,
         input: Decoder,
         handle: impl FnOnce(&Self, Q) -> S + Send + 'static,
@@ -220,8 +220,8 @@ impl RequestContext {
 
 /// Sets the response's throttle time to the larger of the quota's and the handler's, and returns it.
 fn throttle(out: &mut Encoder, charge: &dyn Fn(&Encoder) -> Duration) -> Duration {
-    let said = Duration::from_millis(u64::try_from(out.throttle_time_ms()).unwrap_or(0));
-    let wait = said.max(charge(out));
+    let handler_throttle = Duration::from_millis(u64::try_from(out.throttle_time_ms()).unwrap_or(0));
+    let wait = handler_throttle.max(charge(out));
     if !wait.is_zero() {
         out.set_throttle_time_ms(i32::try_from(wait.as_millis()).unwrap_or(i32::MAX));
     }

@@ -26,9 +26,9 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// Interval between attempts to reach an active controller.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Timeout of one attempt.
-const ATTEMPT_MAX: Duration = Duration::from_secs(30);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longest wait for this node to apply a change that it forwarded to another node.
-const CATCH_UP_MAX: Duration = Duration::from_secs(2);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Number of cached connections to current or former controller addresses.
 const CLIENTS_MAX: usize = 48;
 const CREATE_TOPICS_VERSION: i16 = 7;
@@ -44,7 +44,7 @@ pub struct Caller {
 }
 
 /// Serves in-process requests as a controller listener would.
-pub trait AnswerHere: fmt::Debug + Send + Sync {
+pub trait InProcessHandler: fmt::Debug + Send + Sync {
     /// Request and response have no size prefix. Returns `None` where a listener would close the connection.
     fn answer(&self, caller: Caller, request: Bytes) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>>;
 }
@@ -78,7 +78,7 @@ pub struct ControllerChannel {
     controller: Arc<Controller>,
     clients: Mutex<HashMap<Route, Arc<PeerClient>>>,
     /// Serves requests while the active controller is in this process.
-    here: OnceLock<Box<dyn AnswerHere>>,
+    in_process: OnceLock<Box<dyn InProcessHandler>>,
     security: PeerSecurity,
 }
 
@@ -98,17 +98,17 @@ pub enum Forwarded {
 impl ControllerChannel {
     /// `security` holds the settings for connecting to controller listeners.
     pub fn new(node_id: BrokerId, controller: Arc<Controller>, security: PeerSecurity) -> Self {
-        Self { node_id, controller, clients: Mutex::default(), here: OnceLock::new(), security }
+        Self { node_id, controller, clients: Mutex::default(), in_process: OnceLock::new(), security }
     }
 
     /// Enables in-process requests.
-    pub fn attach(&self, here: Box<dyn AnswerHere>) {
-        self.here.get_or_init(|| here);
+    pub fn attach(&self, in_process: Box<dyn InProcessHandler>) {
+        self.in_process.get_or_init(|| in_process);
     }
 
-    /// Calls [`AnswerHere::answer`]. Also returns `None` before `attach` has been called.
-    pub async fn answer_here(&self, caller: Caller, request: Bytes) -> Option<Bytes> {
-        self.here.get()?.answer(caller, request).await
+    /// Calls [`InProcessHandler::answer`]. Also returns `None` before `attach` has been called.
+    pub async fn handle_in_process(&self, caller: Caller, request: Bytes) -> Option<Bytes> {
+        self.in_process.get()?.answer(caller, request).await
     }
 
     /// Sends a request to the active controller, and retries until it responds or `timeout` expires.
@@ -138,10 +138,10 @@ impl ControllerChannel {
 
     async fn attempt<Q: Request>(&self, version: i16, request: &Q) -> Result<Q::Response, Failed> {
         let response = if self.controller.is_active() {
-            self.ask_here(version, request).await?
+            self.send_in_process(version, request).await?
         } else {
             let client = self.client(Purpose::of::<Q>())?;
-            let sent = client.send_within(ATTEMPT_MAX, version, request).await;
+            let sent = client.send_within(ATTEMPT_TIMEOUT, version, request).await;
             sent.map_err(|error| Failed(error.to_string()))?
         };
         let mut is_active = true;
@@ -149,11 +149,11 @@ impl ControllerChannel {
         if is_active { Ok(response) } else { Err(Failed("the active controller has changed".to_owned())) }
     }
 
-    async fn ask_here<Q: Request>(&self, version: i16, request: &Q) -> Result<Q::Response, Failed> {
+    async fn send_in_process<Q: Request>(&self, version: i16, request: &Q) -> Result<Q::Response, Failed> {
         let unreadable = |error: protocol::Error| Failed(error.to_string());
         let frame = encode_request(request, version, 0, "").map_err(unreadable)?;
         let caller = Caller { host: Ipv4Addr::LOCALHOST.into(), principal: None };
-        let answer = self.answer_here(caller, without_size(&frame)).await;
+        let answer = self.handle_in_process(caller, without_size(&frame)).await;
         let answer = answer.ok_or_else(|| {
             Failed("this node is starting or stopping, or does not understand the request".to_owned())
         })?;
@@ -168,10 +168,10 @@ impl ControllerChannel {
         if leader == self.node_id {
             return Err(Failed("this controller is the quorum leader but is not active".to_owned()));
         }
-        let Some(place) = self.controller.address_of(leader) else {
+        let Some(endpoint) = self.controller.address_of(leader) else {
             return Err(Failed(format!("controller {leader} is active, but its address is unknown")));
         };
-        let route = (place, leader, purpose);
+        let route = (endpoint, leader, purpose);
         let mut clients = self.clients.lock();
         if let Some(client) = clients.get(&route) {
             return Ok(Arc::clone(client));
@@ -200,7 +200,7 @@ impl ControllerChannel {
             client_host_address: Bytes::copy_from_slice(client_address),
             ..EnvelopeRequest::default()
         };
-        let response = match client.send_within(ATTEMPT_MAX, 0, &request).await {
+        let response = match client.send_within(ATTEMPT_TIMEOUT, 0, &request).await {
             Ok(response) => response,
             Err(error) => {
                 tracing::debug!(%error, "failed to forward a request to the controller");
@@ -217,7 +217,7 @@ impl ControllerChannel {
             let applied = self.controller.applied(Offset(i64::from_be_bytes(*offset)));
             // Wait so that the client's next request to this node sees its change. The timeout covers a node
             // that lags far behind.
-            drop(tokio::time::timeout(CATCH_UP_MAX, applied).await);
+            drop(tokio::time::timeout(CATCH_UP_TIMEOUT, applied).await);
         }
         response.response_data.map_or(Forwarded::Failed, Forwarded::Answered)
     }
@@ -228,12 +228,12 @@ impl ControllerChannel {
             let created = self.controller.create_topics(topics, false).await;
             return created.into_iter().map(|result| result.map(drop)).collect();
         }
-        let asked = CreateTopicsRequest {
+        let requested = CreateTopicsRequest {
             topics: topics.iter().map(creatable).collect(),
-            timeout_ms: i32::try_from(ATTEMPT_MAX.as_millis()).unwrap_or(i32::MAX),
+            timeout_ms: i32::try_from(ATTEMPT_TIMEOUT.as_millis()).unwrap_or(i32::MAX),
             ..CreateTopicsRequest::default()
         };
-        match self.send(ATTEMPT_MAX, CREATE_TOPICS_VERSION, &asked).await {
+        match self.send(ATTEMPT_TIMEOUT, CREATE_TOPICS_VERSION, &requested).await {
             Ok(response) => {
                 let answers: HashMap<&str, _> =
                     response.topics.iter().map(|answer| (&*answer.name, answer)).collect();

@@ -20,7 +20,7 @@ use waiting::Waiting;
 
 /// A broker's counters that are not tied to a partition.
 #[derive(Debug)]
-pub struct Metrics {
+pub struct NodeCounters {
     pub requests: RequestMetrics,
     pub waiting: Waiting,
     pub listeners: Vec<Arc<ListenerTraffic>>,
@@ -37,7 +37,7 @@ pub struct UnknownPartitions {
     pub fetch: Counter,
 }
 
-impl Metrics {
+impl NodeCounters {
     #[must_use]
     pub fn new(listener_names: impl Iterator<Item = Arc<str>>) -> Self {
         Self {

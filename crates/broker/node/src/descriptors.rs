@@ -9,7 +9,7 @@ const OTHERS_MAX: u64 = 64;
 /// With a low limit, only the limit divided by this is reserved for those uses.
 const SHARE_OF_OTHERS: u64 = 8;
 /// A warning is logged if the limit allows fewer connections than this.
-const CONNECTIONS_WISHED: usize = 1_000;
+const CONNECTIONS_RECOMMENDED: usize = 1_000;
 
 /// Raises the soft limit on open files to the hard limit. Call this before anything reads the limit.
 pub fn raise_limit() {
@@ -17,7 +17,7 @@ pub fn raise_limit() {
         tracing::warn!(%error, "failed to raise the open file limit");
     }
     let (files, connections) = (limits::descriptors(), connections_max());
-    if connections < CONNECTIONS_WISHED {
+    if connections < CONNECTIONS_RECOMMENDED {
         tracing::warn!(
             "limited to {connections} connections by the open file limit of {}; raise the hard limit (ulimit \
              -Hn, LimitNOFILE in systemd, --ulimit nofile in Docker)",

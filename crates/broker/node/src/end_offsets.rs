@@ -37,7 +37,7 @@ impl EndOffsets {
     pub fn new(live: &Arc<LiveConfigs>, replicas: &Arc<ReplicaManager>) -> Self {
         let timeout_ms = u64::try_from(live.config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0);
         let timeout = Duration::from_millis(timeout_ms);
-        let leaders = live.to_brokers("end-offsets", timeout);
+        let leaders = live.broker_pool("end-offsets", timeout);
         Self { live: Arc::clone(live), replicas: Arc::clone(replicas), leaders }
     }
 
@@ -45,7 +45,7 @@ impl EndOffsets {
     pub async fn get(&self, partitions: Vec<TopicPartition>) -> Ends {
         let image = self.live.image();
         let mut ends = Ends::new();
-        let mut elsewhere: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
+        let mut by_leader: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
         for id in partitions {
             let leader = image.topic(&id.topic).and_then(|topic| topic.partition(id.partition)?.leader);
             match leader {
@@ -53,12 +53,13 @@ impl EndOffsets {
                     let end = self.end_offset(&id);
                     ends.insert(id, end);
                 }
-                Some(leader) => elsewhere.entry(leader).or_default().push(id),
+                Some(leader) => by_leader.entry(leader).or_default().push(id),
                 None => drop(ends.insert(id, Err(ErrorCode::LeaderNotAvailable))),
             }
         }
-        let asked = elsewhere.into_iter().map(|(leader, partitions)| self.ask_leader(leader, partitions));
-        ends.extend(join_all(asked).await.into_iter().flatten());
+        let requested =
+            by_leader.into_iter().map(|(leader, partitions)| self.query_leader(leader, partitions));
+        ends.extend(join_all(requested).await.into_iter().flatten());
         ends
     }
 
@@ -71,7 +72,7 @@ impl EndOffsets {
         end.map_err(|error| error.error_code())
     }
 
-    async fn ask_leader(&self, leader: BrokerId, partitions: Vec<TopicPartition>) -> Ends {
+    async fn query_leader(&self, leader: BrokerId, partitions: Vec<TopicPartition>) -> Ends {
         let mut topics: BTreeMap<Str, Vec<ListOffsetsPartition>> = BTreeMap::new();
         for id in &partitions {
             topics.entry(Str::from(&*id.topic)).or_default().push(ListOffsetsPartition {

@@ -87,7 +87,7 @@ impl LiveConfigs {
     }
 
     /// Creates a pool of connections to other brokers. `timeout` is the request timeout.
-    pub fn to_brokers(&self, client_id: &str, timeout: Duration) -> PeerPool {
+    pub fn broker_pool(&self, client_id: &str, timeout: Duration) -> PeerPool {
         let mut listener_name = self.config.inter_broker_listener_name();
         if listener_name.is_empty() {
             // On a controller-only node. As in Kafka, the listener name defaults to the protocol name.
@@ -115,7 +115,7 @@ impl TopicConfigs for LiveConfigs {
         let mut config = topic_log_config(&self.config, &dynamic, overrides);
         config.tiered = config.tiered.filter(|_| may_be_tiered(topic));
         if topic == REMOTE_LOG_METADATA {
-            remote_log_metadata::keep_for_ever(&mut config);
+            remote_log_metadata::force_infinite_retention(&mut config);
         }
         config
     }

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::authorization::Authorization;
 use crate::controller_channel::ControllerChannel;
-use crate::counters::Metrics;
+use crate::counters::NodeCounters;
 use crate::end_offsets::EndOffsets;
 use crate::live_configs::LiveConfigs;
 use crate::reader::PartitionReader;
@@ -44,15 +44,15 @@ pub struct Node {
     pub connections: Arc<ConnectionRegistry>,
     pub compute: Arc<ComputePool>,
     pub response_memory: ResponseMemory,
-    pub metrics: Arc<Metrics>,
+    pub metrics: Arc<NodeCounters>,
 
     pub shutdown: CancellationToken,
     /// The fatal error that forces the node to stop, if there is one.
     pub failure: watch::Sender<Option<String>>,
 }
 
-/// Upper bound for `look_at_all_ms`, so that consumers learn of deletions by retention within this time.
-const LOOK_AT_ALL_MS_MAX: u64 = 5_000;
+/// Upper bound for `full_scan_interval_ms`, so that consumers learn of deletions by retention within this time.
+const FULL_SCAN_INTERVAL_MS_MAX: u64 = 5_000;
 
 /// Settings that every request reads, resolved once at startup.
 #[derive(Clone, Copy, Debug)]
@@ -63,7 +63,7 @@ pub struct Settings {
     pub fetch_max_bytes: usize,
     /// Interval in milliseconds at which a fetch session scans all its partitions. A follower's unchanged
     /// partitions must count as fetched several times per `replica.lag.time.max.ms`.
-    pub look_at_all_ms: u64,
+    pub full_scan_interval_ms: u64,
     /// `auto.create.topics.enable`
     pub auto_create_topics: bool,
     /// `replica.selector.class`: whether consumers are redirected to a replica in their rack.
@@ -77,8 +77,8 @@ impl Settings {
         Self {
             request_bytes_max: bytes(keys::SOCKET_REQUEST_MAX_BYTES),
             fetch_max_bytes: bytes(keys::FETCH_MAX_BYTES),
-            look_at_all_ms: (config.get_long(keys::REPLICA_LAG_TIME_MAX_MS).unsigned_abs() / 6)
-                .min(LOOK_AT_ALL_MS_MAX),
+            full_scan_interval_ms: (config.get_long(keys::REPLICA_LAG_TIME_MAX_MS).unsigned_abs() / 6)
+                .min(FULL_SCAN_INTERVAL_MS_MAX),
             auto_create_topics: config.get_bool(keys::AUTO_CREATE_TOPICS_ENABLE),
             rack_aware: config.is_rack_aware(),
         }

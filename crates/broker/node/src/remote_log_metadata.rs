@@ -30,7 +30,7 @@ fn is_tiered(name: &str, configs: &ConfigImage) -> bool {
 }
 
 /// Forces the log settings that keep the topic's records, regardless of its configuration.
-pub(super) fn keep_for_ever(config: &mut LogConfig) {
+pub(super) fn force_infinite_retention(config: &mut LogConfig) {
     config.retention_ms = -1;
     config.retention_bytes = -1;
     // A "copy finished" record must survive a power loss, because the local segments may be deleted by then.
@@ -39,7 +39,7 @@ pub(super) fn keep_for_ever(config: &mut LogConfig) {
 }
 
 /// # Errors
-/// A setting would delete records, or would have no effect: see [`keep_for_ever`].
+/// A setting would delete records, or would have no effect: see [`force_infinite_retention`].
 pub fn check_settings(settings: &TopicConfig<'_>) -> Result<(), ApiError> {
     let has_no = |key: &str| settings.value(key) == Value::Boolean(false);
     for (key, wanted, is_so) in [
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn settings_that_let_go_of_records_are_refused_also_where_they_come_from_the_broker() {
+    fn settings_that_delete_records_are_rejected_even_as_broker_defaults() {
         let safe = [
             (topic::RETENTION_MS.name(), "-1"),
             (topic::RETENTION_BYTES.name(), "-1"),

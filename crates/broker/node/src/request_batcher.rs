@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 const BATCH_MAX: usize = 500;
 
 #[derive(Debug)]
-pub struct Gathered<Item, Answer> {
+pub struct RequestBatcher<Item, Answer> {
     state: Mutex<State<Item, Answer>>,
 }
 
@@ -24,13 +24,13 @@ struct State<Item, Answer> {
     is_sending: bool,
 }
 
-impl<Item, Answer> Default for Gathered<Item, Answer> {
+impl<Item, Answer> Default for RequestBatcher<Item, Answer> {
     fn default() -> Self {
         Self { state: Mutex::new(State { waiting: Vec::new(), is_sending: false }) }
     }
 }
 
-impl<Item: Send + 'static, Answer: Send + 'static> Gathered<Item, Answer> {
+impl<Item: Send + 'static, Answer: Send + 'static> RequestBatcher<Item, Answer> {
     /// Sends `item` in a batch and returns its response. `send` must return one response per item, in order;
     /// the result is `None` if it returned too few.
     pub async fn ask<F>(
@@ -85,8 +85,8 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_comes_while_a_request_is_under_way_goes_with_the_next_one() {
-        let gathered = Arc::new(Gathered::<i32, i32>::default());
+    async fn items_added_during_a_request_go_into_the_next_batch() {
+        let gathered = Arc::new(RequestBatcher::<i32, i32>::default());
         let batches = Arc::new(Mutex::new(Vec::new()));
         let go_on = Arc::new(Notify::new());
         let ask = |item| {
@@ -104,16 +104,16 @@ mod tests {
                 gathered.ask(item, send).await
             })
         };
-        let mut asked = vec![ask(1)];
+        let mut requested = vec![ask(1)];
         // On a single thread, a task runs until it awaits.
         tokio::task::yield_now().await;
         tokio::task::yield_now().await;
-        asked.extend((2..=4).map(ask));
+        requested.extend((2..=4).map(ask));
         tokio::task::yield_now().await;
         go_on.notify_one();
         tokio::task::yield_now().await;
         go_on.notify_one();
-        let answers: Vec<_> = join_all(asked).await.into_iter().map(Result::unwrap).collect();
+        let answers: Vec<_> = join_all(requested).await.into_iter().map(Result::unwrap).collect();
         assert_eq!(answers, [Some(10), Some(20), Some(30), Some(40)]);
         assert_eq!(*batches.lock(), [vec![1], vec![2, 3, 4]]);
         assert!(!gathered.state.lock().is_sending);

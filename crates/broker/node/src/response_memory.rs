@@ -31,16 +31,16 @@ pub struct ResponseMemory {
 }
 
 /// Reserved memory that a reader has waited for.
-pub type Room = OwnedSemaphorePermit;
+pub type MemoryPermit = OwnedSemaphorePermit;
 
 /// Records in a response. Dropping them releases the reservation.
-struct Held {
+struct ReservedBytes {
     bytes: Box<[u8]>,
-    _room: Option<Room>,
+    _memory_permit: Option<MemoryPermit>,
     _reported: Reservation,
 }
 
-impl AsRef<[u8]> for Held {
+impl AsRef<[u8]> for ReservedBytes {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
     }
@@ -53,7 +53,7 @@ impl ResponseMemory {
     }
 
     /// Returns as many leading batches of `slice` as a response may add when it already holds
-    /// `response_bytes`. A file-backed slice is returned unchanged. `room` is consumed or released.
+    /// `response_bytes`. A file-backed slice is returned unchanged. `memory_permit` is consumed or released.
     ///
     /// # Errors
     /// Not enough memory is free. The value is the number of bytes that the first batch needs.
@@ -61,25 +61,25 @@ impl ResponseMemory {
         &self,
         slice: &LogSlice,
         response_bytes: usize,
-        room: &mut Option<Room>,
+        memory_permit: &mut Option<MemoryPermit>,
     ) -> Result<LogSlice, usize> {
         let Some(bytes) = slice.in_memory() else { return Ok(slice.clone()) };
-        let had_bytes = room.as_ref().map_or(0, Room::num_permits);
+        let had_bytes = memory_permit.as_ref().map_or(0, MemoryPermit::num_permits);
         let free = self.free.available_permits() + had_bytes + response_bytes;
         let share = (free / SHARE).saturating_sub(response_bytes);
         let len = whole_batches(slice, share);
         // A batch larger than the whole limit is sent on its own.
         let needed = len.min(self.bytes_max);
-        let had = room.take();
+        let had = memory_permit.take();
         if response_bytes > 0 && len > share {
             return Err(needed);
         }
-        let mut room = self.take(needed.saturating_sub(had_bytes)).ok_or(needed)?;
+        let mut memory_permit = self.take(needed.saturating_sub(had_bytes)).ok_or(needed)?;
         if let Some(mut had) = had {
             drop(had.split(had_bytes.saturating_sub(needed)));
-            room.merge(had);
+            memory_permit.merge(had);
         }
-        Ok(self.held(bytes.get(..len).unwrap_or_default(), Some(room)))
+        Ok(self.held(bytes.get(..len).unwrap_or_default(), Some(memory_permit)))
     }
 
     /// Like [`Self::hold`], for records that their reader has already acquired. Keeps all of them, even
@@ -92,25 +92,29 @@ impl ResponseMemory {
     }
 
     /// Waits, in FIFO order, to reserve `bytes`.
-    pub fn room(&self, bytes: usize) -> impl Future<Output = Room> + Send + use<> {
+    pub fn memory_permit(&self, bytes: usize) -> impl Future<Output = MemoryPermit> + Send + use<> {
         let (free, bytes) = (Arc::clone(&self.free), u32::try_from(bytes).unwrap_or(u32::MAX));
         async move {
             match free.acquire_many_owned(bytes).await {
-                Ok(room) => room,
+                Ok(memory_permit) => memory_permit,
                 // The semaphore is never closed.
                 Err(_) => std::future::pending().await,
             }
         }
     }
 
-    fn take(&self, bytes: usize) -> Option<Room> {
+    fn take(&self, bytes: usize) -> Option<MemoryPermit> {
         Arc::clone(&self.free).try_acquire_many_owned(u32::try_from(bytes).ok()?).ok()
     }
 
     /// Copies `bytes`: they may be a small slice of a large download, and would keep all of it in memory.
-    fn held(&self, bytes: &[u8], room: Option<Room>) -> LogSlice {
+    fn held(&self, bytes: &[u8], memory_permit: Option<MemoryPermit>) -> LogSlice {
         let reported = self.account.reservation(Kind::RemoteReads).with_allocated(bytes.len());
-        LogSlice::of_bytes(Bytes::from_owner(Held { bytes: bytes.into(), _room: room, _reported: reported }))
+        LogSlice::of_bytes(Bytes::from_owner(ReservedBytes {
+            bytes: bytes.into(),
+            _memory_permit: memory_permit,
+            _reported: reported,
+        }))
     }
 }
 
@@ -155,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn what_many_clients_do_not_take_is_bounded_and_each_gets_less() {
+    fn unread_responses_are_bounded_and_later_ones_shrink() {
         let (memory, slice) = (memory(), ten());
         let mut responses = Vec::new();
         while let Ok(held) = memory.hold(&slice, 0, &mut None) {
@@ -170,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn one_response_of_many_partitions_has_no_more_than_its_share() {
+    fn multi_partition_response_is_limited_to_its_share() {
         let (memory, slice) = (memory(), ten());
         let (mut responses, mut bytes) = (Vec::new(), 0);
         while let Ok(held) = memory.hold(&slice, bytes, &mut None) {
@@ -181,7 +185,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_waits_for_room_has_its_turn_before_those_who_come_later() {
+    async fn waiters_get_memory_in_fifo_order() {
         let (memory, slice) = (memory(), ten());
         let mut responses = Vec::new();
         let needed = loop {
@@ -190,17 +194,17 @@ mod tests {
                 Err(needed) => break needed,
             }
         };
-        let waiting = tokio::spawn(memory.room(needed));
+        let waiting = tokio::spawn(memory.memory_permit(needed));
         tokio::task::yield_now().await;
         responses.pop();
         assert!(memory.hold(&slice, 0, &mut None).is_err(), "it is not this one's turn");
-        let mut room = Some(waiting.await.unwrap());
-        assert_eq!(memory.hold(&slice, 0, &mut room).unwrap().len(), needed);
-        assert!(room.is_none());
+        let mut memory_permit = Some(waiting.await.unwrap());
+        assert_eq!(memory.hold(&slice, 0, &mut memory_permit).unwrap().len(), needed);
+        assert!(memory_permit.is_none());
     }
 
     #[test]
-    fn a_batch_that_is_larger_than_all_room_is_sent_alone() {
+    fn batch_larger_than_the_limit_is_sent_alone() {
         let mut batch = BatchBuilder::new();
         batch.push(0, None, Some(&vec![0; BYTES_MAX]), &[] as &[(&str, Option<&[u8]>)]);
         let (memory, slice) = (memory(), LogSlice::of_bytes(batch.build()));

@@ -28,13 +28,13 @@ const LOAD_THREADS: usize = 4;
 
 /// Access to this broker's partitions and logs.
 #[derive(Clone, Debug)]
-pub struct Places {
+pub struct ShardLoader {
     pub node_id: BrokerId,
     pub replicas: Arc<ReplicaManager>,
     pub log_manager: Arc<LogManager>,
 }
 
-impl Places {
+impl ShardLoader {
     #[must_use]
     pub fn of(node: &Node) -> Self {
         let (replicas, log_manager) = (Arc::clone(&node.replicas), Arc::clone(&node.log_manager));

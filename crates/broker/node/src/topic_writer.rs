@@ -19,9 +19,9 @@ use crate::live_configs::LiveConfigs;
 use crate::{clock, shards};
 
 /// Timeout for replication.
-const APPEND_MAX: Duration = Duration::from_secs(10);
+const APPEND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which attempts are retried. The last attempt may end later.
-const DELIVERY_MAX: Duration = Duration::from_secs(30);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Initial backoff between attempts; it doubles.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(2);
@@ -46,7 +46,7 @@ impl TopicWriter {
         replicas: Arc<ReplicaManager>,
         controller: Arc<ControllerChannel>,
     ) -> Self {
-        let clients = live.to_brokers(client_id, APPEND_MAX + Duration::from_secs(5));
+        let clients = live.broker_pool(client_id, APPEND_TIMEOUT + Duration::from_secs(5));
         Self { node_id: BrokerId(live.config.node_id()), live, replicas, controller, clients }
     }
 
@@ -61,7 +61,7 @@ impl TopicWriter {
         index_of: impl Fn(&TopicImage) -> i32,
         batch: &Bytes,
     ) -> Result<(), ApiError> {
-        let deadline = Instant::now() + DELIVERY_MAX;
+        let deadline = Instant::now() + DELIVERY_TIMEOUT;
         let mut backoff = BACKOFF_MIN;
         loop {
             let error = match self.attempt(&topic_of, &index_of, batch).await {
@@ -113,7 +113,7 @@ impl TopicWriter {
         partition.counters.messages_in.add(records);
         partition.counters.bytes_in.add(batch.len() as u64);
         let end = (appended.leader_epoch, Offset(appended.last_offset.0 + 1));
-        let committed = partition.wait_until_committed(end, Instant::now() + APPEND_MAX).await;
+        let committed = partition.wait_until_committed(end, Instant::now() + APPEND_TIMEOUT).await;
         committed.map_err(|error| error.error_code().into())
     }
 
@@ -131,7 +131,7 @@ impl TopicWriter {
         };
         let request = ProduceRequest {
             acks: -1,
-            timeout_ms: i32::try_from(APPEND_MAX.as_millis()).unwrap_or(i32::MAX),
+            timeout_ms: i32::try_from(APPEND_TIMEOUT.as_millis()).unwrap_or(i32::MAX),
             topic_data: vec![TopicProduceData {
                 name: (&*topic.name).into(),
                 topic_id: topic.id,

@@ -27,15 +27,15 @@ impl FetchCollector {
     }
 
     fn collect_fetchers(&mut self, now: Monotonic, families: &mut Families) {
-        let mut still_there = HashMap::new();
+        let mut is_running = HashMap::new();
         let mut slowest: Option<f64> = None;
         for (id, answered) in self.service.fetchers.answered() {
             let mut meter = self.fetcher_rates.remove(&id).unwrap_or_default();
-            let rate = meter.look(now, answered).minute;
+            let rate = meter.observe(now, answered).minute;
             slowest = Some(slowest.map_or(rate, |slowest| slowest.min(rate)));
-            still_there.insert(id, meter);
+            is_running.insert(id, meter);
         }
-        self.fetcher_rates = still_there;
+        self.fetcher_rates = is_running;
         families.set(catalog::FETCHER_MIN_RATE, &[REPLICA], slowest.unwrap_or(0.0));
         let topics = if slowest.is_some() { self.service.node.replicas.topics() } else { Vec::new() };
         let partitions = topics.iter().flat_map(|topic| topic.partitions());

@@ -51,7 +51,7 @@ pub(crate) struct FetchKey {
 
 /// The fetch parameters for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct FetchWish {
+pub(crate) struct FetchParams {
     pub fetch_offset: Offset,
     pub log_start_offset: Offset,
     pub max_bytes: i32,
@@ -74,7 +74,7 @@ pub(crate) struct FetchSession {
     /// Receives the partitions' change notifications.
     pub watch: Arc<Watch>,
     /// When all partitions were looked at last.
-    pub looked_at: Monotonic,
+    pub scanned_at: Monotonic,
     /// `None` until the session is cached.
     memory: Option<Reservation>,
 }
@@ -146,7 +146,7 @@ impl FetchSessionCache {
     pub(crate) fn begin(
         &self,
         request: FetchMetadata,
-        wishes: impl IntoIterator<Item = (FetchKey, FetchWish)>,
+        partition_params: impl IntoIterator<Item = (FetchKey, FetchParams)>,
         forgotten: &[FetchKey],
         now: Monotonic,
         next_id: impl FnMut() -> i32,
@@ -155,7 +155,7 @@ impl FetchSessionCache {
             if request.session_id != INVALID_SESSION_ID {
                 self.close(request.session_id);
             }
-            let mut session = FetchSession::new(request, wishes, now);
+            let mut session = FetchSession::new(request, partition_params, now);
             if request.epoch == FINAL_EPOCH
                 || session.partitions.is_empty()
                 || !self.reserve(&mut session, request, now)
@@ -167,7 +167,7 @@ impl FetchSessionCache {
         let session = self.sessions.lock().get(&request.session_id).cloned();
         let session = session.ok_or(ErrorCode::FetchSessionIdNotFound)?;
         let mut locked = lock(&session);
-        let is_empty = locked.merge(request, wishes, forgotten, now)?;
+        let is_empty = locked.merge(request, partition_params, forgotten, now)?;
         let fits = self.reserve(&mut locked, request, now);
         drop(locked);
         if !fits {
@@ -196,7 +196,7 @@ impl FetchSessionCache {
         }
         let empty = || self.account.reservation(Kind::FetchSessions);
         while !session.memory.get_or_insert_with(empty).try_add(missing_bytes) {
-            let (evicted, _) = make_room(&mut self.sessions.lock(), 0, session, now);
+            let (evicted, _) = evict_for_slot(&mut self.sessions.lock(), 0, session, now);
             if evicted.is_none() {
                 return false;
             }
@@ -220,7 +220,7 @@ impl FetchSessionCache {
 
     fn open(&self, session: FetchSession, now: Monotonic, mut next_id: impl FnMut() -> i32) -> FetchContext {
         let mut sessions = self.sessions.lock();
-        let (evicted, has_room) = make_room(&mut sessions, self.slots_max, &session, now);
+        let (evicted, has_room) = evict_for_slot(&mut sessions, self.slots_max, &session, now);
         if !has_room {
             return FetchContext::without_session(session);
         }
@@ -247,7 +247,7 @@ impl FetchSessionCache {
 
 /// Frees a slot if necessary, by evicting a session that is stale or has lower priority than `new`. Returns
 /// the evicted session and whether there is room.
-fn make_room(
+fn evict_for_slot(
     sessions: &mut HashMap<i32, Arc<Mutex<FetchSession>>, foldhash::fast::RandomState>,
     slots_max: usize,
     new: &FetchSession,
@@ -288,11 +288,11 @@ fn make_room(
 impl FetchSession {
     fn new(
         request: FetchMetadata,
-        wishes: impl IntoIterator<Item = (FetchKey, FetchWish)>,
+        partition_params: impl IntoIterator<Item = (FetchKey, FetchParams)>,
         now: Monotonic,
     ) -> Self {
         let mut partitions = SessionPartitions::default();
-        wishes.into_iter().for_each(|(key, wish)| partitions.ask(key, wish));
+        partition_params.into_iter().for_each(|(key, params)| partitions.upsert(key, params));
         Self {
             epoch: 1,
             uses_topic_ids: request.uses_topic_ids,
@@ -301,7 +301,7 @@ impl FetchSession {
             isolation: request.isolation,
             partitions,
             watch: Arc::default(),
-            looked_at: now,
+            scanned_at: now,
             memory: None,
         }
     }
@@ -318,7 +318,7 @@ impl FetchSession {
     fn merge(
         &mut self,
         request: FetchMetadata,
-        wishes: impl IntoIterator<Item = (FetchKey, FetchWish)>,
+        partition_params: impl IntoIterator<Item = (FetchKey, FetchParams)>,
         forgotten: &[FetchKey],
         now: Monotonic,
     ) -> Result<bool, ErrorCode> {
@@ -333,7 +333,7 @@ impl FetchSession {
         if std::mem::replace(&mut self.isolation, request.isolation) != request.isolation {
             self.partitions.mark_all();
         }
-        wishes.into_iter().for_each(|(key, wish)| self.partitions.ask(key, wish));
+        partition_params.into_iter().for_each(|(key, params)| self.partitions.upsert(key, params));
         forgotten.iter().for_each(|key| self.partitions.forget(key));
         Ok(self.partitions.is_empty())
     }

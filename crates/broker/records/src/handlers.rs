@@ -27,11 +27,11 @@ pub(crate) fn apis(service: &Arc<Records>) -> Vec<Api> {
             context.answer_later(input, delete_records::handle)
         }),
         Api::new(ApiKey::OffsetForLeaderEpoch, offset_for_leader_epoch::VERSIONS, |context, input| {
-            context.answer_from_disk(input, offset_for_leader_epoch::handle)
+            context.answer_blocking(input, offset_for_leader_epoch::handle)
         })
         .inline(),
         Api::new(ApiKey::DescribeProducers, describe_producers::VERSIONS, |context, input| {
-            context.answer_from_disk(input, describe_producers::handle)
+            context.answer_blocking(input, describe_producers::handle)
         }),
     ]
 }

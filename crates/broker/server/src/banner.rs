@@ -8,7 +8,7 @@ use logging::output;
 use serde::Serialize;
 
 /// Address that the `ottla` commands connect to by default.
-const USUAL: &str = "localhost:9092";
+const DEFAULT_ADDRESS: &str = "localhost:9092";
 
 /// Contents of the startup banner.
 #[derive(Clone, Debug)]
@@ -103,7 +103,8 @@ fn banner(info: &ReadyInfo) -> String {
         info.started_in_ms
     ));
     let bootstrap = info.advertised.first().or(info.addresses.first()).map_or("", String::as_str);
-    let brokers = if bootstrap == USUAL { String::new() } else { format!(" --brokers {bootstrap}") };
+    let brokers =
+        if bootstrap == DEFAULT_ADDRESS { String::new() } else { format!(" --brokers {bootstrap}") };
     text.push_str(&format!(
         "\nTry:  ottla topic create orders{brokers}\n      \
          echo hello | ottla produce orders{brokers}\n      \
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_gets_one_json_line() {
+    fn ready_line_is_a_single_json_line() {
         let line = json_line(&info());
         let value: serde_json::Value = serde_json::from_str(line.trim_end()).unwrap();
         assert_eq!(value["kafka"], "127.0.0.1:9092");
@@ -142,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_person_gets_addresses_and_what_to_try() {
+    fn banner_shows_addresses_and_suggested_commands() {
         let text = banner(&info());
         assert!(text.contains("kafka      127.0.0.1:9092"), "{text}");
         assert!(text.contains("metrics    http://127.0.0.1:9644/metrics"), "{text}");

@@ -44,9 +44,9 @@ impl Broker {
                 () = self.node.shutdown.cancelled() => return,
             }
             clock_monitor.check();
-            logging::tell_repetitions(false);
+            logging::log_repeats(false);
             if let Some(authorization) = &self.node.authorization {
-                authorization.tell_repetitions(clock::now());
+                authorization.log_repeats(clock::now());
             }
             for service in self.services.all.iter() {
                 service.tick(Tick(tick)).await;

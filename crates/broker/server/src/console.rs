@@ -30,12 +30,12 @@ pub(crate) struct ConsoleListener {
     socket: TcpListener,
     address: SocketAddr,
     /// Host name for the certificate, if the console serves TLS.
-    certified: Option<String>,
+    certificate_host: Option<String>,
 }
 
 /// A broker listener with its bound and advertised addresses.
 #[derive(Clone, Debug)]
-pub(crate) struct Door {
+pub(crate) struct BoundListener {
     pub(crate) name: Arc<str>,
     pub(crate) address: SocketAddr,
     pub(crate) host: Arc<str>,
@@ -54,19 +54,19 @@ impl ConsoleListener {
         }
         let opened =
             listen(config, keys::OTTLA_CONSOLE_LISTENER, "console", config.console_listener()).await?;
-        let certified = tls_listener(config).map(|listener| {
+        let certificate_host = tls_listener(config).map(|listener| {
             let advertised = config.advertised_listeners().into_iter();
             let mut hosts = advertised.filter(|known| known.name == listener).map(|known| known.host);
             hosts.next().unwrap_or_default()
         });
-        Ok(opened.map(|(socket, address)| Self { socket, address, certified }))
+        Ok(opened.map(|(socket, address)| Self { socket, address, certificate_host }))
     }
 
     /// Returns the URL to open in a browser.
     #[must_use]
     pub(crate) fn url(&self) -> String {
         let ip = self.address.ip();
-        let (scheme, host) = match &self.certified {
+        let (scheme, host) = match &self.certificate_host {
             // No certificate covers `localhost`, and loopback traffic cannot be intercepted.
             _ if ip.is_loopback() => ("http", "localhost".to_owned()),
             Some(name) if !name.is_empty() => ("https", name.clone()),
@@ -77,12 +77,12 @@ impl ConsoleListener {
     }
 
     /// Starts serving requests.
-    pub(crate) fn serve(self, live: Arc<LiveConfigs>, doors: Vec<Door>) {
+    pub(crate) fn serve(self, live: Arc<LiveConfigs>, bound_listeners: Vec<BoundListener>) {
         let Self { socket, address, .. } = self;
         let tls_listener = tls_listener(&live.config);
         let router = OnceLock::new();
         let service = move |peer: IpAddr| {
-            let options = || options(&live.config, &doors, address.port());
+            let options = || options(&live.config, &bound_listeners, address.port());
             let router = router.get_or_init(|| console::router(options()));
             let tls = tls_listener.as_ref().and_then(|name| find_tls(&live, name));
             let plain = if tls.is_none() || peer.to_canonical().is_loopback() {
@@ -113,22 +113,29 @@ fn find_tls(live: &LiveConfigs, listener: &str) -> Option<Arc<ServerTls>> {
     live.listener_tls.lock().iter().find(|tls| *tls.config().listener == *listener).cloned()
 }
 
-fn options(config: &Config, doors: &[Door], port: u16) -> Options {
+fn options(config: &Config, bound_listeners: &[BoundListener], port: u16) -> Options {
     let way_in = config.console_broker_listener();
-    let door = way_in
+    let bound_listener = way_in
         .as_ref()
-        .and_then(|listener| doors.iter().find(|door| *door.name == *listener.name))
-        .or(doors.first());
+        .and_then(|listener| {
+            bound_listeners.iter().find(|bound_listener| *bound_listener.name == *listener.name)
+        })
+        .or(bound_listeners.first());
     let has_tls = way_in.as_ref().is_some_and(|listener| listener.protocol.has_tls());
-    let advertised = door.map(|door| (door.host.to_string(), door.port)).unwrap_or_default();
+    let advertised = bound_listener
+        .map(|bound_listener| (bound_listener.host.to_string(), bound_listener.port))
+        .unwrap_or_default();
     let (security, mechanisms) =
         way_in.map(|listener| run_blocking(|| entrance(config, &listener))).unwrap_or_default();
-    let mut names: Vec<String> = doors.iter().map(|door| door.host.to_string()).collect();
+    let mut names: Vec<String> =
+        bound_listeners.iter().map(|bound_listener| bound_listener.host.to_string()).collect();
     names.extend(config.console_listener().map(|(host, _)| host));
     Options {
         // With TLS, use the advertised name, which the certificate is issued for.
-        bootstrap: match door {
-            Some(door) if !has_tls => (reachable(door.address.ip()).to_string(), door.address.port()),
+        bootstrap: match bound_listener {
+            Some(bound_listener) if !has_tls => {
+                (reachable(bound_listener.address.ip()).to_string(), bound_listener.address.port())
+            }
             _ => advertised.clone(),
         },
         security,
@@ -168,7 +175,7 @@ fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanis
         return (security, Vec::new());
     }
     let mechanisms = match SaslConfig::new(config, name) {
-        Ok(logins) => logins.mechanisms,
+        Ok(sasl) => sasl.mechanisms,
         Err(problem) => return refused(problem.to_string()),
     };
     let with_password =
@@ -196,18 +203,19 @@ mod tests {
 
     fn options_of(pairs: &[(&str, &str)]) -> Options {
         let config = Config::from_pairs(pairs).unwrap();
-        let door = |listener: Listener| Door {
+        let bound_listener = |listener: Listener| BoundListener {
             name: listener.name.into(),
             address: SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), listener.port),
             host: "kafka-1".into(),
             port: listener.port,
         };
-        let doors: Vec<Door> = config.broker_listeners().into_iter().map(door).collect();
-        options(&config, &doors, 9645)
+        let bound_listeners: Vec<BoundListener> =
+            config.broker_listeners().into_iter().map(bound_listener).collect();
+        options(&config, &bound_listeners, 9645)
     }
 
     #[test]
-    fn without_logins_the_console_is_anybody() {
+    fn console_is_anonymous_without_sasl() {
         let options = options_of(&[]);
         assert_eq!(options.bootstrap, ("127.0.0.1".to_owned(), 9092));
         assert_eq!((&*options.advertised, options.requires_authentication()), ("kafka-1:9092", false));
@@ -215,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn where_clients_log_in_the_consoles_users_do_too() {
+    fn console_requires_authentication_if_clients_do() {
         let options = options_of(&[
             ("listeners", "PLAINTEXT://:9092,SASL_PLAINTEXT://:9093"),
             ("sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER,SCRAM-SHA-256"),

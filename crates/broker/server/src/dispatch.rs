@@ -28,15 +28,15 @@ use node::api::ApiSpec;
 use node::authorization::Authorization;
 use node::authorization::audit::AuditTrail;
 use node::context::{Origin, RequestContext, Resources, Scheduler, Usage, settle};
-use node::controller_channel::{AnswerHere, Caller};
+use node::controller_channel::{Caller, InProcessHandler};
 use protocol::{ApiKey, Decoder, RequestPrefix};
 use security::Principal;
 use tokio::time::Instant;
 
 use crate::api_table::ApiTable;
+use crate::authentication::Identified;
 use crate::broker::Broker;
 use crate::forwarding;
-use crate::login::Identified;
 
 /// Length of a frame's size prefix, in bytes.
 const FRAME_SIZE_LEN: usize = 4;
@@ -103,7 +103,7 @@ impl ClientService {
 
     /// Creates a service for in-process requests, which are handled as if on a controller listener. The
     /// node's own requests bypass authorization.
-    fn of_controller(broker: &Arc<Broker>, caller: Caller) -> Self {
+    fn for_controller(broker: &Arc<Broker>, caller: Caller) -> Self {
         let names = broker.node.config.get_list(keys::CONTROLLER_LISTENER_NAMES);
         let listener_name = names.first().map_or("", String::as_str);
         let account = Account::new(broker.node.connections.budget());
@@ -150,7 +150,7 @@ impl ClientService {
         if !is_inline {
             return Ok(self.defer(context, input, frame));
         }
-        let ending = Ending::of(&context, lane);
+        let completion = RequestCompletion::of(&context, lane);
         input.limit_budget(cost::INLINE_DECODED_BYTES_MAX);
         match handle(&self.broker.apis, context, input, &frame, self.peer) {
             // Decoding comes before any effect, so the request can start again.
@@ -159,7 +159,8 @@ impl ClientService {
                 Ok(self.defer(context, input, frame))
             }
             handled => {
-                Ok(ending.finish(&self.broker.node, handled.map_err(|error| not_understood(api_key, error))?))
+                Ok(completion
+                    .finish(&self.broker.node, handled.map_err(|error| decode_error(api_key, error))?))
             }
         }
     }
@@ -167,7 +168,8 @@ impl ClientService {
     /// Waits for the request's memory, and then handles it in the compute pool.
     fn defer(&self, context: RequestContext, input: Decoder, frame: Bytes) -> Reply {
         let (lane, bytes) = (cost::lane(frame.len()), cost::handler_bytes(frame.len()));
-        let (ending, apis, peer) = (Ending::of(&context, lane), Arc::clone(&self.broker.apis), self.peer);
+        let (completion, apis, peer) =
+            (RequestCompletion::of(&context, lane), Arc::clone(&self.broker.apis), self.peer);
         let deferred = async move {
             context.resources.hold(bytes).await;
             let api_key = context.api_key;
@@ -175,11 +177,11 @@ impl ClientService {
                 lane,
                 Box::pin(async move {
                     handle(&apis, context, input, &frame, peer)
-                        .unwrap_or_else(|error| Reply::Close(not_understood(api_key, error)))
+                        .unwrap_or_else(|error| Reply::Close(decode_error(api_key, error)))
                 }),
             )
         };
-        ending.finish(&self.broker.node, Reply::Deferred(Box::pin(deferred)))
+        completion.finish(&self.broker.node, Reply::Deferred(Box::pin(deferred)))
     }
 
     fn context(
@@ -250,7 +252,7 @@ fn handle(
     apis.route(context, input)
 }
 
-fn not_understood(api_key: ApiKey, error: protocol::Error) -> String {
+fn decode_error(api_key: ApiKey, error: protocol::Error) -> String {
     let remedy = match error {
         protocol::Error::Budget => ", or than ottla.memory.budget.bytes allows; split the request",
         _ => "",
@@ -259,13 +261,13 @@ fn not_understood(api_key: ApiKey, error: protocol::Error) -> String {
 }
 
 /// The state needed to finish a request after its handler has returned.
-struct Ending {
+struct RequestCompletion {
     scheduler: Scheduler,
     lane: Lane,
     stamp: RequestStamp,
 }
 
-impl Ending {
+impl RequestCompletion {
     fn of(context: &RequestContext, lane: Lane) -> Self {
         Self { scheduler: context.scheduler(), lane, stamp: context.stamp }
     }
@@ -290,10 +292,10 @@ impl Ending {
 #[derive(Debug)]
 pub(crate) struct InProcess(pub(crate) Weak<Broker>);
 
-impl AnswerHere for InProcess {
+impl InProcessHandler for InProcess {
     fn answer(&self, caller: Caller, request: Bytes) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
         let broker = self.0.upgrade();
-        Box::pin(async move { ClientService::of_controller(&broker?, caller).answer(request).await })
+        Box::pin(async move { ClientService::for_controller(&broker?, caller).answer(request).await })
     }
 }
 

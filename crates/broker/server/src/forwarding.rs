@@ -5,7 +5,7 @@
 //!        ◀────────────────────── the response, as it is ◀──────────────────┘
 //! ```
 //!
-//! While no controller is active, the client waits. After `FORWARD_MAX` this node runs the handler itself,
+//! While no controller is active, the client waits. After `FORWARD_TIMEOUT` this node runs the handler itself,
 //! which changes nothing: every controller command fails with NOT_CONTROLLER before it examines its entries,
 //! and the client retries. A client that exceeds its quota is throttled here, including for the throttle time
 //! that the controller reports.
@@ -26,12 +26,12 @@ use tokio::time::Instant;
 use crate::api_table::ApiTable;
 
 /// Below the clients' default request timeout of 30 s.
-const FORWARD_MAX: Duration = Duration::from_secs(25);
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(25);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Added to the retry interval for each KiB of the request, so that retries resend at most about 1 MiB a second.
 const RETRY_INTERVAL_PER_KIB: Duration = Duration::from_millis(1);
 /// APIs whose responses do not begin with `throttle_time_ms`.
-const THROTTLE_TIME_ELSEWHERE: [ApiKey; 4] = [
+const THROTTLE_TIME_NOT_FIRST: [ApiKey; 4] = [
     ApiKey::CreateDelegationToken,
     ApiKey::RenewDelegationToken,
     ApiKey::ExpireDelegationToken,
@@ -51,7 +51,7 @@ pub(crate) fn forward(
         if (steps.check_local)(&context, input.clone()).await {
             return settle(apis.route(context, input).ok()?).await;
         }
-        let deadline = Instant::now() + FORWARD_MAX;
+        let deadline = Instant::now() + FORWARD_TIMEOUT;
         let address = octets(peer);
         let retry_interval =
             RETRY_INTERVAL + RETRY_INTERVAL_PER_KIB * u32::try_from(frame.len() >> 10).unwrap_or(u32::MAX);
@@ -86,11 +86,11 @@ fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
     frame.extend_from_slice(answer);
     let mut muted_for = context.charge(frame.len());
     if let Some(at) = throttle_time_at(context.api_key, context.api_version)
-        && let Some(place) = frame.get_mut(at..).and_then(|rest| rest.first_chunk_mut::<4>())
+        && let Some(field) = frame.get_mut(at..).and_then(|rest| rest.first_chunk_mut::<4>())
     {
-        let said = u64::try_from(i32::from_be_bytes(*place)).unwrap_or(0);
-        muted_for = muted_for.max(Duration::from_millis(said));
-        *place = i32::try_from(muted_for.as_millis()).unwrap_or(i32::MAX).to_be_bytes();
+        let controller_ms = u64::try_from(i32::from_be_bytes(*field)).unwrap_or(0);
+        muted_for = muted_for.max(Duration::from_millis(controller_ms));
+        *field = i32::try_from(muted_for.as_millis()).unwrap_or(i32::MAX).to_be_bytes();
     }
     Some(context.response(frame.freeze(), muted_for))
 }
@@ -99,7 +99,7 @@ fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
 /// have tagged fields.
 fn throttle_time_at(api_key: ApiKey, api_version: i16) -> Option<usize> {
     let header_len = if api_key.response_header_version(api_version) == 0 { 4 } else { 5 };
-    (!THROTTLE_TIME_ELSEWHERE.contains(&api_key)).then_some(4 + header_len)
+    (!THROTTLE_TIME_NOT_FIRST.contains(&api_key)).then_some(4 + header_len)
 }
 
 fn octets(address: IpAddr) -> Vec<u8> {
@@ -133,7 +133,7 @@ mod tests {
                 let frame = out.into_bytes();
                 let written = frame.windows(4).position(|bytes| bytes == [1, 2, 3, 4]);
                 match throttle_time_at(api_key, version) {
-                    None => assert!(THROTTLE_TIME_ELSEWHERE.contains(&api_key)),
+                    None => assert!(THROTTLE_TIME_NOT_FIRST.contains(&api_key)),
                     at => assert_eq!(at, written, "{} {version}", M::NAME),
                 }
                 self.0 += 1;
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn the_throttle_time_of_every_forwarded_answer_is_found() {
+    fn throttle_time_is_located_in_every_forwarded_response() {
         let mut responses = Responses(0);
         visit(&mut responses);
         assert!(responses.0 > 20);

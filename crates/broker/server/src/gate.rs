@@ -7,7 +7,7 @@ mod manual;
 mod refusals;
 
 use network::connection::Reply;
-use node::authorization::{Right, Without, rights};
+use node::authorization::{OnDenial, Permission, permissions};
 use node::context::RequestContext;
 use protocol::messages::{
     add_offsets_to_txn::AddOffsetsToTxnRequest, add_partitions_to_txn::AddPartitionsToTxnRequest,
@@ -53,9 +53,9 @@ macro_rules! gate {
         #[cfg(test)]
         const APIS: &[ApiKey] = &[$(ApiKey::$api,)*];
 
-        fn ask_for(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<Reply>> {
+        fn authorize_request(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<Reply>> {
             match context.api_key {
-                $(ApiKey::$api => ask::<$request>(context, input),)*
+                $(ApiKey::$api => authorize_as::<$request>(context, input),)*
                 _ => Ok(None),
             }
         }
@@ -124,40 +124,46 @@ gate! {
 /// # Errors
 /// When the request cannot be decoded.
 pub(super) fn refuse(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<Reply>> {
-    if context.is_unwatched() {
+    if context.skips_authorization_and_audit() {
         return Ok(None);
     }
     match context.api_key {
         // Brokers serve these to any client, and authorize each topic or piece of cluster information
         // separately.
         ApiKey::Fetch | ApiKey::DescribeCluster if !context.on_controller => Ok(None),
-        _ => ask_for(context, input),
+        _ => authorize_request(context, input),
     }
 }
 
-fn ask<Q: Refusable>(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<Reply>> {
+fn authorize_as<Q: Refusable>(
+    context: &RequestContext,
+    input: &Decoder,
+) -> protocol::wire::Result<Option<Reply>> {
     let request: Q = context.decode(input.clone())?;
     let resources = request.resources(context.api_version);
-    let lacking = resources.into_iter().find(|(kind, name)| !has_right(context, *kind, name));
+    let lacking = resources.into_iter().find(|(kind, name)| !has_permission(context, *kind, name));
     Ok(lacking.map(|(kind, _)| {
-        let operation =
-            needed(context.api_key, kind).next_back().map_or(Operation::All, |right| right.operation);
+        let operation = needed(context.api_key, kind)
+            .next_back()
+            .map_or(Operation::All, |permission| permission.operation);
         let denied = Denied::new(context.api_key, operation, kind);
         context.reply(&request.refused(context.api_version, &denied))
     }))
 }
 
 /// Returns the request-level permissions for a resource type. Any one of them suffices.
-fn needed(api: ApiKey, kind: ResourceType) -> impl DoubleEndedIterator<Item = &'static Right> {
-    rights(api).iter().filter(move |right| right.resource_type == kind && right.without == Without::Refused)
+fn needed(api: ApiKey, kind: ResourceType) -> impl DoubleEndedIterator<Item = &'static Permission> {
+    permissions(api).iter().filter(move |permission| {
+        permission.resource_type == kind && permission.on_denial == OnDenial::Refused
+    })
 }
 
-fn has_right(context: &RequestContext, kind: ResourceType, name: &str) -> bool {
+fn has_permission(context: &RequestContext, kind: ResourceType, name: &str) -> bool {
     let mut needed = needed(context.api_key, kind);
     let Some(last) = needed.next_back() else { return false };
     // Write permission on any topic implies IdempotentWrite.
-    let may_write = || last.operation == Operation::IdempotentWrite && context.may_write_somewhere();
-    needed.any(|right| context.may_quietly(right.operation, kind, name))
+    let may_write = || last.operation == Operation::IdempotentWrite && context.may_write_any_topic();
+    needed.any(|permission| context.may_quietly(permission.operation, kind, name))
         || may_write()
         || context.may_also(last.operation, kind, name)
 }
@@ -174,18 +180,20 @@ mod tests {
         [ApiKey::Produce, ApiKey::FindCoordinator, ApiKey::CreateDelegationToken];
 
     #[test]
-    fn every_right_on_a_whole_request_is_asked_for() {
-        let is_refused = |api: &ApiKey| rights(*api).iter().any(|right| right.without == Without::Refused);
+    fn every_request_level_permission_is_checked() {
+        let is_refused = |api: &ApiKey| {
+            permissions(*api).iter().any(|permission| permission.on_denial == OnDenial::Refused)
+        };
         let served = ApiKey::ALL.iter().copied().filter(|api| is_served(*api));
         let needed: BTreeSet<ApiKey> = served.filter(is_refused).collect();
-        let asked: BTreeSet<ApiKey> = APIS.iter().copied().chain(IN_HANDLERS).collect();
-        let forgotten: Vec<_> = needed.difference(&asked).collect();
+        let requested: BTreeSet<ApiKey> = APIS.iter().copied().chain(IN_HANDLERS).collect();
+        let forgotten: Vec<_> = needed.difference(&requested).collect();
         assert!(forgotten.is_empty(), "{forgotten:?}");
         assert!(APIS.iter().all(is_refused), "the table has such a right for each");
     }
 
     #[test]
-    fn cve_2026_41115_who_describes_a_consumer_group_needs_describe() {
+    fn cve_2026_41115_consumer_group_describe_requires_describe() {
         for api in [ApiKey::ConsumerGroupDescribe, ApiKey::DescribeGroups, ApiKey::ShareGroupDescribe] {
             let operation = node::authorization::operation_on(api, ResourceType::Group);
             assert_eq!(operation, Some(Operation::Describe), "{}", api.name());

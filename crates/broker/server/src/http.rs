@@ -91,9 +91,9 @@ pub(crate) async fn listen(
     config: &Config,
     key: &'static str,
     served: &str,
-    place: Option<(String, u16)>,
+    bind_address: Option<(String, u16)>,
 ) -> Result<Option<(TcpListener, SocketAddr)>, HttpBindError> {
-    let Some((host, port)) = place else { return Ok(None) };
+    let Some((host, port)) = bind_address else { return Ok(None) };
     let address = host_and_port(&host, port);
     match open(&host, port).await {
         Ok(opened) => Ok(Some(opened)),

@@ -2,6 +2,7 @@
 //! other crates, and `services.rs` lists them.
 
 mod api_table;
+mod authentication;
 mod banner;
 mod broker;
 mod console;
@@ -10,6 +11,5 @@ mod forwarding;
 mod gate;
 mod handlers;
 pub mod http;
-mod login;
 mod services;
 pub mod start;

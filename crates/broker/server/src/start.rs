@@ -7,18 +7,18 @@
 //!         ─▶ logs closed and marked clean ─▶ controller stopped
 //! ```
 
+mod components;
 mod controller_options;
 mod controller_service;
+mod hostname;
 mod joining;
 mod listening;
 mod obstacles;
-mod opened;
-mod own_name;
 mod quorum_probe;
 mod runtimes;
 mod stopping;
 mod systemd;
-mod taking_over;
+mod takeover;
 #[cfg(test)]
 pub(crate) mod test_node;
 
@@ -40,15 +40,15 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::banner::{ReadyInfo, announce_ready};
-use crate::console::{ConsoleListener, Door};
+use crate::console::{BoundListener, ConsoleListener};
 use crate::http::{HttpBindError, HttpServer};
+use components::{NodeComponents, open};
 use joining::join;
-use listening::{Bound, accept_brokers, accept_controllers, bind_all};
+use listening::{BoundSocket, accept_brokers, accept_controllers, bind_all};
 pub use obstacles::{Inspection, inspect};
-use opened::{Opened, open};
 pub use quorum_probe::active_controller;
 use runtimes::Runtimes;
-use stopping::{CLOSE_MAX, shut_down, stop_signal};
+use stopping::{CLOSE_TIMEOUT, shut_down, stop_signal};
 
 /// The reason why the broker failed to start or had to stop.
 #[derive(Debug, thiserror::Error)]
@@ -99,7 +99,7 @@ pub fn run_embedded(config: Config, embedding: &Embedding) -> Result<(), StartEr
 fn run_node(config: Config, embedding: Option<&Embedding>) -> Result<(), StartError> {
     let runtimes = Runtimes::new()?;
     let served = runtimes.serving.block_on(serve(config, runtimes.control.handle(), embedding));
-    runtimes.shut_down(CLOSE_MAX);
+    runtimes.shut_down(CLOSE_TIMEOUT);
     served
 }
 
@@ -113,39 +113,39 @@ async fn serve(config: Config, control: &Handle, embedding: Option<&Embedding>) 
         None => Either::Right(stop_signal()?),
     };
     tokio::pin!(stop);
-    let opened = tokio::select! {
-        opened = open(&config, &listeners, control) => opened?,
+    let components = tokio::select! {
+        components = open(&config, &listeners, control) => components?,
         () = &mut stop => return Ok(()),
     };
     let connections = TaskTracker::new();
     let (controllers, brokers): (Vec<_>, Vec<_>) =
-        listeners.into_iter().partition(|bound| bound.of_controller);
+        listeners.into_iter().partition(|bound| bound.is_for_controller);
     let shown = if config.has_role(BROKER) { &brokers } else { &controllers };
-    let mut ready = ready_info(&opened, shown, http.as_ref(), console.as_ref());
+    let mut ready = ready_info(&components, shown, http.as_ref(), console.as_ref());
     let serving = {
         let _control = control.enter();
-        accept_controllers(&opened.ports(), controllers, &connections)?
+        accept_controllers(&components.listener_context(), controllers, &connections)?
     };
-    let gatekeeper = opened.gatekeeper.clone();
+    let authenticator = components.authenticator.clone();
     let broker = tokio::select! {
-        broker = join(opened.clone(), &brokers) => broker?,
-        reason = controller_failure(&opened.controller) => return Err(StartError::Failed(reason)),
-        () = gatekeeper.clone().renew_meanwhile() => return Ok(()),
+        broker = join(components.clone(), &brokers) => broker?,
+        reason = controller_failure(&components.controller) => return Err(StartError::Failed(reason)),
+        () = authenticator.clone().reload_before_join() => return Ok(()),
         () = &mut stop => {
-            opened.shutdown.cancel();
-            opened.controller.shutdown().await;
+            components.shutdown.cancel();
+            components.controller.shutdown().await;
             return Ok(());
         }
     };
-    let doors = brokers.iter().map(door).collect();
-    accept_brokers(&broker, &gatekeeper, brokers, &connections)?;
+    let bound_listeners = brokers.iter().map(bound_listener).collect();
+    accept_brokers(&broker, &authenticator, brokers, &connections)?;
     // The console presents a listener's certificate, and those are loaded by now.
     if let Some(console) = console {
-        console.serve(Arc::clone(&broker.node.live), doors);
+        console.serve(Arc::clone(&broker.node.live), bound_listeners);
     }
     serving.get_or_init(|| Arc::clone(&broker));
     let shutdown = broker.node.shutdown.clone();
-    task::spawn(async move { shutdown.run_until_cancelled(gatekeeper.renew_certificates()).await });
+    task::spawn(async move { shutdown.run_until_cancelled(authenticator.reload_certificates()).await });
     broker.run(&Tasks { control: control.clone(), tracker: connections.clone() });
     if let Some(http) = &http {
         http.serving(&broker.services.monitoring);
@@ -171,7 +171,7 @@ fn report_ready(ready: ReadyInfo, embedding: Option<&Embedding>) {
         drop(embedding.ready.send(ready.addresses));
     } else {
         announce_ready(&ready);
-        systemd::tell(systemd::READY);
+        systemd::report_state(systemd::READY);
     }
 }
 
@@ -186,18 +186,23 @@ async fn controller_failure(controller: &Controller) -> String {
     }
 }
 
-fn door(bound: &Bound) -> Door {
-    let Bound { name, address, endpoint, .. } = bound;
-    Door { name: Arc::clone(name), address: *address, host: Arc::clone(&endpoint.host), port: endpoint.port }
+fn bound_listener(bound: &BoundSocket) -> BoundListener {
+    let BoundSocket { name, address, endpoint, .. } = bound;
+    BoundListener {
+        name: Arc::clone(name),
+        address: *address,
+        host: Arc::clone(&endpoint.host),
+        port: endpoint.port,
+    }
 }
 
 fn ready_info(
-    opened: &Opened,
-    listeners: &[Bound],
+    components: &NodeComponents,
+    listeners: &[BoundSocket],
     http: Option<&HttpServer>,
     console: Option<&ConsoleListener>,
 ) -> ReadyInfo {
-    let every_message = opened.config.get_long(keys::LOG_FLUSH_INTERVAL_MESSAGES) == 1;
+    let every_message = components.config.get_long(keys::LOG_FLUSH_INTERVAL_MESSAGES) == 1;
     let durability = if every_message { "acks=all is fsynced" } else { "acks=all is in the page cache" };
     ReadyInfo {
         addresses: listeners.iter().map(|bound| bound.address.to_string()).collect(),
@@ -207,10 +212,10 @@ fn ready_info(
             .collect(),
         metrics: http.map(|http| format!("http://{}/metrics", http.address())),
         console: console.map(ConsoleListener::url),
-        data_dir: opened.log_manager.dirs().first().map(|dir| dir.path().to_owned()).unwrap_or_default(),
-        cluster_id: opened.log_manager.cluster_id().to_owned(),
-        node_id: opened.config.node_id(),
-        is_broker: opened.config.has_role(BROKER),
+        data_dir: components.log_manager.dirs().first().map(|dir| dir.path().to_owned()).unwrap_or_default(),
+        cluster_id: components.log_manager.cluster_id().to_owned(),
+        node_id: components.config.node_id(),
+        is_broker: components.config.has_role(BROKER),
         durability: durability.to_owned(),
         started_in_ms: 0,
     }

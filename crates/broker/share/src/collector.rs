@@ -32,12 +32,12 @@ fn collect_partitions(service: &Share, families: &mut Families) {
     for (group, partitions) in shares.groups() {
         let (mut in_flight, mut acquired) = (0, 0);
         for partition in partitions {
-            let of_partition = partition.in_flight();
-            in_flight += of_partition.0;
-            acquired += of_partition.1;
+            let partition_counts = partition.in_flight();
+            in_flight += partition_counts.0;
+            acquired += partition_counts.1;
             let id = partition.partition.id();
             let labels = [&*group.id, &*id.topic, &*id.partition.to_string()];
-            families.set(catalog::SHARE_IN_FLIGHT, &labels, of_partition.0);
+            families.set(catalog::SHARE_IN_FLIGHT, &labels, partition_counts.0);
         }
         families.set(catalog::SHARE_IN_FLIGHT, &[&group.id], in_flight);
         families.set(catalog::SHARE_ACQUIRED, &[&group.id], acquired);

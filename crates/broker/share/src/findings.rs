@@ -5,7 +5,7 @@ use node::service::RECENT;
 
 use crate::Share;
 
-pub(crate) fn of_dead_letters(service: &Share) -> Vec<Finding> {
+pub(crate) fn dead_letter_findings(service: &Share) -> Vec<Finding> {
     let mut findings = Vec::new();
     for status in service.dead_letters.status() {
         let (group, subject) = (&status.group_id, format!("group {}", status.group_id));

@@ -26,7 +26,7 @@ use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
-use node::shards::{self, Places};
+use node::shards::{self, ShardLoader};
 
 use collector::ShareCollector;
 use dead_letters::DeadLetters;
@@ -52,7 +52,7 @@ impl Share {
     #[must_use]
     pub fn new(node: &Arc<Node>, groups: &Groups) -> Arc<Self> {
         let Node { config, live, replicas, controller_channel: channel, .. } = &**node;
-        let coordinator = Arc::new(ShareCoordinator::new(config, Places::of(node), Arc::clone(live)));
+        let coordinator = Arc::new(ShareCoordinator::new(config, ShardLoader::of(node), Arc::clone(live)));
         let states =
             ShareStates::new(config, Arc::clone(&coordinator), Arc::clone(live), Arc::clone(channel));
         let dead_letters = DeadLetters::new(Arc::clone(live), Arc::clone(replicas), Arc::clone(channel));
@@ -106,7 +106,7 @@ impl Service for Share {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        findings::of_dead_letters(self)
+        findings::dead_letter_findings(self)
     }
 
     fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {

@@ -21,13 +21,13 @@ use node::clock;
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
 use node::shards::placement::partition_of;
-use node::shards::{self, Places};
+use node::shards::{self, ShardLoader};
 use node::topics::SHARE_GROUP_STATE;
 use tokio::sync::Semaphore;
 
 #[derive(Debug)]
 pub struct ShareCoordinator {
-    places: Places,
+    shard_loader: ShardLoader,
     runtime: Arc<Runtime<ShareShard>>,
     shard_config: ShareConfig,
     live: Arc<LiveConfigs>,
@@ -63,7 +63,7 @@ impl ShareHost for Topics {
 
 impl ShareCoordinator {
     #[must_use]
-    pub fn new(config: &Config, places: Places, live: Arc<LiveConfigs>) -> Self {
+    pub fn new(config: &Config, shard_loader: ShardLoader, live: Arc<LiveConfigs>) -> Self {
         let replication_factor = config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR);
         let topic = StateTopicConfig {
             partitions: config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS),
@@ -76,7 +76,7 @@ impl ShareCoordinator {
         let codec = codec.and_then(Compression::from_id).unwrap_or_default();
         let ms = |key| u64::try_from(config.get_int(key)).unwrap_or(0);
         Self {
-            places,
+            shard_loader,
             runtime: Arc::new(Runtime::new(SHARE_GROUP_STATE, codec)),
             shard_config: shard_config(config),
             live,
@@ -186,7 +186,7 @@ impl ShareCoordinator {
     fn follow(&self, topic: &TopicImage) {
         self.partition_count.store(count(topic), Ordering::Relaxed);
         let shard = |_| ShareShard::new(self.shard_config.clone(), Box::new(Topics(Arc::clone(&self.live))));
-        self.places.follow(topic, &self.runtime, shard, |_| ());
+        self.shard_loader.follow(topic, &self.runtime, shard, |_| ());
     }
 
     /// Deletes the share state of topics that can no longer be undeleted. Does not wait for the result. A

@@ -22,7 +22,7 @@ use crate::Share;
 pub(crate) use initializing::Initializing;
 
 /// Number of concurrent state requests for one group.
-const AT_ONCE: usize = 32;
+const CONCURRENCY_MAX: usize = 32;
 
 /// Outcome for each state, by topic id and partition.
 pub(crate) type Outcomes<T> = BTreeMap<(Uuid, i32), Result<T, ApiError>>;
@@ -75,7 +75,7 @@ impl Share {
             tracing::warn!(group_id = &*group_id, %error, "failed to initialize share partitions");
         }
         if !outcomes.is_empty() {
-            self.tell_share_group(&group_id, ShareStatesRequest::Initialized { initialized, failed }).await;
+            self.notify_share_group(&group_id, ShareStatesRequest::Initialized { initialized, failed }).await;
         }
         outcomes
     }
@@ -98,15 +98,15 @@ impl Share {
         });
         let mut topics: BTreeMap<Uuid, Result<(), ApiError>> = BTreeMap::new();
         for ((topic_id, _), outcome) in gather(delete).await {
-            let of_topic = topics.entry(topic_id).or_insert(Ok(()));
-            if of_topic.is_ok() {
-                *of_topic = outcome;
+            let topic_entry = topics.entry(topic_id).or_insert(Ok(()));
+            if topic_entry.is_ok() {
+                *topic_entry = outcome;
             }
         }
         let gone: Vec<Uuid> =
             topics.iter().filter(|(_, outcome)| outcome.is_ok()).map(|(topic_id, _)| *topic_id).collect();
         if !gone.is_empty() {
-            self.tell_share_group(&group_id, ShareStatesRequest::Deleted(gone)).await;
+            self.notify_share_group(&group_id, ShareStatesRequest::Deleted(gone)).await;
         }
         topics
     }
@@ -134,10 +134,10 @@ impl Share {
     }
 
     /// Notifies the group. If it has moved to another coordinator, it repeats its request after a while.
-    async fn tell_share_group(&self, group_id: &str, request: ShareStatesRequest) {
+    async fn notify_share_group(&self, group_id: &str, request: ShareStatesRequest) {
         let request = GroupRequest::ShareStates { group_id: Str::from(group_id), request };
-        let told = self.groups.submit(group_id, request).outcome(self.groups.commit_timeout_ms()).await;
-        match told {
+        let notified = self.groups.submit(group_id, request).outcome(self.groups.commit_timeout_ms()).await;
+        match notified {
             Ok(GroupResponse::ShareStates(ShareStatesResponse::Done)) => {}
             Ok(other) => tracing::error!(?other, "internal error: unexpected group coordinator response"),
             Err(ErrorCode::NotCoordinator) => {}
@@ -165,7 +165,7 @@ fn key(group_id: &Arc<str>, topic_id: Uuid, partition: i32) -> SharePartitionKey
 }
 
 async fn gather<T>(
-    asked: impl Iterator<Item = impl Future<Output = ((Uuid, i32), Result<T, ApiError>)>>,
+    requested: impl Iterator<Item = impl Future<Output = ((Uuid, i32), Result<T, ApiError>)>>,
 ) -> Outcomes<T> {
-    stream::iter(asked).buffer_unordered(AT_ONCE).collect().await
+    stream::iter(requested).buffer_unordered(CONCURRENCY_MAX).collect().await
 }

@@ -4,13 +4,13 @@
 //! ends, when leadership moves, or when the share coordinator reports that the group's state has been
 //! replaced. Lock order: a session, the groups, a share partition, the saved retry delays.
 
-mod alarm;
 mod group;
 mod group_partition;
 mod queue;
 mod retry_delays;
 mod sessions;
 mod settings;
+mod timer;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -29,14 +29,16 @@ use tokio::time::Instant;
 
 use crate::dead_letters::DeadLetters;
 use crate::share_states::ShareStates;
-use alarm::Alarm;
 pub(crate) use group::{AcknowledgementCounters, ShareGroup};
-use group_partition::Host;
-pub(crate) use group_partition::{Acknowledged, Acquired, Asked, GroupPartition, Records, Seen};
+use group_partition::SharedServices;
+pub(crate) use group_partition::{
+    Acknowledged, AcquireRequest, Acquired, GroupPartition, ObservedState, Records,
+};
 use retry_delays::RetryDelays;
-use sessions::{GroupSessions, OfMember};
+use sessions::{GroupSessions, MemberSession};
 pub(crate) use sessions::{PartitionKey, ShareSession, Stage};
 use settings::ShareSettings;
+use timer::TimerQueue;
 
 #[derive(Debug)]
 pub(crate) struct SharePartitions {
@@ -44,7 +46,7 @@ pub(crate) struct SharePartitions {
     replicas: Arc<ReplicaManager>,
     /// `group.share.max.share.sessions`
     sessions_max: usize,
-    alarm: Arc<Alarm<Due>>,
+    timer: Arc<TimerQueue<TimerTarget>>,
     retry_delays: Arc<RetryDelays>,
     groups: Mutex<Groups>,
     pub acknowledgements: AcknowledgementCounters,
@@ -52,7 +54,7 @@ pub(crate) struct SharePartitions {
 
 /// The target of a timer.
 #[derive(Debug)]
-enum Due {
+enum TimerTarget {
     Partition(Weak<GroupPartition>),
     /// A group whose last session ended while writes were still pending.
     Group(Arc<str>),
@@ -63,7 +65,7 @@ const CLOSE_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Debug, Default)]
 struct Groups {
-    by_id: HashMap<Arc<str>, Known>,
+    by_id: HashMap<Arc<str>, GroupEntry>,
     /// The members that have a session on each connection.
     by_connection: HashMap<u64, Vec<MemberKey>>,
     session_count: usize,
@@ -73,7 +75,7 @@ struct Groups {
 type MemberKey = (Arc<str>, Arc<str>);
 
 #[derive(Debug)]
-struct Known {
+struct GroupEntry {
     group: Arc<ShareGroup>,
     sessions: GroupSessions,
     partitions: HashMap<PartitionKey, Arc<GroupPartition>>,
@@ -95,7 +97,7 @@ impl SharePartitions {
             live: Arc::clone(live),
             replicas: Arc::clone(replicas),
             sessions_max,
-            alarm: Arc::default(),
+            timer: Arc::default(),
             retry_delays: Arc::default(),
             groups: Mutex::default(),
             acknowledgements: AcknowledgementCounters::default(),
@@ -120,7 +122,7 @@ impl SharePartitions {
             let id: Arc<str> = Arc::from(group_id);
             let group = ShareGroup::new(Arc::clone(&id), ShareSettings::of(&self.live, group_id));
             let (sessions, partitions) = (GroupSessions::default(), HashMap::new());
-            groups.by_id.insert(id, Known { group: Arc::new(group), sessions, partitions });
+            groups.by_id.insert(id, GroupEntry { group: Arc::new(group), sessions, partitions });
         }
         let Some(known) = groups.by_id.get_mut(group_id) else {
             return Err(ErrorCode::UnknownServerError);
@@ -147,14 +149,14 @@ impl SharePartitions {
     ///
     /// # Errors
     /// `SHARE_SESSION_NOT_FOUND`, `INVALID_SHARE_SESSION_EPOCH`
-    pub(crate) fn go_on(
+    pub(crate) fn continue_session(
         &self,
         (group_id, member_id): (&str, &str),
         epoch: i32,
     ) -> Result<Membership, ErrorCode> {
         let mut groups = self.groups.lock();
         let known = groups.by_id.get_mut(group_id).ok_or(ErrorCode::ShareSessionNotFound)?;
-        let session = known.sessions.go_on(member_id, epoch)?;
+        let session = known.sessions.continue_session(member_id, epoch)?;
         Ok(known.membership(session))
     }
 
@@ -176,7 +178,7 @@ impl SharePartitions {
     fn release(&self, group_id: &str, member_id: &str, ended: Option<Arc<Mutex<ShareSession>>>) {
         let Some(ended) = ended else { return };
         let mut ended = ended.lock();
-        ended.is_over = true;
+        ended.has_ended = true;
         ended.open_partitions().for_each(|partition| partition.release(Instant::now(), member_id));
         drop(ended);
         self.close_if_empty(group_id);
@@ -185,7 +187,7 @@ impl SharePartitions {
     fn close_if_empty(&self, group_id: &str) {
         let left = self.groups.lock().close_if_empty(group_id);
         if let Some(group_id) = left {
-            self.alarm.set(Instant::now() + CLOSE_INTERVAL, Due::Group(group_id));
+            self.timer.set(Instant::now() + CLOSE_INTERVAL, TimerTarget::Group(group_id));
         }
     }
 
@@ -208,11 +210,11 @@ impl SharePartitions {
         if leader != Some(self.node_id()) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
-        let host = Host {
+        let host = SharedServices {
             states: Arc::clone(states),
             dead_letters: Arc::clone(dead_letters),
             reader: Arc::clone(reader),
-            alarm: Arc::clone(&self.alarm),
+            timer: Arc::clone(&self.timer),
             retry_delays: Arc::clone(&self.retry_delays),
             runtime: Handle::current(),
         };
@@ -272,17 +274,17 @@ impl SharePartitions {
             }
         }
         drop(groups);
-        closed.into_iter().for_each(|(partition, told)| partition.close(Some(told)));
+        closed.into_iter().for_each(|(partition, member_error)| partition.close(Some(member_error)));
     }
 
     /// Runs the timers, which release records whose locks have expired. Never returns.
     pub(crate) async fn run_timers(self: Arc<Self>) {
         loop {
-            match self.alarm.next().await {
-                Due::Partition(partition) => {
+            match self.timer.next().await {
+                TimerTarget::Partition(partition) => {
                     partition.upgrade().into_iter().for_each(|it| it.expire(Instant::now()));
                 }
-                Due::Group(group_id) => self.close_if_empty(&group_id),
+                TimerTarget::Group(group_id) => self.close_if_empty(&group_id),
             }
         }
     }
@@ -341,27 +343,27 @@ impl Groups {
         None
     }
 
-    /// Removes the share partitions of a topic for which `told` returns an error for members. Close them only
+    /// Removes the share partitions of a topic for which `member_error` returns an error for members. Close them only
     /// after unlocking the groups, because closing may wait for the log.
     fn take(
         &mut self,
         topic_id: Uuid,
-        told: impl Fn(i32, &GroupPartition) -> Option<ErrorCode>,
+        member_error: impl Fn(i32, &GroupPartition) -> Option<ErrorCode>,
     ) -> Vec<(Arc<GroupPartition>, ErrorCode)> {
         let mut taken = Vec::new();
         for known in self.by_id.values_mut() {
             known.partitions.retain(|(of, index), partition| {
-                let told = if *of == topic_id { told(*index, partition) } else { None };
-                taken.extend(told.map(|told| (Arc::clone(partition), told)));
-                told.is_none()
+                let member_error = if *of == topic_id { member_error(*index, partition) } else { None };
+                taken.extend(member_error.map(|member_error| (Arc::clone(partition), member_error)));
+                member_error.is_none()
             });
         }
         taken
     }
 }
 
-impl Known {
-    fn membership(&self, (member_id, session): OfMember) -> Membership {
+impl GroupEntry {
+    fn membership(&self, (member_id, session): MemberSession) -> Membership {
         Membership { group: Arc::clone(&self.group), member_id, session }
     }
 

@@ -22,16 +22,16 @@ use protocol::messages::{
 use tokio::time::Instant;
 
 use crate::share_coordinator::ShareCoordinator;
-use api::{Answer, AskedPartition as _, Said};
+use api::{Answer, PartitionRequest as _, StateReply};
 use remote::{Remote, RemoteApi};
 
 /// Time for which attempts are retried. The last attempt may end later.
-const ASK_MAX: Duration = Duration::from_secs(15);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(15);
 /// Initial backoff between attempts; it doubles.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// Time allowed for another broker's response, in addition to its replication timeout.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+const RESPONSE_MARGIN: Duration = Duration::from_secs(5);
 
 /// Routes requests to a share partition's coordinator, and retries while the coordinator changes.
 #[derive(Debug)]
@@ -51,7 +51,7 @@ impl ShareStates {
         live: Arc<LiveConfigs>,
         controller: Arc<ControllerChannel>,
     ) -> Self {
-        let timeout = Duration::from_millis(coordinator.write_timeout_ms()).saturating_add(ANSWER_MAX);
+        let timeout = Duration::from_millis(coordinator.write_timeout_ms()).saturating_add(RESPONSE_MARGIN);
         let (node_id, remote) = (BrokerId(config.node_id()), Remote::new(&live, timeout));
         Self { node_id, coordinator, live, controller, remote }
     }
@@ -67,13 +67,13 @@ impl ShareStates {
         state_epoch: i32,
         start_offset: Option<Offset>,
     ) -> Result<(), ApiError> {
-        let asked = initialize::PartitionData {
+        let requested = initialize::PartitionData {
             partition: key.partition,
             state_epoch,
             start_offset: start_offset.unwrap_or(Offset::NONE).0,
             unknown_tags: UnknownTags::default(),
         };
-        self.ask::<initialize::InitializeShareGroupStateRequest>(key, asked).await.map(drop)
+        self.ask::<initialize::InitializeShareGroupStateRequest>(key, requested).await.map(drop)
     }
 
     /// Reads the state for the partition's leader, and fences writes by earlier leaders. The epoch, start
@@ -87,25 +87,26 @@ impl ShareStates {
         leader_epoch: LeaderEpoch,
     ) -> Result<ShareState, ApiError> {
         let (partition, unknown_tags) = (key.partition, UnknownTags::default());
-        let asked = read::PartitionData { partition, leader_epoch: leader_epoch.0, unknown_tags };
-        match self.ask::<read::ReadShareGroupStateRequest>(key, asked).await? {
-            Said::State(state) => Ok(state),
-            other => Err(not_asked(&other)),
+        let requested = read::PartitionData { partition, leader_epoch: leader_epoch.0, unknown_tags };
+        match self.ask::<read::ReadShareGroupStateRequest>(key, requested).await? {
+            StateReply::State(state) => Ok(state),
+            other => Err(unexpected_reply(&other)),
         }
     }
 
     /// # Errors
     /// See [`Self::initialize`]. After an error, the write may or may not have been applied.
     pub(crate) async fn write(&self, key: &SharePartitionKey, write: &WriteState) -> Result<(), ApiError> {
-        let asked = partitions::write_of(key.partition, write);
-        self.ask::<write::WriteShareGroupStateRequest>(key, asked).await.map(drop)
+        let requested = partitions::write_of(key.partition, write);
+        self.ask::<write::WriteShareGroupStateRequest>(key, requested).await.map(drop)
     }
 
     /// # Errors
     /// See [`Self::initialize`].
     pub(crate) async fn delete(&self, key: &SharePartitionKey) -> Result<(), ApiError> {
-        let asked = delete::PartitionData { partition: key.partition, unknown_tags: UnknownTags::default() };
-        self.ask::<delete::DeleteShareGroupStateRequest>(key, asked).await.map(drop)
+        let requested =
+            delete::PartitionData { partition: key.partition, unknown_tags: UnknownTags::default() };
+        self.ask::<delete::DeleteShareGroupStateRequest>(key, requested).await.map(drop)
     }
 
     /// Reads the group's position without fencing any leader.
@@ -115,20 +116,20 @@ impl ShareStates {
     pub(crate) async fn read_summary(&self, key: &SharePartitionKey) -> Result<StateSummary, ApiError> {
         // Kafka's coordinator also ignores the leader epoch here.
         let (partition, unknown_tags) = (key.partition, UnknownTags::default());
-        let asked = read_summary::PartitionData { partition, leader_epoch: 0, unknown_tags };
-        match self.ask::<read_summary::ReadShareGroupStateSummaryRequest>(key, asked).await? {
-            Said::Summary(summary) => Ok(summary),
-            other => Err(not_asked(&other)),
+        let requested = read_summary::PartitionData { partition, leader_epoch: 0, unknown_tags };
+        match self.ask::<read_summary::ReadShareGroupStateSummaryRequest>(key, requested).await? {
+            StateReply::Summary(summary) => Ok(summary),
+            other => Err(unexpected_reply(&other)),
         }
     }
 
     /// Retries while the coordinator moves, loads or waits for its replicas. A request may be executed twice,
     /// which is harmless.
-    async fn ask<Q: RemoteApi>(&self, key: &SharePartitionKey, asked: Q::Partition) -> Answer {
-        let deadline = Instant::now() + ASK_MAX;
+    async fn ask<Q: RemoteApi>(&self, key: &SharePartitionKey, requested: Q::Partition) -> Answer {
+        let deadline = Instant::now() + RETRY_TIMEOUT;
         let mut backoff = BACKOFF_MIN;
         loop {
-            let error = match self.attempt::<Q>(key, asked.clone()).await {
+            let error = match self.attempt::<Q>(key, requested.clone()).await {
                 Err(error) if self.is_transient(key, error.code) => error,
                 done => return done,
             };
@@ -141,7 +142,7 @@ impl ShareStates {
         }
     }
 
-    async fn attempt<Q: RemoteApi>(&self, key: &SharePartitionKey, asked: Q::Partition) -> Answer {
+    async fn attempt<Q: RemoteApi>(&self, key: &SharePartitionKey, requested: Q::Partition) -> Answer {
         if self.live.image().topic(SHARE_GROUP_STATE).is_none() {
             self.coordinator.create_topic(&self.controller).await.map_err(|error| {
                 let message = format!("failed to create {SHARE_GROUP_STATE}: {error}");
@@ -153,11 +154,11 @@ impl ShareStates {
             return Err(ErrorCode::CoordinatorNotAvailable.into());
         };
         if leader != self.node_id {
-            return self.remote.ask::<Q>((&image, leader), (key.clone(), asked)).await;
+            return self.remote.ask::<Q>((&image, leader), (key.clone(), requested)).await;
         }
-        let submitted = self.coordinator.submit(key, asked.request(key.clone())?);
+        let submitted = self.coordinator.submit(key, requested.request(key.clone())?);
         let response = submitted.outcome(self.coordinator.write_timeout_ms()).await?;
-        Said::of(response).unwrap_or_else(|| Err(ErrorCode::UnknownServerError.into()))
+        StateReply::of(response).unwrap_or_else(|| Err(ErrorCode::UnknownServerError.into()))
     }
 
     /// Returns whether a retry may succeed.
@@ -177,7 +178,7 @@ impl ShareStates {
     }
 }
 
-fn not_asked(said: &Said) -> ApiError {
+fn unexpected_reply(said: &StateReply) -> ApiError {
     tracing::error!(?said, "internal error: unexpected share coordinator response");
     ErrorCode::UnknownServerError.into()
 }

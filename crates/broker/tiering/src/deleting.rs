@@ -74,11 +74,11 @@ impl Tiering {
             custom_metadata: None,
         };
         self.write(&node.config, id, RemoteEvent::Update(update)).await?;
-        let is_there = move |known: &RemotePartition| match state {
-            SegmentState::DeleteFinished => !known.is_known(segment_id),
-            _ => known.segments().iter().any(|it| it.id == segment_id && it.state == state),
+        let topic_exists = move |remote_state: &RemotePartition| match state {
+            SegmentState::DeleteFinished => !remote_state.is_known(segment_id),
+            _ => remote_state.segments().iter().any(|it| it.id == segment_id && it.state == state),
         };
-        if self.known.wait_until((id.topic_id, id.partition), is_there).await {
+        if self.remote_state.wait_until((id.topic_id, id.partition), topic_exists).await {
             Ok(())
         } else {
             Err(Failure::NotReplayed)
@@ -86,23 +86,23 @@ impl Tiering {
     }
 
     /// Runs forever, in a separate task, because deletions can be slow and must not delay other work.
-    pub(super) async fn look_after_deleted_topics(self: Arc<Self>) {
+    pub(super) async fn run_deleted_topic_cleanup(self: Arc<Self>) {
         loop {
             let Some(node) = self.node.upgrade() else { return };
-            self.delete_what_topics_left(&node).await;
+            self.delete_leftovers_of_topics(&node).await;
             drop(node);
             tokio::time::sleep(self.interval).await;
         }
     }
 
-    async fn delete_what_topics_left(&self, node: &Arc<Node>) {
+    async fn delete_leftovers_of_topics(&self, node: &Arc<Node>) {
         let image = node.image();
-        let is_mine = |id: &TopicIdPartition| leader_of(&image, id) == Some(node.node_id);
-        for id in self.known.partitions().into_iter().filter(is_mine) {
-            if !is_there(&image, id.topic_id) && self.is_deletion_proven(node, &id) {
-                told(&id, self.delete_partition(node, &id).await);
-            } else if is_switched_off(&node.config, &image, &id) {
-                told(&id, self.delete_switched_off(node, &id).await);
+        let is_responsible = |id: &TopicIdPartition| leader_of(&image, id) == Some(node.node_id);
+        for id in self.remote_state.partitions().into_iter().filter(is_responsible) {
+            if !topic_exists(&image, id.topic_id) && self.is_deletion_proven(node, &id) {
+                log_failure(&id, self.delete_partition(node, &id).await);
+            } else if is_remote_storage_disabled(&node.config, &image, &id) {
+                log_failure(&id, self.delete_for_disabled_topic(node, &id).await);
             }
         }
     }
@@ -110,27 +110,30 @@ impl Tiering {
     /// Returns whether this broker saw the topic's deletion, or another one that did has started to delete the partition.
     pub(super) fn is_deletion_proven(&self, node: &Node, id: &TopicIdPartition) -> bool {
         node.replicas.has_seen_deletion(id.topic_id)
-            || self.known.with((id.topic_id, id.partition), |known| known.deletion().is_some())
+            || self
+                .remote_state
+                .with((id.topic_id, id.partition), |remote_state| remote_state.deletion().is_some())
     }
 
     /// Of a topic that lives. Its leader may not count on anything that goes here:
     ///
-    /// - Remote storage cannot be re-enabled until all known segments are deleted (`switching_on.rs`). The
+    /// - Remote storage cannot be re-enabled until all known segments are deleted (`reenabling.rs`). The
     ///   segments listed here were recorded before the topic was seen to be disabled, so they are old ones.
     /// - If it is re-enabled anyway, through a controller that cannot check, this stops before its next step.
     ///   A segment marked for deletion no longer counts as a copy, and the leader finishes deleting it. This
     ///   also holds after a crash, because no object is deleted until all segments are marked.
-    async fn delete_switched_off(&self, node: &Node, id: &TopicIdPartition) -> Result<(), Failure> {
+    async fn delete_for_disabled_topic(&self, node: &Node, id: &TopicIdPartition) -> Result<(), Failure> {
         self.catch_up(node, id).await?;
-        let segments = self.known.with((id.topic_id, id.partition), |known| known.segments());
+        let segments =
+            self.remote_state.with((id.topic_id, id.partition), |remote_state| remote_state.segments());
         for segment in segments.iter().filter(|it| it.state != SegmentState::DeleteStarted) {
-            if !is_switched_off(&node.config, &*newest_image(node).await?, id) {
+            if !is_remote_storage_disabled(&node.config, &*newest_image(node).await?, id) {
                 return Ok(());
             }
             self.update(node, id, segment.id, SegmentState::DeleteStarted).await?;
         }
         for segment in &segments {
-            if !is_switched_off(&node.config, &*newest_image(node).await?, id) {
+            if !is_remote_storage_disabled(&node.config, &*newest_image(node).await?, id) {
                 return Ok(());
             }
             self.delete_one(node, id, segment).await?;
@@ -144,12 +147,14 @@ impl Tiering {
             broker_id: node.node_id,
             event_timestamp: clock::now(),
         };
-        if is_there(&*newest_image(node).await?, id.topic_id) {
+        if topic_exists(&*newest_image(node).await?, id.topic_id) {
             return Ok(());
         }
         self.catch_up(node, id).await?;
         self.write(&node.config, id, event(PartitionDeleteState::Started)).await?;
-        for segment in self.known.with((id.topic_id, id.partition), |known| known.segments()) {
+        for segment in
+            self.remote_state.with((id.topic_id, id.partition), |remote_state| remote_state.segments())
+        {
             self.delete_objects(id, &segment).await?;
         }
         self.write(&node.config, id, event(PartitionDeleteState::Finished)).await?;
@@ -159,14 +164,14 @@ impl Tiering {
 }
 
 /// Logs a failed deletion. The next scan retries it.
-fn told(id: &TopicIdPartition, deleted: Result<(), Failure>) {
+fn log_failure(id: &TopicIdPartition, deleted: Result<(), Failure>) {
     if let Err(error) = deleted {
         tracing::warn!(partition = %id, %error, "failed to delete a topic's remote segments; will retry");
     }
 }
 
 /// Whether the topic lives, or was deleted and can come back.
-pub(super) fn is_there(image: &MetadataImage, topic_id: Uuid) -> bool {
+pub(super) fn topic_exists(image: &MetadataImage, topic_id: Uuid) -> bool {
     image.topic_by_id(topic_id).is_some() || image.deleted_topic(topic_id).is_some()
 }
 
@@ -178,7 +183,7 @@ pub(super) fn leader_of(image: &MetadataImage, id: &TopicIdPartition) -> Option<
 }
 
 /// Returns whether the topic exists and has remote storage disabled with `remote.log.delete.on.disable`.
-fn is_switched_off(config: &Config, image: &MetadataImage, id: &TopicIdPartition) -> bool {
+fn is_remote_storage_disabled(config: &Config, image: &MetadataImage, id: &TopicIdPartition) -> bool {
     let Some(topic) = image.topic_by_id(id.topic_id) else { return false };
     let none = ConfigImage::default();
     let overrides = image.configs(&ConfigResource::topic(&*topic.name)).unwrap_or(&none);

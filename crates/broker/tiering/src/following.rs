@@ -55,13 +55,14 @@ impl Tiering {
     /// then another leader may treat it as unfinished.
     fn note_copied(&self, partition: &Partition, store_id: Uuid, replayed: Replayed) {
         let Some((start, epochs)) = partition.local_start() else { return };
-        let log = self.known.log(key_of(partition), &epochs);
+        let log = self.remote_state.log(key_of(partition), &epochs);
         let now = clock::now();
         let counts = |segment: &RemoteSegment| {
-            segment.store_id() == Some(store_id) && ms_ago(now, segment.event_timestamp) > self.of_others_ms
+            segment.store_id() == Some(store_id)
+                && ms_ago(now, segment.event_timestamp) > self.foreign_copy_grace_ms
         };
         let copied_up_to = copied_up_to(&log, start, counts);
-        if self.position.has_still(replayed) {
+        if self.position.is_still_valid(replayed) {
             partition.set_copied_up_to(copied_up_to);
         }
     }

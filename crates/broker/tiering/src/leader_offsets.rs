@@ -17,13 +17,13 @@ pub(super) async fn earliest_offset(
     node_id: BrokerId,
     id: &TopicPartition,
 ) -> Result<Offset, ApiError> {
-    let asked = ListOffsetsPartition {
+    let requested = ListOffsetsPartition {
         partition_index: id.partition,
         current_leader_epoch: LeaderEpoch::NONE.0,
         timestamp: EARLIEST,
         ..ListOffsetsPartition::default()
     };
-    offset(leader, node_id, &id.topic, asked).await
+    offset(leader, node_id, &id.topic, requested).await
 }
 
 /// # Errors
@@ -32,9 +32,9 @@ pub(super) async fn offset(
     leader: &PeerClient,
     node_id: BrokerId,
     topic: &str,
-    asked: ListOffsetsPartition,
+    requested: ListOffsetsPartition,
 ) -> Result<Offset, ApiError> {
-    let topic = ListOffsetsTopic { name: topic.into(), partitions: vec![asked], ..Default::default() };
+    let topic = ListOffsetsTopic { name: topic.into(), partitions: vec![requested], ..Default::default() };
     let request =
         ListOffsetsRequest { replica_id: node_id.0, topics: vec![topic], ..ListOffsetsRequest::default() };
     let answered = leader.send(LIST_OFFSETS_VERSION, &request).await;

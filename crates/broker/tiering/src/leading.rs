@@ -32,11 +32,11 @@ use crate::failure::Failure;
 use crate::position::Replayed;
 use crate::{Tiering, id_of, key_of, ms_ago};
 
-const PAUSE_MIN: Duration = Duration::from_millis(500);
-const PAUSE_MAX: Duration = Duration::from_secs(30);
+const BACKOFF_MIN: Duration = Duration::from_millis(500);
+const BACKOFF_MAX: Duration = Duration::from_secs(30);
 
 /// The context of one tiering pass, within one leader epoch.
-struct Leading<'a> {
+struct LeaderPass<'a> {
     tiering: &'a Tiering,
     node: Arc<Node>,
     partition: &'a Arc<Partition>,
@@ -55,7 +55,7 @@ struct View {
 impl Tiering {
     /// Copies and deletes segments until there is no work left or this broker loses leadership.
     pub(super) async fn lead(&self, partition: &Arc<Partition>) {
-        let mut pause = PAUSE_MIN;
+        let mut pause = BACKOFF_MIN;
         loop {
             let Some(node) = self.node.upgrade() else { return };
             let (leader, epoch) = partition.leader();
@@ -71,11 +71,11 @@ impl Tiering {
                 )) => return,
                 Err(failure) => failure,
             };
-            if let Some(partitions) = self.behind.lock().failed(key_of(partition), Instant::now()) {
+            if let Some(partitions) = self.lag_warning.lock().failed(key_of(partition), Instant::now()) {
                 tracing::warn!(partition = %partition.id(), error = %failure, partitions, "failed to upload or expire remote segments; will retry");
             }
             tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
+            pause = (pause * 2).min(BACKOFF_MAX);
         }
     }
 
@@ -93,13 +93,17 @@ impl Tiering {
             }
             return Err(error.into());
         }
-        Leading { tiering: self, node, partition, id, epoch, replayed }.work().await
+        LeaderPass { tiering: self, node, partition, id, epoch, replayed }.work().await
     }
 
     /// Returns the store's id, if the store holds all of the partition's copies. In another store they could
     /// not be deleted, and new copies would split the log between two stores.
     async fn store_of(&self, partition: &Partition) -> Result<Uuid, RemoteError> {
-        self.store.check_contains(&self.known.with(key_of(partition), |known| known.segments())).await?;
+        self.store
+            .check_contains(
+                &self.remote_state.with(key_of(partition), |remote_state| remote_state.segments()),
+            )
+            .await?;
         self.store.check().await
     }
 }
@@ -120,7 +124,7 @@ pub(super) fn copied_up_to(
     at
 }
 
-impl Leading<'_> {
+impl LeaderPass<'_> {
     async fn work(&self) -> Result<(), Failure> {
         let view = self.view().await?;
         if view.config.tiered.is_none() {
@@ -141,16 +145,16 @@ impl Leading<'_> {
     /// Takes a snapshot of the log, on a thread that may block on the disk.
     async fn view(&self) -> Result<View, Failure> {
         let (partition, epoch) = (Arc::clone(self.partition), self.epoch);
-        let look = move || {
+        let inspect = move || {
             partition.with_log(epoch, clock::now(), |log, offsets| {
                 Ok(View { offsets, epochs: log.epochs().clone(), config: log.config().clone() })
             })
         };
-        Ok(file_work::run(look).await?)
+        Ok(file_work::run(inspect).await?)
     }
 
     fn remote_log(&self, epochs: &LeaderEpochCache) -> Arc<RemoteLog> {
-        self.tiering.known.log(key_of(self.partition), epochs)
+        self.tiering.remote_state.log(key_of(self.partition), epochs)
     }
 
     /// Updates the log's copied offset and returns the offset at which the next copy starts. If there are
@@ -164,7 +168,7 @@ impl Leading<'_> {
         let log = self.remote_log(&view.epochs);
         let (now, has_others) = (clock::now(), self.has_other_replicas());
         let is_settled = |segment: &RemoteSegment| {
-            !has_others || ms_ago(now, segment.event_timestamp) > self.tiering.of_others_ms
+            !has_others || ms_ago(now, segment.event_timestamp) > self.tiering.foreign_copy_grace_ms
         };
         let settled = copied_up_to(&log, start, |segment| counts(segment) && is_settled(segment));
         self.check()?;
@@ -185,7 +189,7 @@ impl Leading<'_> {
         if (leader_id, leader_epoch) != (Some(self.node.node_id), self.epoch) {
             return Err(PartitionError::NotLeader { leader_id, leader_epoch }.into());
         }
-        if self.tiering.position.has_still(self.replayed) { Ok(()) } else { Err(Failure::Forgotten) }
+        if self.tiering.position.is_still_valid(self.replayed) { Ok(()) } else { Err(Failure::Forgotten) }
     }
 }
 

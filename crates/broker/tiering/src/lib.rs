@@ -8,11 +8,11 @@
 //! ```
 //!
 //! `__remote_log_metadata` (`metadata_log.rs`) records the contents of remote storage, and each broker
-//! replays the parts that it needs (`known.rs`). For each partition that this broker leads, one task copies
+//! replays the parts that it needs (`remote_state.rs`). For each partition that this broker leads, one task copies
 //! and deletes segments (`leading.rs`). Only that task waits for remote storage, and it retries failures with
 //! a growing backoff.
 //!
-//! Readers are served from a cache of fetched records (`arrivals.rs`). A replica that starts after the copied
+//! Readers are served from a cache of fetched records (`remote_read_cache.rs`). A replica that starts after the copied
 //! segments restores the earlier state from them (`replica_start.rs`). Segments that topics leave behind are
 //! deleted (`deleting.rs`).
 //!
@@ -21,28 +21,28 @@
 //!
 //! None of this runs without `remote.log.storage.system.enable`.
 
-mod arrivals;
-mod asked_together;
-mod behind;
 mod collector;
 mod deleting;
+mod end_offset_batcher;
 mod failure;
 mod following;
-mod known;
+mod lag_warning;
 mod leader_offsets;
 mod leading;
 mod log_start;
-mod look_up;
 mod metadata_log;
 pub mod metadata_topic;
 mod newest_image;
 mod orphans;
 mod position;
+mod reenabling;
+mod remote_read_cache;
+mod remote_state;
+mod remote_tier;
 mod replica_start;
 mod service;
 mod store_marker;
-mod switching_on;
-mod unseen_store;
+mod unverified_store;
 
 use std::collections::HashSet;
 use std::pin::pin;
@@ -67,11 +67,11 @@ use timebase::Monotonic;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
-use arrivals::Arrivals;
-use asked_together::AskedTogether;
-use behind::Behind;
-use known::Known;
-use position::Position;
+use end_offset_batcher::EndOffsetBatcher;
+use lag_warning::LagWarning;
+use position::ReplayPositions;
+use remote_read_cache::RemoteReadCache;
+use remote_state::RemoteState;
 
 /// Number of session timeouts after which an isolated broker is assumed to know that it has lost leadership.
 const SESSIONS: i64 = 7;
@@ -81,9 +81,9 @@ type Key = (Uuid, i32);
 
 /// Number of partition tasks that may be starting at once. All partitions are scanned together, and their
 /// tasks compete with readers for disk work slots.
-const BEGINNING_MAX: usize = 16;
+const STARTING_TASKS_MAX: usize = 16;
 /// A task that runs longer than this is copying or waiting, and lets the next one start.
-const BEGINNING: Duration = Duration::from_millis(250);
+const STARTING_PERIOD: Duration = Duration::from_millis(250);
 
 /// A broker's tiered storage state.
 #[derive(Debug)]
@@ -91,15 +91,15 @@ pub struct Tiering {
     node: Weak<Node>,
     store: RemoteStore,
     writer: TopicWriter,
-    known: Known,
-    position: Position,
-    asked_together: AskedTogether,
-    arrivals: Arrivals,
+    remote_state: RemoteState,
+    position: ReplayPositions,
+    end_offset_batcher: EndOffsetBatcher,
+    remote_read_cache: RemoteReadCache,
     /// Partitions that have a running task.
     busy: Mutex<HashSet<Key>>,
-    /// Limits starting tasks to [`BEGINNING_MAX`].
-    looking: Arc<Semaphore>,
-    behind: Mutex<Behind>,
+    /// Limits starting tasks to [`STARTING_TASKS_MAX`].
+    start_permits: Arc<Semaphore>,
+    lag_warning: Mutex<LagWarning>,
     /// Replicas whose logs are being restarted after the segments in remote storage.
     beginning: Mutex<HashSet<Key>>,
     /// Clock for retention, which delays the effect of a forward jump of the system clock.
@@ -113,7 +113,7 @@ pub struct Tiering {
     interval: Duration,
     /// Time for which a copy started by another live broker may still be in progress. That broker may not
     /// know yet that it has lost leadership.
-    of_others_ms: i64,
+    foreign_copy_grace_ms: i64,
     /// The result of the last complete scan, see `orphans.rs`.
     unknown_objects: AtomicU64,
     pub counters: Counters,
@@ -143,7 +143,7 @@ impl Counters {
 }
 
 /// Returns an error message if topics have records in remote storage but this node has it disabled.
-fn missed_by(config: &Config, image: &MetadataImage) -> Option<String> {
+fn disabled_tiering_error(config: &Config, image: &MetadataImage) -> Option<String> {
     if config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
         return None;
     }
@@ -168,7 +168,7 @@ impl Tiering {
         if !node.is_broker() {
             return Ok(None);
         }
-        if let Some(problem) = missed_by(config, &node.image()) {
+        if let Some(problem) = disabled_tiering_error(config, &node.image()) {
             return Err(problem);
         }
         if !config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
@@ -194,13 +194,13 @@ impl Tiering {
             node: Arc::downgrade(node),
             store,
             writer: TopicWriter::new("tiering", live, replicas, Arc::clone(&node.controller_channel)),
-            known: Known::default(),
-            position: Position::new(&node.live),
-            asked_together: AskedTogether::default(),
-            arrivals: Arrivals::default(),
+            remote_state: RemoteState::default(),
+            position: ReplayPositions::new(&node.live),
+            end_offset_batcher: EndOffsetBatcher::default(),
+            remote_read_cache: RemoteReadCache::default(),
             busy: Mutex::default(),
-            looking: Arc::new(Semaphore::new(BEGINNING_MAX)),
-            behind: Mutex::default(),
+            start_permits: Arc::new(Semaphore::new(STARTING_TASKS_MAX)),
+            lag_warning: Mutex::default(),
             beginning: Mutex::default(),
             retention_clock: Mutex::default(),
             copying: Semaphore::new(count(keys::REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE)),
@@ -208,30 +208,31 @@ impl Tiering {
             copy_quota,
             fetch_quota: Throttle::default(),
             interval: Duration::from_millis(interval.max(1)),
-            of_others_ms: i64::from(config.get_int(keys::BROKER_SESSION_TIMEOUT_MS)).saturating_mul(SESSIONS),
+            foreign_copy_grace_ms: i64::from(config.get_int(keys::BROKER_SESSION_TIMEOUT_MS))
+                .saturating_mul(SESSIONS),
             unknown_objects: AtomicU64::new(0),
             counters: Counters::default(),
         });
-        let reader = arrivals::Reader(Arc::clone(&tiering));
+        let reader = remote_read_cache::Reader(Arc::clone(&tiering));
         // Set only once, because these replicas belong to a single broker.
         drop(node.replicas.host().remote.set(Arc::new(reader)));
         node.reader.set_remote_tier(Arc::clone(&tiering) as _);
         Ok(Some(tiering))
     }
 
-    async fn look_after_partitions(self: Arc<Self>) {
+    async fn run_partition_scans(self: Arc<Self>) {
         loop {
             let Some(node) = self.node.upgrade() else { return };
             self.follow_quotas(&node);
             // Keep the retention clock running. If it were first read on becoming leader, it could not detect
             // an earlier jump.
             self.retention_clock.lock().now(clock::now(), clock::since_boot());
-            self.arrivals.forget_old();
+            self.remote_read_cache.evict_expired();
             self.store.trim();
             let mut led = tiered_partitions(&node);
-            led.retain(|it| it.leader().0 == Some(node.node_id) && !self.has_nothing_to_do(it));
+            led.retain(|it| it.leader().0 == Some(node.node_id) && !self.is_idle(it));
             for partition in led {
-                self.look_after(&node, partition).await;
+                self.spawn_partition_task(&node, partition).await;
             }
             drop(node);
             tokio::time::sleep(self.interval).await;
@@ -239,8 +240,9 @@ impl Tiering {
     }
 
     /// Returns whether the partition has nothing to copy and nothing in remote storage.
-    fn has_nothing_to_do(&self, partition: &Partition) -> bool {
-        partition.is_one_segment() && self.known.with(key_of(partition), |known| known.segments().is_empty())
+    fn is_idle(&self, partition: &Partition) -> bool {
+        partition.is_one_segment()
+            && self.remote_state.with(key_of(partition), |remote_state| remote_state.segments().is_empty())
     }
 
     /// Returns the bytes and the number of closed segments that this broker has yet to copy.
@@ -261,22 +263,22 @@ impl Tiering {
     /// Starts a task for the partition unless it has one. The task runs at most as long as this broker leads.
     /// Waits for a start permit, so that of thousands of partitions only those that are starting or have work
     /// have a task.
-    async fn look_after(self: &Arc<Self>, node: &Node, partition: Arc<Partition>) {
+    async fn spawn_partition_task(self: &Arc<Self>, node: &Node, partition: Arc<Partition>) {
         let key = key_of(&partition);
         if !self.busy.lock().insert(key) {
             return;
         }
         // The semaphore is never closed.
-        let Ok(place) = Arc::clone(&self.looking).acquire_owned().await else { return };
+        let Ok(start_permit) = Arc::clone(&self.start_permits).acquire_owned().await else { return };
         let (this, shutdown) = (Arc::clone(self), node.shutdown.clone());
         task::spawn(async move {
-            shutdown.run_until_cancelled(this.work_for(&partition, place)).await;
-            this.behind.lock().caught_up(&key);
+            shutdown.run_until_cancelled(this.run_partition_task(&partition, start_permit)).await;
+            this.lag_warning.lock().caught_up(&key);
             this.busy.lock().remove(&key);
         });
     }
 
-    async fn work_for(&self, partition: &Arc<Partition>, place: OwnedSemaphorePermit) {
+    async fn run_partition_task(&self, partition: &Arc<Partition>, start_permit: OwnedSemaphorePermit) {
         let mut work = pin!(async {
             match self.store.id() {
                 Some(_) => self.lead(partition).await,
@@ -284,8 +286,8 @@ impl Tiering {
                 None => self.expire_without_store(partition).await,
             }
         });
-        if timeout(BEGINNING, &mut work).await.is_err() {
-            drop(place);
+        if timeout(STARTING_PERIOD, &mut work).await.is_err() {
+            drop(start_permit);
             work.await;
         }
     }
@@ -300,10 +302,10 @@ fn until_shutdown(node: &Node, task: impl Future<Output = ()> + Send + 'static) 
 fn tiered_partitions(node: &Node) -> Vec<Arc<Partition>> {
     let topics = node.replicas.topics();
     let tiered = topics.iter().filter(|topic| topic.config().tiered.is_some());
-    tiered.flat_map(|topic| topic.partitions()).filter(|partition| is_here(node, partition)).collect()
+    tiered.flat_map(|topic| topic.partitions()).filter(|partition| is_hosted(node, partition)).collect()
 }
 
-fn is_here(node: &Node, partition: &Partition) -> bool {
+fn is_hosted(node: &Node, partition: &Partition) -> bool {
     partition.leader().0 == Some(node.node_id) || partition.followed_leader().is_some()
 }
 

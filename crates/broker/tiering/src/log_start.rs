@@ -24,7 +24,7 @@ pub(super) async fn may_expire(
 ) -> Result<bool, Failure> {
     let image = newest_image(node).await?;
     let is_led_here = is_led_by(&image, id, (node.node_id, epoch));
-    Ok(is_led_here && keeps_as_long(&node.live.log_config(&id.topic), config))
+    Ok(is_led_here && has_same_retention(&node.live.log_config(&id.topic), config))
 }
 
 /// Raises the log start offset to `to` and waits until that is durable. Earlier records can then be deleted.
@@ -43,7 +43,7 @@ fn is_led_by(image: &MetadataImage, id: &TopicIdPartition, (leader, epoch): (Bro
 }
 
 /// Returns whether both configurations have the same retention.
-fn keeps_as_long(one: &LogConfig, other: &LogConfig) -> bool {
+fn has_same_retention(one: &LogConfig, other: &LogConfig) -> bool {
     let limits = |config: &LogConfig| {
         let LogConfig { retention_ms, retention_bytes, cleanup_policy, .. } = config;
         (*retention_ms, *retention_bytes, cleanup_policy.delete, config.tiered.is_some())
@@ -64,7 +64,7 @@ mod tests {
     const TOPIC: Uuid = Uuid::from_u128(77);
 
     #[test]
-    fn only_the_leader_of_the_epoch_in_which_it_was_decided_deletes() {
+    fn only_the_leader_of_the_deciding_epoch_deletes() {
         let partition = PartitionRecord {
             topic_id: TOPIC,
             partition_id: 0,
@@ -88,16 +88,16 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_that_was_told_to_keep_its_records_meanwhile_keeps_them() {
+    fn concurrent_retention_change_prevents_deletion() {
         let before = LogConfig { retention_ms: 10, ..LogConfig::default() };
-        assert!(keeps_as_long(&LogConfig { segment_bytes: 5, ..before.clone() }, &before));
+        assert!(has_same_retention(&LogConfig { segment_bytes: 5, ..before.clone() }, &before));
         let nothing = CleanupPolicy { compact: false, delete: false };
         for now in [
             LogConfig { retention_ms: -1, ..before.clone() },
             LogConfig { retention_bytes: 5, ..before.clone() },
             LogConfig { cleanup_policy: nothing, ..before.clone() },
         ] {
-            assert!(!keeps_as_long(&now, &before), "{now:?}");
+            assert!(!has_same_retention(&now, &before), "{now:?}");
         }
     }
 }

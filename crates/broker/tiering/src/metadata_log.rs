@@ -60,8 +60,8 @@ impl Tiering {
                 continue;
             };
             if topic_id.replace(topic.id) != Some(topic.id) {
-                self.position.begin_all_anew();
-                self.known.forget_all();
+                self.position.restart_all();
+                self.remote_state.forget_all();
                 led = Led::default();
                 needed_until = Instant::now();
             }
@@ -74,21 +74,22 @@ impl Tiering {
             // A partition that was needed once continues to be replayed.
             needed.extend(self.position.followed());
             let is_led = |index: &i32| leader_of(topic, *index).0 == Some(node.node_id);
-            let (here, elsewhere): (Vec<i32>, Vec<i32>) = needed.iter().copied().partition(is_led);
-            led.watched.retain(|index, _| here.contains(index));
-            let (this, of_broker, of_topic) = (Arc::clone(&self), Arc::clone(&node), Arc::clone(topic));
+            let (led_locally, led_by_others): (Vec<i32>, Vec<i32>) = needed.iter().copied().partition(is_led);
+            led.watched.retain(|index, _| led_locally.contains(index));
+            let (this, shared_node, shared_topic) = (Arc::clone(&self), Arc::clone(&node), Arc::clone(topic));
             let read = move || {
-                let mut has_news = false;
-                for index in here {
-                    has_news |= this.replay_led(&of_broker, &of_topic, &mut led, index);
+                let mut has_new_records = false;
+                for index in led_locally {
+                    has_new_records |= this.replay_led(&shared_node, &shared_topic, &mut led, index);
                 }
-                (led, has_news)
+                (led, has_new_records)
             };
-            let has_news;
-            (led, has_news) = file_work::run(read).await;
-            let has_news = self.replay_from_leaders(&node, topic, &elsewhere).await || has_news;
+            let has_new_records;
+            (led, has_new_records) = file_work::run(read).await;
+            let has_new_records =
+                self.replay_from_leaders(&node, topic, &led_by_others).await || has_new_records;
             drop(node);
-            if !has_news {
+            if !has_new_records {
                 tokio::select! {
                     () = led.watch.notified() => {}
                     () = self.position.wanted() => {}
@@ -106,15 +107,15 @@ impl Tiering {
         let watching = led.watched.remove(&index).filter(|watching| watching.is_of(&partition));
         let watching = watching.unwrap_or_else(|| Watching::new(&partition, &led.watch, token));
         let (_, epoch) = leader_of(topic, index);
-        let mut has_news = false;
+        let mut has_new_records = false;
         loop {
-            let place = self.position.of(index);
-            watching.arm(place.next, FetchIsolation::HighWatermark);
+            let progress = self.position.of(index);
+            watching.arm(progress.next, FetchIsolation::HighWatermark);
             let request = ReadRequest {
                 isolation: FetchIsolation::HighWatermark,
                 current_leader_epoch: epoch,
-                last_fetched_epoch: place.last_epoch,
-                ..ReadRequest::by_leader(place.next, READ_BYTES)
+                last_fetched_epoch: progress.last_epoch,
+                ..ReadRequest::by_leader(progress.next, READ_BYTES)
             };
             let read = match partition.read(request, clock::now()) {
                 Ok(read) if read.diverging_epoch.is_none() => read,
@@ -123,7 +124,7 @@ impl Tiering {
                     continue;
                 }
                 Err(PartitionError::OffsetOutOfRange { log_start_offset, .. }) => {
-                    self.find_again(topic, index, log_start_offset);
+                    self.recover_position(topic, index, log_start_offset);
                     continue;
                 }
                 Err(error) => {
@@ -140,31 +141,31 @@ impl Tiering {
             if !has_more {
                 break;
             }
-            has_news = true;
+            has_new_records = true;
         }
         led.watched.insert(index, watching);
-        has_news
+        has_new_records
     }
 
     async fn replay_from_leaders(&self, node: &Node, topic: &TopicImage, indexes: &[i32]) -> bool {
         let mut by_leader: BTreeMap<BrokerId, Vec<FetchPartition>> = BTreeMap::new();
         for index in indexes {
             let (Some(leader), epoch) = leader_of(topic, *index) else { continue };
-            let place = self.position.of(*index);
+            let progress = self.position.of(*index);
             by_leader.entry(leader).or_default().push(FetchPartition {
                 partition: *index,
                 current_leader_epoch: epoch.0,
-                last_fetched_epoch: place.last_epoch.0,
-                fetch_offset: place.next.0,
+                last_fetched_epoch: progress.last_epoch.0,
+                fetch_offset: progress.next.0,
                 partition_max_bytes: FETCH_BYTES,
                 ..FetchPartition::default()
             });
         }
-        let mut has_news = false;
+        let mut has_new_records = false;
         for (leader, partitions) in by_leader {
-            has_news |= self.replay_from(node, leader, topic, partitions).await;
+            has_new_records |= self.replay_from(node, leader, topic, partitions).await;
         }
-        has_news
+        has_new_records
     }
 
     async fn replay_from(
@@ -188,17 +189,17 @@ impl Tiering {
             ..FetchRequest::default()
         };
         let Ok(response) = client.send(FETCH_VERSION, &request).await else { return false };
-        let mut has_news = false;
+        let mut has_new_records = false;
         for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             let index = data.partition_index;
             match ErrorCode::from_code(data.error_code) {
                 ErrorCode::None if data.diverging_epoch.end_offset >= 0 => {
                     self.forget(topic, index);
-                    has_news = true;
+                    has_new_records = true;
                 }
                 ErrorCode::None => {
                     if let WireRecords::Bytes(bytes) = data.records {
-                        has_news |= self.replay(index, &bytes);
+                        has_new_records |= self.replay(index, &bytes);
                     }
                     self.position.agrees(index, leader_of(topic, index).1);
                 }
@@ -206,8 +207,8 @@ impl Tiering {
                     let partition = TopicPartition { topic: REMOTE_LOG_METADATA.into(), partition: index };
                     let start = earliest_offset(&client, node.node_id, &partition).await;
                     if let Ok(start) = start {
-                        self.find_again(topic, index, start);
-                        has_news = true;
+                        self.recover_position(topic, index, start);
+                        has_new_records = true;
                     }
                 }
                 error => {
@@ -215,16 +216,16 @@ impl Tiering {
                 }
             }
         }
-        has_news
+        has_new_records
     }
 
     /// Handles a replay position that is outside the leader's log.
-    fn find_again(&self, topic: &TopicImage, index: i32, log_start_offset: Offset) {
-        let place = self.position.of(index);
-        if place.next >= log_start_offset {
+    fn recover_position(&self, topic: &TopicImage, index: i32, log_start_offset: Offset) {
+        let progress = self.position.of(index);
+        if progress.next >= log_start_offset {
             return self.forget(topic, index);
         }
-        tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, from = %place.next, to = %log_start_offset, "remote segment metadata was deleted; the segments that it described cannot be found");
+        tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, from = %progress.next, to = %log_start_offset, "remote segment metadata was deleted; the segments that it described cannot be found");
         self.position.set(index, log_start_offset, LeaderEpoch::NONE);
     }
 
@@ -237,8 +238,8 @@ impl Tiering {
         );
         // Reset the position first, so that concurrent readers do not mistake partial state for complete
         // state.
-        self.position.begin_anew(index);
-        self.known.forget(|id| id.metadata_partition(count_of(topic)) == index);
+        self.position.restart(index);
+        self.remote_state.forget(|id| id.metadata_partition(count_of(topic)) == index);
     }
 
     /// Replays whole batches of one partition. Returns false if there were none.
@@ -267,7 +268,7 @@ impl Tiering {
         for record in Records::new(block, header.records_count).map_while(Result::ok) {
             let value = bytes::Bytes::copy_from_slice(record.value.unwrap_or_default());
             match RemoteMetadataRecord::decode(value) {
-                Ok(record) => self.known.replay(&record),
+                Ok(record) => self.remote_state.replay(&record),
                 Err(error) => {
                     tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, offset = %header.base_offset, %error, "skipped an unreadable remote segment metadata record");
                 }
@@ -289,7 +290,7 @@ impl Tiering {
         batch.push(clock::now().0, None, Some(&value), &[]);
         let index_of = |topic: &TopicImage| id.metadata_partition(count_of(topic));
         self.writer.write(|image| Ok(new_topic(config, image)), index_of, &batch.build()).await?;
-        self.position.want_news();
+        self.position.request_poll();
         Ok(())
     }
 }
@@ -297,11 +298,11 @@ impl Tiering {
 /// Returns the topic's partitions that describe this broker's replicas, plus those that it leads, for which
 /// it cleans up after deleted topics.
 fn needed_by(node: &Node, topic: &TopicImage) -> BTreeSet<i32> {
-    let of_tiered = tiered_partitions(node);
-    let of_tiered =
-        of_tiered.iter().map(|partition| super::id_of(partition).metadata_partition(count_of(topic)));
+    let tiered_indexes = tiered_partitions(node);
+    let tiered_indexes =
+        tiered_indexes.iter().map(|partition| super::id_of(partition).metadata_partition(count_of(topic)));
     let led = (0..).zip(&topic.partitions).filter(|(_, it)| it.leader == Some(node.node_id));
-    of_tiered.chain(led.map(|(index, _)| index)).collect()
+    tiered_indexes.chain(led.map(|(index, _)| index)).collect()
 }
 
 fn count_of(topic: &TopicImage) -> i32 {

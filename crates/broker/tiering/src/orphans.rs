@@ -15,7 +15,7 @@ use node::{Node, clock};
 use remote::{StoredObject, TopicIdPartition};
 
 use crate::Tiering;
-use crate::deleting::{is_there, leader_of};
+use crate::deleting::{leader_of, topic_exists};
 use crate::failure::Failure;
 
 // Delays in multiples of `remote.log.manager.task.interval.ms`, 30 seconds by default.
@@ -36,7 +36,7 @@ impl Tiering {
     }
 
     /// Scans periodically, forever.
-    pub(super) async fn look_after_orphans(self: Arc<Self>) {
+    pub(super) async fn run_orphan_scans(self: Arc<Self>) {
         let mut delay = FIRST_DELAY;
         loop {
             tokio::time::sleep(self.interval.saturating_mul(delay)).await;
@@ -79,16 +79,16 @@ impl Tiering {
         let key = (id.topic_id, id.partition);
         // Segments that are deleted or uploaded during the listing are known before or after it.
         self.catch_up(node, id).await?;
-        let before = self.known.with(key, Clone::clone);
+        let before = self.remote_state.with(key, Clone::clone);
         let mut objects = self.store.objects(id).await?;
         let replayed = self.catch_up(node, id).await?;
-        let has_topic = is_there(&node.image(), id.topic_id) || self.is_deletion_proven(node, id);
-        self.known.with(key, |after| {
+        let has_topic = topic_exists(&node.image(), id.topic_id) || self.is_deletion_proven(node, id);
+        self.remote_state.with(key, |after| {
             let is_recorded = |id| before.is_known(id) || after.is_known(id) || after.is_abandoned(id);
             objects.retain(|object| !has_topic || !is_recorded(object.segment.segment_id));
         });
         // While the metadata log is being replayed from its start, every segment looks unknown.
-        if !self.position.has_still(replayed) {
+        if !self.position.is_still_valid(replayed) {
             return Err(Failure::Forgotten);
         }
         let start_offsets = objects.iter().map(|object| object.segment.start_offset);
@@ -107,7 +107,9 @@ impl Tiering {
 
     async fn remove_abandoned(&self, id: &TopicIdPartition) -> Result<(), Failure> {
         let is_abandoned = |object: &StoredObject| {
-            self.known.with((id.topic_id, id.partition), |known| known.is_abandoned(object.segment_id))
+            self.remote_state.with((id.topic_id, id.partition), |remote_state| {
+                remote_state.is_abandoned(object.segment_id)
+            })
         };
         let written_before = Millis(clock::now().0.saturating_sub(GRACE_MS));
         let removed = self.store.remove_orphans(id, is_abandoned, written_before).await?;

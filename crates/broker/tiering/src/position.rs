@@ -14,12 +14,12 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
 
 /// Timeout of a request to a leader.
-const ANSWER_MAX: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The replay position of each partition of the topic.
 #[derive(Debug)]
-pub(super) struct Position {
-    places: Mutex<HashMap<i32, Place>>,
+pub(super) struct ReplayPositions {
+    by_partition: Mutex<HashMap<i32, ReplayPosition>>,
     moved: watch::Sender<u64>,
     /// Notified when a caller is waiting for new records.
     wanted: Notify,
@@ -27,7 +27,7 @@ pub(super) struct Position {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Place {
+pub(super) struct ReplayPosition {
     /// Offset of the next record to replay.
     pub next: Offset,
     /// Leader epoch of the last replayed record.
@@ -36,35 +36,35 @@ pub(super) struct Place {
     /// some of them.
     agreed: LeaderEpoch,
     /// Number of times that the replay restarted because a leader's log had diverged.
-    beginnings: u32,
+    restarts: u32,
 }
 
 /// Proof that a partition of the topic was replayed to its end at some moment. The replayed state is complete
-/// for as long as [`Position::has_still`] returns true.
+/// for as long as [`ReplayPositions::is_still_valid`] returns true.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Replayed {
     index: i32,
-    beginnings: u32,
+    restarts: u32,
 }
 
 impl Replayed {
     /// The topic does not exist, so there is no state that could be invalidated.
-    pub(super) const NOTHING: Self = Self { index: -1, beginnings: 0 };
+    pub(super) const NOTHING: Self = Self { index: -1, restarts: 0 };
 }
 
-impl Default for Place {
+impl Default for ReplayPosition {
     fn default() -> Self {
-        Self { next: Offset::ZERO, last_epoch: LeaderEpoch::NONE, agreed: LeaderEpoch::NONE, beginnings: 0 }
+        Self { next: Offset::ZERO, last_epoch: LeaderEpoch::NONE, agreed: LeaderEpoch::NONE, restarts: 0 }
     }
 }
 
-impl Position {
+impl ReplayPositions {
     pub(crate) fn new(live: &LiveConfigs) -> Self {
         Self {
-            places: Mutex::default(),
+            by_partition: Mutex::default(),
             moved: watch::Sender::default(),
             wanted: Notify::new(),
-            leaders: live.to_brokers("tiering", ANSWER_MAX),
+            leaders: live.broker_pool("tiering", REQUEST_TIMEOUT),
         }
     }
 
@@ -74,54 +74,56 @@ impl Position {
     }
 
     /// Returns false if the replay has restarted since. Partial state may contradict the complete state.
-    pub(super) fn has_still(&self, replayed: Replayed) -> bool {
-        self.of(replayed.index).beginnings == replayed.beginnings
+    pub(super) fn is_still_valid(&self, replayed: Replayed) -> bool {
+        self.of(replayed.index).restarts == replayed.restarts
     }
 
-    pub(crate) fn of(&self, index: i32) -> Place {
-        self.places.lock().get(&index).copied().unwrap_or_default()
+    pub(crate) fn of(&self, index: i32) -> ReplayPosition {
+        self.by_partition.lock().get(&index).copied().unwrap_or_default()
     }
 
     /// Adds a partition to those that are replayed, because a caller needs its records.
     pub(super) fn follow(&self, index: i32) {
-        if !self.places.lock().contains_key(&index) {
+        if !self.by_partition.lock().contains_key(&index) {
             self.change(index, |_| ());
         }
     }
 
     /// Returns the partitions that are or were replayed.
     pub(super) fn followed(&self) -> Vec<i32> {
-        self.places.lock().keys().copied().collect()
+        self.by_partition.lock().keys().copied().collect()
     }
 
     /// Records that everything before `next` is replayed, and that the last record had `last_epoch`.
     pub(crate) fn set(&self, index: i32, next: Offset, last_epoch: LeaderEpoch) {
-        self.change(index, |place| (place.next, place.last_epoch) = (next, last_epoch));
+        self.change(index, |progress| (progress.next, progress.last_epoch) = (next, last_epoch));
     }
 
     /// Records that the leader of `epoch` has all replayed records.
     pub(super) fn agrees(&self, index: i32, epoch: LeaderEpoch) {
         if self.of(index).agreed != epoch {
-            self.change(index, |place| place.agreed = epoch);
+            self.change(index, |progress| progress.agreed = epoch);
         }
     }
 
-    pub(super) fn begin_anew(&self, index: i32) {
-        self.change(index, |place| *place = Place { beginnings: place.beginnings + 1, ..Place::default() });
+    pub(super) fn restart(&self, index: i32) {
+        self.change(index, |progress| {
+            *progress = ReplayPosition { restarts: progress.restarts + 1, ..ReplayPosition::default() }
+        });
     }
 
-    pub(super) fn begin_all_anew(&self) {
-        let places: Vec<i32> = self.places.lock().keys().copied().collect();
-        places.into_iter().for_each(|index| self.begin_anew(index));
+    pub(super) fn restart_all(&self) {
+        let by_partition: Vec<i32> = self.by_partition.lock().keys().copied().collect();
+        by_partition.into_iter().for_each(|index| self.restart(index));
     }
 
-    fn change(&self, index: i32, change: impl FnOnce(&mut Place)) {
-        change(self.places.lock().entry(index).or_default());
+    fn change(&self, index: i32, change: impl FnOnce(&mut ReplayPosition)) {
+        change(self.by_partition.lock().entry(index).or_default());
         self.moved.send_modify(|count| *count += 1);
     }
 
     /// Requests an immediate poll of the topic.
-    pub(super) fn want_news(&self) {
+    pub(super) fn request_poll(&self) {
         self.wanted.notify_one();
     }
 
@@ -142,11 +144,11 @@ impl Position {
         deadline: Instant,
     ) -> Result<Replayed, ApiError> {
         let mut moved = self.moved.subscribe();
-        self.want_news();
+        self.request_poll();
         loop {
-            let place = self.of(index);
-            if place.next >= end && place.agreed >= epoch {
-                return Ok(Replayed { index, beginnings: place.beginnings });
+            let progress = self.of(index);
+            if progress.next >= end && progress.agreed >= epoch {
+                return Ok(Replayed { index, restarts: progress.restarts });
             }
             if !matches!(timeout_at(deadline, moved.changed()).await, Ok(Ok(()))) {
                 return Err(ErrorCode::RequestTimedOut.into());

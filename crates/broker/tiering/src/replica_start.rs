@@ -30,7 +30,7 @@ use crate::{Tiering, id_of, key_of};
 
 const EPOCH_VERSION: i16 = 4;
 /// Delay before a retry. The replica's fetches keep failing meanwhile.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 impl Tiering {
     /// Restarts the replica's log after the remote segments, unless that is already in progress.
@@ -45,7 +45,7 @@ impl Tiering {
             let begun = shutdown.run_until_cancelled(this.begin(&node, &partition)).await;
             if let Some(Err(error)) = begun {
                 tracing::warn!(partition = %partition.id(), %error, "failed to start a replica after the remote segments; will retry");
-                shutdown.run_until_cancelled(tokio::time::sleep(PAUSE)).await;
+                shutdown.run_until_cancelled(tokio::time::sleep(RETRY_DELAY)).await;
             }
             this.beginning.lock().remove(&key);
         });
@@ -55,7 +55,7 @@ impl Tiering {
         let Some((leader, epoch)) = partition.followed_leader() else { return Ok(()) };
         let id = id_of(partition);
         self.catch_up(node, &id).await?;
-        let ask = Ask { tiering: self, node, partition, leader, epoch };
+        let ask = LeaderClient { tiering: self, node, partition, leader, epoch };
         let log_start_offset = ask.offset(EARLIEST).await?;
         let local = ask.offset(EARLIEST_LOCAL).await?;
         let (at, epochs, producers) = match ask.segment_before(local).await? {
@@ -97,7 +97,7 @@ fn producers(segment: &RemoteSegment, snapshot: &[u8]) -> Result<ProducerState, 
 }
 
 /// Sends requests to the partition's leader.
-struct Ask<'a> {
+struct LeaderClient<'a> {
     tiering: &'a Tiering,
     node: &'a Node,
     partition: &'a Partition,
@@ -105,21 +105,21 @@ struct Ask<'a> {
     epoch: LeaderEpoch,
 }
 
-impl Ask<'_> {
+impl LeaderClient<'_> {
     fn client(&self) -> Result<Arc<PeerClient>, ApiError> {
         let client = self.tiering.position.leader(&self.node.image(), self.leader);
         client.ok_or_else(|| ErrorCode::LeaderNotAvailable.into())
     }
 
     async fn offset(&self, timestamp: i64) -> Result<Offset, ApiError> {
-        let asked = ListOffsetsPartition {
+        let requested = ListOffsetsPartition {
             partition_index: self.partition.id().partition,
             current_leader_epoch: self.epoch.0,
             timestamp,
             ..ListOffsetsPartition::default()
         };
         let leader = self.client()?;
-        offset(&leader, self.node.node_id, &self.partition.id().topic, asked).await
+        offset(&leader, self.node.node_id, &self.partition.id().topic, requested).await
     }
 
     /// Returns the remote segment that holds the record before `at`, if the whole segment is part of the
@@ -129,7 +129,8 @@ impl Ask<'_> {
         let epoch_of = |segment: &RemoteSegment| {
             segment.leader_epochs.last().map_or(LeaderEpoch::NONE, |epoch| epoch.epoch)
         };
-        let mut segments = self.tiering.known.with(key_of(self.partition), |known| known.segments());
+        let mut segments =
+            self.tiering.remote_state.with(key_of(self.partition), |remote_state| remote_state.segments());
         segments.retain(|segment| {
             segment.state == SegmentState::CopyFinished
                 && segment.start_offset <= last
@@ -150,7 +151,7 @@ impl Ask<'_> {
     /// Returns the leader's largest epoch at or below `epoch`, and its end offset.
     async fn end_of_epoch(&self, epoch: LeaderEpoch) -> Result<(LeaderEpoch, Offset), ApiError> {
         let id = self.partition.id();
-        let asked = OffsetForLeaderPartition {
+        let requested = OffsetForLeaderPartition {
             partition: id.partition,
             current_leader_epoch: self.epoch.0,
             leader_epoch: epoch.0,
@@ -158,7 +159,7 @@ impl Ask<'_> {
         };
         let topic = OffsetForLeaderTopic {
             topic: (&*id.topic).into(),
-            partitions: vec![asked],
+            partitions: vec![requested],
             ..OffsetForLeaderTopic::default()
         };
         let request = OffsetForLeaderEpochRequest {

@@ -15,17 +15,17 @@ impl Service for Tiering {
     fn run(self: Arc<Self>, _: &Tasks) {
         let Some(node) = self.node.upgrade() else { return };
         until_shutdown(&node, Arc::clone(&self).follow_metadata_log());
-        until_shutdown(&node, Arc::clone(&self).look_after_store());
+        until_shutdown(&node, Arc::clone(&self).run_store_checks());
         until_shutdown(&node, Arc::clone(&self).follow_copies());
         if self.store.is_read_only() {
             tracing::warn!(
                 "remote storage is read-only: no segment is uploaded, and none is deleted from it"
             );
         } else {
-            until_shutdown(&node, Arc::clone(&self).look_after_deleted_topics());
+            until_shutdown(&node, Arc::clone(&self).run_deleted_topic_cleanup());
         }
-        until_shutdown(&node, Arc::clone(&self).look_after_orphans());
-        until_shutdown(&node, self.look_after_partitions());
+        until_shutdown(&node, Arc::clone(&self).run_orphan_scans());
+        until_shutdown(&node, self.run_partition_scans());
     }
 
     fn findings(&self) -> Vec<Finding> {

@@ -21,20 +21,21 @@ use crate::leading::random_id;
 use crate::{Tiering, metadata_topic, tiered_partitions};
 
 /// Interval between checks of a verified store, so that its disappearance is logged.
-const BETWEEN_LOOKS: Duration = Duration::from_secs(60);
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval between checks while the store is not verified.
-const BETWEEN_LOOKS_AT_FIRST: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL_UNVERIFIED: Duration = Duration::from_secs(1);
 /// An error is logged once it has occurred this many times in a row. A topic that was just created has no
 /// leaders yet.
-const TOLD_AFTER: u32 = 3;
+const LOG_AFTER_FAILURES: u32 = 3;
 
 impl Tiering {
     /// Checks the store periodically. Never returns.
-    pub(super) async fn look_after_store(self: Arc<Self>) {
+    pub(super) async fn run_store_checks(self: Arc<Self>) {
         let (mut last, mut times, mut last_id) = (String::new(), 0, None);
         loop {
             let Some(node) = self.node.upgrade() else { return };
-            let error = self.see_store(&node).await.err().map(|error| error.to_string()).unwrap_or_default();
+            let error =
+                self.verify_store(&node).await.err().map(|error| error.to_string()).unwrap_or_default();
             let id = self.store.id();
             if id.is_none() || last_id.replace(id) != Some(id) {
                 // The copies may be gone or in another store. Keep all local segments until that is known.
@@ -42,21 +43,21 @@ impl Tiering {
             }
             drop(node);
             times = if error == last { times + 1 } else { 1 };
-            if times == TOLD_AFTER && !error.is_empty() {
+            if times == LOG_AFTER_FAILURES && !error.is_empty() {
                 tracing::warn!(%error, "failed to verify remote storage; uploads and the deletion of uploaded local segments are paused");
             }
             let is_well = error.is_empty() && self.store.id().is_some();
             last = error;
             tokio::time::sleep(if is_well {
-                BETWEEN_LOOKS
+                CHECK_INTERVAL
             } else {
-                self.interval.min(BETWEEN_LOOKS_AT_FIRST)
+                self.interval.min(CHECK_INTERVAL_UNVERIFIED)
             })
             .await;
         }
     }
 
-    async fn see_store(&self, node: &Node) -> Result<(), Failure> {
+    async fn verify_store(&self, node: &Node) -> Result<(), Failure> {
         let error = match self.store.recheck().await {
             Err(error @ RemoteError::NoStore { .. }) => error,
             seen => return Ok(seen.map(drop)?),

@@ -31,7 +31,7 @@ impl Collector for TransactionCollector {
         let oldest = summary.oldest.map_or(0, |started| now.wall.0.saturating_sub(started.0).max(0));
         families.set(catalog::OLDEST_TRANSACTION_MS, &[], oldest);
         families.set(catalog::TRANSACTION_TIMEOUTS, &[], summary.timeouts);
-        let rate = self.timeout_rate.look(now.monotonic, summary.timeouts).minute;
+        let rate = self.timeout_rate.observe(now.monotonic, summary.timeouts).minute;
         families.set(catalog::TRANSACTION_TIMEOUT_RATE, &[], rate);
         let loads = self.coordinator.load_times();
         families.set(catalog::TRANSACTION_LOAD_AVG, &[], loads.average());

@@ -20,7 +20,7 @@ use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
-use node::shards::{self, Places};
+use node::shards::{self, ShardLoader};
 use tokio::sync::Semaphore;
 
 use collector::TransactionCollector;
@@ -48,7 +48,7 @@ impl Transactions {
         Arc::new(Self {
             node: Arc::clone(node),
             groups: Arc::clone(&groups.coordinator),
-            coordinator: Arc::new(TransactionCoordinator::new(&node.config, Places::of(node), host)),
+            coordinator: Arc::new(TransactionCoordinator::new(&node.config, ShardLoader::of(node), host)),
             producer_ids,
             refilling: Semaphore::new(1),
         })

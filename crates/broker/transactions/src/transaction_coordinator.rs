@@ -22,7 +22,7 @@ use node::clock;
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
 use node::shards::placement::partition_of;
-use node::shards::{self, Places};
+use node::shards::{self, ShardLoader};
 use node::topics::TRANSACTION_STATE;
 
 use crate::producer_ids::ProducerIds;
@@ -31,7 +31,7 @@ use remote::Remote;
 
 #[derive(Debug)]
 pub struct TransactionCoordinator {
-    places: Places,
+    shard_loader: ShardLoader,
     runtime: Arc<Runtime<TxnShard>>,
     shard_config: TxnConfig,
     host: ShardHost,
@@ -71,7 +71,7 @@ impl TxnHost for ShardHost {
 
 impl TransactionCoordinator {
     #[must_use]
-    pub fn new(config: &Config, places: Places, host: ShardHost) -> Self {
+    pub fn new(config: &Config, shard_loader: ShardLoader, host: ShardHost) -> Self {
         let replication_factor = config.get_int(keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR);
         let topic = StateTopicConfig {
             partitions: config.get_int(keys::TRANSACTION_STATE_LOG_NUM_PARTITIONS),
@@ -81,7 +81,7 @@ impl TransactionCoordinator {
         };
         let remote = Remote::new(config, &host.live.peers.brokers);
         Self {
-            places,
+            shard_loader,
             runtime: Arc::new(Runtime::new(TRANSACTION_STATE, Compression::None)),
             shard_config: shard_config(config),
             host,
@@ -117,10 +117,10 @@ impl TransactionCoordinator {
     pub fn summary(&self) -> TxnSummary {
         let mut sum = TxnSummary::default();
         for answer in self.submit_to_all(&TxnRequest::Summary) {
-            let Submitted::Done(Ok(TxnResponse::Summary(of_shard))) = answer else { continue };
-            sum.transactional_ids += of_shard.transactional_ids;
-            sum.oldest = sum.oldest.into_iter().chain(of_shard.oldest).min();
-            sum.timeouts += of_shard.timeouts;
+            let Submitted::Done(Ok(TxnResponse::Summary(shard_summary))) = answer else { continue };
+            sum.transactional_ids += shard_summary.transactional_ids;
+            sum.oldest = sum.oldest.into_iter().chain(shard_summary.oldest).min();
+            sum.timeouts += shard_summary.timeouts;
         }
         sum
     }
@@ -205,7 +205,7 @@ impl TransactionCoordinator {
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
         self.partition_count.store(count, Ordering::Relaxed);
         let loaded = Arc::clone(&self.loaded);
-        self.places.follow(
+        self.shard_loader.follow(
             topic,
             &self.runtime,
             |leader_epoch| {

@@ -71,7 +71,7 @@ impl Transactions {
                 unverified.partition.end_verification(producer_id, unverified.guard, is_known, clock::now());
             }
         }
-        codes.into_iter().map(|code| known_to_client(code, verification.support)).collect()
+        codes.into_iter().map(|code| producer_error(code, verification.support)).collect()
     }
 
     /// Returns the coordinator's error code for each partition.
@@ -99,7 +99,7 @@ fn is_retriable(code: ErrorCode) -> bool {
 }
 
 /// Maps coordinator errors that producers do not expect.
-fn known_to_client(code: ErrorCode, support: TransactionSupport) -> ErrorCode {
+fn producer_error(code: ErrorCode, support: TransactionSupport) -> ErrorCode {
     match code {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if support == TransactionSupport::Default => {

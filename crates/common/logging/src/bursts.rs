@@ -33,7 +33,7 @@ const SHOWN_MAX: usize = 200;
 const OWN_TARGET: &str = "repeated";
 /// Exempt targets: those that aggregate by user or cause themselves, and the audit log, which needs every
 /// line.
-const OTHERS: [&str; 3] = ["audit", "server::login::notices", "node::authorization::denials"];
+const EXEMPT_TARGETS: [&str; 3] = ["audit", "server::authentication::auth_log", "node::authorization::denials"];
 
 static BURSTS: Mutex<Option<HashMap<Identifier, Burst>>> = Mutex::new(None);
 
@@ -51,12 +51,12 @@ struct Burst {
 
 /// A layer that suppresses repeated lines.
 #[derive(Debug)]
-pub(super) struct Once;
+pub(super) struct RepeatFilter;
 
-impl<S: Subscriber> Layer<S> for Once {
+impl<S: Subscriber> Layer<S> for RepeatFilter {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
         let metadata = event.metadata();
-        let is_exempt = || metadata.target() == OWN_TARGET || OTHERS.contains(&metadata.target());
+        let is_exempt = || metadata.target() == OWN_TARGET || EXEMPT_TARGETS.contains(&metadata.target());
         let is_event = *metadata.level() == Level::INFO && metadata.target().ends_with(EVENT_TARGET_SUFFIX);
         if (*metadata.level() > Level::WARN && !is_event) || is_exempt() {
             return true;
@@ -110,7 +110,7 @@ impl Burst {
 
 /// Logs the repeat counts of the bursts whose interval has expired, or of all bursts if `is_end`. Call this
 /// periodically.
-pub fn tell_repetitions(is_end: bool) {
+pub fn log_repeats(is_end: bool) {
     let now = Instant::now();
     let mut over = Vec::new();
     if let Some(bursts) = &mut *BURSTS.lock() {
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_new_once_and_so_many_different_ones_are() {
+    fn repeats_are_suppressed_and_distinct_lines_are_bounded() {
         let mut burst = Burst::new(Level::WARN);
         assert!(burst.is_new(line("a")) && burst.is_new(line("b")));
         assert!(!burst.is_new(line("a")) && !burst.is_new(line("b")));

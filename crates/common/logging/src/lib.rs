@@ -13,16 +13,16 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use bursts::Once;
-pub use bursts::tell_repetitions;
+use bursts::RepeatFilter;
+pub use bursts::log_repeats;
 
 /// The loggers besides `root`: the crates.
 const CRATES: &[&str] =
     &["controller", "coordinator", "metadata", "ottla", "protocol", "replication", "security", "storage"];
 /// The `ottla` logger covers these crates in addition to the command line.
-const OF_THE_PROGRAM: &[&str] = &["config", "network", "server"];
+const PROGRAM_CRATES: &[&str] = &["config", "network", "server"];
 /// A directive for `server` also covers the other crates in `crates/broker`.
-const OF_THE_SERVER: &[&str] = &[
+const SERVER_CRATES: &[&str] = &[
     "admin",
     "cluster",
     "discovery",
@@ -65,9 +65,10 @@ static LOGGERS: OnceLock<Loggers> = OnceLock::new();
 /// Initializes logging for this process; a second call does nothing. `OTTLA_LOG` sets the filter like
 /// `RUST_LOG`, for example `OTTLA_LOG=debug`.
 pub fn init_logging() {
-    let asked = std::env::var("OTTLA_LOG").ok().filter(|asked| !asked.is_empty());
-    let asked = asked.and_then(|asked| EnvFilter::try_new(by_crate(&format!("audit=info,{asked}"))).ok());
-    let filter = asked.unwrap_or_else(|| EnvFilter::new(format!("info,{ALWAYS}")));
+    let requested = std::env::var("OTTLA_LOG").ok().filter(|requested| !requested.is_empty());
+    let requested =
+        requested.and_then(|requested| EnvFilter::try_new(by_crate(&format!("audit=info,{requested}"))).ok());
+    let filter = requested.unwrap_or_else(|| EnvFilter::new(format!("info,{ALWAYS}")));
     // Internal errors would be printed to stderr with a macro that panics if stderr is closed.
     let builder = tracing_subscriber::fmt().with_env_filter(filter).log_internal_errors(false);
     // `try_init` fails if an embedding program has set up its own logging, which is then left alone.
@@ -80,14 +81,14 @@ pub fn init_logging() {
             .with_filter_reloading();
         let handle = builder.reload_handle();
         let reload = Box::new(move |filter| drop(handle.reload(filter)));
-        if builder.finish().with(Once).try_init().is_ok() {
+        if builder.finish().with(RepeatFilter).try_init().is_ok() {
             remember(reload);
         }
     } else {
         let builder = builder.json().flatten_event(true).with_writer(output::stdout).with_filter_reloading();
         let handle = builder.reload_handle();
         let reload = Box::new(move |filter| drop(handle.reload(filter)));
-        if builder.finish().with(Once).try_init().is_ok() {
+        if builder.finish().with(RepeatFilter).try_init().is_ok() {
             remember(reload);
         }
     }
@@ -134,7 +135,7 @@ fn directives(levels: &BTreeMap<String, &'static str>) -> String {
 
 /// Expands the directives for `ottla` and `server` to all the crates that they cover.
 fn by_crate(directives: &str) -> String {
-    expand(&expand(directives, "ottla", OF_THE_PROGRAM), "server", OF_THE_SERVER)
+    expand(&expand(directives, "ottla", PROGRAM_CRATES), "server", SERVER_CRATES)
 }
 
 /// Repeats each directive for the crate `name` for the crates in `covered`.
@@ -164,7 +165,7 @@ mod tests {
             levels(&[("root", "WARN"), ("storage", "DEBUG")]),
             "warn,openraft=error,audit=info,storage=debug"
         );
-        let broker: String = OF_THE_SERVER.iter().map(|name| format!("{name}=error,")).collect();
+        let broker: String = SERVER_CRATES.iter().map(|name| format!("{name}=error,")).collect();
         let program = format!("config=error,network=error,{broker}server=error,ottla=error");
         assert_eq!(levels(&[("ottla", "FATAL")]), format!("info,openraft=error,audit=info,{program}"));
         assert_eq!(by_crate("warn,storage=debug"), "warn,storage=debug");

@@ -19,10 +19,10 @@ const WAITING_BYTES_MAX: usize = 8 << 20;
 /// Capacity that a buffer keeps between writes.
 const KEPT_BYTES: usize = 64 << 10;
 /// Longest wait at exit for the last lines to be written.
-const FINISH_MAX: Duration = Duration::from_secs(1);
+const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 /// Delay before a write is retried. Another process may have made the terminal non-blocking, so that writes
 /// fail while it is full.
-const NO_ROOM_PAUSE: Duration = Duration::from_millis(10);
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 
 static STDOUT: OnceLock<Output> = OnceLock::new();
 static STDERR: OnceLock<Output> = OnceLock::new();
@@ -100,7 +100,7 @@ impl Output {
     fn finish(&self) {
         let mut state = self.shared.state.lock();
         let is_busy = |state: &mut State| state.is_writing || !state.waiting.is_empty();
-        self.shared.changed.wait_while_for(&mut state, is_busy, FINISH_MAX);
+        self.shared.changed.wait_while_for(&mut state, is_busy, FINISH_TIMEOUT);
     }
 }
 
@@ -169,7 +169,7 @@ fn write_all(write: &mut impl FnMut(&[u8]) -> io::Result<usize>, bytes: &[u8]) -
             Ok(0) => break,
             Ok(more) => written += more,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => std::thread::sleep(NO_ROOM_PAUSE),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => std::thread::sleep(RETRY_DELAY),
             Err(_) => break,
         }
     }
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reader_that_has_gone_is_no_error_to_who_writes() {
+    fn closed_reader_does_not_fail_writes() {
         let (reader, mut writer) = io::pipe().unwrap();
         drop(reader);
         let mut output = Output::start(move |bytes| writer.write(bytes));
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_that_stands_still_costs_lines_and_no_time() {
+    fn stalled_reader_drops_lines_without_blocking() {
         let (go_on, wait) = channel::<()>();
         let mut output = Output::start(move |bytes| {
             let _ = wait.recv();
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_full_disk_a_line_begins_anew() {
+    fn output_resumes_on_a_new_line_after_a_full_disk() {
         let (sender, written) = channel();
         let mut room = [Ok(3), Err(io::ErrorKind::StorageFull), Err(io::ErrorKind::WouldBlock)].into_iter();
         let mut output = Output::start(move |bytes| {

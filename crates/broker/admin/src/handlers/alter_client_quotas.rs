@@ -44,14 +44,14 @@ async fn alteration(entry: &RequestEntryData, resolves_hosts: bool) -> QuotaAlte
     let values = entry.ops.iter().map(|op| (Arc::from(&*op.key), (!op.remove).then_some(op.value)));
     let values = values.collect();
     let is_ip_known = match entity.name(IP) {
-        Some(Some(name)) if resolves_hosts => is_known(name).await,
+        Some(Some(name)) if resolves_hosts => is_valid_host(name).await,
         _ => true,
     };
     QuotaAlteration { entity, values, is_ip_known }
 }
 
 /// Returns whether `name` is an IP address or a resolvable host name.
-async fn is_known(name: &str) -> bool {
+async fn is_valid_host(name: &str) -> bool {
     if name.parse::<IpAddr>().is_ok() {
         return true;
     }

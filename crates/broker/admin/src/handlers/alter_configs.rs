@@ -14,7 +14,7 @@ use protocol::messages::alter_configs::{
 };
 use protocol::{Decoder, UnknownTags};
 
-use super::changed_configs::{Key, carry_out, check_direct_cordons, check_names, target};
+use super::changed_configs::{Key, apply_changes, check_direct_cordons, check_names, target};
 use super::{config_permissions, enabling_tiering};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
@@ -45,11 +45,11 @@ async fn alter(context: RequestContext, request: AlterConfigsRequest) -> AlterCo
         }
         let (target, settings) = (target(&context, &counts, key)?, settings(resource)?);
         check_direct_cordons(&context, &target, &settings)?;
-        judge(&context, &target, &settings)?;
+        validate_on_broker(&context, &target, &settings)?;
         Ok(Some((target, settings)))
     });
     let alter = async |changes| node.controller.alter_configs(changes, request.validate_only).await;
-    let answers = carry_out(wanted.collect(), alter).await;
+    let answers = apply_changes(wanted.collect(), alter).await;
     let responses = keys.into_iter().zip(answers).map(|((resource_type, resource_name), answer)| {
         let (error_code, error_message) = answer;
         let unknown_tags = UnknownTags::default();
@@ -59,7 +59,7 @@ async fn alter(context: RequestContext, request: AlterConfigsRequest) -> AlterCo
 }
 
 /// Validates broker settings on this broker, as IncrementalAlterConfigs does.
-fn judge(
+fn validate_on_broker(
     context: &RequestContext,
     target: &ConfigResource,
     settings: &[ConfigChange],
@@ -73,7 +73,7 @@ fn judge(
 /// Returns whether this broker rejects the new settings, which are its own or the cluster-wide defaults.
 pub(crate) fn is_refused(context: &RequestContext, resource: &AlterConfigsResource) -> bool {
     let target = ConfigResource::new(ConfigResourceKind::Broker, &*resource.resource_name);
-    settings(resource).is_ok_and(|settings| judge(context, &target, &settings).is_err())
+    settings(resource).is_ok_and(|settings| validate_on_broker(context, &target, &settings).is_err())
 }
 
 fn settings(resource: &AlterConfigsResource) -> Result<Vec<ConfigChange>, ApiError> {

@@ -18,14 +18,14 @@ pub(super) type Key = (i8, Str);
 pub(super) type Change = (ConfigResource, Vec<ConfigChange>);
 
 /// The validated form of one resource in the request. `None` if this process has applied the change itself.
-pub(super) type Wanted = Result<Option<Change>, ApiError>;
+pub(super) type ValidatedChange = Result<Option<Change>, ApiError>;
 
 /// An error code and message.
 pub(super) type Answer = (i16, Option<Str>);
 
 /// Passes the valid changes to `alter`, and returns the results in the order of `wanted`.
-pub(super) async fn carry_out(
-    wanted: Vec<Wanted>,
+pub(super) async fn apply_changes(
+    wanted: Vec<ValidatedChange>,
     alter: impl AsyncFnOnce(Vec<Change>) -> Vec<Result<(), ApiError>>,
 ) -> Vec<Answer> {
     let accepted = wanted.iter().flatten().flatten().cloned().collect();

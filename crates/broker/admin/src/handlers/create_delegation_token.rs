@@ -15,7 +15,7 @@ use protocol::messages::create_delegation_token::{
 use security::Principal;
 use security::acl::ResourceType;
 
-use super::delegation_tokens::{REQUESTER_SINCE, may_ask, parts, tokens};
+use super::delegation_tokens::{REQUESTER_SINCE, may_use_tokens, parts, tokens};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
 
@@ -35,7 +35,7 @@ pub(super) async fn handle(
             .collect(),
         max_lifetime_ms: request.max_lifetime_ms,
     };
-    let mut response = answer_about(&wanted, context.api_version);
+    let mut response = response_for(&wanted, context.api_version);
     if let Err(error) = check(&context, &wanted) {
         let [issued, expires, ends] = [
             &mut response.issue_timestamp_ms,
@@ -52,7 +52,7 @@ pub(super) async fn handle(
     response
 }
 
-fn answer_about(wanted: &NewDelegationToken, version: i16) -> CreateDelegationTokenResponse {
+fn response_for(wanted: &NewDelegationToken, version: i16) -> CreateDelegationTokenResponse {
     let (principal_type, principal_name) = parts(&wanted.owner);
     let (token_requester_principal_type, token_requester_principal_name) =
         if version >= REQUESTER_SINCE { parts(&wanted.requester) } else { Default::default() };
@@ -67,7 +67,7 @@ fn answer_about(wanted: &NewDelegationToken, version: i16) -> CreateDelegationTo
 
 /// The checks that Kafka's brokers make before they call the controller.
 fn check(context: &RequestContext, wanted: &NewDelegationToken) -> Result<(), ApiError> {
-    if !may_ask(context) {
+    if !may_use_tokens(context) {
         return Err(ErrorCode::DelegationTokenRequestNotAllowed.into());
     }
     if wanted.owner != wanted.requester && !context.may(ResourceType::User, &wanted.owner.to_string()) {

@@ -36,7 +36,7 @@ async fn create(context: RequestContext, request: CreatePartitionsRequest) -> Cr
         single.partition(|topic| context.may(ResourceType::Topic, &topic.name));
     let wanted = single.iter().map(|topic| more(topic)).collect();
     let mut quota = MutationQuota::new(&context, STRICT_QUOTA_SINCE);
-    let grown = create_within(&mut quota, &context, wanted, request.validate_only).await;
+    let grown = create_within_quota(&mut quota, &context, wanted, request.validate_only).await;
     let mut results: Vec<CreatePartitionsTopicResult> = twice
         .iter()
         .map(|name| result(name, Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name."))))
@@ -49,7 +49,7 @@ async fn create(context: RequestContext, request: CreatePartitionsRequest) -> Cr
 }
 
 /// Creates the partitions that the quota allows. Only valid requests count against it.
-async fn create_within(
+async fn create_within_quota(
     quota: &mut MutationQuota<'_>,
     context: &RequestContext,
     wanted: Vec<MorePartitions>,

@@ -48,7 +48,7 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
         .filter(|topic| !seen.insert(&topic.name))
         .map(|topic| topic.name.clone())
         .collect();
-    let creates_any = context.may_on_cluster(Operation::Create) || is_from_a_broker(&context);
+    let creates_any = context.may_on_cluster(Operation::Create) || is_from_broker(&context);
     let is_allowed = |name: &str| context.may_or(creates_any, Operation::Create, ResourceType::Topic, name);
     let mut refused: HashMap<usize, ApiError> = HashMap::new();
     let mut wanted = Vec::new();
@@ -59,7 +59,8 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
         }
     }
     let mut quota = MutationQuota::new(&context, STRICT_QUOTA_SINCE);
-    let mut created = create_within(&mut quota, &context, wanted, request.validate_only).await.into_iter();
+    let mut created =
+        create_within_quota(&mut quota, &context, wanted, request.validate_only).await.into_iter();
     let mut answered = HashSet::new();
     let mut budget = ResponseBudget::new(&context);
     let mut topics = Vec::with_capacity(request.topics.len());
@@ -79,7 +80,7 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
 }
 
 /// Creates the topics that the quota allows. Only valid topics count against it.
-async fn create_within(
+async fn create_within_quota(
     quota: &mut MutationQuota<'_>,
     context: &RequestContext,
     wanted: Vec<NewTopic>,
@@ -110,7 +111,7 @@ async fn create_within(
 
 /// Returns whether a broker sent the request. Brokers create topics for clients that they have already
 /// authorized.
-fn is_from_a_broker(context: &RequestContext) -> bool {
+fn is_from_broker(context: &RequestContext) -> bool {
     context.on_controller && context.may_on_cluster(Operation::ClusterAction)
 }
 

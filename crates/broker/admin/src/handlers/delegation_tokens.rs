@@ -14,11 +14,11 @@ pub(super) const REQUESTER_SINCE: i16 = 3;
 
 /// Whether a client may use these APIs depends on its listener, which only the broker knows.
 pub(super) const FORWARDING: Forwarding =
-    Forwarding { is_local: |context, _| !may_ask(context), ..Forwarding::ALWAYS };
+    Forwarding { is_local: |context, _| !may_use_tokens(context), ..Forwarding::ALWAYS };
 
 /// Returns whether the client has authenticated by some means other than a token. For a forwarded request,
 /// the broker has already checked the listener.
-pub(crate) fn may_ask(context: &RequestContext) -> bool {
+pub(crate) fn may_use_tokens(context: &RequestContext) -> bool {
     if context.principal.token_authenticated {
         return false;
     }
@@ -35,7 +35,7 @@ pub(crate) fn may_ask(context: &RequestContext) -> bool {
 /// # Errors
 /// The client may not make token requests, or tokens are disabled.
 pub(super) fn tokens(context: &RequestContext) -> Result<&DelegationTokens, ApiError> {
-    if !may_ask(context) {
+    if !may_use_tokens(context) {
         return Err(ErrorCode::DelegationTokenRequestNotAllowed.into());
     }
     let tokens = context.node.live.delegation_tokens.as_ref();
@@ -49,7 +49,7 @@ pub(super) fn parts(principal: &Principal) -> (Str, Str) {
 
 /// Renews or expires a token. Returns the error code and the token's expiry time.
 pub(super) async fn change(context: &RequestContext, hmac: &[u8], change: TokenChange) -> (i16, i64) {
-    if !may_ask(context) {
+    if !may_use_tokens(context) {
         return (ErrorCode::DelegationTokenRequestNotAllowed.code(), -1);
     }
     let changed = async {

@@ -22,7 +22,7 @@ use crate::Context;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=3;
 /// Number of a request's groups that are awaited concurrently.
-const AT_ONCE: usize = 100;
+const CONCURRENCY_MAX: usize = 100;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: DeleteGroupsRequest = context.decode(input)?;
@@ -40,7 +40,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     Ok(context.reply_later(async move {
         let groups = request.groups_names.into_iter().zip(submitted);
         let results = groups.map(|(group_id, submitted)| deleted(Arc::clone(&service), group_id, submitted));
-        let results = stream::iter(results).buffered(AT_ONCE).collect().await;
+        let results = stream::iter(results).buffered(CONCURRENCY_MAX).collect().await;
         DeleteGroupsResponse { results, ..DeleteGroupsResponse::default() }
     }))
 }

@@ -39,15 +39,15 @@ async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> Delete
     let is_enabled = context.node.config.get_bool(keys::DELETE_TOPIC_ENABLE);
     let deletes_any = context.may_on_cluster(Operation::Delete);
     let counts = occurrences(topics.iter().map(|topic| (topic.name.as_deref(), topic.topic_id)));
-    let asked = Asked { context: &context, image: &image, counts, is_enabled, deletes_any };
+    let resolver = TopicResolver { context: &context, image: &image, counts, is_enabled, deletes_any };
     let mut quota = MutationQuota::new(&context, STRICT_QUOTA_SINCE);
-    let mut within_quota = |(name, id): (Str, Uuid)| -> Found {
+    let mut within_quota = |(name, id): (Str, Uuid)| -> Resolved {
         let partitions = image.topic_by_id(id).map_or(0, |topic| topic.partitions.len());
         quota.take(partitions).map_err(|error| Some((Some(name.clone()), id, error)))?;
         Ok((name, id))
     };
-    let found: Vec<Found> =
-        topics.iter().map(|topic| asked.find(topic).and_then(&mut within_quota)).collect();
+    let found: Vec<Resolved> =
+        topics.iter().map(|topic| resolver.find(topic).and_then(&mut within_quota)).collect();
     let ids: Vec<Uuid> = found.iter().filter_map(|found| found.as_ref().ok().map(|(_, id)| *id)).collect();
     let mut deleted = context.node.controller.delete_topics(ids).await.into_iter();
     let mut responses = Vec::with_capacity(found.len());
@@ -75,9 +75,9 @@ async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> Delete
 const DENIED: &str = "Topic authorization failed.";
 
 /// The name and id of a topic to delete, or else its error result, if it gets one.
-type Found = Result<(Str, Uuid), Option<(Option<Str>, Uuid, ApiError)>>;
+type Resolved = Result<(Str, Uuid), Option<(Option<Str>, Uuid, ApiError)>>;
 
-struct Asked<'a> {
+struct TopicResolver<'a> {
     context: &'a RequestContext,
     image: &'a MetadataImage,
     /// Occurrences in the request of each pair of name and topic id.
@@ -86,8 +86,8 @@ struct Asked<'a> {
     deletes_any: bool,
 }
 
-impl Asked<'_> {
-    fn find(&self, topic: &DeleteTopicState) -> Found {
+impl TopicResolver<'_> {
+    fn find(&self, topic: &DeleteTopicState) -> Resolved {
         let (name, id) = (topic.name.as_ref(), topic.topic_id);
         let refuse = |code, message: &str| Err(Some((name.cloned(), id, ApiError::new(code, message))));
         if !self.is_enabled {
@@ -103,7 +103,7 @@ impl Asked<'_> {
             }
             Some(_) if is_repeated => refuse(ErrorCode::InvalidRequest, "Duplicate topic name."),
             None if is_repeated => refuse(ErrorCode::InvalidRequest, "Duplicate topic id."),
-            Some(name) if !self.is_seen(name) => refuse(ErrorCode::TopicAuthorizationFailed, DENIED),
+            Some(name) if !self.is_visible(name) => refuse(ErrorCode::TopicAuthorizationFailed, DENIED),
             Some(name) => match self.image.topic(name) {
                 None => refuse(
                     ErrorCode::UnknownTopicOrPartition,
@@ -120,7 +120,7 @@ impl Asked<'_> {
             None => match self.image.topic_by_id(id) {
                 None => refuse(ErrorCode::UnknownTopicId, "This server does not host this topic ID."),
                 Some(found) if !self.may_delete(&found.name) => {
-                    let name = self.is_seen(&found.name).then(|| Str::from(&*found.name));
+                    let name = self.is_visible(&found.name).then(|| Str::from(&*found.name));
                     Err(Some((name, id, ApiError::new(ErrorCode::TopicAuthorizationFailed, DENIED))))
                 }
                 // The answer is given where it is named.
@@ -135,7 +135,7 @@ impl Asked<'_> {
     }
 
     /// Returns whether the client may learn that the topic exists.
-    fn is_seen(&self, name: &str) -> bool {
+    fn is_visible(&self, name: &str) -> bool {
         self.deletes_any || self.context.may_also(Operation::Describe, ResourceType::Topic, name)
     }
 

@@ -157,12 +157,12 @@ fn describe(
     }
 }
 
-fn check_broker(context: &RequestContext, name: &str, or_what: &str) -> Result<(), ApiError> {
+fn check_broker(context: &RequestContext, name: &str, alternative: &str) -> Result<(), ApiError> {
     let own = context.node.node_id;
     match name.parse::<i32>() {
         Ok(id) if id == own.0 => Ok(()),
         Ok(_) => {
-            let message = format!("Unexpected broker id, expected {own}{or_what} but received {name}");
+            let message = format!("Unexpected broker id, expected {own}{alternative} but received {name}");
             Err(ApiError::new(ErrorCode::InvalidRequest, message))
         }
         Err(_) => {

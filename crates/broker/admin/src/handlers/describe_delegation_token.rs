@@ -42,7 +42,7 @@ fn described(
     owners: Option<HashSet<Principal>>,
 ) -> Result<Vec<DescribedDelegationToken>, ApiError> {
     let tokens = tokens(context)?;
-    let is_asked_for = |token: &DelegationToken| {
+    let is_requested_owner = |token: &DelegationToken| {
         let mut concerned = [&token.owner, &token.requester].into_iter().chain(&token.renewers);
         owners.as_ref().is_none_or(|owners| concerned.any(|principal| owners.contains(principal)))
     };
@@ -57,7 +57,8 @@ fn described(
         may && context.may_or(true, Operation::Describe, ResourceType::DelegationToken, id)
     };
     let image = context.node.image();
-    let shown = image.delegation_tokens().filter(|(id, token)| is_asked_for(token) && is_seen(id, token));
+    let shown =
+        image.delegation_tokens().filter(|(id, token)| is_requested_owner(token) && is_seen(id, token));
     Ok(shown.map(|(id, token)| describe(id, token, tokens.hmac(id), context.api_version)).collect())
 }
 

@@ -32,7 +32,7 @@ pub(super) fn handle(
             results.extend(times.into_iter().map(|(user, times)| {
                 let infos = known.remove(&user);
                 if times > 1 {
-                    twice(user)
+                    duplicate(user)
                 } else {
                     infos.map_or_else(|| unknown(&user), |infos| described(user.clone(), infos))
                 }
@@ -60,7 +60,7 @@ fn described(user: Str, credential_infos: Vec<CredentialInfo>) -> DescribeUserSc
     }
 }
 
-fn twice(user: Str) -> DescribeUserScramCredentialsResult {
+fn duplicate(user: Str) -> DescribeUserScramCredentialsResult {
     let message =
         format!("Cannot describe SCRAM credentials for the same user twice in a single request: {user}");
     refused(user, ErrorCode::DuplicateResource, message)

@@ -54,13 +54,13 @@ async fn elect(context: RequestContext, request: ElectLeadersRequest) -> ElectLe
     let mut elected = context.node.controller.elect_leaders(election, &partitions).await.into_iter();
     let results = topics.iter().map(|(topic, indexes)| {
         let results = indexes.iter().zip(elected.by_ref());
-        let is_told = |result: &Result<(), ApiError>| {
+        let is_reported = |result: &Result<(), ApiError>| {
             !are_all
                 || result.as_ref().is_err_and(|error| error.code != ErrorCode::ElectionNotNeeded)
                 || result.is_ok()
         };
-        let told = results.filter(|(_, result)| is_told(result));
-        result(topic, told.map(|(index, result)| partition(*index, result)).collect())
+        let reported = results.filter(|(_, result)| is_reported(result));
+        result(topic, reported.map(|(index, result)| partition(*index, result)).collect())
     });
     ElectLeadersResponse { replica_election_results: results.collect(), ..ElectLeadersResponse::default() }
 }

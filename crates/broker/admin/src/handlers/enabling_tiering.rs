@@ -18,11 +18,11 @@ use security::acl::{Operation, ResourceType};
 const SET: i8 = 0;
 
 /// Lists the topics for which a request sets `remote.storage.enable` to true.
-pub(super) trait SwitchesOn {
+pub(super) trait EnablesRemoteStorage {
     fn topics(&self) -> Vec<&Str>;
 }
 
-impl SwitchesOn for IncrementalAlterConfigsRequest {
+impl EnablesRemoteStorage for IncrementalAlterConfigsRequest {
     fn topics(&self) -> Vec<&Str> {
         let topics = self.resources.iter().filter(|resource| {
             let mut configs = resource.configs.iter();
@@ -33,7 +33,7 @@ impl SwitchesOn for IncrementalAlterConfigsRequest {
     }
 }
 
-impl SwitchesOn for AlterConfigsRequest {
+impl EnablesRemoteStorage for AlterConfigsRequest {
     fn topics(&self) -> Vec<&Str> {
         let topics = self.resources.iter().filter(|resource| {
             let mut configs = resource.configs.iter();
@@ -51,7 +51,7 @@ fn is_on(name: &str, value: Option<&Str>) -> bool {
 /// Returns an error for each topic whose remote storage cannot be enabled yet.
 pub(super) async fn refused(
     context: &RequestContext,
-    request: &impl SwitchesOn,
+    request: &impl EnablesRemoteStorage,
 ) -> HashMap<String, ApiError> {
     let mut refused = HashMap::new();
     let Some(remote) = context.node.reader.remote_tier() else { return refused };

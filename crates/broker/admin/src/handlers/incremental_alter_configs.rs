@@ -19,7 +19,7 @@ use protocol::messages::incremental_alter_configs::{
 };
 use protocol::{Decoder, UnknownTags};
 
-use super::changed_configs::{Key, carry_out, check_direct_cordons, check_names, target};
+use super::changed_configs::{Key, apply_changes, check_direct_cordons, check_names, target};
 use super::{broker_loggers, config_permissions, enabling_tiering};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -53,12 +53,12 @@ async fn alter(
         }
         let changes = changes(resource)?;
         check_direct_cordons(&context, &target, &changes)?;
-        judge(&context, &target, &changes)?;
+        validate_on_broker(&context, &target, &changes)?;
         Ok(Some((target, changes)))
     });
     let alter =
         async |changes| node.controller.incremental_alter_configs(changes, request.validate_only).await;
-    let answers = carry_out(wanted.collect(), alter).await;
+    let answers = apply_changes(wanted.collect(), alter).await;
     cordons::recorded(node).await;
     let responses = keys.into_iter().zip(answers).map(|((resource_type, resource_name), answer)| {
         let (error_code, error_message) = answer;
@@ -70,7 +70,7 @@ async fn alter(
 
 /// Validates broker settings before they go to the controller, because the broker knows best whether it can
 /// apply them.
-fn judge(
+fn validate_on_broker(
     context: &RequestContext,
     target: &ConfigResource,
     changes: &[ConfigChange],
@@ -84,7 +84,7 @@ fn judge(
 /// Returns whether this broker rejects a change of its own settings or of the cluster-wide defaults.
 pub(crate) fn is_refused(context: &RequestContext, resource: &AlterConfigsResource) -> bool {
     let target = ConfigResource::new(ConfigResourceKind::Broker, &*resource.resource_name);
-    changes(resource).is_ok_and(|changes| judge(context, &target, &changes).is_err())
+    changes(resource).is_ok_and(|changes| validate_on_broker(context, &target, &changes).is_err())
 }
 
 fn changes(resource: &AlterConfigsResource) -> Result<Vec<ConfigChange>, ApiError> {

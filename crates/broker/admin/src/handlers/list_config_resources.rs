@@ -28,19 +28,19 @@ pub(super) fn handle(
     context: &RequestContext,
     request: ListConfigResourcesRequest,
 ) -> ListConfigResourcesResponse {
-    let asked: Vec<i8> = match (context.api_version, request.resource_types) {
+    let requested: Vec<i8> = match (context.api_version, request.resource_types) {
         (0, _) => vec![ConfigResourceKind::ClientMetrics.id()],
-        (_, asked) if asked.is_empty() => KINDS.map(ConfigResourceKind::id).to_vec(),
-        (_, asked) => asked,
+        (_, requested) if requested.is_empty() => KINDS.map(ConfigResourceKind::id).to_vec(),
+        (_, requested) => requested,
     };
-    if asked.iter().any(|id| ConfigResourceKind::from_id(*id).is_none()) {
+    if requested.iter().any(|id| ConfigResourceKind::from_id(*id).is_none()) {
         return ListConfigResourcesResponse {
             error_code: ErrorCode::UnsupportedVersion.code(),
             ..ListConfigResourcesResponse::default()
         };
     }
     let image = context.node.image();
-    let kinds = KINDS.into_iter().filter(|kind| asked.contains(&kind.id()));
+    let kinds = KINDS.into_iter().filter(|kind| requested.contains(&kind.id()));
     let config_resources = kinds.flat_map(|kind| {
         names(context, &image, kind).into_iter().map(move |name| ConfigResource {
             resource_name: name.as_str().into(),

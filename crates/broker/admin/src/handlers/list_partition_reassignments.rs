@@ -40,10 +40,10 @@ pub(super) fn handle(
     }
 }
 
-fn ongoing(topic: &TopicImage, is_asked: impl Fn(i32) -> bool) -> Option<OngoingTopicReassignment> {
+fn ongoing(topic: &TopicImage, is_requested: impl Fn(i32) -> bool) -> Option<OngoingTopicReassignment> {
     let partitions: Vec<_> = (0..)
         .zip(&topic.partitions)
-        .filter(|(index, _)| is_asked(*index))
+        .filter(|(index, _)| is_requested(*index))
         .filter(|(_, partition)| !partition.adding.is_empty() || !partition.removing.is_empty())
         .map(|(index, partition)| describe(index, partition))
         .collect();

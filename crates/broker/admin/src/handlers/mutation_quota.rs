@@ -42,7 +42,7 @@ impl<'a> MutationQuota<'a> {
         let Some(context) = self.context else { return Ok(()) };
         let (quotas, client) = (&context.node.live.client_quotas, context.client());
         if !self.is_strict {
-            self.wait = self.wait.max(quotas.change_at_once(client, partitions));
+            self.wait = self.wait.max(quotas.record_mutations_unchecked(client, partitions));
             return Ok(());
         }
         quotas.change(client, partitions).map_err(|wait| {

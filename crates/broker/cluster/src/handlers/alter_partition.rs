@@ -41,7 +41,7 @@ async fn alter(controller: &Controller, request: &AlterPartitionRequest) -> Alte
             .partitions
             .iter()
             .zip(results.by_ref())
-            .map(|(asked, result)| answer(asked, result))
+            .map(|(requested, result)| answer(requested, result))
             .collect(),
         ..ResponseTopicData::default()
     });
@@ -49,18 +49,18 @@ async fn alter(controller: &Controller, request: &AlterPartitionRequest) -> Alte
 }
 
 fn changes(topic: &RequestTopicData) -> Vec<IsrChange> {
-    let change = |asked: &RequestPartitionData| {
-        let with_epochs = asked.new_isr_with_epochs.iter();
+    let change = |requested: &RequestPartitionData| {
+        let with_epochs = requested.new_isr_with_epochs.iter();
         let with_epochs =
             with_epochs.map(|state| (BrokerId(state.broker_id), BrokerEpoch(state.broker_epoch)));
-        let without = asked.new_isr.iter().map(|id| (BrokerId(*id), BrokerEpoch(-1)));
+        let without = requested.new_isr.iter().map(|id| (BrokerId(*id), BrokerEpoch(-1)));
         IsrChange {
             topic_id: topic.topic_id,
-            partition: asked.partition_index,
-            leader_epoch: LeaderEpoch(asked.leader_epoch),
-            partition_epoch: asked.partition_epoch,
+            partition: requested.partition_index,
+            leader_epoch: LeaderEpoch(requested.leader_epoch),
+            partition_epoch: requested.partition_epoch,
             isr: with_epochs.chain(without).collect(),
-            recovery: if asked.leader_recovery_state == 1 {
+            recovery: if requested.leader_recovery_state == 1 {
                 LeaderRecoveryState::Recovering
             } else {
                 LeaderRecoveryState::Recovered
@@ -70,8 +70,8 @@ fn changes(topic: &RequestTopicData) -> Vec<IsrChange> {
     topic.partitions.iter().map(change).collect()
 }
 
-fn answer(asked: &RequestPartitionData, result: Result<IsrChanged, ApiError>) -> ResponsePartitionData {
-    let partition_index = asked.partition_index;
+fn answer(requested: &RequestPartitionData, result: Result<IsrChanged, ApiError>) -> ResponsePartitionData {
+    let partition_index = requested.partition_index;
     match result {
         Ok(changed) => ResponsePartitionData {
             partition_index,

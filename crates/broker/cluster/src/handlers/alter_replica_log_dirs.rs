@@ -28,7 +28,7 @@ pub(super) fn handle(context: &Context, request: AlterReplicaLogDirsRequest) -> 
             let name = truncate_topic_name(&topic.name);
             let results = results.entry(topic.name.clone()).or_default();
             for index in &topic.partitions {
-                let error = target.and_then(|target| place(context, name, *index, target)).err();
+                let error = target.and_then(|target| move_to_dir(context, name, *index, target)).err();
                 results.push(AlterReplicaLogDirPartitionResult {
                     partition_index: *index,
                     error_code: error.map_or(0, ErrorCode::code),
@@ -57,7 +57,7 @@ fn find<'a>(context: &'a Context, path: &str) -> Result<&'a Arc<LogDir>, ErrorCo
     if dir.is_cordoned() { Err(ErrorCode::InvalidReplicaAssignment) } else { Ok(dir) }
 }
 
-fn place(context: &Context, topic: &str, index: i32, target: &Arc<LogDir>) -> Result<(), ErrorCode> {
+fn move_to_dir(context: &Context, topic: &str, index: i32, target: &Arc<LogDir>) -> Result<(), ErrorCode> {
     let topic = context.node.replicas.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let partition = topic.partition(index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     context.service.mover.move_replica(&partition, target)

@@ -48,7 +48,7 @@ fn check_epoch(context: &RequestContext, (id, epoch): (BrokerId, BrokerEpoch)) -
 }
 
 fn assignments(directory: &RequestDirectoryData) -> Vec<DirectoryAssignment> {
-    let of_topic = |topic: &RequestTopicData| {
+    let for_topic = |topic: &RequestTopicData| {
         let topic_id = topic.topic_id;
         let partitions = topic.partitions.iter().map(move |partition| DirectoryAssignment {
             topic_id,
@@ -57,15 +57,15 @@ fn assignments(directory: &RequestDirectoryData) -> Vec<DirectoryAssignment> {
         });
         partitions.collect::<Vec<_>>()
     };
-    directory.topics.iter().flat_map(of_topic).collect()
+    directory.topics.iter().flat_map(for_topic).collect()
 }
 
 /// Builds a directory's results, according to which partitions the controller currently knows.
 fn known(context: &RequestContext, directory: &RequestDirectoryData) -> ResponseDirectoryData {
     let image = context.node.controller.image();
-    let topics = directory.topics.iter().map(|asked| {
-        let topic = image.topic_by_id(asked.topic_id);
-        let partitions = asked.partitions.iter().map(|partition| {
+    let topics = directory.topics.iter().map(|requested| {
+        let topic = image.topic_by_id(requested.topic_id);
+        let partitions = requested.partitions.iter().map(|partition| {
             let exists = topic.is_some_and(|topic| topic.partition(partition.partition_index).is_some());
             let error = match (topic, exists) {
                 (_, true) => ErrorCode::None,
@@ -79,7 +79,7 @@ fn known(context: &RequestContext, directory: &RequestDirectoryData) -> Response
             }
         });
         ResponseTopicData {
-            topic_id: asked.topic_id,
+            topic_id: requested.topic_id,
             partitions: partitions.collect(),
             ..ResponseTopicData::default()
         }

@@ -25,15 +25,15 @@ use crate::Context;
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=5;
 
 /// Partitions by directory and topic.
-type Placed = BTreeMap<PathBuf, BTreeMap<String, Vec<DescribeLogDirsPartition>>>;
+type ReplicasByDir = BTreeMap<PathBuf, BTreeMap<String, Vec<DescribeLogDirsPartition>>>;
 
 pub(super) fn handle(context: &Context, request: DescribeLogDirsRequest) -> DescribeLogDirsResponse {
-    let mut placed = Placed::new();
+    let mut placed = ReplicasByDir::new();
     let now = clock::now();
     let requested = requested_partitions(&request);
     for topic in context.node.replicas.topics() {
         for partition in wanted(requested.as_ref(), &topic) {
-            place(context, &partition, now, &mut placed);
+            add_replica(context, &partition, now, &mut placed);
         }
     }
     let results = context.node.log_manager.dirs().iter().map(|dir| {
@@ -66,7 +66,7 @@ fn wanted(requested: Option<&Requested<'_>>, topic: &Topic) -> Vec<std::sync::Ar
     indexes.filter_map(|index| topic.partition(*index)).collect()
 }
 
-fn place(context: &Context, partition: &Partition, now: Millis, placed: &mut Placed) {
+fn add_replica(context: &Context, partition: &Partition, now: Millis, placed: &mut ReplicasByDir) {
     // This opens the log, which determines its directory.
     let partition_size = i64::try_from(partition.size_bytes(now)).unwrap_or(i64::MAX);
     let id = partition.id();

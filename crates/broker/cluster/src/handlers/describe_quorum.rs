@@ -33,8 +33,8 @@ pub(super) fn handle(context: &RequestContext, request: DescribeQuorumRequest) -
     };
     let nodes = if context.api_version >= 2 { nodes(context, &quorum) } else { Vec::new() };
     let directories = Directories {
-        of_voters: context.api_version >= 2 && context.node.controller.kraft_version() > 0,
-        of_observers: context.api_version >= 2,
+        for_voters: context.api_version >= 2 && context.node.controller.kraft_version() > 0,
+        for_observers: context.api_version >= 2,
     };
     let partition = partition(&quorum, directories);
     let topic = ResponseTopicData {
@@ -73,8 +73,8 @@ fn unknown(topics: Vec<RequestTopicData>) -> DescribeQuorumResponse {
 /// configuration and have only node ids.
 #[derive(Clone, Copy)]
 struct Directories {
-    of_voters: bool,
-    of_observers: bool,
+    for_voters: bool,
+    for_observers: bool,
 }
 
 fn partition(quorum: &QuorumDescription, directories: Directories) -> ResponsePartitionData {
@@ -89,8 +89,8 @@ fn partition(quorum: &QuorumDescription, directories: Directories) -> ResponsePa
         leader_id: quorum.leader_id.0,
         leader_epoch: quorum.leader_epoch.0,
         high_watermark: quorum.high_watermark.0,
-        current_voters: states(&quorum.voters, directories.of_voters),
-        observers: states(&quorum.observers, directories.of_observers),
+        current_voters: states(&quorum.voters, directories.for_voters),
+        observers: states(&quorum.observers, directories.for_observers),
         ..ResponsePartitionData::default()
     }
 }
@@ -111,8 +111,8 @@ fn nodes(context: &RequestContext, quorum: &QuorumDescription) -> Vec<Node> {
     let controller = &context.node.controller;
     let own = context.node.config.controller_listeners();
     let node = |voter: &Voter| {
-        let told = voter.listeners.iter().map(|one| listener(&one.name, &one.host, one.port));
-        let mut listeners: Vec<Listener> = told.collect();
+        let reported = voter.listeners.iter().map(|one| listener(&one.name, &one.host, one.port));
+        let mut listeners: Vec<Listener> = reported.collect();
         if listeners.is_empty()
             && let Some((host, port)) = controller.address_of(voter.id)
         {

@@ -35,16 +35,16 @@ pub(super) async fn handle(context: RequestContext, request: FetchRequest) -> Fe
     let with_ids = context.api_version >= TOPIC_IDS_SINCE;
     let [topic] = &*request.topics else { return refused(ErrorCode::InvalidRequest) };
     let is_ours = if with_ids { topic.topic_id == Uuid::METADATA_TOPIC_ID } else { &*topic.topic == TOPIC };
-    let [asked] = &*topic.partitions else { return refused(ErrorCode::InvalidRequest) };
-    let partition = if is_ours && asked.partition == 0 {
+    let [requested] = &*topic.partitions else { return refused(ErrorCode::InvalidRequest) };
+    let partition = if is_ours && requested.partition == 0 {
         let old = context.api_version < REPLICA_STATE_SINCE;
         let id = BrokerId(if old { request.replica_id } else { request.replica_state.replica_id });
-        let observer = (id, asked.replica_directory_id);
+        let observer = (id, requested.replica_directory_id);
         let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)).min(WAIT_MAX);
-        let from = Offset(asked.fetch_offset);
+        let from = Offset(requested.fetch_offset);
         // An observer that is caught up waits for the next entry.
         drop(tokio::time::timeout(wait, controller.applied(from)).await);
-        let bytes_max = usize::try_from(asked.partition_max_bytes).unwrap_or(0).min(BYTES_MAX);
+        let bytes_max = usize::try_from(requested.partition_max_bytes).unwrap_or(0).min(BYTES_MAX);
         read(controller, observer, from, bytes_max)
     } else {
         failed(ErrorCode::UnknownTopicOrPartition, controller)

@@ -27,10 +27,11 @@ pub(super) fn handle(context: &RequestContext, request: FetchSnapshotRequest) ->
         return refused(ErrorCode::InconsistentClusterId);
     }
     let [topic] = &*request.topics else { return refused(ErrorCode::InvalidRequest) };
-    let [asked] = &*topic.partitions else { return refused(ErrorCode::InvalidRequest) };
+    let [requested] = &*topic.partitions else { return refused(ErrorCode::InvalidRequest) };
     let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(BYTES_MAX);
-    let read = if &*topic.name == TOPIC && asked.partition == 0 {
-        check_epoch(controller, asked.current_leader_epoch).and_then(|()| read(controller, asked, bytes_max))
+    let read = if &*topic.name == TOPIC && requested.partition == 0 {
+        check_epoch(controller, requested.current_leader_epoch)
+            .and_then(|()| read(controller, requested, bytes_max))
     } else {
         Err(ErrorCode::UnknownTopicOrPartition)
     };
@@ -40,7 +41,7 @@ pub(super) fn handle(context: &RequestContext, request: FetchSnapshotRequest) ->
         ..ResponsePartitionSnapshot::default()
     });
     let partition = ResponsePartitionSnapshot {
-        index: asked.partition,
+        index: requested.partition,
         current_leader: leader(controller.leader()),
         ..partition
     };
@@ -52,28 +53,28 @@ pub(super) fn handle(context: &RequestContext, request: FetchSnapshotRequest) ->
     FetchSnapshotResponse { topics: vec![topic], ..FetchSnapshotResponse::default() }
 }
 
-fn check_epoch(controller: &Controller, asked: i32) -> Result<(), ErrorCode> {
+fn check_epoch(controller: &Controller, requested: i32) -> Result<(), ErrorCode> {
     let Some((_, LeaderEpoch(current))) = controller.leader() else {
         return Err(ErrorCode::NotLeaderOrFollower);
     };
-    match asked {
-        _ if asked < 0 || asked == current => Ok(()),
-        _ if asked < current => Err(ErrorCode::FencedLeaderEpoch),
+    match requested {
+        _ if requested < 0 || requested == current => Ok(()),
+        _ if requested < current => Err(ErrorCode::FencedLeaderEpoch),
         _ => Err(ErrorCode::UnknownLeaderEpoch),
     }
 }
 
 fn read(
     controller: &Controller,
-    asked: &RequestPartitionSnapshot,
+    requested: &RequestPartitionSnapshot,
     bytes_max: usize,
 ) -> Result<ResponsePartitionSnapshot, ErrorCode> {
     let id = SnapshotId {
-        end_offset: Offset(asked.snapshot_id.end_offset),
-        epoch: LeaderEpoch(asked.snapshot_id.epoch),
+        end_offset: Offset(requested.snapshot_id.end_offset),
+        epoch: LeaderEpoch(requested.snapshot_id.epoch),
     };
     let piece =
-        controller.fetch_snapshot(id, asked.position, bytes_max).map_err(|refusal| match refusal {
+        controller.fetch_snapshot(id, requested.position, bytes_max).map_err(|refusal| match refusal {
             FetchSnapshotError::NotActive => ErrorCode::NotLeaderOrFollower,
             FetchSnapshotError::NotFound => ErrorCode::SnapshotNotFound,
             FetchSnapshotError::PositionOutOfRange => ErrorCode::PositionOutOfRange,
@@ -89,7 +90,7 @@ fn read(
             ..ResponseSnapshotId::default()
         },
         size: i64::try_from(piece.size_bytes).unwrap_or(i64::MAX),
-        position: asked.position,
+        position: requested.position,
         unaligned_records: Records::Bytes(piece.bytes),
         ..ResponsePartitionSnapshot::default()
     })

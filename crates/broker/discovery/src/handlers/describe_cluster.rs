@@ -19,14 +19,14 @@ const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
 pub(super) fn handle(context: &RequestContext, request: DescribeClusterRequest) -> DescribeClusterResponse {
-    let here = if context.on_controller { CONTROLLERS } else { BROKERS };
+    let listener_type = if context.on_controller { CONTROLLERS } else { BROKERS };
     let refused = match request.endpoint_type {
-        wanted if wanted == here => None,
+        wanted if wanted == listener_type => None,
         wanted @ (BROKERS | CONTROLLERS) => Some((
             ErrorCode::MismatchedEndpointType,
             format!(
                 "The request was sent to an endpoint of type {}, but we wanted an endpoint of type {}",
-                type_name(here),
+                type_name(listener_type),
                 type_name(wanted)
             ),
         )),
@@ -101,7 +101,7 @@ fn controllers(context: &RequestContext) -> DescribeClusterResponse {
 /// Returns the address of the listener that received the request, if the voter is this node.
 fn own(context: &RequestContext, voter: &Voter) -> Option<(String, u16)> {
     let listeners = context.node.config.controller_listeners();
-    let asked = listeners.into_iter().find(|listener| *listener.name == *context.listener_name)?;
-    let host = if asked.host.is_empty() { "localhost".to_owned() } else { asked.host };
-    (voter.id == context.node.node_id).then_some((host, asked.port))
+    let requested = listeners.into_iter().find(|listener| *listener.name == *context.listener_name)?;
+    let host = if requested.host.is_empty() { "localhost".to_owned() } else { requested.host };
+    (voter.id == context.node.node_id).then_some((host, requested.port))
 }

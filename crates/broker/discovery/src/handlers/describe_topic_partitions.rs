@@ -26,10 +26,10 @@ pub(super) fn handle(
     request: DescribeTopicPartitionsRequest,
 ) -> DescribeTopicPartitionsResponse {
     let image = context.node.live.applied_image();
-    let is_asked = |name: &Str| request.topics.iter().any(|topic| topic.name == *name);
+    let is_requested = |name: &Str| request.topics.iter().any(|topic| topic.name == *name);
     let (first_topic, first_partition) = match &request.cursor {
         Some(cursor) if cursor.partition_index < 0 => return refused(&request),
-        Some(cursor) if !request.topics.is_empty() && !is_asked(&cursor.topic_name) => {
+        Some(cursor) if !request.topics.is_empty() && !is_requested(&cursor.topic_name) => {
             return refused(&request);
         }
         Some(cursor) => (cursor.topic_name.clone(), cursor.partition_index),
@@ -43,9 +43,10 @@ pub(super) fn handle(
             topics.filter(|topic| context.may_quietly(Operation::Describe, ResourceType::Topic, &topic.name));
         Box::new(topics.map(|topic| Str::from(&*topic.name)))
     } else {
-        let asked = request.topics.into_iter().map(|topic| topic.name).filter(|name| *name >= first_topic);
+        let requested =
+            request.topics.into_iter().map(|topic| topic.name).filter(|name| *name >= first_topic);
         let (allowed, others): (BTreeSet<Str>, _) =
-            asked.partition(|name| context.may(ResourceType::Topic, name));
+            requested.partition(|name| context.may(ResourceType::Topic, name));
         denied = others;
         Box::new(allowed.into_iter())
     };

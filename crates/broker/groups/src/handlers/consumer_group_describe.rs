@@ -40,15 +40,15 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     Ok(replies::answer_all(context, submitted, move |outcomes| {
         let groups = request.group_ids.into_iter().zip(outcomes).map(|(group_id, outcome)| {
             let mut group = described(group_id, outcome);
-            let is_asked = includes_operations && group.error_code == 0;
-            group.authorized_operations = operations::group(&client, is_asked, &group.group_id);
-            if reads_only_what_may_be_seen(&client, &group) { group } else { masked(group.group_id) }
+            let is_requested = includes_operations && group.error_code == 0;
+            group.authorized_operations = operations::group(&client, is_requested, &group.group_id);
+            if may_describe_all_topics(&client, &group) { group } else { masked(group.group_id) }
         });
         ConsumerGroupDescribeResponse { groups: groups.collect(), ..ConsumerGroupDescribeResponse::default() }
     }))
 }
 
-fn reads_only_what_may_be_seen(client: &Context, group: &DescribedGroup) -> bool {
+fn may_describe_all_topics(client: &Context, group: &DescribedGroup) -> bool {
     let assignments = group.members.iter().flat_map(|member| [&member.assignment, &member.target_assignment]);
     let topics = assignments.flat_map(|assignment| &assignment.topic_partitions);
     let names: BTreeSet<&Str> = topics.map(|topic| &topic.topic_name).collect();

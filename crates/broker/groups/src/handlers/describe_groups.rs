@@ -42,8 +42,8 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
         let groups = request.groups.into_iter().zip(outcomes).map(|(group_id, outcome)| {
             let mut group = described(group_id, outcome);
             // Kafka omits the authorized operations of a group that it cannot describe.
-            let is_asked = includes_operations && group.error_code == 0;
-            group.authorized_operations = operations::group(&client, is_asked, &group.group_id);
+            let is_requested = includes_operations && group.error_code == 0;
+            group.authorized_operations = operations::group(&client, is_requested, &group.group_id);
             if version < UNKNOWN_GROUP_SINCE {
                 group.error_message = None;
             }

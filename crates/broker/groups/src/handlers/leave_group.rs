@@ -38,10 +38,10 @@ fn respond(version: i16, outcome: Outcome) -> LeaveGroupResponse {
         Err(error) => failed(error),
     };
     if version < MANY_MEMBERS_SINCE {
-        let of_member = response.members.first().map_or(0, |member| member.error_code);
+        let member_error = response.members.first().map_or(0, |member| member.error_code);
         response.members.clear();
         if response.error_code == 0 {
-            response.error_code = of_member;
+            response.error_code = member_error;
         }
     }
     response

@@ -35,7 +35,7 @@ const TOPIC_IDS_SINCE: i16 = 10;
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: OffsetCommitRequest = context.decode(input)?;
     let (version, image) = (context.api_version, context.node.image());
-    let mut answers = Answers::default();
+    let mut answers = ResponseBuilder::default();
     let mut partitions = Vec::new();
     for topic in request.topics {
         let found = replies::find_to_commit(&context, &image, (&topic.name, topic.topic_id), TOPIC_IDS_SINCE);
@@ -45,7 +45,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
             None => false,
         };
         let error = found.err().unwrap_or(ErrorCode::UnknownTopicOrPartition);
-        let (asked, unknown): (Vec<_>, Vec<_>) = topic.partitions.into_iter().partition(is_known);
+        let (requested, unknown): (Vec<_>, Vec<_>) = topic.partitions.into_iter().partition(is_known);
         let name = known.as_ref().map_or(topic.name, |known| Str::from(&*known.name));
         let topic_id = known.as_ref().map_or(topic.topic_id, |known| known.id);
         answers.add(
@@ -53,7 +53,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
             unknown.iter().map(|partition| partition.partition_index),
             error,
         );
-        partitions.extend(asked.into_iter().map(|partition| OffsetToCommit {
+        partitions.extend(requested.into_iter().map(|partition| OffsetToCommit {
             topic: name.clone(),
             topic_id,
             partition: partition.partition_index,
@@ -65,7 +65,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     if partitions.is_empty() {
         return Ok(context.reply(&answers.response()));
     }
-    let asked: Vec<_> = partitions.iter().map(|p| ((p.topic.clone(), p.topic_id), p.partition)).collect();
+    let requested: Vec<_> = partitions.iter().map(|p| ((p.topic.clone(), p.topic_id), p.partition)).collect();
     let commit = CommitOffsets {
         retention_ms: Some(request.retention_time_ms).filter(|ms| version <= RETENTION_UNTIL && *ms != -1),
         reports_unknown_group: version >= UNKNOWN_GROUP_SINCE,
@@ -77,14 +77,14 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
             generation_or_member_epoch: request.generation_id_or_member_epoch,
         },
     };
-    let submitted = if is_group_id_affordable(&request.group_id, asked.len()) {
+    let submitted = if is_group_id_affordable(&request.group_id, requested.len()) {
         context.service.coordinator.submit(&request.group_id, GroupRequest::CommitOffsets(commit))
     } else {
         Submitted::Done(Err(ErrorCode::InvalidCommitOffsetSize))
     };
     Ok(replies::answer(context, submitted, move |outcome| {
-        let errors = errors(outcome, asked.len());
-        for ((topic, partition), error) in asked.into_iter().zip(errors) {
+        let errors = errors(outcome, requested.len());
+        for ((topic, partition), error) in requested.into_iter().zip(errors) {
             answers.add(topic, [partition], error);
         }
         answers.response()
@@ -102,11 +102,11 @@ fn errors(outcome: Outcome, count: usize) -> Vec<ErrorCode> {
 
 /// The response under construction. Topics are ordered by their first result.
 #[derive(Debug, Default)]
-struct Answers {
+struct ResponseBuilder {
     topics: IndexMap<(Str, Uuid), Vec<OffsetCommitResponsePartition>>,
 }
 
-impl Answers {
+impl ResponseBuilder {
     fn add(&mut self, topic: (Str, Uuid), indexes: impl IntoIterator<Item = i32>, error: ErrorCode) {
         let result = |partition_index| OffsetCommitResponsePartition {
             partition_index,

@@ -40,26 +40,27 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     let request: OffsetFetchRequest = context.decode(input)?;
     let (version, image) = (context.api_version, context.node.image());
     let requires_stable = request.require_stable;
-    let asked = limit_repeats(versions::groups(version, request)).into_iter();
-    let asked: Vec<Asked> = asked.map(|group| Asked::new(&context, group, &image)).collect();
-    let submit = |asked: &Asked| {
-        if !context.may(ResourceType::Group, &asked.group_id) {
+    let requested = limit_repeats(versions::groups(version, request)).into_iter();
+    let requested: Vec<GroupQuery> =
+        requested.map(|group| GroupQuery::new(&context, group, &image)).collect();
+    let submit = |requested: &GroupQuery| {
+        if !context.may(ResourceType::Group, &requested.group_id) {
             return Submitted::Done(Err(ErrorCode::GroupAuthorizationFailed));
         }
         let fetch = FetchOffsets {
-            group_id: asked.group_id.clone(),
-            member: asked.member.clone(),
-            partitions: asked.partitions(),
+            group_id: requested.group_id.clone(),
+            member: requested.member.clone(),
+            partitions: requested.partitions(),
             requires_stable,
         };
-        context.service.coordinator.submit(&asked.group_id, GroupRequest::FetchOffsets(fetch))
+        context.service.coordinator.submit(&requested.group_id, GroupRequest::FetchOffsets(fetch))
     };
-    let submitted = asked.iter().map(submit).collect();
+    let submitted = requested.iter().map(submit).collect();
     let client = context.clone();
     Ok(replies::answer_all(context, submitted, move |outcomes| {
-        let groups = asked.into_iter().zip(outcomes);
+        let groups = requested.into_iter().zip(outcomes);
         let deleted = OnceCell::new();
-        let answers = groups.map(|(asked, outcome)| asked.answer(outcome, &client, &image, &deleted));
+        let answers = groups.map(|(requested, outcome)| requested.answer(outcome, &client, &image, &deleted));
         versions::response(version, answers.collect())
     }))
 }
@@ -85,7 +86,7 @@ fn limit_repeats(mut groups: Vec<OffsetFetchRequestGroup>) -> Vec<OffsetFetchReq
 type DeletedNames<'a> = OnceCell<HashSet<&'a str>>;
 
 /// The request for one group.
-struct Asked {
+struct GroupQuery {
     group_id: Str,
     member: Option<(Str, i32)>,
     /// `None` means all topics. Names are filled in for topics requested by id.
@@ -95,7 +96,7 @@ struct Asked {
     has_ids: bool,
 }
 
-impl Asked {
+impl GroupQuery {
     fn new(context: &Context, group: OffsetFetchRequestGroup, image: &MetadataImage) -> Self {
         let (has_ids, epoch) = (context.api_version >= TOPIC_IDS_SINCE, group.member_epoch);
         let mut refused = Vec::new();
@@ -145,7 +146,7 @@ impl Asked {
         };
         let (topics, error) = match (fetched, &self.topics) {
             (Err(error), _) => return self.failed(error),
-            (Ok(fetched), Some(asked)) => (as_asked(asked, fetched), ErrorCode::None),
+            (Ok(fetched), Some(requested)) => (in_request_order(requested, fetched), ErrorCode::None),
             (Ok(fetched), None) => {
                 let mut topics = by_topic(fetched, self.has_ids, image);
                 topics.retain(|topic| client.may(ResourceType::Topic, &topic.name));
@@ -176,12 +177,12 @@ impl Asked {
 }
 
 /// Groups the offsets by the request's topics. The coordinator returns them in request order.
-fn as_asked(
-    asked: &[OffsetFetchRequestTopics],
+fn in_request_order(
+    requested: &[OffsetFetchRequestTopics],
     fetched: Vec<FetchedOffset>,
 ) -> Vec<OffsetFetchResponseTopics> {
     let mut fetched = fetched.into_iter();
-    let topics = asked.iter().map(|topic| OffsetFetchResponseTopics {
+    let topics = requested.iter().map(|topic| OffsetFetchResponseTopics {
         name: topic.name.clone(),
         topic_id: topic.topic_id,
         partitions: fetched
@@ -287,8 +288,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_asks_by_id_does_not_get_the_offsets_of_an_earlier_topic_of_that_name() {
-        let asked = |topic_id| {
+    fn fetch_by_topic_id_omits_offsets_of_an_earlier_topic_with_the_same_name() {
+        let requested = |topic_id| {
             let topic = OffsetFetchRequestTopics {
                 name: "orders".into(),
                 topic_id,
@@ -304,11 +305,11 @@ mod tests {
                 metadata: "x".into(),
                 error: ErrorCode::None,
             };
-            let partition = as_asked(&[topic], vec![fetched]).remove(0).partitions.remove(0);
+            let partition = in_request_order(&[topic], vec![fetched]).remove(0).partitions.remove(0);
             (partition.committed_offset, partition.committed_leader_epoch, partition.metadata.unwrap().len())
         };
-        assert_eq!(asked(Uuid::from_u128(1)), (7, 3, 1));
-        assert_eq!(asked(Uuid::from_u128(2)), (-1, -1, 0));
-        assert_eq!(asked(Uuid::ZERO), (7, 3, 1), "by name");
+        assert_eq!(requested(Uuid::from_u128(1)), (7, 3, 1));
+        assert_eq!(requested(Uuid::from_u128(2)), (-1, -1, 0));
+        assert_eq!(requested(Uuid::ZERO), (7, 3, 1), "by name");
     }
 }

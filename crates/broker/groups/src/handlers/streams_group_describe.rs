@@ -55,8 +55,8 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
                     ..failed(group.group_id, ErrorCode::TopicAuthorizationFailed)
                 };
             }
-            let is_asked = includes_operations && group.error_code == 0;
-            group.authorized_operations = operations::group(&client, is_asked, &group.group_id);
+            let is_requested = includes_operations && group.error_code == 0;
+            group.authorized_operations = operations::group(&client, is_requested, &group.group_id);
             if asks_for_description && group.error_code == 0 {
                 group.topology_description_status = DESCRIPTION_NOT_STORED;
             }

@@ -25,7 +25,7 @@ use crate::Context;
 use crate::replies::{self, Outcome};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
-const MISSING_TAGS_ARE_TOLD_SINCE: i16 = 1;
+const MISSING_TAGS_STATUS_SINCE: i16 = 1;
 /// Status code that tells members about missing internal topics.
 const MISSING_INTERNAL_TOPICS: i8 = 3;
 /// Number of errors that a status message lists.
@@ -40,7 +40,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
         return Ok(context.reply(&failed(error)));
     }
     let group_id = request.group_id.clone();
-    let knows_missing_tags = context.api_version >= MISSING_TAGS_ARE_TOLD_SINCE;
+    let knows_missing_tags = context.api_version >= MISSING_TAGS_STATUS_SINCE;
     let client = replies::client(&context);
     let request = GroupRequest::StreamsGroupHeartbeat { client, request, knows_missing_tags };
     let submitted = context.service.coordinator.submit(&group_id, request);

@@ -2,7 +2,7 @@
 //! labels. Also includes the aliases used by Grafana Cloud's consumer group exporter and OpenTelemetry's
 //! receiver.
 
-use super::{Row, Spelling, Zero, is_meter, is_of_jmx, row};
+use super::{MetricAlias, Row, Zero, has_jmx_name, is_meter, row};
 use crate::catalog::{self, Metric};
 
 /// Names that the rules do not produce.
@@ -31,7 +31,7 @@ const LABELS: &[(&str, &str)] =
 const GROUP: &[&str] = &["consumergroup", "topic", "partition"];
 
 /// Additional aliases.
-const ALSO: &[Row] = &[
+const EXTRA_ALIASES: &[Row] = &[
     row("kafka_network_requestmetrics_requestspersec", catalog::FETCHES, &[]).with(&[("request", "Fetch")]),
     row("kafka_consumergroup_uncommitted_offsets", catalog::GROUP_LAG, GROUP),
     row("kafka_consumer_group_lag_ratio", catalog::GROUP_LAG, &["group", "topic", "partition"]),
@@ -77,16 +77,16 @@ pub(super) const ZEROS: &[Zero] = &[
     },
 ];
 
-pub(super) fn spellings(metric: &'static Metric) -> Vec<Spelling> {
-    if is_of_jmx(metric) {
+pub(super) fn aliases(metric: &'static Metric) -> Vec<MetricAlias> {
+    if has_jmx_name(metric) {
         return Vec::new();
     }
     let labels = metric.labels.iter().map(|label| {
         let found = LABELS.iter().find(|(ours, _)| ours == label);
         found.map_or_else(|| label.to_ascii_lowercase().into(), |(_, theirs)| (*theirs).into())
     });
-    let own = Spelling { name: name(metric).into(), labels: labels.collect(), ..Spelling::of(metric) };
-    let also = ALSO.iter().filter(|row| row.metric.index == metric.index).map(Row::spelling);
+    let own = MetricAlias { name: name(metric).into(), labels: labels.collect(), ..MetricAlias::of(metric) };
+    let also = EXTRA_ALIASES.iter().filter(|row| row.metric.index == metric.index).map(Row::alias);
     std::iter::once(own).chain(also).collect()
 }
 

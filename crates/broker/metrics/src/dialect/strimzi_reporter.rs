@@ -1,7 +1,7 @@
 //! The names of Strimzi's metrics reporter, which runs inside Kafka: JMX names, with a `_total` suffix on
 //! counters.
 
-use super::{Row, Spelling, in_table, is_meter, is_of_jmx, row};
+use super::{MetricAlias, Row, has_jmx_name, in_table, is_meter, row};
 use crate::catalog::{self, Metric};
 
 /// Names that the rules do not produce.
@@ -21,8 +21,8 @@ const TABLE: &[Row] = &[
     row("kafka_server_raft_channel_metrics_response", catalog::RAFT_RESPONSES, &[]),
 ];
 
-pub(super) fn spellings(metric: &'static Metric) -> Vec<Spelling> {
-    if is_of_jmx(metric) {
+pub(super) fn aliases(metric: &'static Metric) -> Vec<MetricAlias> {
+    if has_jmx_name(metric) {
         return Vec::new();
     }
     let own = in_table(TABLE, metric);
@@ -36,5 +36,5 @@ pub(super) fn spellings(metric: &'static Metric) -> Vec<Spelling> {
     } else {
         metric.name.to_owned()
     };
-    vec![Spelling { name: name.into(), ..Spelling::of(metric) }]
+    vec![MetricAlias { name: name.into(), ..MetricAlias::of(metric) }]
 }

@@ -66,7 +66,7 @@ mod tests {
     use super::number;
 
     #[test]
-    fn numbers_are_written_as_prometheus_reads_them() {
+    fn numbers_use_the_prometheus_format() {
         let written: Vec<String> =
             [0.0, -1.0, 0.25, 1e15, f64::NAN, f64::INFINITY, f64::NEG_INFINITY].map(number).to_vec();
         assert_eq!(written, ["0", "-1", "0.25", "1000000000000000", "NaN", "+Inf", "-Inf"]);

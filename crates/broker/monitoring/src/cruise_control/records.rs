@@ -48,17 +48,17 @@ pub(crate) struct Record {
 pub(crate) struct Reporter {
     node: BrokerId,
     /// Metric types of the broker-level series.
-    of_broker: HashMap<String, u8>,
+    broker_series: HashMap<String, u8>,
     /// Time of the last sample, and the process's CPU seconds at that time.
     cpu: Option<(Millis, f64)>,
-    processors: f64,
+    cpu_cores: f64,
 }
 
 impl Reporter {
     pub(crate) fn new(node: BrokerId) -> Self {
-        let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        let processors = u32::try_from(processors).map_or(1.0, f64::from);
-        Self { node, of_broker: series_of_broker(), cpu: None, processors }
+        let cpu_cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let cpu_cores = u32::try_from(cpu_cores).map_or(1.0, f64::from);
+        Self { node, broker_series: series_of_broker(), cpu: None, cpu_cores }
     }
 
     /// Converts a scrape, which must use the names of [`metrics::dialect::Dialect::CruiseControl`].
@@ -74,13 +74,13 @@ impl Reporter {
                 let (then, before) = self.cpu.replace((now, value)).unwrap_or((now, value));
                 #[allow(clippy::cast_precision_loss)]
                 let seconds = now.0.saturating_sub(then.0).max(1) as f64 / 1e3;
-                let share = (value - before) / seconds / self.processors;
+                let share = (value - before) / seconds / self.cpu_cores;
                 records.push(self.record(0, BROKER_CPU, None, share.clamp(0.0, 1.0), now));
-            } else if let Some(kind) = self.of_broker.get(series) {
+            } else if let Some(kind) = self.broker_series.get(series) {
                 records.push(self.record(0, *kind, None, value, now));
-            } else if let Some((kind, topic)) = of_topic(series) {
+            } else if let Some((kind, topic)) = topic_series(series) {
                 records.push(self.record(1, kind, Some((topic, None)), value, now));
-            } else if let Some((topic, partition)) = of_partition(series) {
+            } else if let Some((topic, partition)) = partition_series(series) {
                 records.push(self.record(2, PARTITION_SIZE, Some((topic, Some(partition))), value, now));
             }
         }
@@ -127,7 +127,7 @@ fn series_of_broker() -> HashMap<String, u8> {
         types.insert(format!("kafka_network_RequestChannel_Value{{name=\"{queue}\"}}"), kind);
     }
     for (part, longest, median) in TIMES {
-        for (request, place) in REQUESTS.iter().zip((0..).step_by(2)) {
+        for (request, kind_offset) in REQUESTS.iter().zip((0..).step_by(2)) {
             for (figure, kind) in [
                 ("Max", longest),
                 ("Mean", longest + 1),
@@ -135,7 +135,8 @@ fn series_of_broker() -> HashMap<String, u8> {
                 ("999thPercentile", median + 1),
             ] {
                 let labels = format!("name=\"{part}\",request=\"{request}\"");
-                types.insert(format!("kafka_network_RequestMetrics_{figure}{{{labels}}}"), kind + place);
+                types
+                    .insert(format!("kafka_network_RequestMetrics_{figure}{{{labels}}}"), kind + kind_offset);
             }
         }
     }
@@ -148,13 +149,13 @@ fn series_of_broker() -> HashMap<String, u8> {
 }
 
 /// Parses a per-topic series. Topic names contain no characters that need escaping.
-fn of_topic(series: &str) -> Option<(u8, &str)> {
+fn topic_series(series: &str) -> Option<(u8, &str)> {
     let (name, topic) = series.strip_prefix(TRAFFIC)?.strip_suffix("\"}")?.split_once("\",topic=\"")?;
     let (_, _, kind) = METERS.iter().find(|(meter, _, _)| *meter == name)?;
     Some((*kind, topic))
 }
 
-fn of_partition(series: &str) -> Option<(&str, i32)> {
+fn partition_series(series: &str) -> Option<(&str, i32)> {
     let (topic, partition) = series.strip_prefix(SIZE)?.strip_suffix("\"}")?.split_once("\",partition=\"")?;
     Some((topic, partition.parse().ok()?))
 }
@@ -166,16 +167,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_type_of_a_broker_has_its_series() {
+    fn every_broker_metric_type_has_a_series() {
         let types: BTreeSet<u8> = series_of_broker().into_values().chain([BROKER_CPU]).collect();
-        let of_others: Vec<u8> = METERS.iter().map(|(_, _, kind)| *kind).chain([PARTITION_SIZE]).collect();
-        let expected: BTreeSet<u8> = (0..=62).filter(|kind| !of_others.contains(kind)).collect();
+        let other_kinds: Vec<u8> = METERS.iter().map(|(_, _, kind)| *kind).chain([PARTITION_SIZE]).collect();
+        let expected: BTreeSet<u8> = (0..=62).filter(|kind| !other_kinds.contains(kind)).collect();
         assert_eq!(types, expected);
     }
 
     #[test]
-    fn samples_become_records_of_three_classes() {
-        let mut reporter = Reporter { processors: 2.0, ..Reporter::new(BrokerId(7)) };
+    fn samples_become_broker_topic_and_partition_records() {
+        let mut reporter = Reporter { cpu_cores: 2.0, ..Reporter::new(BrokerId(7)) };
         let scrape = format!(
             "# HELP x y.\n{TRAFFIC}BytesInPerSec\"}} 1.5\n{TRAFFIC}BytesInPerSec\",topic=\"t\"}} 2\n\
              {SIZE}t\",partition=\"3\"}} 4\n{CPU_SECONDS} 10\nkafka_brokers 1\n"
@@ -184,11 +185,14 @@ mod tests {
         let head = |class: u8, kind: u8| {
             [&[class, 0, kind][..], &1000_i64.to_be_bytes(), &7_i32.to_be_bytes()].concat()
         };
-        let of_topic = [0, 0, 0, 1, b't'];
+        let topic_series = [0, 0, 0, 1, b't'];
         let expected = [
             ("7", [head(0, 0), 1.5_f64.to_be_bytes().to_vec()].concat()),
-            ("t", [head(1, 2), of_topic.to_vec(), 2_f64.to_be_bytes().to_vec()].concat()),
-            ("7", [head(2, 4), of_topic.to_vec(), vec![0, 0, 0, 3], 4_f64.to_be_bytes().to_vec()].concat()),
+            ("t", [head(1, 2), topic_series.to_vec(), 2_f64.to_be_bytes().to_vec()].concat()),
+            (
+                "7",
+                [head(2, 4), topic_series.to_vec(), vec![0, 0, 0, 3], 4_f64.to_be_bytes().to_vec()].concat(),
+            ),
             ("7", [head(0, 5), 0_f64.to_be_bytes().to_vec()].concat()),
         ];
         assert_eq!(records, expected.map(|(key, value)| Record { key: key.to_owned(), value }));

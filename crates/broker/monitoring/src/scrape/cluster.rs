@@ -17,21 +17,21 @@ use timebase::Monotonic;
 
 /// State that carries over between scrapes.
 #[derive(Debug, Default)]
-pub(super) struct Memory {
+pub(super) struct ScrapeState {
     appended: Meter,
     fetched: Meter,
     /// The end of the metadata log when it was seen that this node has not applied all of it.
     behind: Option<(Offset, Monotonic)>,
 }
 
-pub(super) fn collect(node: &Node, memory: &mut Memory, now: Monotonic, families: &mut Families) {
+pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, families: &mut Families) {
     let image = node.image();
     families.set(catalog::LAST_APPLIED_RECORD, &[], image.offset().0);
     let is_active = node.controller.is_active();
     families.set(catalog::ACTIVE_CONTROLLER, &[], is_active);
     // Only the active controller reports cluster-wide values, so that sums over all nodes are correct.
-    let told = if is_active { &image } else { &MetadataImage::default().into() };
-    collect_controller(told, families);
+    let reported_image = if is_active { &image } else { &MetadataImage::default().into() };
+    collect_controller(reported_image, families);
     if is_active {
         collect_brokers(node, &image, families);
         collect_topics(node, &image, families);
@@ -60,7 +60,7 @@ fn collect_topics(node: &Node, image: &MetadataImage, families: &mut Families) {
     }
 }
 
-fn collect_quorum(node: &Node, memory: &mut Memory, now: Monotonic, families: &mut Families) {
+fn collect_quorum(node: &Node, memory: &mut ScrapeState, now: Monotonic, families: &mut Families) {
     let controller = &node.controller;
     let leader = controller.leader();
     let leader_id = leader.map_or(-1, |(id, _)| id.0);
@@ -84,7 +84,7 @@ fn collect_quorum(node: &Node, memory: &mut Memory, now: Monotonic, families: &m
     families.set(catalog::RAFT_LOG_END, &[], end.0);
     let written = u64::try_from(end.0).unwrap_or(0);
     let [appended, fetched] =
-        [&mut memory.appended, &mut memory.fetched].map(|meter| meter.look(now, written));
+        [&mut memory.appended, &mut memory.fetched].map(|meter| meter.observe(now, written));
     families.set(catalog::RAFT_APPEND_RATE, &[], if is_leader { appended.minute } else { 0.0 });
     families.set(catalog::RAFT_FETCH_RATE, &[], if is_leader { 0.0 } else { fetched.minute });
     families.set(catalog::MISDIRECTED_CONNECTIONS, &[], network::peer::misdirected_connections());

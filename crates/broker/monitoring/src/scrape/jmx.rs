@@ -50,13 +50,15 @@ pub(super) fn traffic(
     let busy = topics.iter().filter(|(_, traffic)| *traffic != Traffic::default());
     for (topic, traffic) in std::iter::once(&(Arc::from(""), *sum)).chain(busy) {
         let mut meters = known.remove(topic).unwrap_or_default();
-        let told = if topic.is_empty() { TRAFFIC.len() } else { BY_TOPIC };
-        for (place, ((name, value), meter)) in TRAFFIC.iter().zip(&mut meters).take(told).enumerate() {
-            let rates = meter.look(now, value(traffic));
+        let exposed_count = if topic.is_empty() { TRAFFIC.len() } else { BY_TOPIC };
+        for (position, ((name, value), meter)) in
+            TRAFFIC.iter().zip(&mut meters).take(exposed_count).enumerate()
+        {
+            let rates = meter.observe(now, value(traffic));
             let labels = [*name, &**topic];
             let labels = if topic.is_empty() { &labels[..1] } else { &labels[..] };
             families.set(catalog::JMX_TRAFFIC_MINUTE, labels, rates.minute);
-            if place < BYTES {
+            if position < BYTES {
                 families.set(catalog::JMX_TRAFFIC_QUARTER, labels, rates.quarter);
             }
         }
@@ -77,7 +79,7 @@ pub(super) fn requests(name: &str, times: [&Counted; 2], rate: Rates, families: 
             catalog::JMX_REQUEST_50TH,
             catalog::JMX_REQUEST_999TH,
         ];
-        figures(metrics, &[part, name], counted, families);
+        summary_stats(metrics, &[part, name], counted, families);
     }
 }
 
@@ -85,7 +87,7 @@ pub(super) fn flushes(recent: &Counted, rate: Rates, families: &mut Families) {
     families.set(catalog::JMX_FLUSH_RATE, &[FLUSHES], rate.minute);
     let metrics =
         [catalog::JMX_FLUSH_MAX, catalog::JMX_FLUSH_MEAN, catalog::JMX_FLUSH_50TH, catalog::JMX_FLUSH_999TH];
-    figures(metrics, &[FLUSHES], recent, families);
+    summary_stats(metrics, &[FLUSHES], recent, families);
     families.set(catalog::JMX_REQUEST_CHANNEL, &["RequestQueueSize"], 0);
     families.set(catalog::JMX_REQUEST_CHANNEL, &["ResponseQueueSize"], 0);
 }
@@ -93,11 +95,11 @@ pub(super) fn flushes(recent: &Counted, rate: Rates, families: &mut Families) {
 /// Adds the maximum, the mean and two quantiles, in milliseconds. As in Kafka, they are 0 if there were no
 /// observations.
 #[allow(clippy::cast_precision_loss)]
-fn figures(metrics: [&'static Metric; 4], labels: &[&str], counted: &Counted, families: &mut Families) {
+fn summary_stats(metrics: [&'static Metric; 4], labels: &[&str], counted: &Counted, families: &mut Families) {
     let quantile = |share| counted.quantile_us(share).unwrap_or(0) as f64;
     let mean = counted.sum_us() as f64 / counted.count().max(1) as f64;
-    let figures = [quantile(1.0), mean, quantile(0.5), quantile(0.999)];
-    for (metric, us) in metrics.into_iter().zip(figures) {
+    let summary_stats = [quantile(1.0), mean, quantile(0.5), quantile(0.999)];
+    for (metric, us) in metrics.into_iter().zip(summary_stats) {
         families.set(metric, labels, us / 1e3);
     }
 }

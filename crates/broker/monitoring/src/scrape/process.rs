@@ -10,10 +10,10 @@ use storage::fs::MapCache;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
-use super::{Memory, jmx};
+use super::{ScrapeState, jmx};
 use platform::process_stat::ProcessStat;
 
-pub(super) fn collect(runtime: &Handle, memory: &mut Memory, now: Millis, families: &mut Families) {
+pub(super) fn collect(runtime: &Handle, memory: &mut ScrapeState, now: Millis, families: &mut Families) {
     let stat = ProcessStat::read();
     families.set_if_known(catalog::PROCESS_CPU, stat.cpu_seconds);
     families.set_if_known(catalog::PROCESS_RESIDENT, stat.resident_bytes);
@@ -47,15 +47,15 @@ pub(super) fn collect(runtime: &Handle, memory: &mut Memory, now: Millis, famili
 
 /// Collects the metrics of the threads that read, handle and answer requests.
 #[allow(clippy::cast_possible_truncation)]
-fn collect_workers(runtime: &Handle, memory: &mut Memory, families: &mut Families) {
+fn collect_workers(runtime: &Handle, memory: &mut ScrapeState, families: &mut Families) {
     let workers = runtime.metrics().num_workers();
     let now = Instant::now();
     let mut busy = Duration::ZERO;
     for worker in 0..workers {
-        let of_worker = runtime.metrics().worker_total_busy_duration(worker);
-        let seconds = of_worker.as_secs_f64();
+        let worker_busy = runtime.metrics().worker_total_busy_duration(worker);
+        let seconds = worker_busy.as_secs_f64();
         families.set(catalog::WORKER_THREAD_BUSY_SECONDS, &[&worker.to_string()], seconds);
-        busy += of_worker;
+        busy += worker_busy;
     }
     let (then, busy_then) = memory.busy.replace((now, busy)).unwrap_or((now, busy));
     let elapsed = now.saturating_duration_since(then);

@@ -9,12 +9,12 @@ use node::Node;
 use node::counters::waiting::Operation;
 use timebase::Monotonic;
 
-use super::{Memory, jmx};
+use super::{ScrapeState, jmx};
 
 /// Kafka's name for consumer and follower fetches combined.
 const FETCH: &str = "Fetch";
 
-pub(super) fn collect(node: &Node, memory: &mut Memory, now: Monotonic, families: &mut Families) {
+pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, families: &mut Families) {
     collect_requests(node, memory, now, families);
     let metrics = &node.metrics;
     families.set(catalog::REQUEST_QUEUE_SIZE, &[], 0);
@@ -28,14 +28,14 @@ pub(super) fn collect(node: &Node, memory: &mut Memory, now: Monotonic, families
     families.set(catalog::TELEMETRY_CLIENTS, &[], node.live.telemetry.client_count(now));
     let mut flushes = Counted::default();
     metrics.flushes.0.add_to(&mut flushes);
-    let recent = memory.flush_times.look(now, &flushes);
+    let recent = memory.flush_times.observe(now, &flushes);
     families.quantiles(catalog::FLUSH_TIME_MS, &[], &recent);
     families.set(catalog::FLUSH_COUNT, &[], flushes.count());
     families.histogram(catalog::FLUSH_SECONDS, &[], &flushes);
-    jmx::flushes(&recent, memory.flush_rate.look(now, flushes.count()), families);
+    jmx::flushes(&recent, memory.flush_rate.observe(now, flushes.count()), families);
 }
 
-fn collect_requests(node: &Node, memory: &mut Memory, now: Monotonic, families: &mut Families) {
+fn collect_requests(node: &Node, memory: &mut ScrapeState, now: Monotonic, families: &mut Families) {
     let (mut fetches, mut all) = (CountedRequests::default(), Counted::default());
     for (kind, counted) in node.metrics.requests.counted() {
         let name = kind.name();
@@ -67,7 +67,7 @@ fn collect_requests(node: &Node, memory: &mut Memory, now: Monotonic, families: 
 fn collect_times(
     name: &'static str,
     counted: &CountedRequests,
-    memory: &mut Memory,
+    memory: &mut ScrapeState,
     now: Monotonic,
     families: &mut Families,
 ) {
@@ -82,7 +82,7 @@ fn collect_times(
     ];
     let mut lately = Vec::with_capacity(parts.len());
     for (window, (metric, counted)) in windows.iter_mut().zip(parts) {
-        let recent = window.look(now, counted);
+        let recent = window.observe(now, counted);
         families.quantiles(metric, &[name], &recent);
         lately.push(recent);
     }
@@ -90,20 +90,20 @@ fn collect_times(
     let at_once = Counted::default().with_zeros(total.count());
     families.quantiles(catalog::REQUEST_QUEUE_TIME_MS, &[name], &at_once);
     if jmx::REQUESTS.contains(&name) {
-        let rate = memory.request_rates.entry(name).or_default().look(now, times.count());
+        let rate = memory.request_rates.entry(name).or_default().observe(now, times.count());
         jmx::requests(name, [total, local], rate, families);
     }
 }
 
-fn collect_connections(node: &Node, memory: &mut Memory, now: Monotonic, families: &mut Families) {
+fn collect_connections(node: &Node, memory: &mut ScrapeState, now: Monotonic, families: &mut Families) {
     for listener in &node.metrics.listeners {
         let (labels, counted) = ([&*listener.name], listener.counted());
         families.set(catalog::CONNECTIONS, &labels, counted.opened - counted.closed);
         families.set(catalog::CONNECTIONS_CREATED, &labels, counted.opened);
         families.set(catalog::CONNECTIONS_CLOSED, &labels, counted.closed);
         let [created, closed] = memory.connection_rates.entry(listener.name.clone()).or_default();
-        families.set(catalog::CONNECTION_CREATION_RATE, &labels, created.look(now, counted.opened).minute);
-        families.set(catalog::CONNECTION_CLOSE_RATE, &labels, closed.look(now, counted.closed).minute);
+        families.set(catalog::CONNECTION_CREATION_RATE, &labels, created.observe(now, counted.opened).minute);
+        families.set(catalog::CONNECTION_CLOSE_RATE, &labels, closed.observe(now, counted.closed).minute);
         let (logins, failed) = listener.logins();
         families.set(catalog::LOGINS, &labels, logins);
         families.set(catalog::LOGINS_FAILED, &labels, failed);

@@ -15,9 +15,9 @@ use replication::{LogSize, PartitionStatus};
 use storage::log_manager::LogManager;
 use timebase::Monotonic;
 
-use super::{Memory, jmx};
+use super::{ScrapeState, jmx};
 
-pub(super) fn collect(node: &Node, memory: &mut Memory, now: Monotonic, families: &mut Families) {
+pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, families: &mut Families) {
     collect_traffic(node, memory, now, families);
     collect_retention(node, families);
     let image = node.image();
@@ -26,7 +26,7 @@ pub(super) fn collect(node: &Node, memory: &mut Memory, now: Monotonic, families
     let mut still_closed = HashMap::new();
     for topic in image.topics() {
         let min_isr = min_insync_replicas(node, &image, &dynamic, &topic.name);
-        let mut collected = OfTopic::default();
+        let mut collected = TopicTotals::default();
         for (index, partition) in (0i32..).zip(&topic.partitions) {
             if !partition.replicas.contains(&node.node_id) {
                 continue;
@@ -67,7 +67,7 @@ pub(super) fn collect(node: &Node, memory: &mut Memory, now: Monotonic, families
         }
     }
     memory.closed_sizes = still_closed;
-    sums.tell(node.node_id, families);
+    sums.report(node.node_id, families);
 }
 
 fn collect_retention(node: &Node, families: &mut Families) {
@@ -92,7 +92,7 @@ fn min_insync_replicas(
 }
 
 #[derive(Default)]
-struct OfTopic {
+struct TopicTotals {
     size_bytes: u64,
     segments: usize,
     replicas: usize,
@@ -116,14 +116,14 @@ fn size_bytes(size: &LogSize, known: Option<u64>, log_manager: &LogManager) -> (
     }
 }
 
-fn collect_traffic(node: &Node, memory: &mut Memory, now: Monotonic, families: &mut Families) {
+fn collect_traffic(node: &Node, memory: &mut ScrapeState, now: Monotonic, families: &mut Families) {
     let (topics, deleted) = node.replicas.traffic();
     let mut sum = deleted;
     topics.iter().for_each(|(_, traffic)| sum.add_traffic(traffic));
     sum.failed_produce_requests += node.metrics.unknown_partitions.produce.get();
     sum.failed_fetch_requests += node.metrics.unknown_partitions.fetch.get();
     type Value = fn(&Traffic) -> u64;
-    let of_traffic: [(&'static Metric, Value); 8] = [
+    let traffic_metrics: [(&'static Metric, Value); 8] = [
         (catalog::MESSAGES_IN, |traffic| traffic.messages_in),
         (catalog::BYTES_IN, |traffic| traffic.bytes_in),
         (catalog::BYTES_OUT, |traffic| traffic.bytes_out),
@@ -133,7 +133,7 @@ fn collect_traffic(node: &Node, memory: &mut Memory, now: Monotonic, families: &
         (catalog::FAILED_PRODUCE_REQUESTS, |traffic| traffic.failed_produce_requests),
         (catalog::FAILED_FETCH_REQUESTS, |traffic| traffic.failed_fetch_requests),
     ];
-    for (metric, value) in of_traffic {
+    for (metric, value) in traffic_metrics {
         families.set(metric, &[], value(&sum));
         for (topic, traffic) in &topics {
             families.set(metric, &[topic], value(traffic));
@@ -203,7 +203,7 @@ impl Sums {
         self.at_min_isr += usize::from(partition.isr.len() == min_isr);
     }
 
-    fn tell(&self, node_id: BrokerId, families: &mut Families) {
+    fn report(&self, node_id: BrokerId, families: &mut Families) {
         families.set(catalog::BROKER_SIZE, &[&node_id.to_string()], self.size_bytes);
         families.set(catalog::MOVING_HERE, &[], self.moving_here);
         families.set(catalog::MOVING_AWAY, &[], self.moving_away);

@@ -21,7 +21,7 @@ use super::denials::describe;
 const KINDS_MAX: usize = 4096;
 /// Number of distinct events whose repeats are aggregated. Others get a line in every second in which they
 /// occur.
-const SUMMED_MAX: usize = 10 * KINDS_MAX;
+const AGGREGATED_MAX: usize = 10 * KINDS_MAX;
 /// Time for which repeats are aggregated.
 const WINDOW_MS: i64 = 60_000;
 /// Client-supplied text is truncated to this many bytes.
@@ -50,7 +50,7 @@ pub enum Reason {
     NoAuthorizer,
     Rule(Rule),
     /// A permission on a different resource decided.
-    AnotherRight,
+    OtherPermission,
     /// Authentication method that the client used; `Refused` has the reason for a failure.
     Login(&'static str),
     Refused(Refusal),
@@ -59,11 +59,11 @@ pub enum Reason {
 /// Events that are recorded but not yet written.
 #[derive(Debug, Default)]
 pub struct AuditTrail {
-    noted: Mutex<Noted>,
+    pending: Mutex<PendingEvents>,
 }
 
 #[derive(Debug, Default)]
-pub struct Noted {
+pub struct PendingEvents {
     counts: HashMap<Event<Box<str>>, u64>,
     dropped: u64,
 }
@@ -71,14 +71,14 @@ pub struct Noted {
 /// Aggregates repeats of events that have already been written.
 #[derive(Debug, Default)]
 pub struct Summary {
-    told: HashMap<Event<Box<str>>, Told>,
+    written: HashMap<Event<Box<str>>, RepeatCount>,
     dropped: u64,
 }
 
 #[derive(Debug)]
-struct Told {
+struct RepeatCount {
     since: Millis,
-    again: u64,
+    repeats: u64,
 }
 
 /// One line of the audit log.
@@ -95,7 +95,7 @@ pub struct Entry {
 impl<S: fmt::Display> Event<S> {
     /// Formats the principal as `User:alice`. Empty if the principal is unknown.
     #[must_use]
-    pub fn principal_in_words(&self) -> String {
+    pub fn principal_string(&self) -> String {
         let [kind, name] = self.principal.each_ref().map(ToString::to_string);
         if kind.is_empty() { name } else { format!("{kind}:{name}") }
     }
@@ -106,9 +106,9 @@ impl fmt::Display for Reason {
         match self {
             Self::NoAuthorizer => f.write_str("no authorizer is configured"),
             Self::Rule(rule) => f.write_str(&describe(rule)),
-            Self::AnotherRight => f.write_str("implied by another permission"),
+            Self::OtherPermission => f.write_str("implied by another permission"),
             Self::Login(how) => f.write_str(how),
-            Self::Refused(why) => why.fmt(f),
+            Self::Refused(refusal) => refusal.fmt(f),
         }
     }
 }
@@ -145,49 +145,49 @@ impl AuditTrail {
         let event = event.map(|text| &text[..text.floor_char_boundary(TEXT_MAX)]);
         // Routine operations get a lower limit, which leaves room for rare ones.
         let is_daily = event.is_allowed && ["Read", "Write", "Describe"].contains(&event.operation);
-        let room = if is_daily { KINDS_MAX } else { 2 * KINDS_MAX };
-        let mut noted = self.noted.lock();
-        if let Some(count) = noted.counts.get_mut(&event) {
+        let limit = if is_daily { KINDS_MAX } else { 2 * KINDS_MAX };
+        let mut pending = self.pending.lock();
+        if let Some(count) = pending.counts.get_mut(&event) {
             *count += 1;
-        } else if noted.counts.len() < room {
-            noted.counts.insert(event.map(|text| Box::from(*text)), 1);
+        } else if pending.counts.len() < limit {
+            pending.counts.insert(event.map(|text| Box::from(*text)), 1);
         } else {
-            noted.dropped += 1;
+            pending.dropped += 1;
         }
     }
 
     /// Takes the events recorded since the last call.
     #[must_use]
-    pub fn take(&self) -> Noted {
-        mem::take(&mut *self.noted.lock())
+    pub fn take(&self) -> PendingEvents {
+        mem::take(&mut *self.pending.lock())
     }
 }
 
 impl Summary {
     /// Adds newly recorded events and returns the entries that are due.
-    pub fn take_in(&mut self, noted: Noted, now: Millis) -> Vec<Entry> {
+    pub fn aggregate(&mut self, pending: PendingEvents, now: Millis) -> Vec<Entry> {
         let mut due = Vec::new();
-        for (event, count) in noted.counts {
-            if let Some(told) = self.told.get_mut(&event) {
-                told.again += count;
+        for (event, count) in pending.counts {
+            if let Some(written) = self.written.get_mut(&event) {
+                written.repeats += count;
                 continue;
             }
-            if self.told.len() < SUMMED_MAX {
-                self.told.insert(event.clone(), Told { since: now, again: 0 });
+            if self.written.len() < AGGREGATED_MAX {
+                self.written.insert(event.clone(), RepeatCount { since: now, repeats: 0 });
             }
             due.push((event, count));
         }
-        self.told.retain(|event, told| {
+        self.written.retain(|event, written| {
             // The clock may have been set back.
-            if now.0.abs_diff(told.since.0) < WINDOW_MS.unsigned_abs() {
+            if now.0.abs_diff(written.since.0) < WINDOW_MS.unsigned_abs() {
                 return true;
             }
-            let again = mem::take(&mut told.again);
-            told.since = now;
-            due.extend((again > 0).then(|| (event.clone(), again)));
-            again > 0
+            let repeats = mem::take(&mut written.repeats);
+            written.since = now;
+            due.extend((repeats > 0).then(|| (event.clone(), repeats)));
+            repeats > 0
         });
-        self.dropped += noted.dropped;
+        self.dropped += pending.dropped;
         let entries = due.into_iter().map(|(event, count)| {
             let dropped = mem::take(&mut self.dropped);
             Entry { time: now, event, count, dropped }
@@ -197,10 +197,10 @@ impl Summary {
 
     /// Returns all unwritten repeats, whether or not they are due.
     pub fn finish(&mut self, now: Millis) -> Vec<Entry> {
-        let told = mem::take(&mut self.told).into_iter().filter(|(_, told)| told.again > 0);
-        let entries = told.map(|(event, told)| {
+        let written = mem::take(&mut self.written).into_iter().filter(|(_, written)| written.repeats > 0);
+        let entries = written.map(|(event, written)| {
             let dropped = mem::take(&mut self.dropped);
-            Entry { time: now, event, count: told.again, dropped }
+            Entry { time: now, event, count: written.repeats, dropped }
         });
         entries.collect()
     }
@@ -208,7 +208,7 @@ impl Summary {
     /// Records that `entries` could not be written. The next entry reports them as dropped.
     pub fn lost(&mut self, entries: &[Entry]) {
         for entry in entries {
-            self.told.remove(&entry.event);
+            self.written.remove(&entry.event);
         }
         self.dropped += entries.iter().map(|entry| entry.count + entry.dropped).sum::<u64>();
     }
@@ -234,7 +234,7 @@ mod tests {
 
     /// Returns the topic, count and dropped count of each entry that is due.
     fn lines(summary: &mut Summary, trail: &AuditTrail, now: i64) -> Vec<(String, u64, u64)> {
-        let entries = summary.take_in(trail.take(), Millis(now));
+        let entries = summary.aggregate(trail.take(), Millis(now));
         let mut lines: Vec<_> = entries
             .into_iter()
             .map(|entry| (entry.event.resource.1.into(), entry.count, entry.dropped))
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_has_a_line_at_once_and_its_repetitions_one_together() {
+    fn first_event_is_written_immediately_and_repeats_are_aggregated() {
         let (trail, mut summary) = (AuditTrail::default(), Summary::default());
         ["a", "a", "b"].iter().for_each(|topic| trail.note(&event(topic)));
         assert_eq!(lines(&mut summary, &trail, 0), [("a".into(), 2, 0), ("b".into(), 1, 0)]);
@@ -267,18 +267,18 @@ mod tests {
     }
 
     #[test]
-    fn daily_work_leaves_room_for_denials() {
+    fn routine_events_do_not_crowd_out_denials() {
         let (trail, mut summary) = (AuditTrail::default(), Summary::default());
         (0..KINDS_MAX).for_each(|number| trail.note(&event(&number.to_string())));
         trail.note(&Event { is_allowed: false, ..event("denied") });
-        assert!(summary.take_in(trail.take(), Millis(0)).iter().any(|entry| !entry.event.is_allowed));
+        assert!(summary.aggregate(trail.take(), Millis(0)).iter().any(|entry| !entry.event.is_allowed));
     }
 
     #[test]
-    fn what_there_is_no_room_for_is_counted_and_said() {
+    fn dropped_events_are_counted_and_reported() {
         let (trail, mut summary) = (AuditTrail::default(), Summary::default());
         (0..KINDS_MAX + 7).for_each(|number| trail.note(&event(&number.to_string())));
-        let first = summary.take_in(trail.take(), Millis(0));
+        let first = summary.aggregate(trail.take(), Millis(0));
         assert_eq!((first.len(), first.iter().map(|entry| entry.dropped).sum::<u64>()), (KINDS_MAX, 7));
         summary.lost(&first);
         trail.note(&event("x"));
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn long_names_are_cut_and_still_one_kind() {
+    fn long_names_are_truncated_and_still_aggregated() {
         let (trail, mut summary) = (AuditTrail::default(), Summary::default());
         let name = "ü".repeat(1000);
         (0..2).for_each(|_| trail.note(&event(&name)));
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nodes_do_for_the_cluster_is_only_noted_if_it_is_denied() {
+    fn cluster_actions_are_audited_only_when_denied() {
         let trail = AuditTrail::default();
         let action = Event { operation: "ClusterAction", resource: ("Cluster", "c"), ..event("") };
         trail.note(&action);

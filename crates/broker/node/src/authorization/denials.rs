@@ -14,12 +14,12 @@ const KINDS_MAX: usize = 1000;
 
 #[derive(Debug, Default)]
 pub(super) struct Denials {
-    told: Mutex<Told>,
+    logged: Mutex<LoggedDenials>,
 }
 
 #[derive(Debug, Default)]
-struct Told {
-    kinds: HashMap<Kind, Since>,
+struct LoggedDenials {
+    kinds: HashMap<Kind, RepeatCount>,
     /// Denials beyond `KINDS_MAX` since this count was last logged.
     others: u64,
 }
@@ -34,7 +34,7 @@ struct Kind {
 }
 
 #[derive(Debug)]
-struct Since {
+struct RepeatCount {
     at: Millis,
     again: u64,
 }
@@ -42,11 +42,11 @@ struct Since {
 impl Denials {
     pub(super) fn note(&self, question: &AccessRequest<'_>, rule: &Rule, api: &'static str, now: Millis) {
         let kind = Kind {
-            principal: shown(&question.principal.to_string()),
+            principal: sanitize(&question.principal.to_string()),
             host: question.host.to_owned(),
             operation: question.operation,
             resource_type: question.resource_type,
-            resource_name: shown(question.resource_name),
+            resource_name: sanitize(question.resource_name),
         };
         if self.is_first(&kind, now) {
             let Kind { principal, host, operation, resource_type, resource_name } = kind;
@@ -60,20 +60,20 @@ impl Denials {
     }
 
     fn is_first(&self, kind: &Kind, now: Millis) -> bool {
-        let mut told = self.told.lock();
-        if let Some(since) = told.kinds.get_mut(kind) {
+        let mut logged = self.logged.lock();
+        if let Some(since) = logged.kinds.get_mut(kind) {
             since.again += 1;
             return false;
         }
-        if told.kinds.len() >= KINDS_MAX {
-            told.others += 1;
+        if logged.kinds.len() >= KINDS_MAX {
+            logged.others += 1;
             return false;
         }
-        told.kinds.insert(kind.clone(), Since { at: now, again: 0 });
+        logged.kinds.insert(kind.clone(), RepeatCount { at: now, again: 0 });
         true
     }
 
-    pub(super) fn tell_repetitions(&self, now: Millis) {
+    pub(super) fn log_repeats(&self, now: Millis) {
         let (due, others) = self.take_due(now);
         for (kind, again) in due {
             let Kind { principal, host, operation, resource_type, resource_name } = kind;
@@ -89,12 +89,12 @@ impl Denials {
 
     /// Removes the denials whose interval has expired, and returns those that recurred.
     fn take_due(&self, now: Millis) -> (Vec<(Kind, u64)>, u64) {
-        let mut told = self.told.lock();
+        let mut logged = self.logged.lock();
         // The clock may have been set back.
-        let is_due = |since: &Since| now.0.abs_diff(since.at.0) >= INTERVAL_MS.unsigned_abs();
-        let due = told.kinds.extract_if(|_, since| is_due(since));
+        let is_due = |since: &RepeatCount| now.0.abs_diff(since.at.0) >= INTERVAL_MS.unsigned_abs();
+        let due = logged.kinds.extract_if(|_, since| is_due(since));
         let due: Vec<_> = due.map(|(kind, since)| (kind, since.again)).collect();
-        let others = if due.is_empty() { 0 } else { std::mem::take(&mut told.others) };
+        let others = if due.is_empty() { 0 } else { std::mem::take(&mut logged.others) };
         (due.into_iter().filter(|(_, again)| *again > 0).collect(), others)
     }
 }
@@ -103,14 +103,14 @@ impl Denials {
 pub(super) fn describe(rule: &Rule) -> String {
     match rule {
         Rule::SuperUser => "super.users".to_owned(),
-        Rule::Acl(acl) => shown(&acl.to_string()),
+        Rule::Acl(acl) => sanitize(&acl.to_string()),
         Rule::NoneMatches => "no ACL on the resource allows it".to_owned(),
         Rule::NoAcl => "the resource has no ACL".to_owned(),
     }
 }
 
 /// Truncates and escapes client-supplied text, so that it cannot break or forge log lines.
-fn shown(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     const SHOWN_MAX: usize = 256;
     text.chars().take(SHOWN_MAX).flat_map(char::escape_debug).collect()
 }
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_told_at_once_and_its_repetitions_together() {
+    fn first_denial_is_logged_immediately_and_repeats_are_aggregated() {
         let denials = Denials::default();
         assert!(denials.is_first(&kind(1), Millis(0)) && denials.is_first(&kind(2), Millis(0)));
         assert!(!denials.is_first(&kind(1), Millis(9)) && !denials.is_first(&kind(1), Millis(10)));
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_an_end_to_what_is_kept() {
+    fn tracked_denials_are_bounded() {
         let denials = Denials::default();
         (0..KINDS_MAX).for_each(|name| assert!(denials.is_first(&kind(name), Millis(0))));
         (0..7).for_each(|name| assert!(!denials.is_first(&kind(KINDS_MAX + name), Millis(0))));

@@ -6,49 +6,49 @@ use security::acl::{Operation, ResourceType};
 
 /// An operation that must be allowed on resources of a type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Right {
+pub struct Permission {
     pub operation: Operation,
     pub resource_type: ResourceType,
-    pub without: Without,
+    pub on_denial: OnDenial,
     /// Condition under which the permission is required; empty if it always is.
     pub condition: &'static str,
 }
 
 /// How a request is answered when the principal lacks a permission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Without {
+pub enum OnDenial {
     /// The whole request fails. If several such permissions have the same resource type, any one of them
     /// suffices.
     Refused,
     /// Only the affected topic, group or other resource gets the error; the rest are served.
-    Marked,
+    PerResource,
     /// The resource is treated as nonexistent.
     Hidden,
     /// This permission is an alternative to another one of the API.
     Other,
 }
 
-use Without::{Hidden, Marked, Other, Refused};
+use OnDenial::{Hidden, Other, PerResource, Refused};
 
-const fn right(operation: Operation, resource_type: ResourceType, without: Without) -> Right {
-    Right { operation, resource_type, without, condition: "" }
+const fn permission(operation: Operation, resource_type: ResourceType, on_denial: OnDenial) -> Permission {
+    Permission { operation, resource_type, on_denial, condition: "" }
 }
 
-impl Right {
+impl Permission {
     const fn when(self, condition: &'static str) -> Self {
         Self { condition, ..self }
     }
 }
 
 macro_rules! table {
-    ($($($api:ident)|+ => [$($operation:ident $type:ident $without:ident $($condition:literal)?),*];)*) => {
+    ($($($api:ident)|+ => [$($operation:ident $type:ident $on_denial:ident $($condition:literal)?),*];)*) => {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if
         /// only those serve it. Empty for the APIs that set up a connection.
         #[must_use]
-        pub fn rights(api: ApiKey) -> &'static [Right] {
+        pub fn permissions(api: ApiKey) -> &'static [Permission] {
             match api {
                 $($(ApiKey::$api)|+ => const { &[$(
-                    right(Operation::$operation, ResourceType::$type, $without)$(.when($condition))?
+                    permission(Operation::$operation, ResourceType::$type, $on_denial)$(.when($condition))?
                 ),*] },)*
             }
         }
@@ -57,45 +57,45 @@ macro_rules! table {
 
 table! {
     Produce => [
-        Write Topic Marked,
+        Write Topic PerResource,
         Write TransactionalId Refused "for transactional records",
         Alter Cluster Refused "for imports that preserve offsets"
     ];
     Fetch => [
-        Read Topic Marked,
+        Read Topic PerResource,
         ClusterAction Cluster Refused "for followers and metadata observers"
     ];
-    ListOffsets => [Describe Topic Marked];
+    ListOffsets => [Describe Topic PerResource];
     Metadata => [
-        Describe Topic Marked "omitted when listing all topics",
-        Create Topic Marked "to auto-create the topic",
+        Describe Topic PerResource "omitted when listing all topics",
+        Create Topic PerResource "to auto-create the topic",
         Create Cluster Other "alternatively",
         Describe Cluster Hidden "to see the authorized operations"
     ];
-    DescribeTopicPartitions => [Describe Topic Marked "omitted when listing all topics"];
+    DescribeTopicPartitions => [Describe Topic PerResource "omitted when listing all topics"];
     OffsetForLeaderEpoch => [
-        Describe Topic Marked,
+        Describe Topic PerResource,
         ClusterAction Cluster Other "alternatively"
     ];
-    DeleteRecords => [Delete Topic Marked];
-    DescribeProducers => [Read Topic Marked];
+    DeleteRecords => [Delete Topic PerResource];
+    DescribeProducers => [Read Topic PerResource];
     CreateTopics => [
-        Create Topic Marked,
+        Create Topic PerResource,
         Create Cluster Other "alternatively",
         DescribeConfigs Topic Hidden "to see the resulting configuration"
     ];
     DeleteTopics => [
-        Delete Topic Marked,
+        Delete Topic PerResource,
         Delete Cluster Other "alternatively",
         Describe Topic Hidden "to see the name of a topic that is given by id"
     ];
-    CreatePartitions => [Alter Topic Marked];
-    OffsetCommit => [Read Group Refused, Read Topic Marked];
-    OffsetFetch => [Describe Group Marked, Describe Topic Marked "omitted when listing all topics"];
-    OffsetDelete => [Delete Group Refused, Read Topic Marked];
+    CreatePartitions => [Alter Topic PerResource];
+    OffsetCommit => [Read Group Refused, Read Topic PerResource];
+    OffsetFetch => [Describe Group PerResource, Describe Topic PerResource "omitted when listing all topics"];
+    OffsetDelete => [Delete Group Refused, Read Topic PerResource];
     FindCoordinator => [
-        Describe Group Marked,
-        Describe TransactionalId Marked,
+        Describe Group PerResource,
+        Describe TransactionalId PerResource,
         ClusterAction Cluster Refused "for the state of share groups"
     ];
     JoinGroup | SyncGroup | Heartbeat | LeaveGroup => [Read Group Refused];
@@ -108,13 +108,13 @@ table! {
         Read Group Refused,
         Describe Topic Refused "for topics that are subscribed to by name"
     ];
-    DescribeGroups => [Describe Group Marked];
+    DescribeGroups => [Describe Group PerResource];
     ConsumerGroupDescribe | ShareGroupDescribe | StreamsGroupDescribe => [
-        Describe Group Marked,
-        Describe Topic Marked "for all topics of the group; the error is reported on the group"
+        Describe Group PerResource,
+        Describe Topic PerResource "for all topics of the group; the error is reported on the group"
     ];
     ListGroups => [Describe Group Hidden, Describe Cluster Other "alternatively"];
-    DeleteGroups => [Delete Group Marked];
+    DeleteGroups => [Delete Group PerResource];
     StreamsGroupHeartbeat => [
         Read Group Refused,
         Describe Topic Refused "for all topics of the topology",
@@ -122,10 +122,10 @@ table! {
         Create Cluster Other "alternatively"
     ];
     StreamsGroupTopologyDescriptionUpdate => [Read Group Refused];
-    ShareFetch | ShareAcknowledge => [Read Group Refused, Read Topic Marked];
-    DescribeShareGroupOffsets => [Describe Group Marked, Describe Topic Marked];
-    AlterShareGroupOffsets => [Read Group Refused, Read Topic Marked];
-    DeleteShareGroupOffsets => [Delete Group Refused, Read Topic Marked];
+    ShareFetch | ShareAcknowledge => [Read Group Refused, Read Topic PerResource];
+    DescribeShareGroupOffsets => [Describe Group PerResource, Describe Topic PerResource];
+    AlterShareGroupOffsets => [Read Group Refused, Read Topic PerResource];
+    DeleteShareGroupOffsets => [Delete Group Refused, Read Topic PerResource];
     InitProducerId => [
         Write TransactionalId Refused "with a transactional id",
         IdempotentWrite Cluster Refused "without one",
@@ -133,24 +133,24 @@ table! {
     ];
     AddPartitionsToTxn => [
         Write TransactionalId Refused "up to version 3",
-        Write Topic Marked "up to version 3",
+        Write Topic PerResource "up to version 3",
         ClusterAction Cluster Refused "from version 4 on"
     ];
     AddOffsetsToTxn => [Write TransactionalId Refused, Read Group Refused];
     EndTxn => [Write TransactionalId Refused];
-    TxnOffsetCommit => [Write TransactionalId Refused, Read Group Refused, Read Topic Marked];
+    TxnOffsetCommit => [Write TransactionalId Refused, Read Group Refused, Read Topic PerResource];
     WriteTxnMarkers => [Alter Cluster Refused, ClusterAction Cluster Refused "alternatively"];
-    DescribeTransactions => [Describe TransactionalId Marked, Describe Topic Hidden];
+    DescribeTransactions => [Describe TransactionalId PerResource, Describe Topic Hidden];
     ListTransactions => [Describe TransactionalId Hidden];
     DescribeConfigs => [
-        DescribeConfigs Topic Marked,
-        DescribeConfigs Group Marked,
-        DescribeConfigs Cluster Marked "for brokers, their loggers and client metrics"
+        DescribeConfigs Topic PerResource,
+        DescribeConfigs Group PerResource,
+        DescribeConfigs Cluster PerResource "for brokers, their loggers and client metrics"
     ];
     AlterConfigs | IncrementalAlterConfigs => [
-        AlterConfigs Topic Marked,
-        AlterConfigs Group Marked,
-        AlterConfigs Cluster Marked "for brokers, their loggers and client metrics",
+        AlterConfigs Topic PerResource,
+        AlterConfigs Group PerResource,
+        AlterConfigs Cluster PerResource "for brokers, their loggers and client metrics",
         ClusterAction Cluster Other "for the loggers of a controller"
     ];
     DescribeClientQuotas | ListConfigResources => [DescribeConfigs Cluster Refused];
@@ -181,5 +181,8 @@ table! {
 /// Returns the operation of the API's first permission on `resource_type`.
 #[must_use]
 pub fn operation_on(api: ApiKey, resource_type: ResourceType) -> Option<Operation> {
-    rights(api).iter().find(|right| right.resource_type == resource_type).map(|right| right.operation)
+    permissions(api)
+        .iter()
+        .find(|permission| permission.resource_type == resource_type)
+        .map(|permission| permission.operation)
 }

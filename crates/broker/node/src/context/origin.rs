@@ -45,7 +45,7 @@ mod tests {
     use super::java_host;
 
     #[test]
-    fn a_clients_address_is_written_as_java_writes_it() {
+    fn client_address_uses_the_java_format() {
         let written = |address: &str| java_host((address.parse::<std::net::IpAddr>().unwrap(), 1).into());
         assert_eq!(&*written("10.0.0.9"), "/10.0.0.9");
         assert_eq!(&*written("::ffff:10.0.0.9"), "/10.0.0.9");

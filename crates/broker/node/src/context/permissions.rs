@@ -19,7 +19,7 @@ impl RequestContext {
     /// Returns whether the client may perform this API's operation on the resource. Logs a denial.
     #[must_use]
     pub fn may(&self, resource_type: ResourceType, name: &str) -> bool {
-        if self.is_unwatched() {
+        if self.skips_authorization_and_audit() {
             return true;
         }
         match operation_on(self.api_key, resource_type) {
@@ -31,14 +31,14 @@ impl RequestContext {
 
     /// Returns whether both authorization and auditing are off.
     #[must_use]
-    pub fn is_unwatched(&self) -> bool {
+    pub fn skips_authorization_and_audit(&self) -> bool {
         self.authorization.is_none() && self.audit.is_none()
     }
 
     /// Like [`Self::may`], for an operation other than the table's first one.
     #[must_use]
     pub fn may_also(&self, operation: Operation, resource_type: ResourceType, name: &str) -> bool {
-        if self.is_unwatched() {
+        if self.skips_authorization_and_audit() {
             return true;
         }
         let question = self.question(operation, resource_type, name);
@@ -73,7 +73,7 @@ impl RequestContext {
                 None => Reason::NoAuthorizer,
                 Some(it) => match it.authorizer.authorize(image.acls(), &question) {
                     Decision { is_allowed: true, rule } => Reason::Rule(rule),
-                    _ => Reason::AnotherRight,
+                    _ => Reason::OtherPermission,
                 },
             };
             self.note(&question, true, reason);
@@ -98,10 +98,10 @@ impl RequestContext {
 
     /// Returns whether the client may write to at least one topic.
     #[must_use]
-    pub fn may_write_somewhere(&self) -> bool {
+    pub fn may_write_any_topic(&self) -> bool {
         let question = self.question(Operation::Write, ResourceType::Topic, "");
         let authorization = self.authorization.as_ref();
-        authorization.is_none_or(|it| it.may_write_somewhere(self.node.image().acls(), &question))
+        authorization.is_none_or(|it| it.may_write_any_topic(self.node.image().acls(), &question))
     }
 
     /// Returns a filter for the topics that the client may describe. It uses the ACLs that are current when

@@ -16,11 +16,11 @@ pub struct ServiceContext<S> {
 }
 
 impl<S: Send + Sync + 'static> ServiceContext<S> {
-    /// See [`RequestContext::answer_from_disk`].
+    /// See [`RequestContext::answer_blocking`].
     ///
     /// # Errors
     /// The request cannot be decoded.
-    pub fn answer_from_disk<Q, R>(
+    pub fn answer_blocking<Q, R>(
         self,
         input: Decoder,
         handle: impl FnOnce(&Self, Q) -> R + Send + 'static,
@@ -29,7 +29,7 @@ impl<S: Send + Sync + 'static> ServiceContext<S> {
         Q: Message + Send + 'static,
         R: Message + Send + 'static,
     {
-        self.request.clone().answer_from_disk(input, move |_, request| handle(&self, request))
+        self.request.clone().answer_blocking(input, move |_, request| handle(&self, request))
     }
 
     /// See [`RequestContext::answer_later`].

@@ -18,7 +18,7 @@ use super::RequestContext;
 use crate::client_quotas::{Client, ClientQuotas, QuotaKind};
 
 /// Inter-broker APIs, whose work is not charged to any quota.
-const OF_BROKERS: [ApiKey; 6] = [
+const INTER_BROKER_APIS: [ApiKey; 6] = [
     ApiKey::WriteTxnMarkers,
     ApiKey::InitializeShareGroupState,
     ApiKey::ReadShareGroupState,
@@ -35,7 +35,7 @@ pub struct Usage {
     /// Thread time spent on the request before the current poll, in nanoseconds.
     worked: AtomicU64,
     /// Start of the current poll, in nanoseconds since the request was received; 0 between polls.
-    turn: AtomicU64,
+    poll_start: AtomicU64,
     /// Whether any request time quota is set.
     is_timed: bool,
 }
@@ -52,12 +52,12 @@ impl Usage {
         let counts = match api_key {
             ApiKey::Produce => quotas.is_any_set(&[QuotaKind::Produce, QuotaKind::Request]),
             ApiKey::Fetch | ApiKey::ShareFetch => quotas.is_any_set(&[QuotaKind::Fetch, QuotaKind::Request]),
-            _ => quotas.is_any_set(&[QuotaKind::Request]) && !OF_BROKERS.contains(&api_key),
+            _ => quotas.is_any_set(&[QuotaKind::Request]) && !INTER_BROKER_APIS.contains(&api_key),
         };
         counts.then(|| {
             let is_timed = quotas.is_any_set(&[QuotaKind::Request]);
-            let (worked, turn) = (AtomicU64::new(0), AtomicU64::new(1));
-            Arc::new(Self { request_len, received, worked, turn, is_timed })
+            let (worked, poll_start) = (AtomicU64::new(0), AtomicU64::new(1));
+            Arc::new(Self { request_len, received, worked, poll_start, is_timed })
         })
     }
 
@@ -66,7 +66,7 @@ impl Usage {
         if !self.is_timed {
             return reply;
         }
-        self.end_turn();
+        self.end_poll();
         match reply {
             Reply::Overlapping(response) => Reply::Overlapping(self.timed(response)),
             Reply::Exclusive(response) => Reply::Exclusive(self.timed(response)),
@@ -76,7 +76,7 @@ impl Usage {
 
     /// Wraps `response` so that its polls count as work.
     pub(super) fn timed<T: 'static>(self: &Arc<Self>, response: Job<T>) -> Job<T> {
-        if self.is_timed { Box::pin(Watched { usage: Arc::clone(self), response }) } else { response }
+        if self.is_timed { Box::pin(TimedResponse { usage: Arc::clone(self), response }) } else { response }
     }
 
     /// Times work that another thread does for the request.
@@ -87,25 +87,25 @@ impl Usage {
         done
     }
 
-    fn begin_turn(&self) {
-        self.turn.store(nanos(self.received.elapsed()).max(1), Ordering::Relaxed);
+    fn begin_poll(&self) {
+        self.poll_start.store(nanos(self.received.elapsed()).max(1), Ordering::Relaxed);
     }
 
-    fn end_turn(&self) {
-        let turn = self.present_turn();
-        self.worked.fetch_add(turn, Ordering::Relaxed);
-        self.turn.store(0, Ordering::Relaxed);
+    fn end_poll(&self) {
+        let poll_start = self.current_poll();
+        self.worked.fetch_add(poll_start, Ordering::Relaxed);
+        self.poll_start.store(0, Ordering::Relaxed);
     }
 
-    fn present_turn(&self) -> u64 {
-        match self.turn.load(Ordering::Relaxed) {
+    fn current_poll(&self) -> u64 {
+        match self.poll_start.load(Ordering::Relaxed) {
             0 => 0,
             began => nanos(self.received.elapsed()).saturating_sub(began),
         }
     }
 
     fn worked(&self) -> Duration {
-        Duration::from_nanos(self.worked.load(Ordering::Relaxed) + self.present_turn())
+        Duration::from_nanos(self.worked.load(Ordering::Relaxed) + self.current_poll())
     }
 }
 
@@ -114,18 +114,18 @@ fn nanos(duration: Duration) -> u64 {
 }
 
 /// Times the polls of a pending response.
-struct Watched<T> {
+struct TimedResponse<T> {
     usage: Arc<Usage>,
     response: Job<T>,
 }
 
-impl<T> Future for Watched<T> {
+impl<T> Future for TimedResponse<T> {
     type Output = T;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        self.usage.begin_turn();
+        self.usage.begin_poll();
         let response = self.response.as_mut().poll(context);
-        self.usage.end_turn();
+        self.usage.end_poll();
         response
     }
 }
@@ -164,7 +164,7 @@ impl RequestContext {
         }
         let (quotas, client) = (&self.node.live.client_quotas, self.client());
         let wait = quotas.fetched(client, bytes);
-        let comes_later = !wait.is_zero() && quotas.take_back_fetched(client, bytes);
+        let comes_later = !wait.is_zero() && quotas.unrecord_fetched(client, bytes);
         (self.longer(QuotaKind::Fetch, wait, self.charge_work()), comes_later)
     }
 

@@ -14,7 +14,7 @@ const SHOWN_MAX: usize = 64;
 /// Open connections of the clients that have identified their software.
 #[derive(Debug, Default)]
 pub struct ClientSoftware {
-    named: Mutex<BTreeMap<Name, Arc<Named>>>,
+    named: Mutex<BTreeMap<Name, Arc<SoftwareEntry>>>,
 }
 
 /// Listener, name and version.
@@ -22,7 +22,7 @@ type Name = (Arc<str>, String, String);
 
 /// A client software name and version on one listener.
 #[derive(Debug)]
-pub struct Named {
+pub struct SoftwareEntry {
     pub listener: Arc<str>,
     pub name: String,
     pub version: String,
@@ -31,7 +31,7 @@ pub struct Named {
 
 /// One connection's client software. The connection is counted until this is dropped.
 #[derive(Debug)]
-pub struct Software(Arc<Named>);
+pub struct Software(Arc<SoftwareEntry>);
 
 impl ClientSoftware {
     #[must_use]
@@ -44,7 +44,7 @@ impl ClientSoftware {
         }
         let new = || {
             let (listener, name, version) = key.clone();
-            Arc::new(Named { listener, name, version, connections: AtomicUsize::new(0) })
+            Arc::new(SoftwareEntry { listener, name, version, connections: AtomicUsize::new(0) })
         };
         let found = match named.get(&key) {
             Some(found) => Arc::clone(found),
@@ -58,12 +58,12 @@ impl ClientSoftware {
 
     /// Returns all recently seen names, including some that no longer have connections.
     #[must_use]
-    pub fn all(&self) -> Vec<Arc<Named>> {
+    pub fn all(&self) -> Vec<Arc<SoftwareEntry>> {
         self.named.lock().values().cloned().collect()
     }
 }
 
-impl Named {
+impl SoftwareEntry {
     #[must_use]
     pub fn connections(&self) -> usize {
         self.connections.load(Ordering::Relaxed)
@@ -71,9 +71,9 @@ impl Named {
 }
 
 impl std::ops::Deref for Software {
-    type Target = Named;
+    type Target = SoftwareEntry;
 
-    fn deref(&self) -> &Named {
+    fn deref(&self) -> &SoftwareEntry {
         &self.0
     }
 }
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn connections_count_for_their_library_and_the_names_are_bounded() {
+    fn connections_are_counted_by_software_and_names_are_bounded() {
         let (software, listener) = (ClientSoftware::default(), Arc::from("PLAINTEXT"));
         let java = software.enter(&listener, "apache-kafka-java", "4.4.0");
         let again = software.enter(&listener, "apache-kafka-java", "4.4.0");

@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wait_counts_until_it_ends_on_whatever_thread() {
+    fn wait_is_counted_until_dropped_on_any_thread() {
         let waiting = Waiting::default();
         let (first, second) = (waiting.begin(Operation::Fetch), waiting.begin(Operation::Fetch));
         std::thread::scope(|scope| scope.spawn(|| drop(first)).join().unwrap());

@@ -38,7 +38,7 @@ pub fn alive(image: &MetadataImage, listener_name: &str) -> Vec<Address> {
 }
 
 /// Returns the distinct addresses of the leaders that a response names (KIP-951). Negative ids are ignored.
-pub fn of_leaders(context: &RequestContext, ids: impl Iterator<Item = i32>) -> Vec<Address> {
+pub fn leader_addresses(context: &RequestContext, ids: impl Iterator<Item = i32>) -> Vec<Address> {
     let ids: BTreeSet<i32> = ids.filter(|id| *id >= 0).collect();
     if ids.is_empty() {
         return Vec::new();

@@ -15,7 +15,7 @@ mod tests {
     use super::partition_of;
 
     #[test]
-    fn groups_lie_where_apache_kafka_puts_them() {
+    fn groups_map_to_the_same_partitions_as_in_kafka() {
         let all = i32::MAX;
         assert_eq!(partition_of("", 50), 0);
         assert_eq!(partition_of("a", all), 97);

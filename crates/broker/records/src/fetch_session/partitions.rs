@@ -9,7 +9,7 @@ use std::sync::Arc;
 use model::{ErrorCode, Offset};
 use replication::Watching;
 
-use super::{FetchKey, FetchWish};
+use super::{FetchKey, FetchParams};
 
 /// Memory per slot: the slot, its entries in the map and lists, and the result that a waiting request holds for it.
 const SLOT_BYTES: usize = 512;
@@ -35,7 +35,7 @@ pub(crate) enum Urgency {
     Waits,
     /// The partition does not exist, but the fetch still waits for the others.
     WaitsForOthers,
-    AtOnce,
+    Immediate,
 }
 
 impl FetchOutcome {
@@ -46,18 +46,18 @@ impl FetchOutcome {
     /// `before` is the previous result, or `None` if the reader has listed the partition again since.
     fn urgency(&self, before: Option<ErrorCode>) -> Urgency {
         if self.has_diverging_epoch || self.has_preferred_replica {
-            return Urgency::AtOnce;
+            return Urgency::Immediate;
         }
         match before {
             _ if !self.error.is_error() => Urgency::Waits,
             Some(before) if before == self.error => Urgency::Waits,
             None if self.is_unknown() => Urgency::WaitsForOthers,
-            _ => Urgency::AtOnce,
+            _ => Urgency::Immediate,
         }
     }
 
     /// Returns whether the next request must check the partition again, even without a notification.
-    fn lasts(&self) -> bool {
+    fn needs_recheck(&self) -> bool {
         self.has_records
             || self.has_more
             || self.error.is_error()
@@ -70,11 +70,11 @@ impl FetchOutcome {
 #[derive(Debug)]
 pub(crate) struct SessionPartition {
     pub key: FetchKey,
-    pub wish: FetchWish,
+    pub params: FetchParams,
     /// Subscription to the partition's changes, set up by the first check.
     pub watching: Option<Watching>,
     /// Name of the topic, if it was deleted while being fetched by id.
-    pub gone_topic: Option<Arc<str>>,
+    pub deleted_topic: Option<Arc<str>>,
     /// The offsets last sent to the reader.
     high_watermark: Offset,
     log_start_offset: Offset,
@@ -124,10 +124,10 @@ impl SessionPartitions {
     }
 
     /// Adds or updates a partition that the request lists.
-    pub(crate) fn ask(&mut self, key: FetchKey, wish: FetchWish) {
+    pub(crate) fn upsert(&mut self, key: FetchKey, params: FetchParams) {
         if let Some(slot) = self.by_key.get(&key).copied() {
             if let Some(partition) = self.get_mut(slot) {
-                partition.wish = wish;
+                partition.params = params;
                 partition.found = None;
             }
             self.mark(slot);
@@ -135,9 +135,9 @@ impl SessionPartitions {
         }
         let partition = SessionPartition {
             key: key.clone(),
-            wish,
+            params,
             watching: None,
-            gone_topic: None,
+            deleted_topic: None,
             high_watermark: Offset::NONE,
             log_start_offset: Offset::NONE,
             is_due: false,
@@ -150,8 +150,8 @@ impl SessionPartitions {
             // A request of 2^32 partitions is larger than any frame.
             u32::try_from(self.slots.len() - 1).unwrap_or(u32::MAX)
         });
-        if let Some(place) = self.slots.get_mut(slot as usize) {
-            *place = Some(partition);
+        if let Some(entry) = self.slots.get_mut(slot as usize) {
+            *entry = Some(partition);
             self.name_bytes += key.topic.len();
             self.by_key.insert(key, slot);
             self.mark(slot);
@@ -183,7 +183,7 @@ impl SessionPartitions {
 
     /// Discards results that were never sent. All partitions are checked as if the reader had listed them
     /// again.
-    pub(crate) fn untold(&mut self) {
+    pub(crate) fn discard_unsent(&mut self) {
         self.slots.iter_mut().flatten().for_each(|partition| partition.found = None);
         self.mark_all();
     }
@@ -218,7 +218,7 @@ impl SessionPartitions {
             let servings = self.servings;
             self.get_mut(slot).into_iter().for_each(|partition| partition.served = servings);
         }
-        if outcome.lasts() {
+        if outcome.needs_recheck() {
             self.mark(slot);
         }
         let Some(partition) = self.get_mut(slot) else { return Urgency::Waits };
@@ -231,8 +231,8 @@ impl SessionPartitions {
 
 impl SessionPartition {
     /// Returns whether the partition belongs in an incremental response, and records the offsets as sent.
-    pub(crate) fn tell(&mut self, outcome: &FetchOutcome) -> bool {
-        let is_news = self.high_watermark != outcome.high_watermark
+    pub(crate) fn record_for_response(&mut self, outcome: &FetchOutcome) -> bool {
+        let has_changed = self.high_watermark != outcome.high_watermark
             || self.log_start_offset != outcome.log_start_offset
             || outcome.has_records
             || outcome.error.is_error()
@@ -241,6 +241,6 @@ impl SessionPartition {
         self.log_start_offset = outcome.log_start_offset;
         // After an error, the partition is sent again as soon as it recovers.
         self.high_watermark = if outcome.error.is_error() { Offset::NONE } else { outcome.high_watermark };
-        is_news
+        has_changed
     }
 }

@@ -6,8 +6,8 @@ fn key(partition: i32) -> FetchKey {
     FetchKey { topic_id: Uuid::from_u128(7), topic: "".into(), partition }
 }
 
-fn wish(offset: i64) -> FetchWish {
-    FetchWish {
+fn params(offset: i64) -> FetchParams {
+    FetchParams {
         fetch_offset: Offset(offset),
         log_start_offset: Offset::NONE,
         max_bytes: 1024,
@@ -49,73 +49,73 @@ fn with_records() -> FetchOutcome {
 }
 
 fn open(cache: &FetchSessionCache, partitions: i32) -> FetchContext {
-    let wishes = (0..partitions).map(|index| (key(index), wish(0)));
-    cache.begin(request(0, 0), wishes, &[], Monotonic(0), || 5).unwrap()
+    let partition_params = (0..partitions).map(|index| (key(index), params(0)));
+    cache.begin(request(0, 0), partition_params, &[], Monotonic(0), || 5).unwrap()
 }
 
-fn next(cache: &FetchSessionCache, epoch: i32, wishes: &[(FetchKey, FetchWish)]) -> FetchContext {
-    cache.begin(request(5, epoch), wishes.to_vec(), &[], Monotonic(1), || 6).unwrap()
+fn next(cache: &FetchSessionCache, epoch: i32, partition_params: &[(FetchKey, FetchParams)]) -> FetchContext {
+    cache.begin(request(5, epoch), partition_params.to_vec(), &[], Monotonic(1), || 6).unwrap()
 }
 
 /// Checks the due partitions with the given `outcome`, and returns each with whether it is in the response.
-fn look(context: &FetchContext, outcome: impl Fn(i32) -> FetchOutcome) -> Vec<(i32, bool)> {
+fn scan(context: &FetchContext, outcome: impl Fn(i32) -> FetchOutcome) -> Vec<(i32, bool)> {
     let mut session = context.session.lock();
     let due = session.partitions.take_due();
-    let look = due.into_iter().map(|slot| {
+    let scan = due.into_iter().map(|slot| {
         let partition = session.partitions.get_mut(slot).unwrap().key.partition;
         let outcome = outcome(partition);
         session.partitions.note(slot, &outcome);
-        (partition, session.partitions.get_mut(slot).unwrap().tell(&outcome))
+        (partition, session.partitions.get_mut(slot).unwrap().record_for_response(&outcome))
     });
-    look.collect()
+    scan.collect()
 }
 
 #[test]
-fn partitions_are_looked_at_when_they_have_news_and_told_when_something_changed() {
+fn partitions_are_scanned_when_notified_and_returned_when_changed() {
     let cache = cache_of(10);
     let first = open(&cache, 3);
     assert!(first.is_full && first.session_id == 5);
-    assert_eq!(look(&first, |_| idle(0)).len(), 3);
+    assert_eq!(scan(&first, |_| idle(0)).len(), 3);
 
     let second = next(&cache, 1, &[]);
     assert!(!second.is_full);
-    assert_eq!(look(&second, |_| idle(0)), []);
+    assert_eq!(scan(&second, |_| idle(0)), []);
     second.session.lock().partitions.mark(1);
     second.session.lock().partitions.mark(1);
-    assert_eq!(look(&second, |_| idle(3)), [(1, true)]);
+    assert_eq!(scan(&second, |_| idle(3)), [(1, true)]);
 
-    let third = next(&cache, 2, &[(key(1), wish(3))]);
-    assert_eq!(look(&third, |_| idle(3)), [(1, false)], "asked for, and known");
+    let third = next(&cache, 2, &[(key(1), params(3))]);
+    assert_eq!(scan(&third, |_| idle(3)), [(1, false)], "asked for, and known");
 }
 
 #[test]
-fn what_failed_is_looked_at_again_and_told_once_it_is_well() {
+fn failed_partition_is_rescanned_and_returned_once_it_recovers() {
     let cache = cache_of(10);
-    look(&open(&cache, 2), |_| idle(3));
+    scan(&open(&cache, 2), |_| idle(3));
     let failed = FetchOutcome { error: ErrorCode::NotLeaderOrFollower, ..idle(-1) };
-    let second = next(&cache, 1, &[(key(1), wish(0))]);
-    assert_eq!(look(&second, |_| failed), [(1, true)]);
-    assert_eq!(look(&next(&cache, 2, &[]), |_| idle(3)), [(1, true)]);
-    assert_eq!(look(&next(&cache, 3, &[]), |_| idle(3)), []);
+    let second = next(&cache, 1, &[(key(1), params(0))]);
+    assert_eq!(scan(&second, |_| failed), [(1, true)]);
+    assert_eq!(scan(&next(&cache, 2, &[]), |_| idle(3)), [(1, true)]);
+    assert_eq!(scan(&next(&cache, 3, &[]), |_| idle(3)), []);
 }
 
 #[test]
-fn who_was_served_waits_for_the_others() {
+fn served_partition_moves_to_the_back() {
     let cache = cache_of(10);
-    look(&open(&cache, 3), |partition| if partition == 0 { with_records() } else { idle(0) });
+    scan(&open(&cache, 3), |partition| if partition == 0 { with_records() } else { idle(0) });
     let second = next(&cache, 1, &[]);
-    assert_eq!(look(&second, |_| with_records()), [(0, true)], "there was more");
+    assert_eq!(scan(&second, |_| with_records()), [(0, true)], "there was more");
     let third = next(&cache, 2, &[]);
     third.session.lock().partitions.mark_all();
-    assert_eq!(look(&third, |_| with_records()).iter().map(|it| it.0).collect::<Vec<_>>(), [1, 2, 0]);
+    assert_eq!(scan(&third, |_| with_records()).iter().map(|it| it.0).collect::<Vec<_>>(), [1, 2, 0]);
 }
 
 #[test]
-fn a_slot_that_changed_hands_is_looked_at_once() {
+fn reused_slot_is_scanned_once() {
     let mut partitions = SessionPartitions::default();
-    partitions.ask(key(0), wish(0));
+    partitions.upsert(key(0), params(0));
     partitions.forget(&key(0));
-    partitions.ask(key(1), wish(0));
+    partitions.upsert(key(1), params(0));
     assert_eq!((partitions.take_due(), partitions.len()), (vec![0], 1));
     partitions.forget(&key(1));
     partitions.mark(0);
@@ -144,11 +144,14 @@ fn forgetting_all_partitions_closes_the_session() {
 }
 
 #[test]
-fn a_full_cache_gives_up_only_stale_sessions() {
+fn full_cache_evicts_only_stale_sessions() {
     let cache = cache_of(1);
     open(&cache, 2);
     let more = |now| {
-        cache.begin(request(0, 0), vec![(key(0), wish(0)); 1], &[], Monotonic(now), || 6).unwrap().session_id
+        cache
+            .begin(request(0, 0), vec![(key(0), params(0)); 1], &[], Monotonic(now), || 6)
+            .unwrap()
+            .session_id
     };
     assert_eq!(more(1), 0, "no room");
     assert_eq!(more(EVICTION_MS + 1), 6);
@@ -158,41 +161,45 @@ fn a_full_cache_gives_up_only_stale_sessions() {
 fn urgencies(context: &FetchContext, error: impl Fn(i32) -> ErrorCode) -> (Vec<Urgency>, bool) {
     let mut session = context.session.lock();
     let due = session.partitions.take_due();
-    let look = due.into_iter().map(|slot| {
+    let scan = due.into_iter().map(|slot| {
         let partition = session.partitions.get_mut(slot).unwrap().key.partition;
         session.partitions.note(slot, &FetchOutcome { error: error(partition), ..idle(-1) })
     });
-    (look.collect(), session.partitions.has_known())
+    (scan.collect(), session.partitions.has_known())
 }
 
 #[test]
 fn an_error_is_urgent_once() {
     let cache = cache_of(10);
     let refused = |_| ErrorCode::NotLeaderOrFollower;
-    assert_eq!(urgencies(&open(&cache, 1), refused).0, [Urgency::AtOnce]);
+    assert_eq!(urgencies(&open(&cache, 1), refused).0, [Urgency::Immediate]);
     assert_eq!(urgencies(&next(&cache, 1, &[]), refused).0, [Urgency::Waits], "was told");
-    assert_eq!(urgencies(&next(&cache, 2, &[(key(0), wish(0))]), refused).0, [Urgency::AtOnce], "asked anew");
-    assert_eq!(urgencies(&next(&cache, 3, &[]), |_| ErrorCode::KafkaStorageError).0, [Urgency::AtOnce]);
+    assert_eq!(
+        urgencies(&next(&cache, 2, &[(key(0), params(0))]), refused).0,
+        [Urgency::Immediate],
+        "asked anew"
+    );
+    assert_eq!(urgencies(&next(&cache, 3, &[]), |_| ErrorCode::KafkaStorageError).0, [Urgency::Immediate]);
 }
 
 #[test]
-fn a_partition_that_there_is_not_waits_for_the_others() {
+fn unknown_partition_waits_for_the_others() {
     let cache = cache_of(10);
     let missing = |partition| if partition == 0 { ErrorCode::UnknownTopicId } else { ErrorCode::None };
     let both = (vec![Urgency::WaitsForOthers, Urgency::Waits], true);
     assert_eq!(urgencies(&open(&cache, 2), missing), both);
     let all = |_| ErrorCode::UnknownTopicOrPartition;
-    let second = next(&cache, 1, &[(key(1), wish(0))]);
-    assert_eq!(urgencies(&second, all), (vec![Urgency::AtOnce, Urgency::WaitsForOthers], false));
+    let second = next(&cache, 1, &[(key(1), params(0))]);
+    assert_eq!(urgencies(&second, all), (vec![Urgency::Immediate, Urgency::WaitsForOthers], false));
     second.session.lock().partitions.forget(&key(1));
     assert!(!second.session.lock().partitions.has_known(), "one is left, which there is not");
-    assert_eq!(urgencies(&next(&cache, 2, &[]), missing), (vec![Urgency::AtOnce], false));
+    assert_eq!(urgencies(&next(&cache, 2, &[]), missing), (vec![Urgency::Immediate], false));
 }
 
 /// Tries to open session `id`, and returns the id in the response.
 fn open_as(cache: &FetchSessionCache, id: i32, request: FetchMetadata, partitions: i32) -> i32 {
-    let wishes = (0..partitions).map(|index| (key(index), wish(0)));
-    cache.begin(request, wishes, &[], Monotonic(0), || id).unwrap().session_id
+    let partition_params = (0..partitions).map(|index| (key(index), params(0)));
+    cache.begin(request, partition_params, &[], Monotonic(0), || id).unwrap().session_id
 }
 
 #[test]
@@ -211,7 +218,7 @@ fn a_session_cannot_have_far_more_partitions_than_the_cluster() {
     let cache = cache_of(10);
     let limited = |id, epoch| FetchMetadata { partitions_max: 3, ..request(id, epoch) };
     assert_eq!([4, 3].map(|partitions| open_as(&cache, 5, limited(0, 0), partitions)), [0, 5]);
-    let grown = cache.begin(limited(5, 1), [(key(3), wish(0))], &[], Monotonic(0), || 6);
+    let grown = cache.begin(limited(5, 1), [(key(3), params(0))], &[], Monotonic(0), || 6);
     assert_eq!((grown.err(), cache.len()), (Some(ErrorCode::FetchSessionIdNotFound), 0));
 }
 

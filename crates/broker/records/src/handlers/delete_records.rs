@@ -25,26 +25,26 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 const HIGH_WATERMARK: i64 = -1;
 
 /// A partition and the offset before which its records are deleted. `None` means the high watermark.
-type Wish = (Arc<Partition>, Option<Offset>);
+type Deletion = (Arc<Partition>, Option<Offset>);
 
 pub(super) async fn handle(context: RequestContext, request: DeleteRecordsRequest) -> DeleteRecordsResponse {
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let deadline = Instant::now() + timeout;
     let topics = request.topics.into_iter().filter(|topic| !topic.partitions.is_empty());
-    let wishes = topics.map(|topic| {
+    let partition_params = topics.map(|topic| {
         let local = context.node.replicas.topic(&topic.name);
         let is_allowed = context.may(ResourceType::Topic, &topic.name);
-        let find = |asked: &DeleteRecordsPartition| {
+        let find = |requested: &DeleteRecordsPartition| {
             let denied = || Err(ErrorCode::TopicAuthorizationFailed);
-            (asked.partition_index, if is_allowed { find(local.as_deref(), asked) } else { denied() })
+            (requested.partition_index, if is_allowed { find(local.as_deref(), requested) } else { denied() })
         };
         (topic.name, topic.partitions.iter().map(find).collect::<Vec<_>>())
     });
-    let wishes: Vec<_> = wishes.collect();
-    let partitions = wishes.iter().flat_map(|(_, partitions)| partitions);
-    let found: Vec<Wish> = partitions.filter_map(|(_, wish)| wish.clone().ok()).collect();
+    let partition_params: Vec<_> = partition_params.collect();
+    let partitions = partition_params.iter().flat_map(|(_, partitions)| partitions);
+    let found: Vec<Deletion> = partitions.filter_map(|(_, deletion)| deletion.clone().ok()).collect();
     let written = file_work::run(move || {
-        let end = |(partition, before): Wish| {
+        let end = |(partition, before): Deletion| {
             let end = partition.to_be_committed(before, clock::now())?;
             Some((partition, end))
         };
@@ -56,17 +56,18 @@ pub(super) async fn handle(context: RequestContext, request: DeleteRecordsReques
     }
     // Delete in all partitions before waiting, so that the followers catch up in parallel.
     let deleted = file_work::run(move || {
-        let delete = |(index, wish): (i32, Result<Wish, ErrorCode>)| (index, wish.and_then(delete));
-        let of_topic =
+        let delete =
+            |(index, deletion): (i32, Result<Deletion, ErrorCode>)| (index, deletion.and_then(delete));
+        let for_topic =
             |(name, partitions): (_, Vec<_>)| (name, partitions.into_iter().map(delete).collect::<Vec<_>>());
-        wishes.into_iter().map(of_topic).collect::<Vec<_>>()
+        partition_params.into_iter().map(for_topic).collect::<Vec<_>>()
     });
     let mut response = DeleteRecordsResponse::default();
     for (name, deleted) in deleted.await {
         let mut partitions = Vec::with_capacity(deleted.len());
         for (partition_index, deleted) in deleted {
             let (low_watermark, error) = match deleted {
-                Ok((partition, start)) => followed(&partition, start, deadline).await,
+                Ok((partition, start)) => wait_for_followers(&partition, start, deadline).await,
                 Err(error) => (Offset::NONE, error),
             };
             partitions.push(DeleteRecordsPartitionResult {
@@ -81,28 +82,28 @@ pub(super) async fn handle(context: RequestContext, request: DeleteRecordsReques
     response
 }
 
-fn find(topic: Option<&Topic>, asked: &DeleteRecordsPartition) -> Result<Wish, ErrorCode> {
+fn find(topic: Option<&Topic>, requested: &DeleteRecordsPartition) -> Result<Deletion, ErrorCode> {
     let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if is_internal(&topic.name) {
         return Err(ErrorCode::InvalidTopicException);
     }
-    let partition = topic.partition(asked.partition_index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    let partition = topic.partition(requested.partition_index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let policy = topic.config().cleanup_policy;
     // The records of `__remote_log_metadata` are the only index of remote storage.
     if policy.compact && !policy.delete || *topic.name == *REMOTE_LOG_METADATA {
         return Err(ErrorCode::PolicyViolation);
     }
-    Ok((partition, Some(Offset(asked.offset)).filter(|offset| offset.0 != HIGH_WATERMARK)))
+    Ok((partition, Some(Offset(requested.offset)).filter(|offset| offset.0 != HIGH_WATERMARK)))
 }
 
 /// Deletes the records, and returns the partition with its new log start offset.
-fn delete((partition, before): Wish) -> Result<(Arc<Partition>, Offset), ErrorCode> {
+fn delete((partition, before): Deletion) -> Result<(Arc<Partition>, Offset), ErrorCode> {
     let start = partition.delete_records(before, clock::now()).map_err(|error| error.error_code())?;
     Ok((partition, start))
 }
 
 /// Returns the low watermark once all replicas have followed, or its value at the deadline.
-async fn followed(partition: &Partition, start: Offset, deadline: Instant) -> (Offset, ErrorCode) {
+async fn wait_for_followers(partition: &Partition, start: Offset, deadline: Instant) -> (Offset, ErrorCode) {
     match partition.wait_for_low_watermark(start, deadline).await {
         Ok(low_watermark) => (low_watermark, ErrorCode::None),
         Err(error @ PartitionError::TimedOut) => {

@@ -12,7 +12,7 @@
 //! The first partition with records returns at least one batch, however large; after that the limits are
 //! strict. A request waits up to `max.wait.ms` for `min.bytes`, unless there is an error or nothing to wait
 //! for. Record bytes are not touched here: the response refers to slices of segment files. A session's
-//! partitions are checked only when they change (`look.rs`), so idle ones cost nothing.
+//! partitions are checked only when they change (`scan.rs`), so idle ones cost nothing.
 //!
 //! Followers fetch like consumers, but up to the log end offset. A private tagged field carries the end of
 //! their fsynced log (docs/formats.md). Their fetch offset is an acknowledgement, and is recorded before the
@@ -24,9 +24,9 @@
 //!
 //! A consumer that has exceeded its quota gets a throttle time and no records (KIP-219).
 
-mod look;
+mod memory_permit;
 mod read;
-mod room;
+mod scan;
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -51,11 +51,11 @@ use replication::{FetchIsolation, Partition, PartitionRead};
 use storage::log::LogSlice;
 use tokio::time::Instant;
 
-use crate::fetch_session::{FetchContext, FetchKey, FetchMetadata, FetchWish};
+use crate::fetch_session::{FetchContext, FetchKey, FetchMetadata, FetchParams};
 use crate::replica_fetchers::DURABLE_END_TAG;
-use look::Round;
-use read::{Found, Limits};
-use room::Turn;
+use memory_permit::MemoryWait;
+use read::{Limits, ReadOutcome};
+use scan::ScanResults;
 
 use crate::Context;
 
@@ -89,7 +89,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
 
 /// Answers with what the partitions have now, or waits up to `wait` for more.
 fn start(mut fetch: Fetch, wait: Duration) -> Reply {
-    fetch.look();
+    fetch.scan();
     if fetch.is_done() {
         return match fetch.respond() {
             Some(response) => Reply::Now(response),
@@ -115,11 +115,14 @@ fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
     let topics = if version < TOPIC_IDS_SINCE { request.topics.as_slice() } else { &[] };
     for topic in topics {
         let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
-        for asked in &topic.partitions {
-            let key =
-                FetchKey { topic_id: topic.topic_id, topic: Arc::clone(&name), partition: asked.partition };
-            let (data, _) = Found::failed(ErrorCode::UnknownServerError)
-                .into_data(asked.partition, FetchIsolation::HighWatermark);
+        for requested in &topic.partitions {
+            let key = FetchKey {
+                topic_id: topic.topic_id,
+                topic: Arc::clone(&name),
+                partition: requested.partition,
+            };
+            let (data, _) = ReadOutcome::failed(ErrorCode::UnknownServerError)
+                .into_data(requested.partition, FetchIsolation::HighWatermark);
             push(&mut responses, &key, data);
         }
     }
@@ -127,20 +130,23 @@ fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
 }
 
 fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchContext, ErrorCode> {
-    let wishes = request.topics.iter().flat_map(|topic| {
+    let partition_params = request.topics.iter().flat_map(|topic| {
         let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
-        topic.partitions.iter().map(move |asked| {
-            let wish = FetchWish {
-                fetch_offset: Offset(asked.fetch_offset),
-                log_start_offset: Offset(asked.log_start_offset),
-                max_bytes: asked.partition_max_bytes,
-                current_leader_epoch: asked.current_leader_epoch,
-                last_fetched_epoch: asked.last_fetched_epoch,
-                durable_end: durable_end(asked),
+        topic.partitions.iter().map(move |requested| {
+            let params = FetchParams {
+                fetch_offset: Offset(requested.fetch_offset),
+                log_start_offset: Offset(requested.log_start_offset),
+                max_bytes: requested.partition_max_bytes,
+                current_leader_epoch: requested.current_leader_epoch,
+                last_fetched_epoch: requested.last_fetched_epoch,
+                durable_end: durable_end(requested),
             };
-            let key =
-                FetchKey { topic_id: topic.topic_id, topic: Arc::clone(&name), partition: asked.partition };
-            (key, wish)
+            let key = FetchKey {
+                topic_id: topic.topic_id,
+                topic: Arc::clone(&name),
+                partition: requested.partition,
+            };
+            (key, params)
         })
     });
     let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
@@ -162,7 +168,7 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
         partitions_max: context.node.image().partition_count() + UNKNOWN_PARTITIONS_MAX,
     };
     let next_id = || rand::random::<i32>() & i32::MAX;
-    context.service.fetch_sessions.begin(metadata, wishes, &forgotten, clock::monotonic(), next_id)
+    context.service.fetch_sessions.begin(metadata, partition_params, &forgotten, clock::monotonic(), next_id)
 }
 
 /// Returns whether `level` is read uncommitted or read committed.
@@ -183,8 +189,8 @@ fn isolation(request: &FetchRequest) -> FetchIsolation {
 }
 
 /// Returns the end of a follower's fsynced log. Without the tagged field, nothing counts as fsynced.
-fn durable_end(asked: &FetchPartition) -> Offset {
-    let tag = asked.unknown_tags.get(DURABLE_END_TAG).and_then(|bytes| bytes.first_chunk::<8>());
+fn durable_end(requested: &FetchPartition) -> Offset {
+    let tag = requested.unknown_tags.get(DURABLE_END_TAG).and_then(|bytes| bytes.first_chunk::<8>());
     tag.map_or(Offset::NONE, |bytes| Offset(i64::from_be_bytes(*bytes)))
 }
 
@@ -209,20 +215,20 @@ struct Fetch {
     /// Whether the request subscribes to partition changes. Without a session, that only pays off once it has
     /// to wait.
     is_watching: bool,
-    round: Round,
-    turn: Turn,
+    round: ScanResults,
+    memory_wait: MemoryWait,
 }
 
 impl Fetch {
     fn new(context: Context, request: &FetchRequest, session: FetchContext) -> Self {
         let isolation = isolation(request);
-        let asked = usize::try_from(request.max_bytes).unwrap_or(0);
+        let requested = usize::try_from(request.max_bytes).unwrap_or(0);
         let replica = replica(request);
         let quota_max = match replica {
             Some(_) => usize::MAX,
             None => context.node.live.client_quotas.fetch_bytes_max(context.client()),
         };
-        let max_bytes = asked.min(context.node.settings.fetch_max_bytes).min(quota_max);
+        let max_bytes = requested.min(context.node.settings.fetch_max_bytes).min(quota_max);
         let min_bytes = usize::try_from(request.min_bytes).unwrap_or(0).min(max_bytes);
         let may_wait = request.max_wait_ms > 0 && !session.session.lock().partitions.is_empty();
         let may_follow = isolation != FetchIsolation::LogEnd && context.api_version >= FOLLOWERS_SINCE;
@@ -230,12 +236,12 @@ impl Fetch {
         let is_sent = may_follow && context.node.settings.rack_aware && !request.rack_id.is_empty();
         let rack = is_sent.then(|| request.rack_id.clone());
         let is_watching = session.session_id != 0;
-        let (round, turn) = (Round::default(), Turn::default());
-        Self { context, session, limits, rack, min_bytes, may_wait, is_watching, round, turn }
+        let (round, memory_wait) = (ScanResults::default(), MemoryWait::default());
+        Self { context, session, limits, rack, min_bytes, may_wait, is_watching, round, memory_wait }
     }
 
     /// Returns a redirect if another replica is in the consumer's rack.
-    fn elsewhere(&self, partition: &Partition, offset: Offset) -> Option<PartitionRead> {
+    fn redirect(&self, partition: &Partition, offset: Offset) -> Option<PartitionRead> {
         let rack = self.rack.as_deref()?;
         let image = self.context.node.image();
         let is_near = |id: BrokerId| {
@@ -251,9 +257,9 @@ impl Fetch {
     /// Returns the wait time for records that are being fetched from remote storage, or `None` if there are
     /// none.
     fn remote_wait(&self) -> Option<Duration> {
-        let is_awaited =
-            |found: &Found| matches!(found, Found::Read(read) if read.is_remote && read.slice.is_none());
-        let is_any = self.round.findings.iter().any(|finding| is_awaited(&finding.found));
+        let is_awaited = |found: &ReadOutcome| matches!(found, ReadOutcome::Read(read) if read.is_remote && read.slice.is_none());
+        let is_any =
+            self.round.partition_results.iter().any(|partition_result| is_awaited(&partition_result.found));
         let service = is_any.then_some(&self.context.service)?;
         let wait_ms = service.node.live.broker_number(keys::REMOTE_FETCH_MAX_WAIT_MS)?;
         Some(Duration::from_millis(u64::try_from(wait_ms).unwrap_or(0)))
@@ -267,7 +273,7 @@ impl Fetch {
 
     /// Rechecks the partitions whenever one changes, until there is enough data or the deadline passes.
     async fn wait(mut self, deadline: Instant) -> Self {
-        self = self.finish_look().await;
+        self = self.finish_scan().await;
         if self.is_done() {
             return self;
         }
@@ -275,35 +281,35 @@ impl Fetch {
             // Subscribe and check again: records that arrived since the first check triggered no
             // notification.
             self.is_watching = true;
-            self.look_at_all();
-            self = self.finish_look().await;
+            self.scan_all();
+            self = self.finish_scan().await;
             if self.is_done() {
                 return self;
             }
         }
         let watch = Arc::clone(&self.session.session.lock().watch);
-        while self.hears_news(&watch, deadline).await {
-            self.look();
-            self = self.finish_look().await;
+        while self.wait_for_change(&watch, deadline).await {
+            self.scan();
+            self = self.finish_scan().await;
             if self.is_done() {
                 return self;
             }
         }
-        self.look();
-        self.finish_look().await
+        self.scan();
+        self.finish_scan().await
     }
 
     /// Finishes the last check on a blocking thread, if it stopped to avoid waiting for the disk.
-    async fn finish_look(mut self) -> Self {
+    async fn finish_scan(mut self) -> Self {
         if !self.round.is_cut_short {
             return self;
         }
         let context = self.context.clone();
-        let look = move || {
-            context.work(|| self.look());
+        let scan = move || {
+            context.work(|| self.scan());
             self
         };
-        file_work::run(look).await
+        file_work::run(scan).await
     }
 
     fn uses_topic_ids(&self) -> bool {
@@ -313,26 +319,28 @@ impl Fetch {
     /// Updates the partitions' byte counters and, for consumers only, their request counters.
     fn count(&self) {
         if self.limits.replica.is_some() {
-            for finding in &self.round.findings {
-                if let (Some(partition), Found::Read(read)) = (&finding.partition, &finding.found) {
+            for partition_result in &self.round.partition_results {
+                if let (Some(partition), ReadOutcome::Read(read)) =
+                    (&partition_result.partition, &partition_result.found)
+                {
                     let bytes = read.slice.as_ref().map_or(0, LogSlice::len) as u64;
                     partition.counters.replication_bytes_out.add(bytes);
                 }
             }
             return;
         }
-        for finding in &self.round.findings {
-            let Some(partition) = &finding.partition else {
+        for partition_result in &self.round.partition_results {
+            let Some(partition) = &partition_result.partition else {
                 self.context.node.metrics.unknown_partitions.fetch.add(1);
                 continue;
             };
             let counters = &partition.counters;
             counters.fetch_requests.add(1);
-            match &finding.found {
-                Found::Read(read) => {
+            match &partition_result.found {
+                ReadOutcome::Read(read) => {
                     counters.bytes_out.add(read.slice.as_ref().map_or(0, LogSlice::len) as u64);
                 }
-                Found::Failed { .. } => counters.failed_fetch_requests.add(1),
+                ReadOutcome::Failed { .. } => counters.failed_fetch_requests.add(1),
             }
         }
     }
@@ -348,11 +356,12 @@ impl Fetch {
         self.count();
         let (mut slices, mut responses, now) = (Vec::new(), Vec::new(), clock::now());
         let mut session = self.session.session.lock();
-        for finding in self.round.take(self.session.is_full) {
-            let Some(partition) = session.partitions.get_mut(finding.slot) else { continue };
-            let is_news = partition.tell(&finding.found.outcome());
-            if is_news || self.session.is_full {
-                let (data, slice) = finding.found.into_data(partition.key.partition, self.limits.isolation);
+        for partition_result in self.round.take(self.session.is_full) {
+            let Some(partition) = session.partitions.get_mut(partition_result.slot) else { continue };
+            let has_changed = partition.record_for_response(&partition_result.found.outcome());
+            if has_changed || self.session.is_full {
+                let (data, slice) =
+                    partition_result.found.into_data(partition.key.partition, self.limits.isolation);
                 slices.extend(slice.map(|slice| slice.seen_at(now)));
                 push(&mut responses, &partition.key, data);
             }
@@ -376,7 +385,7 @@ impl Fetch {
             self.context.service.fetch_sessions.close(self.session.session_id);
             0
         } else {
-            self.session.session.lock().partitions.untold();
+            self.session.session.lock().partitions.discard_unsent();
             self.session.session_id
         };
         let response = FetchResponse { session_id, ..FetchResponse::default() };
@@ -409,7 +418,7 @@ fn clear_leaders(response: &mut FetchResponse) {
 fn fill_endpoints(context: &Context, response: &mut FetchResponse) {
     let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
     let leaders = partitions.map(|partition| partition.current_leader.leader_id);
-    let endpoints = endpoints::of_leaders(context, leaders).into_iter();
+    let endpoints = endpoints::leader_addresses(context, leaders).into_iter();
     response.node_endpoints = endpoints
         .map(|leader| NodeEndpoint {
             node_id: leader.node_id,

@@ -46,41 +46,41 @@ const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// Longest wait for a single replica to flush. As in Kafka, a record acknowledged with `acks=1` counts even
 /// if it is not on disk yet.
-const DISK_MAX: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Number of concurrent remote storage lookups per request.
-const LOOK_UPS_MAX: usize = 10;
+const LOOKUPS_MAX: usize = 10;
 /// Largest margin by which the response precedes the client's timeout.
-const ANSWER_MS_MAX: i64 = 1_000;
+const TIMEOUT_MARGIN_MS_MAX: i64 = 1_000;
 
 pub(super) async fn handle(context: RequestContext, request: ListOffsetsRequest) -> ListOffsetsResponse {
     let begun = Instant::now();
     for (partition, end) in written(&context, &request) {
         // Ignore the result: the response reports whatever is committed by then.
-        drop(partition.wait_for_high_watermark(end, begun + DISK_MAX).await);
+        drop(partition.wait_for_high_watermark(end, begun + FLUSH_TIMEOUT).await);
     }
-    let remote = in_remote_storage(&context, &request, begun).await;
+    let remote = remote_lookups(&context, &request, begun).await;
     file_work::run(move || answer(&context, request, &remote)).await
 }
 
 /// Results of timestamp lookups in tiered partitions, by topic and partition.
-type InRemoteStorage = HashMap<(Str, i32), Result<Option<TimestampOffset>, ErrorCode>>;
+type RemoteLookups = HashMap<(Str, i32), Result<Option<TimestampOffset>, ErrorCode>>;
 
-async fn in_remote_storage(
+async fn remote_lookups(
     context: &RequestContext,
     request: &ListOffsetsRequest,
     begun: Instant,
-) -> InRemoteStorage {
+) -> RemoteLookups {
     let reader = &context.node.reader;
     let timeout_ms = match request.timeout_ms {
-        asked if asked > 0 => i64::from(asked),
+        requested if requested > 0 => i64::from(requested),
         _ => context.node.config.get_long(keys::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS),
     };
-    let wait_ms = timeout_ms - (timeout_ms / 10).min(ANSWER_MS_MAX);
+    let wait_ms = timeout_ms - (timeout_ms / 10).min(TIMEOUT_MARGIN_MS_MAX);
     let deadline = begun + Duration::from_millis(u64::try_from(wait_ms).unwrap_or(0));
     let isolation = isolation(request);
-    let look_ups = by_time(context, request).into_iter().map(|(key, partition, asked)| async move {
-        let (timestamp, epoch) = asked;
+    let lookups = by_time(context, request).into_iter().map(|(key, partition, requested)| async move {
+        let (timestamp, epoch) = requested;
         let find = reader.find_by_timestamp(&partition, timestamp, isolation, epoch);
         let found = match timeout_at(deadline, find).await {
             Ok(found) => found.map_err(|error| {
@@ -93,7 +93,7 @@ async fn in_remote_storage(
         };
         (key, found)
     });
-    stream::iter(look_ups).buffer_unordered(LOOK_UPS_MAX).collect().await
+    stream::iter(lookups).buffer_unordered(LOOKUPS_MAX).collect().await
 }
 
 type ByTime = ((Str, i32), Arc<Partition>, (i64, LeaderEpoch));
@@ -107,10 +107,10 @@ fn by_time(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<ByTime
         if !context.may(ResourceType::Topic, &topic.name) {
             continue;
         }
-        for asked in topic.partitions.iter().filter(|asked| asked.timestamp >= 0) {
-            let Some(partition) = local.partition(asked.partition_index) else { continue };
-            let time = (asked.timestamp, LeaderEpoch(asked.current_leader_epoch));
-            found.push(((topic.name.clone(), asked.partition_index), partition, time));
+        for requested in topic.partitions.iter().filter(|requested| requested.timestamp >= 0) {
+            let Some(partition) = local.partition(requested.partition_index) else { continue };
+            let time = (requested.timestamp, LeaderEpoch(requested.current_leader_epoch));
+            found.push(((topic.name.clone(), requested.partition_index), partition, time));
         }
     }
     // A repeated partition is refused later, so one lookup for it is already more than needed.
@@ -122,21 +122,23 @@ fn written(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<(Arc<P
     if request.replica_id != -1 {
         return Vec::new();
     }
-    let of_topic = |topic: &ListOffsetsTopic| {
+    let for_topic = |topic: &ListOffsetsTopic| {
         let local = context.node.replicas.topic(&topic.name);
-        let needs_end = |asked: &&ListOffsetsPartition| !matches!(asked.timestamp, EARLIEST | EARLIEST_LOCAL);
-        let asked = topic.partitions.iter().filter(needs_end);
-        let partitions = asked.filter_map(|asked| local.as_ref()?.partition(asked.partition_index));
+        let needs_end =
+            |requested: &&ListOffsetsPartition| !matches!(requested.timestamp, EARLIEST | EARLIEST_LOCAL);
+        let requested = topic.partitions.iter().filter(needs_end);
+        let partitions =
+            requested.filter_map(|requested| local.as_ref()?.partition(requested.partition_index));
         let ends = partitions.filter_map(|partition| partition.commit_written().map(|end| (partition, end)));
         ends.collect::<Vec<_>>()
     };
-    request.topics.iter().flat_map(of_topic).collect()
+    request.topics.iter().flat_map(for_topic).collect()
 }
 
 fn answer(
     context: &RequestContext,
     request: ListOffsetsRequest,
-    remote: &InRemoteStorage,
+    remote: &RemoteLookups,
 ) -> ListOffsetsResponse {
     if !is_isolation_level(request.isolation_level) {
         return refused_all(request);
@@ -153,25 +155,28 @@ fn answer(
         let local = context.node.replicas.topic(&topic.name);
         let is_allowed = context.may(ResourceType::Topic, &topic.name);
         let counts = counts.get(&topic.name);
-        let answer = |asked: &ListOffsetsPartition| {
+        let answer = |requested: &ListOffsetsPartition| {
             if !is_allowed {
-                return refused(asked, ErrorCode::TopicAuthorizationFailed);
+                return refused(requested, ErrorCode::TopicAuthorizationFailed);
             }
-            if counts.and_then(|counts| counts.get(&asked.partition_index)).is_some_and(|count| *count > 1) {
-                return refused(asked, ErrorCode::InvalidRequest);
+            if counts
+                .and_then(|counts| counts.get(&requested.partition_index))
+                .is_some_and(|count| *count > 1)
+            {
+                return refused(requested, ErrorCode::InvalidRequest);
             }
 
-            match local.as_ref().and_then(|local| local.partition(asked.partition_index)) {
+            match local.as_ref().and_then(|local| local.partition(requested.partition_index)) {
                 Some(partition) => {
-                    let remote = remote.get(&(topic.name.clone(), asked.partition_index));
-                    look_up(context, &partition, asked, (isolation, remote))
+                    let remote = remote.get(&(topic.name.clone(), requested.partition_index));
+                    look_up(context, &partition, requested, (isolation, remote))
                 }
-                None => refused(asked, ErrorCode::UnknownTopicOrPartition),
+                None => refused(requested, ErrorCode::UnknownTopicOrPartition),
             }
         };
         // A partition that is listed twice gets one result.
         let mut answered = BTreeSet::new();
-        let once = topic.partitions.iter().filter(|asked| answered.insert(asked.partition_index));
+        let once = topic.partitions.iter().filter(|requested| answered.insert(requested.partition_index));
         let partitions = once.map(answer).collect();
         ListOffsetsTopicResponse { name: topic.name.clone(), partitions, ..Default::default() }
     });
@@ -190,7 +195,7 @@ fn isolation(request: &ListOffsetsRequest) -> FetchIsolation {
 /// Builds Kafka's response to an unknown isolation level.
 fn refused_all(request: ListOffsetsRequest) -> ListOffsetsResponse {
     let topics = request.topics.into_iter().map(|topic| {
-        let refuse = |asked| refused(asked, ErrorCode::UnknownServerError);
+        let refuse = |requested| refused(requested, ErrorCode::UnknownServerError);
         let partitions = topic.partitions.iter().map(refuse).collect();
         ListOffsetsTopicResponse { name: topic.name, partitions, ..Default::default() }
     });
@@ -212,23 +217,23 @@ fn version_of(timestamp: i64) -> Option<i16> {
 fn look_up(
     context: &RequestContext,
     partition: &Partition,
-    asked: &ListOffsetsPartition,
+    requested: &ListOffsetsPartition,
     (isolation, by_time): (FetchIsolation, Option<&Result<Option<TimestampOffset>, ErrorCode>>),
 ) -> ListOffsetsPartitionResponse {
-    match version_of(asked.timestamp) {
+    match version_of(requested.timestamp) {
         Some(version) if version <= context.api_version => {}
-        _ => return refused(asked, ErrorCode::UnsupportedVersion),
+        _ => return refused(requested, ErrorCode::UnsupportedVersion),
     }
     // This checks leadership and the leader epoch for both tiers.
-    let found = find(partition, asked, isolation);
+    let found = find(partition, requested, isolation);
     let found = match (found, by_time) {
         (Ok(_), Some(Ok(Some(first)))) => Ok(*first),
-        (Ok(_), Some(Err(error))) => return refused(asked, *error),
+        (Ok(_), Some(Err(error))) => return refused(requested, *error),
         (found, _) => found,
     };
     match found {
         Ok(found) => ListOffsetsPartitionResponse {
-            partition_index: asked.partition_index,
+            partition_index: requested.partition_index,
             timestamp: found.timestamp,
             offset: found.offset.0,
             // Earlier versions cannot encode it.
@@ -236,28 +241,28 @@ fn look_up(
             ..Default::default()
         },
         Err(PartitionError::EndUnknown) if context.api_version < OFFSET_NOT_AVAILABLE_SINCE => {
-            refused(asked, ErrorCode::LeaderNotAvailable)
+            refused(requested, ErrorCode::LeaderNotAvailable)
         }
-        Err(error) => refused(asked, error.error_code()),
+        Err(error) => refused(requested, error.error_code()),
     }
 }
 
 fn find(
     partition: &Partition,
-    asked: &ListOffsetsPartition,
+    requested: &ListOffsetsPartition,
     isolation: FetchIsolation,
 ) -> Result<TimestampOffset, PartitionError> {
-    let (epoch, now) = (LeaderEpoch(asked.current_leader_epoch), clock::now());
+    let (epoch, now) = (LeaderEpoch(requested.current_leader_epoch), clock::now());
     let (_, leader_epoch) = partition.leader();
     let at = |offset: Offset, leader_epoch| TimestampOffset { offset, timestamp: -1, leader_epoch };
     let nothing = at(Offset::NONE, LeaderEpoch::NONE);
-    match asked.timestamp {
+    match requested.timestamp {
         LATEST => {
             let offsets = partition.offsets(epoch, now)?;
             Ok(at(offsets.known_upper_bound(isolation)?, leader_epoch))
         }
         EARLIEST | EARLIEST_LOCAL => partition.with_log(epoch, now, |log, offsets| {
-            let is_local = asked.timestamp == EARLIEST_LOCAL;
+            let is_local = requested.timestamp == EARLIEST_LOCAL;
             let start = if is_local { offsets.local_log_start_offset } else { offsets.log_start_offset };
             Ok(at(start, log.epoch_for_offset(start).unwrap_or(leader_epoch)))
         }),
@@ -269,14 +274,14 @@ fn find(
         LATEST_TIERED | EARLIEST_PENDING_UPLOAD => partition.with_log(epoch, now, |log, offsets| {
             let offset = match log.copied_up_to() {
                 None => return Ok(nothing),
-                Some(end) if end > Offset::ZERO && asked.timestamp == LATEST_TIERED => {
+                Some(end) if end > Offset::ZERO && requested.timestamp == LATEST_TIERED => {
                     // The record may have been deleted since, along with its epoch.
                     let last = Offset(end.0 - 1);
                     return Ok(at(last, log.epoch_for_offset(last).unwrap_or(LeaderEpoch::NONE)));
                 }
                 Some(end) if end > Offset::ZERO => end.max(offsets.log_start_offset),
                 // Nothing has been copied, or the copied offset is not known yet.
-                Some(_) if asked.timestamp == LATEST_TIERED => return Ok(nothing),
+                Some(_) if requested.timestamp == LATEST_TIERED => return Ok(nothing),
                 Some(_) if offsets.log_start_offset < offsets.local_log_start_offset => return Ok(nothing),
                 Some(_) => offsets.log_start_offset,
             };
@@ -290,9 +295,9 @@ fn find(
     }
 }
 
-fn refused(asked: &ListOffsetsPartition, error: ErrorCode) -> ListOffsetsPartitionResponse {
+fn refused(requested: &ListOffsetsPartition, error: ErrorCode) -> ListOffsetsPartitionResponse {
     ListOffsetsPartitionResponse {
-        partition_index: asked.partition_index,
+        partition_index: requested.partition_index,
         error_code: error.code(),
         ..Default::default()
     }

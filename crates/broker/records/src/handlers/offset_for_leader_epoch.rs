@@ -25,9 +25,9 @@ pub(super) fn handle(
     let topics = request.topics.into_iter().map(|topic| {
         let local = context.node.replicas.topic(&topic.topic);
         let is_allowed = is_follower || context.may(ResourceType::Topic, &topic.topic);
-        let answer = |asked: &OffsetForLeaderPartition| match is_allowed {
-            true => look_up(local.as_deref(), asked),
-            false => refused(asked, ErrorCode::TopicAuthorizationFailed),
+        let answer = |requested: &OffsetForLeaderPartition| match is_allowed {
+            true => look_up(local.as_deref(), requested),
+            false => refused(requested, ErrorCode::TopicAuthorizationFailed),
         };
         let partitions = topic.partitions.iter().map(answer).collect();
         OffsetForLeaderTopicResult { topic: topic.topic, partitions, ..Default::default() }
@@ -35,24 +35,24 @@ pub(super) fn handle(
     OffsetForLeaderEpochResponse { topics: topics.collect(), ..Default::default() }
 }
 
-fn look_up(topic: Option<&Topic>, asked: &OffsetForLeaderPartition) -> EpochEndOffset {
-    let Some(partition) = topic.and_then(|topic| topic.partition(asked.partition)) else {
-        return refused(asked, ErrorCode::UnknownTopicOrPartition);
+fn look_up(topic: Option<&Topic>, requested: &OffsetForLeaderPartition) -> EpochEndOffset {
+    let Some(partition) = topic.and_then(|topic| topic.partition(requested.partition)) else {
+        return refused(requested, ErrorCode::UnknownTopicOrPartition);
     };
-    let found = partition.with_log(LeaderEpoch(asked.current_leader_epoch), clock::now(), |log, _| {
-        Ok(log.end_offset_for_epoch(LeaderEpoch(asked.leader_epoch)))
+    let found = partition.with_log(LeaderEpoch(requested.current_leader_epoch), clock::now(), |log, _| {
+        Ok(log.end_offset_for_epoch(LeaderEpoch(requested.leader_epoch)))
     });
     match found {
         Ok((epoch, end_offset)) => EpochEndOffset {
-            partition: asked.partition,
+            partition: requested.partition,
             leader_epoch: epoch.0,
             end_offset: end_offset.0,
             ..EpochEndOffset::default()
         },
-        Err(error) => refused(asked, error.error_code()),
+        Err(error) => refused(requested, error.error_code()),
     }
 }
 
-fn refused(asked: &OffsetForLeaderPartition, error: ErrorCode) -> EpochEndOffset {
-    EpochEndOffset { error_code: error.code(), partition: asked.partition, ..EpochEndOffset::default() }
+fn refused(requested: &OffsetForLeaderPartition, error: ErrorCode) -> EpochEndOffset {
+    EpochEndOffset { error_code: error.code(), partition: requested.partition, ..EpochEndOffset::default() }
 }

@@ -164,8 +164,8 @@ async fn append_all(
     let (mut pending, mut allowance) = (Vec::new(), validation::TURN);
     let mut responses = Vec::with_capacity(request.topic_data.len());
     // Like Kafka, omit topics without partitions from the response.
-    let asked = request.topic_data.into_iter().filter(|topic| !topic.partition_data.is_empty());
-    for (topic_index, data) in asked.enumerate() {
+    let requested = request.topic_data.into_iter().filter(|topic| !topic.partition_data.is_empty());
+    for (topic_index, data) in requested.enumerate() {
         let found = refused.and_then(|_| find_topic(context, &data.name, data.topic_id));
         let appender = match &found {
             Ok(topic) => Ok(Appender::new(context, topic, request.acks == -1)),
@@ -173,9 +173,9 @@ async fn append_all(
         };
         let mut partition_responses = Vec::with_capacity(data.partition_data.len());
         for (index, partition_data) in data.partition_data.into_iter().enumerate() {
-            let place = || (data.name.clone(), data.topic_id, partition_data.index);
+            let partition_ref = || (data.name.clone(), data.topic_id, partition_data.index);
             let refused = refused.ok().filter(|refused| !refused.is_empty());
-            let refusal = refused.and_then(|refused| refused.get(&place()));
+            let refusal = refused.and_then(|refused| refused.get(&partition_ref()));
             let appended = match &appender {
                 Ok(_) if let Some(refusal) = refusal => Err(not_verified(partition_data.index, refusal)),
                 Ok(appender) => appender.append(&partition_data, &mut allowance).await,
@@ -385,7 +385,7 @@ fn failed(index: i32, error: ErrorCode) -> PartitionProduceResponse {
 fn fill_endpoints(context: &RequestContext, response: &mut ProduceResponse) {
     let leaders = response.responses.iter().flat_map(|topic| &topic.partition_responses);
     let leaders = leaders.map(|partition| partition.current_leader.leader_id);
-    let endpoints = endpoints::of_leaders(context, leaders).into_iter();
+    let endpoints = endpoints::leader_addresses(context, leaders).into_iter();
     response.node_endpoints = endpoints
         .map(|leader| NodeEndpoint {
             node_id: leader.node_id,

@@ -64,7 +64,7 @@ pub(super) struct PeerEndpoint {
     session_epoch: i32,
     /// All fetched partitions: the contents of the session, or of every request if the leader keeps no
     /// session.
-    asked: IndexMap<PartitionKey, PartitionFetch>,
+    requested: IndexMap<PartitionKey, PartitionFetch>,
 }
 
 impl PeerEndpoint {
@@ -83,7 +83,7 @@ impl PeerEndpoint {
             session_id: 0,
             waits: true,
             session_epoch: INITIAL_EPOCH,
-            asked: IndexMap::new(),
+            requested: IndexMap::new(),
         }
     }
 
@@ -99,11 +99,11 @@ impl PeerEndpoint {
         let Some(endpoint) = endpoint else {
             return Err(failed(format!("broker {leader} has no listener {name}")));
         };
-        let is_there = |client: &PeerClient| {
+        let has_same_address = |client: &PeerClient| {
             let options = client.options();
             options.host == *endpoint.host && options.port == endpoint.port
         };
-        if !self.client.as_ref().is_some_and(is_there) {
+        if !self.client.as_ref().is_some_and(has_same_address) {
             let max_bytes = usize::try_from(self.settings.max_bytes).unwrap_or(0);
             let client_id = format!("broker-{}-fetcher-{number}", self.replica.0);
             self.client = Some(PeerClient::new(PeerOptions {
@@ -133,11 +133,11 @@ impl PeerEndpoint {
         if is_incremental {
             changed.iter().for_each(&mut add);
         } else {
-            self.asked.values().for_each(&mut add);
+            self.requested.values().for_each(&mut add);
         }
-        let mut gone: IndexMap<Uuid, ForgottenTopic> = IndexMap::new();
+        let mut forgotten_topics: IndexMap<Uuid, ForgottenTopic> = IndexMap::new();
         for ((topic_id, index), topic) in forgotten.iter().filter(|_| is_incremental) {
-            let entry = gone.entry(*topic_id).or_insert_with(|| ForgottenTopic {
+            let entry = forgotten_topics.entry(*topic_id).or_insert_with(|| ForgottenTopic {
                 topic: (&**topic).into(),
                 topic_id: *topic_id,
                 partitions: Vec::new(),
@@ -158,7 +158,7 @@ impl PeerEndpoint {
             session_id: self.session_id,
             session_epoch: self.session_epoch,
             topics: topics.into_values().collect(),
-            forgotten_topics_data: gone.into_values().collect(),
+            forgotten_topics_data: forgotten_topics.into_values().collect(),
             ..FetchRequest::default()
         }
     }
@@ -191,7 +191,7 @@ impl PeerEndpoint {
     }
 
     fn forget_session(&mut self) {
-        self.asked.clear();
+        self.requested.clear();
         // The old session is closed with the next request.
         self.session_epoch = INITIAL_EPOCH;
     }
@@ -209,10 +209,10 @@ impl LeaderEndpoint for PeerEndpoint {
         interrupted: impl Future<Output = ()> + Send,
     ) -> Result<Option<Vec<Fetched>>, EndpointError> {
         for (key, _) in &forgotten {
-            self.asked.swap_remove(key);
+            self.requested.swap_remove(key);
         }
         for fetch in &changed {
-            self.asked.insert(fetch.key, fetch.clone());
+            self.requested.insert(fetch.key, fetch.clone());
         }
         let request = self.request(&changed, &forgotten);
         let response = match self.client() {

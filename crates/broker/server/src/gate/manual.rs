@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use node::authorization::Without::{Hidden, Marked, Other, Refused};
-use node::authorization::{Right, rights};
+use node::authorization::OnDenial::{Hidden, Other, PerResource, Refused};
+use node::authorization::{Permission, permissions};
 use protocol::ApiKey;
 
 use crate::start::test_node::is_served;
@@ -13,43 +13,44 @@ const HEADING: &str = "## What each API needs\n\n";
 
 /// Renders the table for the manual. APIs with the same permissions share a row.
 fn table() -> String {
-    let mut rows: Vec<(Vec<&str>, &[Right])> = Vec::new();
+    let mut rows: Vec<(Vec<&str>, &[Permission])> = Vec::new();
     for api in ApiKey::ALL.iter().filter(|api| is_served(**api)) {
-        match rows.iter_mut().find(|(_, known)| *known == rights(*api)) {
+        match rows.iter_mut().find(|(_, known)| *known == permissions(*api)) {
             Some((names, _)) => names.push(api.name()),
-            None => rows.push((vec![api.name()], rights(*api))),
+            None => rows.push((vec![api.name()], permissions(*api))),
         }
     }
     let mut table =
         "| API | refused without | error at the resource without | resource not shown without |\n\
                          |---|---|---|---|\n"
             .to_owned();
-    for (names, rights) in rows {
-        let [refused, marked, hidden] = cells(rights);
+    for (names, permissions) in rows {
+        let [refused, marked, hidden] = cells(permissions);
         writeln!(table, "| {} | {refused} | {marked} | {hidden} |", names.join(", ")).unwrap();
     }
     table
 }
 
-fn cells(rights: &[Right]) -> [String; 3] {
+fn cells(permissions: &[Permission]) -> [String; 3] {
     let (mut cells, mut column) = ([const { String::new() }; 3], 0);
-    for right in rights {
-        column = match right.without {
+    for permission in permissions {
+        column = match permission.on_denial {
             Refused => 0,
-            Marked => 1,
+            PerResource => 1,
             Hidden => 2,
             Other => column,
         };
         let cell = &mut cells[column];
-        let between = match right.without {
-            _ if right.condition.starts_with("alternatively") => " or ",
+        let between = match permission.on_denial {
+            _ if permission.condition.starts_with("alternatively") => " or ",
             Other => " or ",
             _ if cell.is_empty() => "",
             _ => "; ",
         };
-        write!(cell, "{between}{} {}", right.operation.title(), right.resource_type.title()).unwrap();
-        if !["", "alternatively"].contains(&right.condition) {
-            write!(cell, " ({})", right.condition.trim_start_matches("alternatively, ")).unwrap();
+        write!(cell, "{between}{} {}", permission.operation.title(), permission.resource_type.title())
+            .unwrap();
+        if !["", "alternatively"].contains(&permission.condition) {
+            write!(cell, " ({})", permission.condition.trim_start_matches("alternatively, ")).unwrap();
         }
     }
     cells
@@ -57,7 +58,7 @@ fn cells(rights: &[Right]) -> [String; 3] {
 
 /// Run with `UPDATE=1` to regenerate the table.
 #[test]
-fn the_page_shows_this_table() {
+fn manual_matches_the_permission_table() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/security.md");
     let page = std::fs::read_to_string(&path).unwrap();
     let (before, shown) = page.split_once(HEADING).unwrap();

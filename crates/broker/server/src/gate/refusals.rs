@@ -178,8 +178,8 @@ impl Refusable for OffsetCommitRequest {
     }
 
     fn refused(&self, _version: i16, denied: &Denied) -> OffsetCommitResponse {
-        let partition = |asked: &OffsetCommitRequestPartition| OffsetCommitResponsePartition {
-            partition_index: asked.partition_index,
+        let partition = |requested: &OffsetCommitRequestPartition| OffsetCommitResponsePartition {
+            partition_index: requested.partition_index,
             error_code: denied.code,
             ..Default::default()
         };
@@ -199,8 +199,8 @@ impl Refusable for TxnOffsetCommitRequest {
     }
 
     fn refused(&self, _version: i16, denied: &Denied) -> TxnOffsetCommitResponse {
-        let partition = |asked: &TxnOffsetCommitRequestPartition| TxnOffsetCommitResponsePartition {
-            partition_index: asked.partition_index,
+        let partition = |requested: &TxnOffsetCommitRequestPartition| TxnOffsetCommitResponsePartition {
+            partition_index: requested.partition_index,
             error_code: denied.code,
             ..Default::default()
         };
@@ -335,8 +335,8 @@ impl Refusable for AlterReplicaLogDirsRequest {
 
 impl Refusable for AlterPartitionReassignmentsRequest {
     fn refused(&self, _version: i16, denied: &Denied) -> AlterPartitionReassignmentsResponse {
-        let partition = |asked: &ReassignablePartition| ReassignablePartitionResponse {
-            partition_index: asked.partition_index,
+        let partition = |requested: &ReassignablePartition| ReassignablePartitionResponse {
+            partition_index: requested.partition_index,
             error_code: denied.code,
             error_message: denied.message(),
             ..Default::default()
@@ -385,11 +385,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_has_an_error_wherever_the_client_looks_for_one() {
+    fn denial_sets_every_error_field_that_clients_read() {
         let denied = Denied::new(ApiKey::ElectLeaders, Operation::Alter, ResourceType::Cluster);
         assert_eq!(denied.message, "Request ElectLeaders needs ALTER permission.");
-        let asked = TopicPartitions { topic: "t".into(), partitions: vec![0, 1], ..Default::default() };
-        let request = ElectLeadersRequest { topic_partitions: Some(vec![asked]), ..Default::default() };
+        let requested = TopicPartitions { topic: "t".into(), partitions: vec![0, 1], ..Default::default() };
+        let request = ElectLeadersRequest { topic_partitions: Some(vec![requested]), ..Default::default() };
         let response = request.refused(2, &denied);
         let partitions = &response.replica_election_results[0].partition_result;
         let code = ErrorCode::ClusterAuthorizationFailed.code();

@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_means_another_broker_or_cluster_begins_again() {
+    fn client_expecting_another_broker_or_cluster_must_rebootstrap() {
         let meaning = |cluster_id: Option<&str>, node_id| ApiVersionsRequest {
             client_software_name: "a".into(),
             client_software_version: "1".into(),

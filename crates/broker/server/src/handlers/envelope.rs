@@ -45,7 +45,7 @@ async fn open(context: Context, request: EnvelopeRequest) -> EnvelopeResponse {
         return refused(ErrorCode::InvalidRequest);
     };
     let caller = Caller { host, principal: Some(Arc::new(principal)) };
-    let answer = context.node.controller_channel.answer_here(caller, request.request_data).await;
+    let answer = context.node.controller_channel.handle_in_process(caller, request.request_data).await;
     let Some(answer) = answer else { return refused(ErrorCode::UnsupportedVersion) };
     // If this controller is no longer active, let the broker retry with the new one. RemoveRaftVoter is
     // exempt: a leader that had to step down already has its response from its successor.
@@ -77,7 +77,7 @@ mod tests {
     use node::controller_channel::principal_data;
 
     #[test]
-    fn the_controller_learns_who_the_brokers_client_is() {
+    fn envelope_carries_the_client_identity() {
         let client = Principal::user("CN=a:b, O=é");
         assert_eq!(principal(principal_data(&client).as_ref()), Some(client.clone()));
         let by_token = Principal { token_authenticated: true, ..client };

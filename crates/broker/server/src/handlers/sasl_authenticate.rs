@@ -1,7 +1,7 @@
 //! SaslAuthenticate, versions 0 to 2, from a client that is already authenticated or need not be. Returns
 //! ILLEGAL_SASL_STATE.
 //!
-//! `login` handles the clients that must authenticate.
+//! `authentication` handles the clients that must authenticate.
 
 use std::ops::RangeInclusive;
 
@@ -9,9 +9,9 @@ use model::ErrorCode;
 use node::context::RequestContext;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 
-use crate::login;
+use crate::authentication;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = login::AUTHENTICATE_VERSIONS;
+pub(super) const VERSIONS: RangeInclusive<i16> = authentication::AUTHENTICATE_VERSIONS;
 
 pub(super) fn handle(_: &RequestContext, _: SaslAuthenticateRequest) -> SaslAuthenticateResponse {
     SaslAuthenticateResponse {

@@ -1,7 +1,7 @@
 //! SaslHandshake, versions 0 and 1, from a client that is already authenticated or need not be. Returns
 //! ILLEGAL_SASL_STATE.
 //!
-//! `login` handles the clients that must authenticate.
+//! `authentication` handles the clients that must authenticate.
 
 use std::ops::RangeInclusive;
 
@@ -9,9 +9,9 @@ use model::ErrorCode;
 use node::context::RequestContext;
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 
-use crate::login;
+use crate::authentication;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = login::HANDSHAKE_VERSIONS;
+pub(super) const VERSIONS: RangeInclusive<i16> = authentication::HANDSHAKE_VERSIONS;
 
 pub(super) fn handle(_: &RequestContext, _: SaslHandshakeRequest) -> SaslHandshakeResponse {
     SaslHandshakeResponse {

@@ -86,10 +86,11 @@ async fn enter(socket: TcpStream, service: Service) {
 }
 
 async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: Router) {
-    let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(HEAD_TIMEOUT)
-        .serve_connection(TokioIo::new(Patient { stream, stall: None }), TowerToHyperService::new(router));
+    let connection =
+        http1::Builder::new().timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).serve_connection(
+            TokioIo::new(WriteTimeoutStream { stream, stall: None }),
+            TowerToHyperService::new(router),
+        );
     if let Err(error) = connection.await {
         tracing::debug!(%error, "HTTP connection ended");
     }
@@ -97,13 +98,13 @@ async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: Router) {
 
 /// A stream that fails if its peer reads nothing for [`WRITE_STALL`]. There is no limit on a response's total
 /// time.
-struct Patient<S> {
+struct WriteTimeoutStream<S> {
     stream: S,
     /// Timer that runs while writes are blocked.
     stall: Option<Pin<Box<Sleep>>>,
 }
 
-impl<S: Unpin> Patient<S> {
+impl<S: Unpin> WriteTimeoutStream<S> {
     fn poll<T>(
         &mut self,
         context: &mut Context<'_>,
@@ -119,7 +120,7 @@ impl<S: Unpin> Patient<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Patient<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for WriteTimeoutStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -129,7 +130,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Patient<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Patient<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeoutStream<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -162,7 +163,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_answer_that_is_taken_slowly_arrives_whole() {
+    async fn slow_reader_receives_the_whole_response() {
         let (mut client, server) = duplex(1000);
         tokio::spawn(serve(server, router()));
         client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await.unwrap();
@@ -175,7 +176,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_peer_that_takes_nothing_is_cut_off() {
+    async fn stalled_reader_is_disconnected() {
         let (mut client, server) = duplex(1000);
         client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
         let started = Instant::now();

@@ -22,9 +22,9 @@ use protocol::{ApiKey, RequestPrefix};
 use security::Principal;
 use security::acl::{AccessRequest, CLUSTER_NAME, Operation, ResourceType};
 
+use crate::authentication::Identified;
 use crate::broker::Broker;
 use crate::dispatch::ClientService;
-use crate::login::Identified;
 
 /// Larger frames are not decoded here: the control runtime must stay responsive, and no broker sends one.
 const HEARTBEAT_BYTES_MAX: usize = 64 << 10;
@@ -40,7 +40,7 @@ pub(super) struct ControllerService {
     principal: Arc<Principal>,
     clients: Option<ClientService>,
     /// The broker whose heartbeats use this connection. It is suspected to be dead if the connection closes.
-    heartbeats_of: Option<(BrokerId, BrokerEpoch)>,
+    heartbeat_sender: Option<(BrokerId, BrokerEpoch)>,
     /// The quorum leader that replicates the metadata log over this connection.
     led_by: Option<BrokerId>,
     authorization: Option<Arc<Authorization>>,
@@ -64,7 +64,7 @@ impl ControllerService {
             frame_len_max,
             principal: Principal::anonymous(),
             clients: None,
-            heartbeats_of: None,
+            heartbeat_sender: None,
             led_by: None,
             authorization,
         }
@@ -92,14 +92,14 @@ impl ControllerService {
             && let Ok(heartbeat) = read_request_of::<BrokerHeartbeatRequest>(frame.clone())
         {
             let id = BrokerId(heartbeat.broker_id);
-            self.heartbeats_of = Some((id, BrokerEpoch(heartbeat.broker_epoch)));
+            self.heartbeat_sender = Some((id, BrokerEpoch(heartbeat.broker_epoch)));
             if let Some(broker) = self.broker.get() {
-                broker.services.membership.failure_detector.heard(id);
+                broker.services.membership.failure_detector.record_heartbeat(id);
             }
         }
     }
 
-    fn of_quorum(&mut self, frame: Bytes, correlation_id: i32) -> Reply {
+    fn serve_quorum_request(&mut self, frame: Bytes, correlation_id: i32) -> Reply {
         if !self.is_controller() {
             return Reply::Close("a controller needs ClusterAction on the cluster".to_owned());
         }
@@ -129,7 +129,7 @@ impl Service for ControllerService {
     fn call(&mut self, frame: Bytes) -> Reply {
         match RequestPrefix::peek(&frame) {
             Some(prefix) if prefix.api_key == QUORUM_API_KEY => {
-                return self.of_quorum(frame, prefix.correlation_id);
+                return self.serve_quorum_request(frame, prefix.correlation_id);
             }
             Some(prefix) if prefix.api_key == ApiKey::BrokerHeartbeat.code() => self.note_heartbeat(&frame),
             _ => {}
@@ -169,7 +169,7 @@ impl Drop for ControllerService {
         if let Some(leader) = self.led_by {
             self.controller.suspect_leader(leader);
         }
-        if let (Some((id, epoch)), Some(broker)) = (self.heartbeats_of, self.broker.get())
+        if let (Some((id, epoch)), Some(broker)) = (self.heartbeat_sender, self.broker.get())
             && self.controller.image().broker(id).is_some_and(|known| known.epoch == epoch)
         {
             broker.services.membership.failure_detector.suspect(id, epoch);

@@ -16,8 +16,8 @@ use storage::log_manager::LogManager;
 use tokio::sync::watch;
 
 use super::StartError;
-use super::listening::Bound;
-use super::opened::Opened;
+use super::components::NodeComponents;
+use super::listening::BoundSocket;
 use super::runtimes::cores;
 use crate::broker::Broker;
 use crate::dispatch::InProcess;
@@ -25,8 +25,11 @@ use crate::services::Services;
 
 /// Registers the broker once there is an active controller, and assembles the node. A controller-only node
 /// does not register.
-pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Broker>, StartError> {
-    let Opened { config, log_manager, live, replicas, controller, publisher, .. } = opened;
+pub(super) async fn join(
+    components: NodeComponents,
+    listeners: &[BoundSocket],
+) -> Result<Arc<Broker>, StartError> {
+    let NodeComponents { config, log_manager, live, replicas, controller, publisher, .. } = components;
     let node_id = BrokerId(config.node_id());
     let channel =
         Arc::new(ControllerChannel::new(node_id, Arc::clone(&controller), live.peers.controllers.clone()));
@@ -43,7 +46,7 @@ pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Brok
         broker_epoch,
         settings: Settings::of(&config),
         config,
-        authorization: opened.authorization,
+        authorization: components.authorization,
         end_offsets: EndOffsets::new(&live, &replicas),
         live,
         log_manager,
@@ -51,11 +54,11 @@ pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Brok
         reader: Arc::default(),
         controller,
         controller_channel: channel,
-        response_memory: ResponseMemory::new(opened.connections.budget()),
-        connections: opened.connections,
+        response_memory: ResponseMemory::new(components.connections.budget()),
+        connections: components.connections,
         compute: ComputePool::new(cores()),
-        metrics: opened.metrics,
-        shutdown: opened.shutdown,
+        metrics: components.metrics,
+        shutdown: components.shutdown,
         failure: watch::Sender::default(),
     });
     let services = Services::new(&node, &publisher.services).map_err(StartError::Failed)?;
@@ -65,7 +68,7 @@ pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Brok
     Ok(broker)
 }
 
-fn registration(config: &Config, listeners: &[Bound], log_manager: &LogManager) -> BrokerRegistration {
+fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogManager) -> BrokerRegistration {
     BrokerRegistration {
         id: BrokerId(config.node_id()),
         incarnation_id: if log_manager.is_restored() {

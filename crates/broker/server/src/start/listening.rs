@@ -17,54 +17,57 @@ use tokio_util::task::TaskTracker;
 
 use super::StartError;
 use super::controller_service::ControllerService;
-use super::own_name::own_name;
+use super::hostname::hostname;
+use crate::authentication::{self, Authenticator};
 use crate::broker::Broker;
 use crate::dispatch::ClientService;
-use crate::login::{self, Gatekeeper};
 
 /// A listener that is bound but not yet accepting connections.
-pub(super) struct Bound {
+pub(super) struct BoundSocket {
     pub(super) name: Arc<str>,
-    pub(super) of_controller: bool,
+    pub(super) is_for_controller: bool,
     pub(super) socket: StdListener,
     pub(super) endpoint: Endpoint,
     pub(super) address: SocketAddr,
 }
 
 /// State shared by all listeners.
-pub(super) struct Ports {
+pub(super) struct ListenerContext {
     pub(super) connections: Arc<ConnectionRegistry>,
     pub(super) controller: Arc<Controller>,
     pub(super) authorization: Option<Arc<Authorization>>,
     pub(super) frame_len_max: usize,
-    pub(super) gatekeeper: Gatekeeper,
+    pub(super) authenticator: Authenticator,
     pub(super) shutdown: CancellationToken,
 }
 
-pub(super) async fn bind_all(config: &Config) -> Result<Vec<Bound>, StartError> {
+pub(super) async fn bind_all(config: &Config) -> Result<Vec<BoundSocket>, StartError> {
     let backlog = config.get_int(keys::SOCKET_LISTEN_BACKLOG_SIZE);
     let advertised = config.advertised_listeners();
     let (mut bound, mut own) = (Vec::new(), String::new());
-    let of_broker = if config.has_role(BROKER) { config.broker_listeners() } else { Vec::new() };
-    let of_controller = if config.has_role(CONTROLLER) { config.controller_listeners() } else { Vec::new() };
-    for listener in of_broker.into_iter().chain(of_controller) {
+    let broker_listeners_config =
+        if config.has_role(BROKER) { config.broker_listeners() } else { Vec::new() };
+    let is_for_controller =
+        if config.has_role(CONTROLLER) { config.controller_listeners() } else { Vec::new() };
+    for listener in broker_listeners_config.into_iter().chain(is_for_controller) {
         let failed = |source| StartError::Bind {
             name: Arc::from(&*listener.name),
             address: listener.address(),
             source,
         };
-        let told = advertised.iter().find(|other| other.name == listener.name).unwrap_or(&listener);
+        let advertised_listener =
+            advertised.iter().find(|other| other.name == listener.name).unwrap_or(&listener);
         let socket = open(&listener.host, listener.port, backlog).await.map_err(failed)?;
         let address = socket.local_addr().map_err(failed)?;
         let is_controllers = config.is_controller_listener(&listener.name);
         // The quorum settings may give the host by which other controllers know this one.
         let named = if is_controllers { own_host(config) } else { None };
-        if is_anywhere(&told.host) && named.is_none() && own.is_empty() {
-            own = own_name().await;
+        if is_wildcard(&advertised_listener.host) && named.is_none() && own.is_empty() {
+            own = hostname().await;
         }
-        bound.push(Bound {
-            endpoint: endpoint(told, named.as_deref().unwrap_or(&own), address),
-            of_controller: is_controllers,
+        bound.push(BoundSocket {
+            endpoint: endpoint(advertised_listener, named.as_deref().unwrap_or(&own), address),
+            is_for_controller: is_controllers,
             name: Arc::from(&*listener.name),
             socket,
             address,
@@ -74,37 +77,37 @@ pub(super) async fn bind_all(config: &Config) -> Result<Vec<Bound>, StartError> 
 }
 
 /// Returns whether `host` is a wildcard, which can be bound but not connected to.
-fn is_anywhere(host: &str) -> bool {
+fn is_wildcard(host: &str) -> bool {
     ["", "0.0.0.0", "::"].contains(&host)
 }
 
 /// Returns the advertised endpoint, with port 0 replaced by the bound port. `own` is this machine's name.
-fn endpoint(told: &Listener, own: &str, address: SocketAddr) -> Endpoint {
+fn endpoint(advertised_listener: &Listener, own: &str, address: SocketAddr) -> Endpoint {
     Endpoint {
-        listener_name: Arc::from(&*told.name),
-        host: Arc::from(if is_anywhere(&told.host) { own } else { &told.host }),
-        port: if told.port == 0 { address.port() } else { told.port },
-        security_protocol: told.protocol.id(),
+        listener_name: Arc::from(&*advertised_listener.name),
+        host: Arc::from(if is_wildcard(&advertised_listener.host) { own } else { &advertised_listener.host }),
+        port: if advertised_listener.port == 0 { address.port() } else { advertised_listener.port },
+        security_protocol: advertised_listener.protocol.id(),
     }
 }
 
 /// Starts accepting on the controller listeners. Other controllers are served at once, and other clients once
 /// the broker is stored in the returned cell.
 pub(super) fn accept_controllers(
-    ports: &Ports,
-    listeners: Vec<Bound>,
+    listener_context: &ListenerContext,
+    listeners: Vec<BoundSocket>,
     connections: &TaskTracker,
 ) -> Result<Arc<OnceLock<Arc<Broker>>>, StartError> {
     let serving: Arc<OnceLock<Arc<Broker>>> = Arc::default();
-    task::spawn(Arc::clone(&ports.connections).reap());
+    task::spawn(Arc::clone(&listener_context.connections).reap());
     for bound in listeners {
         let listener = TcpListener::from_std(bound.socket)?;
-        let (connections, shutdown) = (connections.clone(), ports.shutdown.clone());
-        let (controller, broker) = (Arc::clone(&ports.controller), Arc::clone(&serving));
-        let frame_len_max = ports.frame_len_max;
-        let entrance = ports.gatekeeper.gate(&bound.name).map_err(StartError::Failed)?;
-        let authorization = ports.authorization.clone();
-        let gate = ports.connections.gate(&bound.name, Share::Uncounted);
+        let (connections, shutdown) = (connections.clone(), listener_context.shutdown.clone());
+        let (controller, broker) = (Arc::clone(&listener_context.controller), Arc::clone(&serving));
+        let frame_len_max = listener_context.frame_len_max;
+        let entrance = listener_context.authenticator.gate(&bound.name).map_err(StartError::Failed)?;
+        let authorization = listener_context.authorization.clone();
+        let gate = listener_context.connections.gate(&bound.name, Share::Uncounted);
         let accept = accept_loop(listener, gate, move |stream, peer, slot| {
             let (controller, broker) = (Arc::clone(&controller), Arc::clone(&broker));
             let name = Arc::clone(&bound.name);
@@ -115,12 +118,17 @@ pub(super) fn accept_controllers(
             let shutdown = shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {
-                connections.spawn(login::serve_anybody(entrance.notices(), accepted, shutdown, service));
+                connections.spawn(authentication::serve_unauthenticated(
+                    entrance.auth_log(),
+                    accepted,
+                    shutdown,
+                    service,
+                ));
             } else {
-                connections.spawn(login::serve(entrance.clone(), accepted, shutdown, service));
+                connections.spawn(authentication::serve(entrance.clone(), accepted, shutdown, service));
             }
         });
-        let shutdown = ports.shutdown.clone();
+        let shutdown = listener_context.shutdown.clone();
         task::spawn(async move { shutdown.run_until_cancelled(accept).await });
     }
     Ok(serving)
@@ -128,8 +136,8 @@ pub(super) fn accept_controllers(
 
 pub(super) fn accept_brokers(
     broker: &Arc<Broker>,
-    gatekeeper: &Gatekeeper,
-    listeners: Vec<Bound>,
+    authenticator: &Authenticator,
+    listeners: Vec<BoundSocket>,
     connections: &TaskTracker,
 ) -> Result<(), StartError> {
     // Do not protect a sole listener: no other listener has connections that could be closed to make room.
@@ -139,7 +147,7 @@ pub(super) fn accept_brokers(
         let is_protected = protected.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(&bound.name));
         let share = if is_protected { Share::Protected } else { Share::Common };
         let gate = broker.node.connections.gate(&bound.name, share);
-        let entrance = gatekeeper.gate(&bound.name).map_err(StartError::Failed)?;
+        let entrance = authenticator.gate(&bound.name).map_err(StartError::Failed)?;
         let (broker, connections) = (Arc::clone(broker), connections.clone());
         let shutdown = broker.node.shutdown.clone();
         let accept = accept_loop(listener, gate, move |stream, peer, slot| {
@@ -148,9 +156,14 @@ pub(super) fn accept_brokers(
             let shutdown = broker.node.shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {
-                connections.spawn(login::serve_anybody(entrance.notices(), accepted, shutdown, service));
+                connections.spawn(authentication::serve_unauthenticated(
+                    entrance.auth_log(),
+                    accepted,
+                    shutdown,
+                    service,
+                ));
             } else {
-                connections.spawn(login::serve(entrance.clone(), accepted, shutdown, service));
+                connections.spawn(authentication::serve(entrance.clone(), accepted, shutdown, service));
             }
         });
         task::spawn(async move {

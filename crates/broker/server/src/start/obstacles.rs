@@ -68,7 +68,7 @@ fn missing_metadata_log(config: &Config, fs: &dyn Fs, metadata_dir: &Path) -> Op
             found.display()
         ));
     }
-    (config.has_role(CONTROLLER) && is_of_zookeeper_mode(metadata_dir)).then(|| {
+    (config.has_role(CONTROLLER) && is_zookeeper_mode(metadata_dir)).then(|| {
         "the broker ran with ZooKeeper, which holds the metadata: migrate the cluster to KRaft under Kafka 3.9 first, or copy it with \
          ottla import"
             .to_owned()
@@ -76,7 +76,7 @@ fn missing_metadata_log(config: &Config, fs: &dyn Fs, metadata_dir: &Path) -> Op
 }
 
 /// Only a broker in ZooKeeper mode writes version 0 of `meta.properties`.
-fn is_of_zookeeper_mode(dir: &Path) -> bool {
+fn is_zookeeper_mode(dir: &Path) -> bool {
     let properties = read_text(&dir.join(META_PROPERTIES)).ok().and_then(|text| read_properties(&text).ok());
     properties.into_iter().flatten().any(|(key, value)| key == "version" && value.trim() == "0")
 }

@@ -12,12 +12,12 @@ use super::systemd;
 use crate::broker::Broker;
 
 /// Time that in-flight requests get at shutdown before their connections are closed.
-const DRAIN_MAX: Duration = Duration::from_secs(10);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long requests in the compute pool may continue at a stop before they are abandoned.
-const COMPUTE_DRAIN_MAX: Duration = Duration::from_secs(1);
+const COMPUTE_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout for closing the metadata log, and then for any remaining work. All acknowledged data is on disk by
 /// then.
-pub(super) const CLOSE_MAX: Duration = Duration::from_secs(10);
+pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Resolves at SIGTERM or SIGINT.
 pub(super) fn stop_signal() -> io::Result<impl Future<Output = ()>> {
@@ -33,7 +33,7 @@ pub(super) fn stop_signal() -> io::Result<impl Future<Output = ()>> {
 
 pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
     tracing::info!("stopping");
-    systemd::tell(systemd::STOPPING);
+    systemd::report_state(systemd::STOPPING);
     if broker.node.is_broker() {
         broker.services.membership.lifecycle.leave().await;
     }
@@ -41,10 +41,10 @@ pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
     broker.node.shutdown.cancel();
     broker.services.all.iter().for_each(|service| service.stop());
     connections.close();
-    if tokio::time::timeout(COMPUTE_DRAIN_MAX, connections.wait()).await.is_err() {
+    if tokio::time::timeout(COMPUTE_DRAIN_TIMEOUT, connections.wait()).await.is_err() {
         broker.node.compute.close();
     }
-    if tokio::time::timeout(DRAIN_MAX, connections.wait()).await.is_err() {
+    if tokio::time::timeout(DRAIN_TIMEOUT, connections.wait()).await.is_err() {
         tracing::warn!(
             connections = connections.len(),
             "closed connections that still had requests in flight"
@@ -55,7 +55,7 @@ pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
     if let Err(error) = file_work::begin(move || log_manager.close(broker_epoch)).await {
         tracing::error!(%error, "failed to close the logs cleanly");
     }
-    if tokio::time::timeout(CLOSE_MAX, broker.node.controller.shutdown()).await.is_err() {
+    if tokio::time::timeout(CLOSE_TIMEOUT, broker.node.controller.shutdown()).await.is_err() {
         tracing::warn!("timed out closing the metadata log; the next start recovers it");
     }
     tracing::info!("stopped");

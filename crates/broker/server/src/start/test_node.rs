@@ -7,7 +7,7 @@ use node::api::ApiSpec;
 use protocol::ApiKey;
 
 use super::runtimes::Runtimes;
-use super::{CLOSE_MAX, bind_all, join, open};
+use super::{CLOSE_TIMEOUT, bind_all, join, open};
 
 /// Assembles a node in a temporary directory, without accepting connections, and reads its dispatch table.
 pub(crate) static APIS: LazyLock<Vec<ApiSpec>> = LazyLock::new(|| {
@@ -17,12 +17,12 @@ pub(crate) static APIS: LazyLock<Vec<ApiSpec>> = LazyLock::new(|| {
     let runtimes = Runtimes::new().unwrap();
     let broker = runtimes.serving.block_on(async {
         let listeners = bind_all(&config).await.unwrap();
-        let opened = open(&config, &listeners, runtimes.control.handle()).await.unwrap();
-        let broker = join(opened, &listeners).await.unwrap();
+        let components = open(&config, &listeners, runtimes.control.handle()).await.unwrap();
+        let broker = join(components, &listeners).await.unwrap();
         broker.node.controller.shutdown().await;
         broker
     });
-    runtimes.shut_down(CLOSE_MAX);
+    runtimes.shut_down(CLOSE_TIMEOUT);
     let spec = |key: &ApiKey| broker.apis.spec(*key, false).or_else(|| broker.apis.spec(*key, true));
     ApiKey::ALL.iter().filter_map(spec).cloned().collect()
 });

@@ -26,7 +26,7 @@ fn feature_level(client: &mut Client, name: &str) -> i16 {
 }
 
 #[test]
-fn a_client_from_the_future_can_fall_back_on_the_same_connection() {
+fn a_newer_client_can_fall_back_on_the_same_connection() {
     let node = Node::start();
     let mut client = node.client();
     let mut frame = encode_request(&ApiVersionsRequest::default(), 3, 7, "handlers").unwrap().to_vec();

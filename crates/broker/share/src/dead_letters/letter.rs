@@ -109,14 +109,14 @@ mod tests {
     }
 
     #[test]
-    fn each_offset_has_a_letter_with_what_is_left_of_its_record() {
+    fn each_offset_gets_a_letter_with_its_available_contents() {
         let content = |len| Content { key: None, value: Some(vec![b'x'; len]) };
         let records = [(Offset(6), content(100)), (Offset(8), content(2_000))].into();
         let contents = Contents { records, last_offset: Offset(8) };
         assert_eq!(written(10_000, &contents), ("5=0 6=100 7=0 8=2000".to_owned(), 9));
         assert_eq!(written(1_200, &contents), ("5=0 6=100 7=0".to_owned(), 8));
-        let looked_at = Contents { last_offset: Offset(6), ..contents };
-        assert_eq!(written(10_000, &looked_at), ("5=0 6=100".to_owned(), 7));
+        let scanned = Contents { last_offset: Offset(6), ..contents };
+        assert_eq!(written(10_000, &scanned), ("5=0 6=100".to_owned(), 7));
         let too_large = Contents { records: [(Offset(5), content(2_000))].into(), last_offset: Offset(5) };
         assert_eq!(written(1_200, &too_large), ("5=0".to_owned(), 6));
     }

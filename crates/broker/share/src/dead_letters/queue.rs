@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_must_exist_allow_it_and_have_the_prefix() {
+    fn dead_letter_topic_must_exist_be_enabled_and_have_the_prefix() {
         let topic = |name: &str, id| -> MetadataRecord {
             let topic_id = model::Uuid::from_u128(id);
             TopicRecord { name: name.into(), topic_id, ..TopicRecord::default() }.into()

@@ -17,7 +17,7 @@ const READ_BYTES: usize = 64 << 10;
 /// Records are not copied from a batch that decompresses to more than this.
 const DECOMPRESSED_BYTES_MAX: usize = 16 << 20;
 /// Longest wait for remote storage per call. The group's queue is held up meanwhile.
-const REMOTE_MAX: Duration = Duration::from_secs(30);
+const REMOTE_READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Keys and values by offset. A record without an entry is deleted or too large.
 #[derive(Debug, Default, PartialEq)]
@@ -39,7 +39,7 @@ impl Contents {
     }
 }
 
-/// Reads up to `bytes_max` bytes of records between two inclusive offsets. Waits up to `REMOTE_MAX` for
+/// Reads up to `bytes_max` bytes of records between two inclusive offsets. Waits up to `REMOTE_READ_TIMEOUT` for
 /// records that are only in remote storage.
 pub(super) async fn read(
     partition: Arc<Partition>,
@@ -50,7 +50,7 @@ pub(super) async fn read(
     let watching = Watching::new(&partition, &watch, 0);
     let reading = Reading { contents: Contents::none(last), bytes_left: bytes_max, bytes_max };
     let mut source = Source { watching, next: from, last, reading };
-    let deadline = Instant::now() + REMOTE_MAX;
+    let deadline = Instant::now() + REMOTE_READ_TIMEOUT;
     loop {
         let is_on_its_way;
         let read = move || {
@@ -190,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_are_copied_from_plain_compressed_and_transactional_batches_as_long_as_there_is_room() {
+    fn records_are_copied_from_all_batch_types_up_to_the_size_limit() {
         let batch = |base_offset, codec, values: &[&str]| {
             let mut builder =
                 BatchBuilder::new().with_base_offset(Offset(base_offset)).with_compression(codec, None);

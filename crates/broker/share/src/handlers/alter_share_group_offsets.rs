@@ -70,8 +70,8 @@ fn offsets(
     for topic in topics {
         let Some(known) = image.topic(&topic.topic_name) else { continue };
         for partition in topic.partitions.iter().filter(|of| has_partition(known, of.partition_index)) {
-            let of_topic = offsets.entry(known.id).or_default();
-            of_topic.insert(partition.partition_index, Offset(partition.start_offset));
+            let topic_entry = offsets.entry(known.id).or_default();
+            topic_entry.insert(partition.partition_index, Offset(partition.start_offset));
         }
     }
     offsets

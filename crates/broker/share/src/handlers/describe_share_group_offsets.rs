@@ -28,7 +28,7 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 
 const UNKNOWN: i64 = -1;
 /// Number of a request's groups that are described concurrently.
-const AT_ONCE: usize = 16;
+const CONCURRENCY_MAX: usize = 16;
 
 type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 
@@ -52,7 +52,7 @@ pub(super) async fn handle(
             }
         }
     });
-    let groups = stream::iter(groups).buffered(AT_ONCE).collect().await;
+    let groups = stream::iter(groups).buffered(CONCURRENCY_MAX).collect().await;
     DescribeShareGroupOffsetsResponse { groups, ..DescribeShareGroupOffsetsResponse::default() }
 }
 
@@ -78,18 +78,18 @@ async fn describe(
             }
             Err(error) => return failed(group.group_id, error),
         },
-        Some(asked) => {
+        Some(requested_topics) => {
             let mut partitions = Partitions::new();
-            for topic in asked {
+            for topic in requested_topics {
                 if !context.may(ResourceType::Topic, &topic.topic_name) {
                     topics.push(denied(topic.topic_name, topic.partitions));
                     continue;
                 }
                 match image.topic(&topic.topic_name) {
                     Some(known) => {
-                        let is_there = |partition: &i32| known.partition(*partition).is_some();
-                        let (there, absent) = topic.partitions.into_iter().partition::<Vec<_>, _>(is_there);
-                        partitions.entry(known.id).or_default().extend(there);
+                        let exists = |partition: &i32| known.partition(*partition).is_some();
+                        let (present, absent) = topic.partitions.into_iter().partition::<Vec<_>, _>(exists);
+                        partitions.entry(known.id).or_default().extend(present);
                         if !absent.is_empty() {
                             topics.push(unknown(topic.topic_name, absent));
                         }
@@ -111,13 +111,14 @@ async fn describe(
     for ((topic_id, partition), summary) in summaries {
         // Skip deleted topics.
         let Some(topic) = name(topic_id) else { continue };
-        let of_topic = described.entry(topic_id).or_insert_with(|| DescribeShareGroupOffsetsResponseTopic {
-            topic_name: Str::from(&*topic),
-            topic_id,
-            ..DescribeShareGroupOffsetsResponseTopic::default()
-        });
+        let topic_entry =
+            described.entry(topic_id).or_insert_with(|| DescribeShareGroupOffsetsResponseTopic {
+                topic_name: Str::from(&*topic),
+                topic_id,
+                ..DescribeShareGroupOffsetsResponseTopic::default()
+            });
         let end = ends.get(&TopicPartition { topic, partition }).copied();
-        of_topic.partitions.push(described_partition(partition, summary.ok(), end));
+        topic_entry.partitions.push(described_partition(partition, summary.ok(), end));
     }
     let topics = described.into_values().chain(topics).collect();
     DescribeShareGroupOffsetsResponseGroup {

@@ -15,7 +15,7 @@ use protocol::messages::share_acknowledge::{
     ShareAcknowledgeTopicResponse,
 };
 
-use super::share_members::{self, Acknowledgements, Told};
+use super::share_members::{self, Acknowledgements, WireAcknowledgement};
 use crate::Context;
 use crate::share_partitions::{Membership, PartitionKey, Stage};
 
@@ -34,11 +34,12 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     let mut acknowledgements = Acknowledgements::default();
     for topic in request.topics {
         for partition in topic.partitions {
-            let told = partition.acknowledgement_batches.into_iter();
-            let told: Vec<Told> =
-                told.map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types)).collect();
+            let wire_batches = partition.acknowledgement_batches.into_iter();
+            let wire_batches: Vec<WireAcknowledgement> = wire_batches
+                .map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types))
+                .collect();
             let key = (topic.topic_id, partition.partition_index);
-            acknowledgements.add((&context, &member), key, told, request.is_renew_ack);
+            acknowledgements.add((&context, &member), key, wire_batches, request.is_renew_ack);
         }
     }
     Ok(context.clone().reply_later(async move {
@@ -62,7 +63,7 @@ fn begin(
     if stage == Stage::Opens {
         return Err(ErrorCode::InvalidShareSessionEpoch);
     }
-    context.service.partitions.go_on(ids, request.share_session_epoch)
+    context.service.partitions.continue_session(ids, request.share_session_epoch)
 }
 
 fn respond(
@@ -95,7 +96,7 @@ fn respond(
     }
     let partitions = responses.iter().flat_map(|topic| &topic.partitions);
     let leaders = partitions.map(|it| if it.error_code == 0 { -1 } else { it.current_leader.leader_id });
-    let endpoints = endpoints::of_leaders(context, leaders).into_iter().map(|leader| NodeEndpoint {
+    let endpoints = endpoints::leader_addresses(context, leaders).into_iter().map(|leader| NodeEndpoint {
         node_id: leader.node_id,
         host: leader.host,
         port: leader.port,

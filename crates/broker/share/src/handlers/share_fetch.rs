@@ -11,8 +11,8 @@
 //!
 //! Response bytes count against the client's fetch quota.
 
-mod look;
 mod respond;
+mod scan;
 mod wait;
 
 use std::ops::RangeInclusive;
@@ -28,10 +28,10 @@ use protocol::Decoder;
 use protocol::messages::share_fetch::{FetchTopic, ShareFetchRequest, ShareFetchResponse};
 use tokio::time::Instant;
 
-use super::share_members::{self, Acknowledgements, Told};
+use super::share_members::{self, Acknowledgements, WireAcknowledgement};
 use crate::share_partitions::{Membership, PartitionKey, ShareSession, Stage};
-use look::Looking;
 use respond::respond;
+use scan::PendingFetch;
 
 use crate::Context;
 
@@ -56,14 +56,14 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     };
     let acknowledgements = acknowledge(&context, &member, topics, request.is_renew_ack);
     let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
-    let mut looking = Looking::default();
+    let mut pending_fetch = PendingFetch::default();
     if stage != Stage::Ends && !request.is_renew_ack {
-        looking = Looking::new(&context, &member, &request);
-        looking.look();
+        pending_fetch = PendingFetch::new(&context, &member, &request);
+        pending_fetch.scan();
     }
-    if looking.is_done() && acknowledgements.is_done() && stage != Stage::Ends {
+    if pending_fetch.is_done() && acknowledgements.is_done() && stage != Stage::Ends {
         let acknowledged = futures_util::FutureExt::now_or_never(acknowledgements.outcomes());
-        return Ok(match respond(&context, &member, looking, acknowledged.unwrap_or_default()) {
+        return Ok(match respond(&context, &member, pending_fetch, acknowledged.unwrap_or_default()) {
             Some(response) => Reply::Now(response),
             None => Reply::Close("share fetch response cannot be encoded".to_owned()),
         });
@@ -72,13 +72,13 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     Ok(Reply::Exclusive(Box::pin(async move {
         let service = Arc::clone(&context.service);
         let waiting = service.node.metrics.waiting.begin(Operation::ShareFetch);
-        let looking = looking.wait(deadline).await;
+        let pending_fetch = pending_fetch.wait(deadline).await;
         let acknowledged = acknowledgements.outcomes().await;
         drop(waiting);
         if stage == Stage::Ends {
             service.partitions.end_session(&member.group.id, &member.member_id);
         }
-        respond(&context, &member, looking, acknowledged)
+        respond(&context, &member, pending_fetch, acknowledged)
     })))
 }
 
@@ -107,7 +107,7 @@ fn begin(
     let member = match stage {
         Stage::Opens if has_acknowledgements => return Err(ErrorCode::InvalidRequest),
         Stage::Opens => shares.open_session(ids, context.connection)?,
-        Stage::GoesOn | Stage::Ends => shares.go_on(ids, request.share_session_epoch)?,
+        Stage::Continues | Stage::Ends => shares.continue_session(ids, request.share_session_epoch)?,
     };
     if stage != Stage::Ends {
         update(&mut member.session.lock(), topics, request);
@@ -126,19 +126,19 @@ fn unknown_partitions(context: &Context, session: &ShareSession) -> usize {
     let is_unknown = |(topic_id, index): PartitionKey| {
         image.topic_by_id(topic_id).is_none_or(|topic| topic.partition(index).is_none())
     };
-    session.in_turn().filter(|(key, _)| is_unknown(*key)).count()
+    session.round_robin().filter(|(key, _)| is_unknown(*key)).count()
 }
 
 fn update(session: &mut ShareSession, topics: &[FetchTopic], request: &ShareFetchRequest) {
     fn keys(topic_id: Uuid, partitions: impl Iterator<Item = i32>) -> impl Iterator<Item = PartitionKey> {
         partitions.map(move |partition| (topic_id, partition))
     }
-    let asked = topics.iter().flat_map(|topic| {
+    let requested = topics.iter().flat_map(|topic| {
         keys(topic.topic_id, topic.partitions.iter().map(|partition| partition.partition_index))
     });
     let forgotten = &request.forgotten_topics_data;
     let forgotten = forgotten.iter().flat_map(|topic| keys(topic.topic_id, topic.partitions.iter().copied()));
-    session.update(asked, forgotten);
+    session.update(requested, forgotten);
 }
 
 fn acknowledge(
@@ -153,13 +153,14 @@ fn acknowledge(
             if partition.acknowledgement_batches.is_empty() {
                 continue;
             }
-            let told = partition.acknowledgement_batches.into_iter();
-            let told: Vec<Told> =
-                told.map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types)).collect();
+            let wire_batches = partition.acknowledgement_batches.into_iter();
+            let wire_batches: Vec<WireAcknowledgement> = wire_batches
+                .map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types))
+                .collect();
             acknowledgements.add(
                 (context, member),
                 (topic.topic_id, partition.partition_index),
-                told,
+                wire_batches,
                 has_renewals,
             );
         }
@@ -167,7 +168,7 @@ fn acknowledge(
     acknowledgements
 }
 
-fn wish(request: &ShareFetchRequest) -> AcquireOptions {
+fn acquire_options(request: &ShareFetchRequest) -> AcquireOptions {
     let is_limited = request.share_acquire_mode == RECORD_LIMIT_MODE;
     AcquireOptions {
         mode: if is_limited { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized },

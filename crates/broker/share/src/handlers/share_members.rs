@@ -32,7 +32,7 @@ pub(super) fn ids<'a>(
 }
 
 /// An acknowledgement batch as on the wire: first offset, last offset and types.
-pub(super) type Told = (i64, i64, Vec<i8>);
+pub(super) type WireAcknowledgement = (i64, i64, Vec<i8>);
 
 /// The outcomes of a request's acknowledgements.
 #[derive(Debug, Default)]
@@ -56,10 +56,10 @@ impl Acknowledgements {
         &mut self,
         (context, member): (&Context, &Membership),
         key: PartitionKey,
-        told: Vec<Told>,
+        wire_batches: Vec<WireAcknowledgement>,
         has_renewals: bool,
     ) {
-        self.0.push((key, acknowledge(context, member, key, told, has_renewals)));
+        self.0.push((key, acknowledge(context, member, key, wire_batches, has_renewals)));
     }
 }
 
@@ -67,7 +67,7 @@ fn acknowledge(
     context: &Context,
     member: &Membership,
     key: PartitionKey,
-    told: Vec<Told>,
+    wire_batches: Vec<WireAcknowledgement>,
     has_renewals: bool,
 ) -> Acknowledged {
     let refused = |error: ErrorCode| Acknowledged::Done(Err(error.into()));
@@ -77,7 +77,7 @@ fn acknowledge(
         return refused(ErrorCode::TopicAuthorizationFailed);
     }
     let renewals = (context.api_version >= RENEWALS_SINCE).then_some(has_renewals);
-    let Some(batches) = batches(told, renewals) else { return refused(ErrorCode::InvalidRequest) };
+    let Some(batches) = batches(wire_batches, renewals) else { return refused(ErrorCode::InvalidRequest) };
     if topic.partition(key.1).is_none() {
         return refused(ErrorCode::UnknownTopicOrPartition);
     }
@@ -98,12 +98,12 @@ fn acknowledge(
 
 /// Parses acknowledgement batches, or returns `None` if they are inconsistent. `renewals` is the request's
 /// renewal flag, or `None` if it cannot have renewals.
-fn batches(told: Vec<Told>, renewals: Option<bool>) -> Option<Vec<AcknowledgeBatch>> {
+fn batches(wire_batches: Vec<WireAcknowledgement>, renewals: Option<bool>) -> Option<Vec<AcknowledgeBatch>> {
     let mut previous = -1;
-    let batch = |(first, last, types): Told| {
-        let is_count_right = types.len() == 1
+    let batch = |(first, last, types): WireAcknowledgement| {
+        let has_valid_count = types.len() == 1
             || i64::try_from(types.len()).is_ok_and(|len| last.checked_sub(first) == Some(len - 1));
-        if first > last || first < previous || types.is_empty() || !is_count_right {
+        if first > last || first < previous || types.is_empty() || !has_valid_count {
             return None;
         }
         previous = last;
@@ -114,7 +114,7 @@ fn batches(told: Vec<Told>, renewals: Option<bool>) -> Option<Vec<AcknowledgeBat
         let types = types.into_iter().map(kind).collect::<Option<_>>()?;
         Some(AcknowledgeBatch { first_offset: Offset(first), last_offset: Offset(last), types })
     };
-    told.into_iter().map(batch).collect()
+    wire_batches.into_iter().map(batch).collect()
 }
 
 /// Returns the partition's leader id and epoch, if `error` means that the member asked the wrong broker.
@@ -136,11 +136,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn acknowledgements_that_contradict_themselves_are_refused() {
-        let is_right = |told: &[Told], renewals| batches(told.to_vec(), renewals).is_some();
-        assert!(is_right(&[(0, 4, vec![1]), (5, 6, vec![0, 3])], None));
-        assert!(is_right(&[(0, 0, vec![4])], Some(true)));
-        let wrong: [&[Told]; 8] = [
+    fn inconsistent_acknowledgements_are_rejected() {
+        let is_valid = |wire_batches: &[WireAcknowledgement], renewals| {
+            batches(wire_batches.to_vec(), renewals).is_some()
+        };
+        assert!(is_valid(&[(0, 4, vec![1]), (5, 6, vec![0, 3])], None));
+        assert!(is_valid(&[(0, 0, vec![4])], Some(true)));
+        let wrong: [&[WireAcknowledgement]; 8] = [
             &[(4, 3, vec![1])],
             &[(0, 4, vec![1]), (3, 6, vec![1])],
             &[(0, 4, vec![])],
@@ -150,9 +152,9 @@ mod tests {
             &[(0, 0, vec![-1])],
             &[(0, 0, vec![4])],
         ];
-        for told in wrong {
-            assert!(!is_right(told, Some(false)), "{told:?}");
+        for wire_batches in wrong {
+            assert!(!is_valid(wire_batches, Some(false)), "{wire_batches:?}");
         }
-        assert!(!is_right(&[(0, 0, vec![4])], None));
+        assert!(!is_valid(&[(0, 0, vec![4])], None));
     }
 }

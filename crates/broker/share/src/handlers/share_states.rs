@@ -14,7 +14,7 @@ use node::responses::entries::is_group_id_affordable;
 use protocol::Decoder;
 
 use crate::Context;
-use crate::share_states::api::{Answer, AskedPartition as _, PartitionAnswer as _, Said, StateApi};
+use crate::share_states::api::{Answer, PartitionRequest as _, PartitionResponse as _, StateApi, StateReply};
 
 /// Occurrences of one partition in a request. Brokers batch their requests, so a few are normal, but each one reads or
 /// rewrites the partition's whole state.
@@ -46,7 +46,7 @@ pub(super) fn handle<Q: StateApi>(context: Context, input: Decoder) -> protocol:
     };
     let submitted: Vec<(_, Vec<_>)> = topics
         .into_iter()
-        .map(|(id, partitions)| (id, partitions.into_iter().map(|asked| submit(id, asked)).collect()))
+        .map(|(id, partitions)| (id, partitions.into_iter().map(|requested| submit(id, requested)).collect()))
         .collect();
     let timeout_ms = coordinator.write_timeout_ms();
     Ok(Reply::Overlapping(Box::pin(async move {
@@ -65,7 +65,7 @@ async fn answer<Q: StateApi>(
     timeout_ms: u64,
 ) -> Answer {
     match submitted?.outcome(timeout_ms).await {
-        Ok(response) => Said::of(response).unwrap_or_else(|| Err(ErrorCode::UnknownServerError.into())),
+        Ok(response) => StateReply::of(response).unwrap_or_else(|| Err(ErrorCode::UnknownServerError.into())),
         Err(error) => Err(ApiError::new(error, format!("{}: {}", Q::FAILURE, reason(error)))),
     }
 }

@@ -20,9 +20,9 @@ impl ShareCoordinator {
         loop {
             sleep(self.prune_interval).await;
             for partition in self.runtime.partitions() {
-                let asked = self.runtime.submit(partition, clock::read(), ShareRequest::RedundantOffset);
+                let requested = self.runtime.submit(partition, clock::read(), ShareRequest::RedundantOffset);
                 let Ok(ShareResponse::RedundantOffset(Some(offset))) =
-                    asked.outcome(self.write_timeout_ms).await
+                    requested.outcome(self.write_timeout_ms).await
                 else {
                     continue;
                 };
@@ -40,7 +40,7 @@ impl ShareCoordinator {
     }
 
     async fn prune(&self, partition: i32, before: Offset) -> Result<(), ErrorCode> {
-        let topic = self.places.replicas.topic(SHARE_GROUP_STATE);
+        let topic = self.shard_loader.replicas.topic(SHARE_GROUP_STATE);
         let local = topic.and_then(|topic| topic.partition(partition));
         let local = local.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let deleted = file_work::run(move || local.delete_records(Some(before), clock::now())).await;

@@ -16,27 +16,30 @@ pub(crate) struct Initializing {
 
 /// Guard that grants the exclusive right to initialize `keys`.
 #[derive(Debug)]
-pub(super) struct Turn<'a> {
+pub(super) struct InitializationGuard<'a> {
     initializing: &'a Initializing,
     pub(super) keys: BTreeSet<SharePartitionKey>,
 }
 
 impl Initializing {
     /// Claims those of `keys` that are free.
-    pub(super) fn begin(&self, keys: impl Iterator<Item = SharePartitionKey>) -> Turn<'_> {
+    pub(super) fn begin(&self, keys: impl Iterator<Item = SharePartitionKey>) -> InitializationGuard<'_> {
         let mut busy = self.keys.lock();
-        Turn { initializing: self, keys: keys.filter(|key| busy.insert(key.clone())).collect() }
+        InitializationGuard {
+            initializing: self,
+            keys: keys.filter(|key| busy.insert(key.clone())).collect(),
+        }
     }
 
     /// Waits until all of `keys` are free, then claims them.
-    pub(super) async fn begin_all(&self, keys: BTreeSet<SharePartitionKey>) -> Turn<'_> {
+    pub(super) async fn begin_all(&self, keys: BTreeSet<SharePartitionKey>) -> InitializationGuard<'_> {
         loop {
             let ended = self.ended.notified();
             {
                 let mut busy = self.keys.lock();
                 if busy.is_disjoint(&keys) {
                     busy.extend(keys.iter().cloned());
-                    return Turn { initializing: self, keys };
+                    return InitializationGuard { initializing: self, keys };
                 }
             }
             ended.await;
@@ -44,7 +47,7 @@ impl Initializing {
     }
 }
 
-impl Drop for Turn<'_> {
+impl Drop for InitializationGuard<'_> {
     fn drop(&mut self) {
         self.initializing.keys.lock().retain(|key| !self.keys.contains(key));
         self.initializing.ended.notify_waiters();
@@ -59,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_share_partition_is_initialised_by_one_at_a_time() {
+    fn initialization_of_a_share_partition_is_exclusive() {
         let key = |partition| SharePartitionKey { group_id: "g".into(), topic_id: Uuid::ZERO, partition };
         let initializing = Initializing::default();
         let first = initializing.begin([0, 1].map(key).into_iter());

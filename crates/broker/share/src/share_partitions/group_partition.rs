@@ -32,19 +32,19 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
-use super::Due;
-use super::alarm::Alarm;
+use super::TimerTarget;
 use super::group::ShareGroup;
 use super::queue::Queue;
 use super::retry_delays::RetryDelays;
+use super::timer::TimerQueue;
 use crate::dead_letters::DeadLetters;
 use crate::share_states::ShareStates;
-pub(crate) use fetching::{Acquired, Asked, Records};
+pub(crate) use fetching::{AcquireRequest, Acquired, Records};
 use writing::Writes;
 
 /// Longest time for which an alarm is set. An alarm outlives its share partition, so those for long retry delays would pile up
 /// while workers reconnect.
-const ALARM_MAX: Duration = Duration::from_secs(60);
+const TIMER_DELAY_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub(crate) struct GroupPartition {
@@ -53,7 +53,7 @@ pub(crate) struct GroupPartition {
     key: SharePartitionKey,
     /// Leader epoch in which this share partition was opened.
     leader_epoch: LeaderEpoch,
-    host: Host,
+    host: SharedServices,
     queue: Arc<Queue>,
     /// Notifies the queue of new records.
     watching: Watching,
@@ -65,11 +65,11 @@ pub(crate) struct GroupPartition {
 
 /// Services shared by all share partitions of a broker.
 #[derive(Clone, Debug)]
-pub(super) struct Host {
+pub(super) struct SharedServices {
     pub(super) states: Arc<ShareStates>,
     pub(super) dead_letters: Arc<DeadLetters>,
     pub(super) reader: Arc<PartitionReader>,
-    pub(super) alarm: Arc<Alarm<Due>>,
+    pub(super) timer: Arc<TimerQueue<TimerTarget>>,
     pub(super) retry_delays: Arc<RetryDelays>,
     pub(super) runtime: Handle,
 }
@@ -90,13 +90,13 @@ struct Open {
     /// Number of record runs that are being written to the dead-letter queue.
     letters: u32,
     /// Deadline of the earliest alarm that is set.
-    alarm: Option<Instant>,
+    timer: Option<Instant>,
 }
 
 /// The state that a fetch observed before it tried to acquire records.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Seen {
-    news: u64,
+pub(crate) struct ObservedState {
+    notifications: u64,
     /// End of the records that are visible to the group.
     end: Offset,
 }
@@ -125,7 +125,7 @@ impl GroupPartition {
     pub(super) fn new(
         group: Arc<ShareGroup>,
         (partition, leader_epoch): (Arc<Partition>, LeaderEpoch),
-        host: Host,
+        host: SharedServices,
     ) -> Arc<Self> {
         let key = SharePartitionKey {
             group_id: Arc::clone(&group.id),
@@ -167,18 +167,18 @@ impl GroupPartition {
                 let message = "Batch record not found. The request batch offsets are not found in the cache.";
                 return Acknowledged::Done(Err(ApiError::new(ErrorCode::InvalidRecordState, message)));
             }
-            State::Closed(_) => return Acknowledged::Done(Err(not_here())),
+            State::Closed(_) => return Acknowledged::Done(Err(not_leader_error())),
         };
         let effects = match open.core.acknowledge(now, member_id, batches) {
             Ok(effects) => effects,
             Err(error) => return Acknowledged::Done(Err(error)),
         };
         if !effects.iter().any(|effect| matches!(effect, Effect::Persist(_))) {
-            self.carry_out(open, effects, None);
+            self.apply_effects(open, effects, None);
             return Acknowledged::Done(Ok(()));
         }
         let (reply, outcome) = oneshot::channel();
-        self.carry_out(open, effects, Some(reply));
+        self.apply_effects(open, effects, Some(reply));
         Acknowledged::Later(outcome)
     }
 
@@ -186,21 +186,21 @@ impl GroupPartition {
     pub(super) fn release(&self, now: Instant, member_id: &str) {
         if let State::Open(open) = &mut *serving::lock(&self.state) {
             let effects = open.core.release(now, member_id);
-            self.carry_out(open, effects, None);
+            self.apply_effects(open, effects, None);
         }
     }
 
     /// Handles the timeouts that have expired by `now`.
     pub(super) fn expire(&self, now: Instant) {
         if let State::Open(open) = &mut *serving::lock(&self.state) {
-            if open.alarm.is_none_or(|alarm| alarm > now) {
+            if open.timer.is_none_or(|timer| timer > now) {
                 // An earlier alarm has already run and set the next one.
                 return;
             }
-            open.alarm = None;
+            open.timer = None;
             let (in_flight, effects) = (open.core.acquired(), open.core.expire(now));
             self.group.counters.timed_out.add(in_flight - open.core.acquired());
-            self.carry_out(open, effects, None);
+            self.apply_effects(open, effects, None);
         }
     }
 
@@ -209,7 +209,7 @@ impl GroupPartition {
         let config = self.config();
         if let State::Open(open) = &mut *serving::lock(&self.state) {
             open.core.configure(Instant::now(), config);
-            self.set_alarm(open);
+            self.set_timer(open);
         }
     }
 
@@ -219,9 +219,9 @@ impl GroupPartition {
         SharePartitionConfig { is_dead_lettering, ..self.group.settings().partition.clone() }
     }
 
-    /// Closes the share partition. Waiting members receive the error `told`.
-    pub(super) fn close(&self, told: Option<ErrorCode>) {
-        self.mark_closed(&mut serving::lock(&self.state), told);
+    /// Closes the share partition. Waiting members receive the error `member_error`.
+    pub(super) fn close(&self, member_error: Option<ErrorCode>) {
+        self.mark_closed(&mut serving::lock(&self.state), member_error);
         self.queue.wake_all();
     }
 
@@ -237,7 +237,7 @@ impl GroupPartition {
         true
     }
 
-    fn mark_closed(&self, state: &mut State, told: Option<ErrorCode>) {
+    fn mark_closed(&self, state: &mut State, member_error: Option<ErrorCode>) {
         match state {
             State::Closed(_) => return,
             State::Loading => {}
@@ -246,7 +246,7 @@ impl GroupPartition {
                 self.host.retry_delays.save(Instant::now(), &self.key, delayed);
             }
         }
-        *state = State::Closed(told);
+        *state = State::Closed(member_error);
     }
 
     #[must_use]
@@ -265,17 +265,20 @@ impl GroupPartition {
 
     /// Captures the current state for [`Self::wait`]. Call this before trying to acquire records.
     #[must_use]
-    pub(crate) fn seen(&self) -> Seen {
-        let news = self.queue.news();
+    pub(crate) fn seen(&self) -> ObservedState {
+        let notifications = self.queue.notifications();
         let isolation = self.group.settings().isolation;
         let offsets = self.partition.offsets(LeaderEpoch::NONE, clock::now());
-        Seen { news, end: offsets.map_or(Offset(i64::MAX), |offsets| offsets.upper_bound(isolation)) }
+        ObservedState {
+            notifications,
+            end: offsets.map_or(Offset(i64::MAX), |offsets| offsets.upper_bound(isolation)),
+        }
     }
 
     /// Queues a fetch that found nothing, to be woken through `signal`. Returns false if something has
     /// changed since `seen`; the fetch must then try again.
-    pub(crate) fn wait(&self, seen: &Seen, signal: &Arc<Notify>, now: Instant) -> bool {
-        if !self.queue.join(seen.news, signal) {
+    pub(crate) fn wait(&self, seen: &ObservedState, signal: &Arc<Notify>, now: Instant) -> bool {
+        if !self.queue.join(seen.notifications, signal) {
             return false;
         }
         if self.is_full(now) {
@@ -301,13 +304,13 @@ impl GroupPartition {
         }
     }
 
-    /// Removes a fetch from the queue. `has_looked` is false if it may have been woken without then trying to
+    /// Removes a fetch from the queue. `has_scanned` is false if it may have been woken without then trying to
     /// acquire records.
-    pub(crate) fn leave(&self, signal: &Arc<Notify>, has_looked: bool) {
+    pub(crate) fn leave(&self, signal: &Arc<Notify>, has_scanned: bool) {
         if self.queue.leave(signal) {
             return;
         }
-        if !has_looked {
+        if !has_scanned {
             self.queue.wake_next();
         }
         // The woken fetch takes the current records. Those queued behind it must be notified of later ones.
@@ -320,12 +323,12 @@ impl GroupPartition {
     }
 
     /// Wakes the next fetch. Called by a fetch that cannot use the available records.
-    pub(crate) fn pass_on(&self) {
+    pub(crate) fn wake_next_fetch(&self) {
         self.queue.wake_next();
     }
 
     /// Executes the effects. `reply` receives the result of the state write.
-    fn carry_out(
+    fn apply_effects(
         &self,
         open: &mut Open,
         effects: Vec<Effect>,
@@ -343,20 +346,20 @@ impl GroupPartition {
                 Effect::Wake => replication::WatchCallback::on_change(&*self.queue),
             }
         }
-        self.set_alarm(open);
+        self.set_timer(open);
     }
 
-    fn set_alarm(&self, open: &mut Open) {
+    fn set_timer(&self, open: &mut Open) {
         if let Some(deadline) = open.core.next_deadline()
-            && open.alarm.is_none_or(|alarm| deadline < alarm)
+            && open.timer.is_none_or(|timer| deadline < timer)
         {
-            let at = deadline.min(Instant::now() + ALARM_MAX);
-            open.alarm = Some(at);
-            self.host.alarm.set(at, Due::Partition(self.this.clone()));
+            let at = deadline.min(Instant::now() + TIMER_DELAY_MAX);
+            open.timer = Some(at);
+            self.host.timer.set(at, TimerTarget::Partition(self.this.clone()));
         }
     }
 }
 
-fn not_here() -> ApiError {
+fn not_leader_error() -> ApiError {
     ApiError::new(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.")
 }

@@ -17,7 +17,7 @@ pub(super) struct Queue(Mutex<Waiting>);
 #[derive(Debug, Default)]
 struct Waiting {
     /// Number of notifications so far.
-    news: u64,
+    notifications: u64,
     /// In arrival order, so `seen` never decreases from front to back.
     fetches: VecDeque<Fetch>,
 }
@@ -31,15 +31,15 @@ struct Fetch {
 impl Queue {
     /// Returns the notification count. Read it before checking for records and pass it to
     /// [`join`](Self::join), which detects later notifications.
-    pub(super) fn news(&self) -> u64 {
-        self.0.lock().news
+    pub(super) fn notifications(&self) -> u64 {
+        self.0.lock().notifications
     }
 
     /// Queues a fetch. Returns false if there has been a notification since `seen`; the fetch must then check
     /// again.
     pub(super) fn join(&self, seen: u64, signal: &Arc<Notify>) -> bool {
         let mut waiting = self.0.lock();
-        if waiting.news != seen {
+        if waiting.notifications != seen {
             return false;
         }
         waiting.fetches.push_back(Fetch { seen, signal: Arc::clone(signal) });
@@ -49,8 +49,8 @@ impl Queue {
     /// Removes a fetch. Returns false if it has already been woken.
     pub(super) fn leave(&self, signal: &Arc<Notify>) -> bool {
         let mut waiting = self.0.lock();
-        let place = waiting.fetches.iter().position(|fetch| Arc::ptr_eq(&fetch.signal, signal));
-        place.and_then(|place| waiting.fetches.remove(place)).is_some()
+        let index = waiting.fetches.iter().position(|fetch| Arc::ptr_eq(&fetch.signal, signal));
+        index.and_then(|index| waiting.fetches.remove(index)).is_some()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -65,15 +65,15 @@ impl Queue {
 
     pub(super) fn wake_all(&self) {
         let mut waiting = self.0.lock();
-        waiting.news += 1;
+        waiting.notifications += 1;
         waiting.fetches.drain(..).for_each(|fetch| fetch.signal.notify_one());
     }
 }
 
 impl Waiting {
     fn wake_next(&mut self) {
-        let news = self.news;
-        if let Some(fetch) = self.fetches.pop_front_if(|fetch| fetch.seen != news) {
+        let notifications = self.notifications;
+        if let Some(fetch) = self.fetches.pop_front_if(|fetch| fetch.seen != notifications) {
             fetch.signal.notify_one();
         }
     }
@@ -82,7 +82,7 @@ impl Waiting {
 impl WatchCallback for Queue {
     fn on_change(&self) {
         let mut waiting = self.0.lock();
-        waiting.news += 1;
+        waiting.notifications += 1;
         waiting.wake_next();
     }
 }
@@ -94,18 +94,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_is_woken_at_a_time_and_nobody_twice_for_the_same() {
+    fn fetches_are_woken_one_at_a_time_and_once_per_notification() {
         let queue = Queue::default();
         let (a, b) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
         let is_woken = |signal: &Notify| signal.notified().now_or_never().is_some();
-        let seen = queue.news();
+        let seen = queue.notifications();
         assert!(queue.join(seen, &a) && queue.join(seen, &b));
         queue.on_change();
         assert!(is_woken(&a) && !is_woken(&b));
         assert!(!queue.join(seen, &a), "there were news");
 
         // Fetch `a` acquired nothing and waits again.
-        assert!(queue.join(queue.news(), &a));
+        assert!(queue.join(queue.notifications(), &a));
         queue.wake_next();
         assert!(is_woken(&b) && !is_woken(&a));
         queue.wake_next();

@@ -30,14 +30,14 @@ pub(crate) struct ShareSession {
     /// The partition served last. The next fetch starts after it.
     served: Option<PartitionKey>,
     /// Whether the session has ended and the member's records have been released.
-    pub is_over: bool,
+    pub has_ended: bool,
 }
 
 /// Whether a request opens, continues or ends its session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     Opens,
-    GoesOn,
+    Continues,
     Ends,
 }
 
@@ -47,7 +47,7 @@ impl Stage {
         match epoch {
             INITIAL_EPOCH => Self::Opens,
             FINAL_EPOCH => Self::Ends,
-            _ => Self::GoesOn,
+            _ => Self::Continues,
         }
     }
 }
@@ -55,10 +55,10 @@ impl Stage {
 impl ShareSession {
     pub(crate) fn update(
         &mut self,
-        asked: impl IntoIterator<Item = PartitionKey>,
+        requested: impl IntoIterator<Item = PartitionKey>,
         forgotten: impl IntoIterator<Item = PartitionKey>,
     ) {
-        for key in asked {
+        for key in requested {
             self.partitions.entry(key).or_default();
         }
         for key in forgotten {
@@ -67,7 +67,7 @@ impl ShareSession {
     }
 
     /// Returns all partitions in round-robin order, starting after the one served last.
-    pub(crate) fn in_turn(&self) -> impl Iterator<Item = (PartitionKey, Option<Arc<GroupPartition>>)> {
+    pub(crate) fn round_robin(&self) -> impl Iterator<Item = (PartitionKey, Option<Arc<GroupPartition>>)> {
         let behind = self.served.map_or(Unbounded, Excluded);
         let first = self.partitions.range((behind, Unbounded));
         let then = self.partitions.iter().take_while(move |(key, _)| self.served >= Some(**key));
@@ -79,8 +79,8 @@ impl ShareSession {
     }
 
     pub(crate) fn opened(&mut self, key: PartitionKey, partition: &Arc<GroupPartition>) {
-        if let Some(place) = self.partitions.get_mut(&key) {
-            *place = Some(Arc::clone(partition));
+        if let Some(slot) = self.partitions.get_mut(&key) {
+            *slot = Some(Arc::clone(partition));
         }
     }
 
@@ -95,10 +95,10 @@ impl ShareSession {
 
 /// The sessions of one group.
 #[derive(Debug, Default)]
-pub(super) struct GroupSessions(HashMap<Arc<str>, Known>);
+pub(super) struct GroupSessions(HashMap<Arc<str>, SessionEntry>);
 
 #[derive(Debug)]
-struct Known {
+struct SessionEntry {
     /// Epoch that the next request must have.
     epoch: i32,
     connection: u64,
@@ -106,7 +106,7 @@ struct Known {
 }
 
 /// A member id and its session.
-pub(super) type OfMember = (Arc<str>, Arc<Mutex<ShareSession>>);
+pub(super) type MemberSession = (Arc<str>, Arc<Mutex<ShareSession>>);
 
 impl GroupSessions {
     /// Opens a session, replacing the member's old one, if `has_room` allows it. Also returns the old
@@ -116,7 +116,7 @@ impl GroupSessions {
         member_id: &str,
         connection: u64,
         has_room: impl FnOnce(bool) -> bool,
-    ) -> Result<(OfMember, Option<u64>), ErrorCode> {
+    ) -> Result<(MemberSession, Option<u64>), ErrorCode> {
         let old = self.0.remove_entry(member_id);
         if !has_room(old.is_some()) {
             return Err(ErrorCode::ShareSessionLimitReached);
@@ -124,13 +124,17 @@ impl GroupSessions {
         let old_connection = old.as_ref().map(|(_, known)| known.connection);
         let member_id = old.map_or_else(|| Arc::from(member_id), |(member_id, _)| member_id);
         let session = Arc::default();
-        let known = Known { epoch: 1, connection, session: Arc::clone(&session) };
+        let known = SessionEntry { epoch: 1, connection, session: Arc::clone(&session) };
         self.0.insert(Arc::clone(&member_id), known);
         Ok(((member_id, session), old_connection))
     }
 
     /// Validates the epoch of a request in an existing session, and returns the session.
-    pub(super) fn go_on(&mut self, member_id: &str, epoch: i32) -> Result<OfMember, ErrorCode> {
+    pub(super) fn continue_session(
+        &mut self,
+        member_id: &str,
+        epoch: i32,
+    ) -> Result<MemberSession, ErrorCode> {
         let member = self.0.get_key_value(member_id).map(|(member_id, _)| Arc::clone(member_id));
         let (Some(member_id), Some(known)) = (member, self.0.get_mut(member_id)) else {
             return Err(ErrorCode::ShareSessionNotFound);
@@ -151,7 +155,8 @@ impl GroupSessions {
         member_id: &str,
         connection: Option<u64>,
     ) -> Option<(Arc<Mutex<ShareSession>>, u64)> {
-        let is_of = |known: &&Known| connection.is_none_or(|connection| connection == known.connection);
+        let is_of =
+            |known: &&SessionEntry| connection.is_none_or(|connection| connection == known.connection);
         self.0.get(member_id).filter(is_of)?;
         self.0.remove(member_id).map(|known| (known.session, known.connection))
     }
@@ -174,11 +179,11 @@ mod tests {
     }
 
     #[test]
-    fn the_partition_behind_the_one_that_was_served_is_next() {
+    fn partitions_are_served_round_robin() {
         let mut session = ShareSession::default();
         session.update((0..4).map(key), [key(2)]);
         let turn = |session: &ShareSession| {
-            session.in_turn().map(|((_, partition), _)| partition).collect::<Vec<_>>()
+            session.round_robin().map(|((_, partition), _)| partition).collect::<Vec<_>>()
         };
         assert_eq!(turn(&session), [0, 1, 3]);
         session.served(key(0));
@@ -190,17 +195,18 @@ mod tests {
     }
 
     #[test]
-    fn requests_come_with_the_next_epoch_or_are_refused() {
+    fn requests_without_the_next_epoch_are_rejected() {
         let mut sessions = GroupSessions::default();
-        let go_on = |sessions: &mut GroupSessions, epoch| sessions.go_on("m", epoch).map(drop).err();
-        assert_eq!(go_on(&mut sessions, 1), Some(ErrorCode::ShareSessionNotFound));
-        assert_eq!(go_on(&mut sessions, -1), Some(ErrorCode::ShareSessionNotFound));
+        let continue_session =
+            |sessions: &mut GroupSessions, epoch| sessions.continue_session("m", epoch).map(drop).err();
+        assert_eq!(continue_session(&mut sessions, 1), Some(ErrorCode::ShareSessionNotFound));
+        assert_eq!(continue_session(&mut sessions, -1), Some(ErrorCode::ShareSessionNotFound));
         sessions.open("m", 7, |_| true).unwrap();
-        assert_eq!(go_on(&mut sessions, 2), Some(ErrorCode::InvalidShareSessionEpoch));
-        assert_eq!(go_on(&mut sessions, 1), None);
-        assert_eq!(go_on(&mut sessions, 1), Some(ErrorCode::InvalidShareSessionEpoch));
-        assert_eq!(go_on(&mut sessions, -1), None);
-        assert_eq!(go_on(&mut sessions, 2), None);
+        assert_eq!(continue_session(&mut sessions, 2), Some(ErrorCode::InvalidShareSessionEpoch));
+        assert_eq!(continue_session(&mut sessions, 1), None);
+        assert_eq!(continue_session(&mut sessions, 1), Some(ErrorCode::InvalidShareSessionEpoch));
+        assert_eq!(continue_session(&mut sessions, -1), None);
+        assert_eq!(continue_session(&mut sessions, 2), None);
     }
 
     #[test]

@@ -89,7 +89,7 @@ mod tests {
     use node::peers::Peers;
 
     #[test]
-    fn a_group_s_own_settings_count_within_the_bounds() {
+    fn share_group_overrides_are_clamped_to_broker_bounds() {
         let config = Config::from_pairs(&[("group.share.delivery.count.limit", "7")]).unwrap();
         let peers = Peers::default();
         let live = LiveConfigs::new(Arc::new(config), peers);

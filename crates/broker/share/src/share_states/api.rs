@@ -13,16 +13,16 @@ use protocol::messages::{
 use protocol::{Request, Str, UnknownTags};
 
 /// A coordinator's result for one share partition.
-pub(crate) type Answer = Result<Said, ApiError>;
+pub(crate) type Answer = Result<StateReply, ApiError>;
 
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Said {
+pub(crate) enum StateReply {
     Done,
     State(ShareState),
     Summary(StateSummary),
 }
 
-impl Said {
+impl StateReply {
     /// Returns `None` if the response is not about a single share partition.
     pub(crate) fn of(response: ShareResponse) -> Option<Answer> {
         match response {
@@ -39,8 +39,8 @@ pub(crate) type ByTopic<T> = Vec<(Uuid, Vec<T>)>;
 
 /// One of the five share state APIs.
 pub(crate) trait StateApi: Request + Send + Sync {
-    type Partition: AskedPartition;
-    type Result: PartitionAnswer;
+    type Partition: PartitionRequest;
+    type Result: PartitionResponse;
     /// The version used between brokers.
     const VERSION: i16;
     /// Prefix of the error message when the request did not reach the coordinator.
@@ -53,7 +53,7 @@ pub(crate) trait StateApi: Request + Send + Sync {
 }
 
 /// The per-partition part of a request.
-pub(crate) trait AskedPartition: Clone + Debug + Send + Sync + 'static {
+pub(crate) trait PartitionRequest: Clone + Debug + Send + Sync + 'static {
     fn index(&self) -> i32;
 
     /// # Errors
@@ -62,7 +62,7 @@ pub(crate) trait AskedPartition: Clone + Debug + Send + Sync + 'static {
 }
 
 /// The per-partition part of a response.
-pub(crate) trait PartitionAnswer: Send + 'static {
+pub(crate) trait PartitionResponse: Send + 'static {
     fn of(index: i32, answer: Answer) -> Self;
     fn index(&self) -> i32;
     fn answer(self) -> Answer;

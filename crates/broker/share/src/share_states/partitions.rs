@@ -11,9 +11,9 @@ use protocol::messages::{
 };
 use protocol::{Str, UnknownTags};
 
-use super::api::{Answer, AskedPartition, PartitionAnswer, Said};
+use super::api::{Answer, PartitionRequest, PartitionResponse, StateReply};
 
-impl AskedPartition for initialize::PartitionData {
+impl PartitionRequest for initialize::PartitionData {
     fn index(&self) -> i32 {
         self.partition
     }
@@ -24,7 +24,7 @@ impl AskedPartition for initialize::PartitionData {
     }
 }
 
-impl AskedPartition for read::PartitionData {
+impl PartitionRequest for read::PartitionData {
     fn index(&self) -> i32 {
         self.partition
     }
@@ -34,15 +34,15 @@ impl AskedPartition for read::PartitionData {
     }
 }
 
-impl AskedPartition for write::PartitionData {
+impl PartitionRequest for write::PartitionData {
     fn index(&self) -> i32 {
         self.partition
     }
 
     fn request(self, key: SharePartitionKey) -> Result<ShareRequest, ApiError> {
         let batches = self.state_batches.iter().map(|batch| {
-            let places = (batch.first_offset, batch.last_offset);
-            state_batch(places, batch.delivery_state, batch.delivery_count)
+            let range = (batch.first_offset, batch.last_offset);
+            state_batch(range, batch.delivery_state, batch.delivery_count)
         });
         let write = WriteState {
             state_epoch: self.state_epoch,
@@ -55,7 +55,7 @@ impl AskedPartition for write::PartitionData {
     }
 }
 
-impl AskedPartition for delete::PartitionData {
+impl PartitionRequest for delete::PartitionData {
     fn index(&self) -> i32 {
         self.partition
     }
@@ -65,7 +65,7 @@ impl AskedPartition for delete::PartitionData {
     }
 }
 
-impl AskedPartition for read_summary::PartitionData {
+impl PartitionRequest for read_summary::PartitionData {
     fn index(&self) -> i32 {
         self.partition
     }
@@ -75,7 +75,7 @@ impl AskedPartition for read_summary::PartitionData {
     }
 }
 
-/// Builds the wire form of a write: the inverse of [`AskedPartition::request`].
+/// Builds the wire form of a write: the inverse of [`PartitionRequest::request`].
 pub(super) fn write_of(index: i32, write: &WriteState) -> write::PartitionData {
     let batch = |batch: &StateBatch| write::StateBatch {
         first_offset: batch.first_offset.0,
@@ -95,10 +95,10 @@ pub(super) fn write_of(index: i32, write: &WriteState) -> write::PartitionData {
     }
 }
 
-/// Implements `PartitionAnswer` for responses that carry only an error code and message.
+/// Implements `PartitionResponse` for responses that carry only an error code and message.
 macro_rules! done_answers {
     ($($module:ident),*) => {$(
-        impl PartitionAnswer for $module::PartitionResult {
+        impl PartitionResponse for $module::PartitionResult {
             fn of(index: i32, answer: Answer) -> Self {
                 let (error_code, error_message) = code_and_message(answer.err());
                 Self { partition: index, error_code, error_message, unknown_tags: UnknownTags::default() }
@@ -109,7 +109,7 @@ macro_rules! done_answers {
             }
 
             fn answer(self) -> Answer {
-                error(self.error_code, self.error_message).map_or(Ok(Said::Done), Err)
+                error(self.error_code, self.error_message).map_or(Ok(StateReply::Done), Err)
             }
         }
     )*};
@@ -117,10 +117,10 @@ macro_rules! done_answers {
 
 done_answers!(initialize, write, delete);
 
-impl PartitionAnswer for read::PartitionResult {
+impl PartitionResponse for read::PartitionResult {
     fn of(index: i32, answer: Answer) -> Self {
         let state = match answer {
-            Ok(Said::State(state)) => state,
+            Ok(StateReply::State(state)) => state,
             other => {
                 let (error_code, error_message) = code_and_message(other.err());
                 return Self { partition: index, error_code, error_message, ..Self::default() };
@@ -151,10 +151,10 @@ impl PartitionAnswer for read::PartitionResult {
             return Err(error);
         }
         let batches = self.state_batches.iter().map(|batch| {
-            let places = (batch.first_offset, batch.last_offset);
-            state_batch(places, batch.delivery_state, batch.delivery_count)
+            let range = (batch.first_offset, batch.last_offset);
+            state_batch(range, batch.delivery_state, batch.delivery_count)
         });
-        Ok(Said::State(ShareState {
+        Ok(StateReply::State(ShareState {
             snapshot_epoch: 0,
             state_epoch: self.state_epoch,
             leader_epoch: LeaderEpoch::NONE,
@@ -167,10 +167,10 @@ impl PartitionAnswer for read::PartitionResult {
     }
 }
 
-impl PartitionAnswer for read_summary::PartitionResult {
+impl PartitionResponse for read_summary::PartitionResult {
     fn of(index: i32, answer: Answer) -> Self {
         match answer {
-            Ok(Said::Summary(summary)) => Self {
+            Ok(StateReply::Summary(summary)) => Self {
                 partition: index,
                 state_epoch: summary.state_epoch,
                 leader_epoch: summary.leader_epoch.0,
@@ -192,7 +192,7 @@ impl PartitionAnswer for read_summary::PartitionResult {
     fn answer(self) -> Answer {
         match error(self.error_code, self.error_message) {
             Some(error) => Err(error),
-            None => Ok(Said::Summary(StateSummary {
+            None => Ok(StateReply::Summary(StateSummary {
                 state_epoch: self.state_epoch,
                 leader_epoch: LeaderEpoch(self.leader_epoch),
                 start_offset: offset(self.start_offset),

@@ -10,7 +10,7 @@ use metadata::MetadataImage;
 use model::{ApiError, BrokerId, ErrorCode, Uuid};
 use network::peer::{PeerClient, PeerPool};
 use node::live_configs::LiveConfigs;
-use node::request_batcher::Gathered;
+use node::request_batcher::RequestBatcher;
 use parking_lot::Mutex;
 use protocol::Str;
 use protocol::messages::delete_share_group_state::DeleteShareGroupStateRequest;
@@ -19,7 +19,7 @@ use protocol::messages::read_share_group_state::ReadShareGroupStateRequest;
 use protocol::messages::read_share_group_state_summary::ReadShareGroupStateSummaryRequest;
 use protocol::messages::write_share_group_state::WriteShareGroupStateRequest;
 
-use super::api::{Answer, PartitionAnswer, StateApi};
+use super::api::{Answer, PartitionResponse, StateApi};
 
 /// A share state API that is sent to other brokers. Concurrent calls are batched.
 pub(super) trait RemoteApi: StateApi {
@@ -37,7 +37,7 @@ macro_rules! outboxes {
         impl Remote {
             /// `timeout` is the request timeout.
             pub(super) fn new(live: &LiveConfigs, timeout: Duration) -> Self {
-                let clients = live.to_brokers("share-state", timeout);
+                let clients = live.broker_pool("share-state", timeout);
                 Self { clients, $($field: Outbox::default(),)* }
             }
         }
@@ -58,13 +58,13 @@ outboxes! {
     read_summary: ReadShareGroupStateSummaryRequest;
 }
 
-type Question<Q> = (SharePartitionKey, <Q as StateApi>::Partition);
+type PartitionItem<Q> = (SharePartitionKey, <Q as StateApi>::Partition);
 
-type Questions<Q> = Arc<Gathered<Question<Q>, Answer>>;
+type ItemBatcher<Q> = Arc<RequestBatcher<PartitionItem<Q>, Answer>>;
 
 /// One request batcher per destination broker.
 #[derive(Debug)]
-pub(super) struct Outbox<Q: StateApi>(Mutex<HashMap<BrokerId, Questions<Q>>>);
+pub(super) struct Outbox<Q: StateApi>(Mutex<HashMap<BrokerId, ItemBatcher<Q>>>);
 
 impl<Q: StateApi> Default for Outbox<Q> {
     fn default() -> Self {
@@ -76,54 +76,55 @@ impl Remote {
     pub(super) async fn ask<Q: RemoteApi>(
         &self,
         (image, coordinator): (&MetadataImage, BrokerId),
-        question: Question<Q>,
+        item: PartitionItem<Q>,
     ) -> Answer {
         let unreachable = || ApiError::from(ErrorCode::NetworkException);
         let client = self.clients.broker(image, coordinator).ok_or_else(unreachable)?;
         let gathered = Arc::clone(Q::outbox(self).0.lock().entry(coordinator).or_default());
         let send = move |batch| send::<Q>(Arc::clone(&client), batch);
-        gathered.ask(question, send).await.unwrap_or_else(|| Err(unreachable()))
+        gathered.ask(item, send).await.unwrap_or_else(|| Err(unreachable()))
     }
 }
 
 /// Sends a batch and returns one result per item, in order.
-async fn send<Q: StateApi>(client: Arc<PeerClient>, batch: Vec<Question<Q>>) -> Vec<Answer> {
+async fn send<Q: StateApi>(client: Arc<PeerClient>, batch: Vec<PartitionItem<Q>>) -> Vec<Answer> {
     // A request can cover only one group.
     let mut groups: Vec<(Arc<str>, Vec<usize>)> = Vec::new();
-    for (place, (key, _)) in batch.iter().enumerate() {
+    for (position, (key, _)) in batch.iter().enumerate() {
         match groups.iter_mut().find(|(group_id, _)| *group_id == key.group_id) {
-            Some((_, places)) => places.push(place),
-            None => groups.push((Arc::clone(&key.group_id), vec![place])),
+            Some((_, positions)) => positions.push(position),
+            None => groups.push((Arc::clone(&key.group_id), vec![position])),
         }
     }
-    let requests = groups.into_iter().map(|(group_id, places)| {
-        let questions: Vec<Question<Q>> = places.iter().map(|place| batch[*place].clone()).collect();
+    let requests = groups.into_iter().map(|(group_id, positions)| {
+        let items: Vec<PartitionItem<Q>> =
+            positions.iter().map(|position| batch[*position].clone()).collect();
         let client = Arc::clone(&client);
-        async move { (places, ask::<Q>(&client, &group_id, questions).await) }
+        async move { (positions, ask::<Q>(&client, &group_id, items).await) }
     });
     let mut answers = vec![Err(ErrorCode::NetworkException.into()); batch.len()];
-    for (places, answered) in join_all(requests).await {
-        for (place, answer) in places.into_iter().zip(answered) {
-            answers[place] = answer;
+    for (positions, answered) in join_all(requests).await {
+        for (position, answer) in positions.into_iter().zip(answered) {
+            answers[position] = answer;
         }
     }
     answers
 }
 
 /// Sends one group's items. May return fewer results than there are items.
-async fn ask<Q: StateApi>(client: &PeerClient, group_id: &str, questions: Vec<Question<Q>>) -> Vec<Answer> {
-    let asked: Vec<(Uuid, i32)> = questions.iter().map(|(key, _)| (key.topic_id, key.partition)).collect();
+async fn ask<Q: StateApi>(client: &PeerClient, group_id: &str, items: Vec<PartitionItem<Q>>) -> Vec<Answer> {
+    let requested: Vec<(Uuid, i32)> = items.iter().map(|(key, _)| (key.topic_id, key.partition)).collect();
     // A topic may be listed more than once: results come back in request order.
-    let topics = questions.into_iter().map(|(key, partition)| (key.topic_id, vec![partition])).collect();
+    let topics = items.into_iter().map(|(key, partition)| (key.topic_id, vec![partition])).collect();
     match client.send(Q::VERSION, &Q::new(Str::from(group_id), topics)).await {
         Ok(response) => {
             let results = Q::results(response).into_iter();
             let results = results
                 .flat_map(|(topic_id, results)| results.into_iter().map(move |result| (topic_id, result)));
-            let is_meant = |(asked, (topic_id, result)): &((Uuid, i32), (Uuid, Q::Result))| {
-                *asked == (*topic_id, result.index())
+            let is_meant = |(requested, (topic_id, result)): &((Uuid, i32), (Uuid, Q::Result))| {
+                *requested == (*topic_id, result.index())
             };
-            asked
+            requested
                 .into_iter()
                 .zip(results)
                 .take_while(is_meant)
@@ -131,9 +132,9 @@ async fn ask<Q: StateApi>(client: &PeerClient, group_id: &str, questions: Vec<Qu
                 .collect()
         }
         Err(error) => {
-            tracing::info!(%error, partitions = asked.len(), "failed to reach a share coordinator");
+            tracing::info!(%error, partitions = requested.len(), "failed to reach a share coordinator");
             let error = ApiError::new(ErrorCode::NetworkException, error.to_string());
-            vec![Err(error); asked.len()]
+            vec![Err(error); requested.len()]
         }
     }
 }
@@ -148,7 +149,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
-    use crate::share_states::api::{AskedPartition as _, Said};
+    use crate::share_states::api::{PartitionRequest as _, StateReply};
     use crate::share_states::partitions::write_of;
     use network::peer::PeerOptions;
 
@@ -165,18 +166,18 @@ mod tests {
             stream.read_exact(&mut frame).await.ok()?;
             let prefix = RequestPrefix::peek(&frame)?;
             let (group_id, topics) = read_request_of::<Api>(frame.into()).unwrap().into_parts();
-            let said = |index| {
+            let reply = |index| {
                 let summary = StateSummary {
                     state_epoch: group_id.parse().unwrap(),
                     leader_epoch: LeaderEpoch(index),
                     start_offset: None,
                     delivery_complete_count: -1,
                 };
-                <Api as StateApi>::Result::of(index, Ok(Said::Summary(summary)))
+                <Api as StateApi>::Result::of(index, Ok(StateReply::Summary(summary)))
             };
             let results = topics.into_iter().map(|(topic_id, partitions)| {
-                let asked = partitions.iter().map(|partition| partition.index());
-                (topic_id, asked.filter(|index| *index != 9).map(said).collect())
+                let requested = partitions.iter().map(|partition| partition.index());
+                (topic_id, requested.filter(|index| *index != 9).map(reply).collect())
             });
             let response = Api::response(results.collect());
             let bytes = encode_response_of::<Api>(&response, Api::VERSION, prefix.correlation_id).unwrap();
@@ -185,22 +186,22 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn questions_of_many_groups_get_their_own_answers() {
+    async fn batched_requests_of_many_groups_get_their_own_results() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         tokio::spawn(coordinator(listener));
         let client = Arc::new(PeerClient::new(PeerOptions::new("127.0.0.1", port, "test")));
         let keys = [key("1", 5, 0), key("2", 5, 1), key("1", 6, 2), key("1", 5, 3), key("2", 6, 9)];
-        let asked = keys.map(|key| {
+        let requested = keys.map(|key| {
             let partition = protocol::messages::read_share_group_state_summary::PartitionData {
                 partition: key.partition,
                 ..Default::default()
             };
             (key, partition)
         });
-        let answers = send::<ReadShareGroupStateSummaryRequest>(client, asked.into()).await;
+        let answers = send::<ReadShareGroupStateSummaryRequest>(client, requested.into()).await;
         let epochs = answers.into_iter().map(|answer| match answer {
-            Ok(Said::Summary(summary)) => (summary.state_epoch, summary.leader_epoch.0),
+            Ok(StateReply::Summary(summary)) => (summary.state_epoch, summary.leader_epoch.0),
             Ok(other) => panic!("{other:?}"),
             Err(error) => (0, i32::from(error.code.code())),
         });
@@ -209,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_is_the_same_on_the_other_side() {
+    fn write_request_round_trips() {
         let write = WriteState {
             state_epoch: 3,
             leader_epoch: LeaderEpoch(4),

@@ -13,10 +13,10 @@ use node::clock;
 use remote::{RemoteEvent, RemoteSegment, SegmentFiles, SegmentState, epochs_between};
 use storage::log::SegmentToCopy;
 
-use super::{Failure, Leading, random_id};
+use super::{Failure, LeaderPass, random_id};
 use crate::key_of;
 
-impl Leading<'_> {
+impl LeaderPass<'_> {
     /// Copies all segments that are due.
     pub(super) async fn copy_all(&self) -> Result<(), Failure> {
         loop {
@@ -26,7 +26,7 @@ impl Leading<'_> {
             }
             // The semaphore is closed only when the broker stops, which ends this task. No file or producer
             // state is held while waiting.
-            let Ok(_place) = self.tiering.copying.acquire().await else { return Ok(()) };
+            let Ok(_permit) = self.tiering.copying.acquire().await else { return Ok(()) };
             let from = self.note_copied().await?;
             let (partition, epoch) = (Arc::clone(self.partition), self.epoch);
             let find = move || {
@@ -65,7 +65,7 @@ impl Leading<'_> {
         let counters = &self.tiering.counters;
         counters.copy_requests.add(1);
         self.check()?;
-        let copy = if let Some(id) = self.begun_before(&copy) {
+        let copy = if let Some(id) = self.unfinished_copy(&copy) {
             RemoteSegment { id, ..copy }
         } else {
             self.tiering.write(&self.node.config, &self.id, RemoteEvent::Segment(copy.clone())).await?;
@@ -86,12 +86,12 @@ impl Leading<'_> {
 
     /// Returns the id of an identical copy that this broker started but failed to finish. Without reusing it,
     /// a store that rejects all writes would add a permanent metadata record for every attempt.
-    fn begun_before(&self, copy: &RemoteSegment) -> Option<Uuid> {
-        self.tiering.known.with(key_of(self.partition), |known| {
+    fn unfinished_copy(&self, copy: &RemoteSegment) -> Option<Uuid> {
+        self.tiering.remote_state.with(key_of(self.partition), |remote_state| {
             let is_same = |begun: &RemoteSegment| {
                 *copy == RemoteSegment { id: copy.id, event_timestamp: copy.event_timestamp, ..begun.clone() }
             };
-            known.segments().iter().find(|begun| is_same(begun)).map(|begun| begun.id)
+            remote_state.segments().iter().find(|begun| is_same(begun)).map(|begun| begun.id)
         })
     }
 }

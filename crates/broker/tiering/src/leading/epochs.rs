@@ -10,10 +10,10 @@ use remote::SegmentState;
 use replication::PartitionOffsets;
 use storage::epoch_cache::EpochStart;
 
-use super::{Failure, Leading, View};
+use super::{Failure, LeaderPass, View};
 use crate::key_of;
 
-impl Leading<'_> {
+impl LeaderPass<'_> {
     /// Restores missing leader epochs of remote-only records from the last copied segment. Returns whether
     /// anything was restored.
     pub(super) async fn restore_epochs(&self, view: &View) -> Result<bool, Failure> {
@@ -31,7 +31,8 @@ impl Leading<'_> {
         let known_from =
             first.map_or(local_log_start_offset, |it| it.start_offset.min(local_log_start_offset));
         let before = Offset(known_from.0 - 1);
-        let mut copies = self.tiering.known.with(key_of(self.partition), |known| known.segments());
+        let mut copies =
+            self.tiering.remote_state.with(key_of(self.partition), |remote_state| remote_state.segments());
         copies.retain(|it| {
             it.state == SegmentState::CopyFinished
                 && (it.start_offset..=it.last_offset).contains(&before)

@@ -8,10 +8,10 @@ use node::clock;
 use remote::{RemoteLog, RemotePartition, Retention, SegmentState};
 use replication::PartitionOffsets;
 
-use super::{Failure, Leading, View};
+use super::{Failure, LeaderPass, View};
 use crate::{key_of, log_start};
 
-impl Leading<'_> {
+impl LeaderPass<'_> {
     /// Deletes the segments made obsolete by `retention.*` or DeleteRecords.
     pub(super) async fn delete_expired(&self, view: &View) -> Result<(), Failure> {
         let log = self.remote_log(&view.epochs);
@@ -56,7 +56,8 @@ impl Leading<'_> {
             return Ok(());
         }
         // Advance only over recorded deletions: further copies may exist whose metadata was lost.
-        let deleted_up_to = self.tiering.known.with(key_of(self.partition), RemotePartition::deleted_up_to);
+        let deleted_up_to =
+            self.tiering.remote_state.with(key_of(self.partition), RemotePartition::deleted_up_to);
         let start = first.min(deleted_up_to);
         if from < start && !self.has_copies_between(from, start) {
             self.raise_start(start).await?;
@@ -70,8 +71,9 @@ impl Leading<'_> {
 
     /// Returns whether any known copy overlaps the range, even one from a divergent history.
     fn has_copies_between(&self, from: Offset, to: Offset) -> bool {
-        self.tiering.known.with(key_of(self.partition), |known| {
-            let copies = known.segments().into_iter().filter(|it| it.state == SegmentState::CopyFinished);
+        self.tiering.remote_state.with(key_of(self.partition), |remote_state| {
+            let copies =
+                remote_state.segments().into_iter().filter(|it| it.state == SegmentState::CopyFinished);
             copies.into_iter().any(|it| it.start_offset < to && it.end_offset() > from)
         })
     }

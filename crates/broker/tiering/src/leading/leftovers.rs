@@ -6,10 +6,10 @@ use node::clock;
 use remote::{RemoteLog, RemoteSegment, SegmentState};
 use replication::PartitionOffsets;
 
-use super::{Failure, Leading, View, copied_up_to};
+use super::{Failure, LeaderPass, View, copied_up_to};
 use crate::{key_of, ms_ago};
 
-impl Leading<'_> {
+impl LeaderPass<'_> {
     /// Deletes the remains of interrupted copies and deletions, and duplicates of another leader's copies.
     pub(super) async fn delete_leftovers(&self, view: &View) -> Result<(), Failure> {
         let (image, now) = (self.node.image(), clock::now());
@@ -17,7 +17,7 @@ impl Leading<'_> {
             let writer = segment.broker_id;
             writer == self.node.node_id
                 || !image.broker(writer).is_some_and(|node| node.is_active())
-                || ms_ago(now, segment.event_timestamp) > self.tiering.of_others_ms
+                || ms_ago(now, segment.event_timestamp) > self.tiering.foreign_copy_grace_ms
         };
         let log = self.remote_log(&view.epochs);
         // A copy that looks unfinished may be the only one: its CopyFinished record may have been lost after
@@ -25,7 +25,7 @@ impl Leading<'_> {
         let can_spare = |segment: &RemoteSegment| {
             segment.state != SegmentState::CopyStarted
                 || segment.start_offset >= view.offsets.local_log_start_offset
-                || is_elsewhere(segment, &log, view.offsets)
+                || is_covered_by_other_copies(segment, &log, view.offsets)
         };
         // This broker's unfinished copy of the next segment is kept, because it is retried under the same id.
         let next = copied_up_to(&log, view.offsets.local_log_start_offset, |_| true);
@@ -35,11 +35,12 @@ impl Leading<'_> {
                 && segment.broker_id == self.node.node_id
                 && (segment.start_offset..=segment.last_offset).contains(&next)
         };
-        let leftovers = self.tiering.known.with(key_of(self.partition), |known| {
-            let mut found = known.unfinished(|_| false);
+        let leftovers = self.tiering.remote_state.with(key_of(self.partition), |remote_state| {
+            let mut found = remote_state.unfinished(|_| false);
             found.retain(|segment| can_spare(segment) && !is_next(segment));
-            let superseded = known.superseded(&log, &view.epochs).into_iter();
-            found.extend(superseded.filter(|segment| is_elsewhere(segment, &log, view.offsets)));
+            let superseded = remote_state.superseded(&log, &view.epochs).into_iter();
+            found
+                .extend(superseded.filter(|segment| is_covered_by_other_copies(segment, &log, view.offsets)));
             found.retain(|segment| is_abandoned(segment));
             found
         });
@@ -56,8 +57,10 @@ impl Leading<'_> {
     pub(super) async fn delete(&self, segments: &[Arc<RemoteSegment>]) -> Result<(), Failure> {
         for segment in segments {
             self.check()?;
-            let is_as_it_was = self.tiering.known.with(key_of(self.partition), |known| {
-                known.segment(segment.id).is_some_and(|known| known.state == segment.state)
+            let is_as_it_was = self.tiering.remote_state.with(key_of(self.partition), |remote_state| {
+                remote_state
+                    .segment(segment.id)
+                    .is_some_and(|remote_state| remote_state.state == segment.state)
             });
             if is_as_it_was {
                 self.tiering.delete(&self.node, &self.id, std::slice::from_ref(segment)).await?;
@@ -69,7 +72,7 @@ impl Leading<'_> {
 
 /// Returns whether other copies hold all records of a segment. This leader's local log does not count,
 /// because it may have lost records that were copied.
-fn is_elsewhere(segment: &RemoteSegment, log: &RemoteLog, offsets: PartitionOffsets) -> bool {
+fn is_covered_by_other_copies(segment: &RemoteSegment, log: &RemoteLog, offsets: PartitionOffsets) -> bool {
     let mut at = segment.start_offset.max(offsets.log_start_offset);
     while at < segment.end_offset() {
         let Some(piece) = log.holding(at) else { return false };

@@ -13,11 +13,11 @@ use tokio::time::Instant;
 
 use super::{count_of, leader_of};
 use crate::Tiering;
-use crate::asked_together::Ends;
+use crate::end_offset_batcher::Ends;
 use crate::position::Replayed;
 
 /// Timeout for reaching the end of the topic.
-const CATCH_UP_MAX: Duration = Duration::from_secs(60);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Tiering {
     /// Waits until all records written so far about the partition have been replayed here.
@@ -29,8 +29,8 @@ impl Tiering {
         let index = id.metadata_partition(count_of(topic));
         self.position.follow(index);
         let (leader, epoch) = leader_of(topic, index);
-        let end = self.asked_together.end(leader, index, |indexes| ends(node, topic, indexes)).await?;
-        self.position.reached(index, (end, epoch), Instant::now() + CATCH_UP_MAX).await
+        let end = self.end_offset_batcher.end(leader, index, |indexes| ends(node, topic, indexes)).await?;
+        self.position.reached(index, (end, epoch), Instant::now() + CATCH_UP_TIMEOUT).await
     }
 
     /// Like [`Tiering::catch_up`], for several partitions of the metadata topic.
@@ -41,7 +41,7 @@ impl Tiering {
         indexes: &BTreeSet<i32>,
     ) -> BTreeMap<i32, Result<Replayed, ApiError>> {
         let ends = ends(node, topic, indexes.clone()).await;
-        let deadline = Instant::now() + CATCH_UP_MAX;
+        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
         let mut caught_up = BTreeMap::new();
         for (index, end) in ends {
             let replayed = match end {

@@ -37,6 +37,6 @@ fn respond(version: i16, outcome: Outcome) -> AddOffsetsToTxnResponse {
         Ok(TxnResponse::AddPartitions(error)) | Err(error) => error,
         Ok(other) => replies::unexpected(&other),
     };
-    let error: ErrorCode = replies::known_to(version, PRODUCER_FENCED_SINCE, error);
+    let error: ErrorCode = replies::error_for_version(version, PRODUCER_FENCED_SINCE, error);
     AddOffsetsToTxnResponse { error_code: error.code(), ..AddOffsetsToTxnResponse::default() }
 }

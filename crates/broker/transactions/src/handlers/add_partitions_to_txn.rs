@@ -97,16 +97,16 @@ async fn ask(
         Ok(TxnResponse::AddPartitions(error)) | Err(error) => error,
         Ok(other) => replies::unexpected(&other),
     };
-    vec![replies::known_to(version, PRODUCER_FENCED_SINCE, error); count]
+    vec![replies::error_for_version(version, PRODUCER_FENCED_SINCE, error); count]
 }
 
 fn partitions(topics: &[AddPartitionsToTxnTopic]) -> Vec<TopicPartition> {
-    let of_topic = |topic: &AddPartitionsToTxnTopic| {
+    let for_topic = |topic: &AddPartitionsToTxnTopic| {
         let name: Arc<str> = Arc::from(truncate_topic_name(&topic.name));
         let ids = topic.partitions.iter().map(|&index| TopicPartition::new(Arc::clone(&name), index));
         ids.collect::<Vec<_>>()
     };
-    topics.iter().flat_map(of_topic).collect()
+    topics.iter().flat_map(for_topic).collect()
 }
 
 fn exists(image: &MetadataImage, id: &TopicPartition) -> bool {
@@ -119,9 +119,9 @@ fn results(
     codes: Vec<ErrorCode>,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
     let mut codes = codes.into_iter();
-    let of_topic = |topic: AddPartitionsToTxnTopic| {
-        let of_partitions = topic.partitions.iter().zip(codes.by_ref());
-        let results_by_partition = of_partitions
+    let for_topic = |topic: AddPartitionsToTxnTopic| {
+        let partition_codes = topic.partitions.iter().zip(codes.by_ref());
+        let results_by_partition = partition_codes
             .map(|(&partition_index, code)| AddPartitionsToTxnPartitionResult {
                 partition_index,
                 partition_error_code: code.code(),
@@ -131,5 +131,5 @@ fn results(
         let unknown_tags = UnknownTags::default();
         AddPartitionsToTxnTopicResult { name: topic.name, results_by_partition, unknown_tags }
     };
-    topics.into_iter().map(of_topic).collect()
+    topics.into_iter().map(for_topic).collect()
 }

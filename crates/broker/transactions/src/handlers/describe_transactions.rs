@@ -38,13 +38,15 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
         let outcomes = join_all(submitted.into_iter().map(|submitted| submitted.outcome(timeout_ms))).await;
         let states = request.transactional_ids.into_iter().zip(outcomes);
         DescribeTransactionsResponse {
-            transaction_states: states.map(|(id, outcome)| seen_by(&client, state(id, outcome))).collect(),
+            transaction_states: states
+                .map(|(id, outcome)| filter_visible(&client, state(id, outcome)))
+                .collect(),
             ..DescribeTransactionsResponse::default()
         }
     }))
 }
 
-fn seen_by(client: &Context, mut state: TransactionState) -> TransactionState {
+fn filter_visible(client: &Context, mut state: TransactionState) -> TransactionState {
     state.topics.retain(|topic| client.may(ResourceType::Topic, &topic.topic));
     state
 }

@@ -40,7 +40,7 @@ fn respond(version: i16, outcome: Outcome) -> EndTxnResponse {
         Ok(TxnResponse::EndTransaction(Err(error))) | Err(error) => error,
         Ok(other) => replies::unexpected(&other),
     };
-    let error_code = replies::known_to(version, PRODUCER_FENCED_SINCE, error).code();
+    let error_code = replies::error_for_version(version, PRODUCER_FENCED_SINCE, error).code();
     EndTxnResponse { error_code, ..EndTxnResponse::default() }
 }
 
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn old_clients_do_not_hear_of_fences() {
+    fn old_clients_do_not_receive_producer_fenced() {
         let code = |version| {
             respond(version, Ok(TxnResponse::EndTransaction(Err(ErrorCode::ProducerFenced)))).error_code
         };

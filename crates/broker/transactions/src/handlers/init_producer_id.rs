@@ -60,7 +60,7 @@ fn respond(version: i16, outcome: Outcome) -> InitProducerIdResponse {
         Ok(TxnResponse::InitProducerId(Err(error))) | Err(error) => error,
         Ok(other) => replies::unexpected(&other),
     };
-    refused(replies::known_to(version, PRODUCER_FENCED_SINCE, error))
+    refused(replies::error_for_version(version, PRODUCER_FENCED_SINCE, error))
 }
 
 fn granted((ProducerId(producer_id), ProducerEpoch(producer_epoch)): Producer) -> InitProducerIdResponse {

@@ -59,7 +59,7 @@ fn is_out_of_ids(outcome: &Outcome) -> bool {
 }
 
 /// Replaces PRODUCER_FENCED for versions before `since`, which do not know it.
-pub(super) fn known_to(version: i16, since: i16, error: ErrorCode) -> ErrorCode {
+pub(super) fn error_for_version(version: i16, since: i16, error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced if version < since => ErrorCode::InvalidProducerEpoch,
         other => other,

@@ -42,7 +42,7 @@ const TOPIC_IDS_SINCE: i16 = 6;
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: TxnOffsetCommitRequest = context.decode(input)?;
     let image = context.node.image();
-    let mut answers = Answers::default();
+    let mut answers = ResponseBuilder::default();
     let mut partitions = Vec::new();
     for topic in &request.topics {
         let known =
@@ -74,11 +74,12 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     if partitions.is_empty() {
         return Ok(context.reply(&answers.response()));
     }
-    let asked: Vec<_> = partitions.iter().map(|it| ((it.topic.clone(), it.topic_id), it.partition)).collect();
+    let requested: Vec<_> =
+        partitions.iter().map(|it| ((it.topic.clone(), it.topic_id), it.partition)).collect();
     let api_version = context.api_version;
     let respond = move |outcome: Outcome| {
-        let errors = errors(outcome, asked.len(), api_version);
-        for ((topic, partition), error) in asked.into_iter().zip(errors) {
+        let errors = errors(outcome, requested.len(), api_version);
+        for ((topic, partition), error) in requested.into_iter().zip(errors) {
             answers.add(topic, [partition], error);
         }
         answers.response()
@@ -185,11 +186,11 @@ fn errors(outcome: Outcome, count: usize, api_version: i16) -> Vec<ErrorCode> {
 
 /// The response under construction. Topics are ordered by their first result.
 #[derive(Debug, Default)]
-struct Answers {
+struct ResponseBuilder {
     topics: IndexMap<(Str, Uuid), Vec<TxnOffsetCommitResponsePartition>>,
 }
 
-impl Answers {
+impl ResponseBuilder {
     fn add(&mut self, topic: (Str, Uuid), indexes: impl IntoIterator<Item = i32>, error: ErrorCode) {
         let result = |partition_index| TxnOffsetCommitResponsePartition {
             partition_index,

@@ -54,8 +54,8 @@ fn append(service: &Transactions, marker: WritableTxnMarker) -> (i64, Vec<Topic>
         marker: EndTxnMarker { marker: outcome, coordinator_epoch: marker.coordinator_epoch },
         transaction_version: i16::from(marker.transaction_version),
     };
-    let asked = marker.topics.into_iter().filter(|topic| !topic.partition_indexes.is_empty());
-    let topics = asked.map(|topic| {
+    let requested = marker.topics.into_iter().filter(|topic| !topic.partition_indexes.is_empty());
+    let topics = requested.map(|topic| {
         let name = truncate_topic_name(&topic.name);
         let append = |index: i32| {
             let id = TopicPartition::new(name, index);

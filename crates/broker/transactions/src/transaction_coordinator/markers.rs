@@ -29,7 +29,7 @@ const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// In effect no timeout. A decision may wait for replication for as long as leadership lasts, and must not be
 /// acted on before then.
-const FOR_EVER_MS: u64 = 1 << 40;
+const NO_TIMEOUT_MS: u64 = 1 << 40;
 
 /// Partitions whose shards are loaded but have no marker task yet.
 #[derive(Debug, Default)]
@@ -59,30 +59,30 @@ impl TransactionCoordinator {
 
     /// Collects one shard's decided transactions until leadership is lost.
     async fn run_partition(self: Arc<Self>, partition: i32, service: Arc<Transactions>) {
-        let over = CancellationToken::new();
-        let _at_the_end = over.clone().drop_guard();
+        let leadership_lost = CancellationToken::new();
+        let _at_the_end = leadership_lost.clone().drop_guard();
         loop {
-            let asked = self.runtime.submit(partition, clock::read(), TxnRequest::NextMarkers);
+            let requested = self.runtime.submit(partition, clock::read(), TxnRequest::NextMarkers);
             // Only the shard itself can say that it is gone; a new load is heard of by itself. An error that comes later may be one
             // of a write, and the shard goes on.
             let is_gone = |error: &ErrorCode| {
                 matches!(error, ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress)
             };
-            if matches!(&asked, Submitted::Done(Err(error)) if is_gone(error)) {
+            if matches!(&requested, Submitted::Done(Err(error)) if is_gone(error)) {
                 return;
             }
-            match asked.outcome(FOR_EVER_MS).await {
+            match requested.outcome(NO_TIMEOUT_MS).await {
                 // Another task has taken over.
                 Ok(TxnResponse::NextMarkers(all)) if all.is_empty() => return,
                 Ok(TxnResponse::NextMarkers(all)) => {
                     for markers in all {
-                        let ending = Ending {
+                        let marker_writer = MarkerWriter {
                             coordinator: Arc::clone(&self),
                             service: Arc::clone(&service),
                             partition,
-                            over: over.clone(),
+                            leadership_lost: leadership_lost.clone(),
                         };
-                        task::spawn(ending.run(markers));
+                        task::spawn(marker_writer.run(markers));
                     }
                 }
                 Ok(other) => {
@@ -98,29 +98,29 @@ impl TransactionCoordinator {
 
 /// A transaction whose markers are being written.
 #[derive(Debug)]
-struct Ending {
+struct MarkerWriter {
     coordinator: Arc<TransactionCoordinator>,
     service: Arc<Transactions>,
     /// Partition of `__transaction_state`.
     partition: i32,
     /// Cancelled when leadership is lost.
-    over: CancellationToken,
+    leadership_lost: CancellationToken,
 }
 
 /// The result of writing a marker to one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Outcome {
     Done,
-    Again,
+    Retry,
     /// Another coordinator has taken over.
     Fenced,
 }
 
-impl Ending {
+impl MarkerWriter {
     async fn run(self, markers: Markers) {
-        let over = self.over.clone();
+        let leadership_lost = self.leadership_lost.clone();
         tokio::select! {
-            () = over.cancelled() => {}
+            () = leadership_lost.cancelled() => {}
             () = self.end(markers) => {}
         }
     }
@@ -146,15 +146,15 @@ impl Ending {
                 return;
             }
             let mut outcomes = outcomes.into_iter();
-            left.retain(|_| outcomes.next() == Some(Outcome::Again));
+            left.retain(|_| outcomes.next() == Some(Outcome::Retry));
             if !left.is_empty() {
                 self.wait(&mut backoff).await;
             }
         }
         loop {
             let written = TxnRequest::MarkersWritten(markers.id.clone());
-            let told = self.coordinator.runtime.submit(self.partition, clock::read(), written);
-            match told {
+            let submitted = self.coordinator.runtime.submit(self.partition, clock::read(), written);
+            match submitted {
                 // No need to wait for the commit: if the record is lost, the markers are written again.
                 Submitted::Done(Ok(_)) | Submitted::Later(_) => return,
                 // The disk may be full, for example. Losing leadership cancels this loop.
@@ -171,39 +171,39 @@ impl Ending {
     /// Makes one attempt to write the markers, and returns one outcome per partition.
     async fn write(&self, partitions: &[TopicPartition], end: TransactionEnd) -> Vec<Outcome> {
         let image = self.service.node.image();
-        let mut outcomes = vec![Outcome::Again; partitions.len()];
+        let mut outcomes = vec![Outcome::Retry; partitions.len()];
         let mut appended = Vec::new();
-        let mut elsewhere: BTreeMap<BrokerId, Vec<usize>> = BTreeMap::new();
-        for (place, id) in partitions.iter().enumerate() {
+        let mut by_leader: BTreeMap<BrokerId, Vec<usize>> = BTreeMap::new();
+        for (position, id) in partitions.iter().enumerate() {
             let partition = image.topic(&id.topic).and_then(|topic| topic.partition(id.partition));
             let Some(partition) = partition else {
                 // The partition was deleted, so no reader can see the transaction there.
-                outcomes[place] = Outcome::Done;
+                outcomes[position] = Outcome::Done;
                 continue;
             };
             match partition.leader {
                 None => {}
                 Some(leader) if leader == self.service.node.node_id => {
                     match self.service.append_marker(id, end) {
-                        Ok(marker) => appended.push((place, marker)),
-                        Err(error) => outcomes[place] = outcome(id, error),
+                        Ok(marker) => appended.push((position, marker)),
+                        Err(error) => outcomes[position] = outcome(id, error),
                     }
                 }
-                Some(leader) => elsewhere.entry(leader).or_default().push(place),
+                Some(leader) => by_leader.entry(leader).or_default().push(position),
             }
         }
         let deadline = Instant::now() + Duration::from_millis(self.coordinator.commit_timeout_ms);
-        let here = appended.into_iter().map(|(place, marker)| async move {
-            (place, marker.committed(deadline).await.err().unwrap_or(ErrorCode::None))
+        let here = appended.into_iter().map(|(position, marker)| async move {
+            (position, marker.committed(deadline).await.err().unwrap_or(ErrorCode::None))
         });
-        let elsewhere = elsewhere.into_iter().map(|(leader, places)| {
-            let ids = places.iter().map(|&place| partitions[place].clone()).collect();
+        let by_leader = by_leader.into_iter().map(|(leader, positions)| {
+            let ids = positions.iter().map(|&position| partitions[position].clone()).collect();
             let written = self.coordinator.remote.write_markers(&image, leader, end, ids);
-            async move { places.into_iter().zip(written.await).collect::<Vec<_>>() }
+            async move { positions.into_iter().zip(written.await).collect::<Vec<_>>() }
         });
-        let (here, elsewhere) = join(join_all(here), join_all(elsewhere)).await;
-        for (place, code) in here.into_iter().chain(elsewhere.into_iter().flatten()) {
-            outcomes[place] = outcome(&partitions[place], code);
+        let (here, by_leader) = join(join_all(here), join_all(by_leader)).await;
+        for (position, code) in here.into_iter().chain(by_leader.into_iter().flatten()) {
+            outcomes[position] = outcome(&partitions[position], code);
         }
         outcomes
     }
@@ -218,6 +218,6 @@ fn outcome(id: &TopicPartition, error: ErrorCode) -> Outcome {
             tracing::warn!(partition = %id, "transaction marker fenced by a newer producer epoch");
             Outcome::Done
         }
-        _ => Outcome::Again,
+        _ => Outcome::Retry,
     }
 }

@@ -11,7 +11,7 @@ use coordinator::txn::Producer;
 use metadata::MetadataImage;
 use model::{BrokerId, ErrorCode, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker};
 use network::peer::{PeerClient, PeerPool, PeerSecurity};
-use node::request_batcher::Gathered;
+use node::request_batcher::RequestBatcher;
 use parking_lot::Mutex;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult,
@@ -31,7 +31,7 @@ const ADD_VERSION: i16 = 5;
 
 /// One error code per requested partition.
 type Codes = Vec<ErrorCode>;
-type ByKey<Key, Item> = Mutex<HashMap<Key, Arc<Gathered<Item, Codes>>>>;
+type ByKey<Key, Item> = Mutex<HashMap<Key, Arc<RequestBatcher<Item, Codes>>>>;
 
 /// Connections to other brokers, and the request batchers for them.
 #[derive(Debug)]
@@ -41,12 +41,12 @@ pub(super) struct Remote {
     coordinator_clients: PeerPool,
     markers: ByKey<BrokerId, (TransactionEnd, Vec<TopicPartition>)>,
     /// Keyed by broker and by whether partitions are added.
-    questions: ByKey<(BrokerId, bool), Question>,
+    verify_batchers: ByKey<(BrokerId, bool), VerifyRequest>,
 }
 
 /// A request to verify that partitions are part of a transaction, or to add them.
 #[derive(Clone, Debug)]
-pub(super) struct Question {
+pub(super) struct VerifyRequest {
     pub(super) transactional_id: Str,
     pub(super) producer: Producer,
     pub(super) partitions: Vec<TopicPartition>,
@@ -63,7 +63,7 @@ impl Remote {
             marker_clients: pool("transaction-markers"),
             coordinator_clients: pool("transaction-partitions"),
             markers: Mutex::default(),
-            questions: Mutex::default(),
+            verify_batchers: Mutex::default(),
         }
     }
 
@@ -78,7 +78,7 @@ impl Remote {
         let unreachable = vec![ErrorCode::NetworkException; partitions.len()];
         let Some(client) = self.marker_clients.broker(image, leader) else { return unreachable };
         let send = move |batch| write_markers(Arc::clone(&client), batch);
-        gathered(&self.markers, leader).ask((end, partitions), send).await.unwrap_or(unreachable)
+        batcher(&self.markers, leader).ask((end, partitions), send).await.unwrap_or(unreachable)
     }
 
     /// Sends the request to the broker that coordinates the transactional id.
@@ -87,16 +87,19 @@ impl Remote {
         image: &MetadataImage,
         coordinator: BrokerId,
         adds: bool,
-        question: Question,
+        verify_request: VerifyRequest,
     ) -> Codes {
-        let unreachable = vec![ErrorCode::NetworkException; question.partitions.len()];
+        let unreachable = vec![ErrorCode::NetworkException; verify_request.partitions.len()];
         let Some(client) = self.coordinator_clients.broker(image, coordinator) else { return unreachable };
         let send = move |batch| ask(Arc::clone(&client), adds, batch);
-        gathered(&self.questions, (coordinator, adds)).ask(question, send).await.unwrap_or(unreachable)
+        batcher(&self.verify_batchers, (coordinator, adds))
+            .ask(verify_request, send)
+            .await
+            .unwrap_or(unreachable)
     }
 }
 
-fn gathered<Key: Eq + Hash, Item>(by_key: &ByKey<Key, Item>, key: Key) -> Arc<Gathered<Item, Codes>> {
+fn batcher<Key: Eq + Hash, Item>(by_key: &ByKey<Key, Item>, key: Key) -> Arc<RequestBatcher<Item, Codes>> {
     Arc::clone(by_key.lock().entry(key).or_default())
 }
 
@@ -152,20 +155,20 @@ fn marker_codes(
     partitions.iter().map(|id| code(id).unwrap_or(ErrorCode::NetworkException)).collect()
 }
 
-async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<Question>) -> Vec<Codes> {
-    let transaction = |question: &Question| {
-        let (ProducerId(producer_id), ProducerEpoch(producer_epoch)) = question.producer;
+async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<VerifyRequest>) -> Vec<Codes> {
+    let transaction = |verify_request: &VerifyRequest| {
+        let (ProducerId(producer_id), ProducerEpoch(producer_epoch)) = verify_request.producer;
         let topic = |(name, partitions)| AddPartitionsToTxnTopic {
             name,
             partitions,
             unknown_tags: UnknownTags::default(),
         };
         AddPartitionsToTxnTransaction {
-            transactional_id: question.transactional_id.clone(),
+            transactional_id: verify_request.transactional_id.clone(),
             producer_id,
             producer_epoch,
             verify_only: !adds,
-            topics: by_topic(&question.partitions).into_iter().map(topic).collect(),
+            topics: by_topic(&verify_request.partitions).into_iter().map(topic).collect(),
             unknown_tags: UnknownTags::default(),
         }
     };
@@ -185,15 +188,16 @@ async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<Question>) -> Vec<C
     let otherwise = if error == ErrorCode::None { ErrorCode::NetworkException } else { error };
     // The results are in request order.
     let mut results = results.into_iter();
-    let codes = |question: &Question| {
-        let result = results.next().filter(|result| result.transactional_id == question.transactional_id);
+    let codes = |verify_request: &VerifyRequest| {
+        let result =
+            results.next().filter(|result| result.transactional_id == verify_request.transactional_id);
         let topics = result.map(|result| result.topic_results).unwrap_or_default();
-        question.partitions.iter().map(|id| question_code(&topics, id).unwrap_or(otherwise)).collect()
+        verify_request.partitions.iter().map(|id| verify_code(&topics, id).unwrap_or(otherwise)).collect()
     };
     batch.iter().map(codes).collect()
 }
 
-fn question_code(topics: &[AddPartitionsToTxnTopicResult], id: &TopicPartition) -> Option<ErrorCode> {
+fn verify_code(topics: &[AddPartitionsToTxnTopicResult], id: &TopicPartition) -> Option<ErrorCode> {
     let topic = topics.iter().find(|topic| *topic.name == *id.topic)?;
     let partition = topic.results_by_partition.iter().find(|of| of.partition_index == id.partition)?;
     Some(ErrorCode::from_code(partition.partition_error_code))

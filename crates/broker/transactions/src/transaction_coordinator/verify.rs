@@ -8,7 +8,7 @@ use node::topics::TRANSACTION_STATE;
 use protocol::Str;
 
 use super::TransactionCoordinator;
-use super::remote::Question;
+use super::remote::VerifyRequest;
 
 impl TransactionCoordinator {
     /// Verifies that the partitions are part of the transaction or, with `adds`, adds them. Returns the
@@ -27,9 +27,9 @@ impl TransactionCoordinator {
             return vec![ErrorCode::CoordinatorNotAvailable; count];
         };
         let transactional_id = transactional_id.clone();
-        if coordinator != self.places.node_id {
-            let question = Question { transactional_id, producer, partitions };
-            return self.remote.ask(image, coordinator, adds, question).await;
+        if coordinator != self.shard_loader.node_id {
+            let verify_request = VerifyRequest { transactional_id, producer, partitions };
+            return self.remote.ask(image, coordinator, adds, verify_request).await;
         }
         let request = if adds {
             let (transactional_id, client_version) = (transactional_id.clone(), TransactionVersion::V2);

@@ -26,7 +26,7 @@ pub(super) async fn answer(
     }
     for topic in &request.topics {
         let mut result = CreatableTopicResult { name: topic.name.clone(), ..CreatableTopicResult::default() };
-        match bring_back(context, topic, request.validate_only).await {
+        match restore(context, topic, request.validate_only).await {
             Ok(id) => (result.topic_id, result.error_message) = (id, None),
             Err(error) => {
                 result.error_code = error.code.code();
@@ -55,7 +55,7 @@ fn list(context: &RequestContext) -> DeletedTopics {
     DeletedTopics { topics, ..DeletedTopics::default() }
 }
 
-async fn bring_back(
+async fn restore(
     context: &RequestContext,
     topic: &CreatableTopic,
     validate_only: bool,

@@ -8,7 +8,7 @@ use replication::{FetchIsolation, Partition, PartitionError, PartitionRead, Read
 use storage::AbortedTxn;
 use storage::log::LogSlice;
 
-use crate::fetch_session::{FetchOutcome, FetchWish};
+use crate::fetch_session::{FetchOutcome, FetchParams};
 
 #[derive(Clone, Copy)]
 pub(super) struct Limits {
@@ -20,25 +20,25 @@ pub(super) struct Limits {
     pub(super) may_follow: bool,
 }
 
-pub(super) enum Found {
+pub(super) enum ReadOutcome {
     Read(PartitionRead),
     Failed { error: ErrorCode, leader: LeaderIdAndEpoch, log_start_offset: Offset },
 }
 
 pub(super) fn read_one(
     partition: &Partition,
-    wish: FetchWish,
+    params: FetchParams,
     (left, is_first): (usize, bool),
     limits: Limits,
     now: Millis,
-) -> Found {
+) -> ReadOutcome {
     let request = ReadRequest {
-        offset: wish.fetch_offset,
-        max_bytes: usize::try_from(wish.max_bytes).unwrap_or(0).min(left),
+        offset: params.fetch_offset,
+        max_bytes: usize::try_from(params.max_bytes).unwrap_or(0).min(left),
         min_one_batch: is_first,
         isolation: limits.isolation,
-        current_leader_epoch: epoch(wish.current_leader_epoch),
-        last_fetched_epoch: epoch(wish.last_fetched_epoch),
+        current_leader_epoch: epoch(params.current_leader_epoch),
+        last_fetched_epoch: epoch(params.last_fetched_epoch),
     };
     let read = match limits.replica {
         None if limits.may_follow => partition.read_local(request, now),
@@ -47,19 +47,19 @@ pub(super) fn read_one(
             let replica = ReplicaState {
                 id,
                 broker_epoch,
-                log_start_offset: wish.log_start_offset,
-                durable_end: wish.durable_end,
+                log_start_offset: params.log_start_offset,
+                durable_end: params.durable_end,
             };
             partition.read_for_replica(replica, request, now)
         }
     };
     match read {
-        Ok(read) => Found::Read(read),
+        Ok(read) => ReadOutcome::Read(read),
         Err(error) => {
-            let mut failed = Found::failed(error.error_code());
+            let mut failed = ReadOutcome::failed(error.error_code());
             if let (Some(_), PartitionError::OffsetOutOfRange { log_start_offset: start, .. }) =
                 (limits.replica, &error)
-                && let Found::Failed { log_start_offset, .. } = &mut failed
+                && let ReadOutcome::Failed { log_start_offset, .. } = &mut failed
             {
                 // Tell the follower where to restart its log.
                 *log_start_offset = *start;
@@ -69,7 +69,7 @@ pub(super) fn read_one(
                 PartitionError::FencedLeaderEpoch { .. } => Some(partition.leader()),
                 _ => None,
             };
-            if let (Found::Failed { leader, .. }, Some((id, epoch))) = (&mut failed, current) {
+            if let (ReadOutcome::Failed { leader, .. }, Some((id, epoch))) = (&mut failed, current) {
                 leader.leader_id = id.map_or(-1, |id| id.0);
                 leader.leader_epoch = epoch.0;
             }
@@ -83,7 +83,7 @@ fn epoch(number: i32) -> LeaderEpoch {
     if number < 0 { LeaderEpoch::NONE } else { LeaderEpoch(number) }
 }
 
-impl Found {
+impl ReadOutcome {
     pub(super) fn failed(error: ErrorCode) -> Self {
         Self::Failed { error, leader: LeaderIdAndEpoch::default(), log_start_offset: Offset::NONE }
     }
@@ -113,7 +113,7 @@ impl Found {
         let read = match self {
             Self::Read(read) => read,
             Self::Failed { error, leader, log_start_offset } => {
-                let was_not_asked = matches!(
+                let was_not_requested = matches!(
                     error,
                     ErrorCode::TopicAuthorizationFailed
                         | ErrorCode::UnknownTopicOrPartition
@@ -127,7 +127,7 @@ impl Found {
                     log_start_offset: log_start_offset.0,
                     current_leader: leader,
                     // As in Kafka: null if the log was accessed, empty if it was not.
-                    aborted_transactions: was_not_asked.then(Vec::new),
+                    aborted_transactions: was_not_requested.then(Vec::new),
                     records: Records::Bytes(Bytes::new()),
                     ..PartitionData::default()
                 };

@@ -21,10 +21,10 @@ const ABORTABLE_ERROR_SINCE: i16 = 11;
 const IMPLICIT_ADD_SINCE: i16 = 12;
 
 /// A partition as the request names it.
-pub(super) type Place = (Str, Uuid, i32);
+pub(super) type PartitionRef = (Str, Uuid, i32);
 
 /// The partitions that failed verification.
-pub(super) type Refused = HashMap<Place, Refusal>;
+pub(super) type Refused = HashMap<PartitionRef, Refusal>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Refusal {
@@ -36,7 +36,7 @@ pub(super) struct Refusal {
 pub(super) struct ToVerify {
     verification: Verification,
     /// In the order of the verification's partitions.
-    places: Vec<Place>,
+    partition_refs: Vec<PartitionRef>,
 }
 
 /// Returns the header of the first batch, if it is transactional. The batch is validated later.
@@ -94,10 +94,10 @@ impl ToVerify {
                         support,
                         partitions: Vec::new(),
                     },
-                    places: Vec::new(),
+                    partition_refs: Vec::new(),
                 });
                 to_verify.verification.partitions.push(unverified);
-                to_verify.places.push((topic.name.clone(), topic.topic_id, data.index));
+                to_verify.partition_refs.push((topic.name.clone(), topic.topic_id, data.index));
             }
         }
         found
@@ -117,8 +117,8 @@ impl ToVerify {
             sleep(ms(keys::ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MS)).await;
             codes = service.transactions.verify(&self.verification).await;
         }
-        let refused = self.places.into_iter().zip(codes).filter(|(_, code)| *code != ErrorCode::None);
-        refused.map(|(place, code)| (place, refusal(code, support))).collect()
+        let refused = self.partition_refs.into_iter().zip(codes).filter(|(_, code)| *code != ErrorCode::None);
+        refused.map(|(partition_ref, code)| (partition_ref, refusal(code, support))).collect()
     }
 }
 
@@ -152,13 +152,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_old_producer_is_told_of_a_coordinators_troubles_as_of_missing_replicas() {
-        let told = |code, support| refusal(code, support).error;
+    fn coordinator_errors_reach_old_producers_as_not_enough_replicas() {
+        let client_error = |code, support| refusal(code, support).error;
         let (old, new) = (TransactionSupport::Default, TransactionSupport::ImplicitAdd);
-        assert_eq!(told(ErrorCode::NotCoordinator, new), ErrorCode::NotEnoughReplicas);
-        assert_eq!(told(ErrorCode::ConcurrentTransactions, old), ErrorCode::NotEnoughReplicas);
-        assert_eq!(told(ErrorCode::ConcurrentTransactions, new), ErrorCode::ConcurrentTransactions);
-        assert_eq!(told(ErrorCode::InvalidProducerEpoch, old), ErrorCode::InvalidProducerEpoch);
+        assert_eq!(client_error(ErrorCode::NotCoordinator, new), ErrorCode::NotEnoughReplicas);
+        assert_eq!(client_error(ErrorCode::ConcurrentTransactions, old), ErrorCode::NotEnoughReplicas);
+        assert_eq!(client_error(ErrorCode::ConcurrentTransactions, new), ErrorCode::ConcurrentTransactions);
+        assert_eq!(client_error(ErrorCode::InvalidProducerEpoch, old), ErrorCode::InvalidProducerEpoch);
         assert_eq!(
             refusal(ErrorCode::CoordinatorLoadInProgress, old).message.as_deref(),
             Some(

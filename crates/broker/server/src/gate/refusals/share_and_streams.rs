@@ -22,7 +22,7 @@ use security::acl::ResourceType;
 
 use super::{Denied, Refusable, Resource};
 
-macro_rules! of_group {
+macro_rules! deny_group_request {
     ($($request:ident => $response:ident;)*) => {$(
         impl Refusable for $request {
             fn resources(&self, _version: i16) -> Vec<Resource<'_>> {
@@ -36,13 +36,13 @@ macro_rules! of_group {
     )*};
 }
 
-of_group! {
+deny_group_request! {
     AlterShareGroupOffsetsRequest => AlterShareGroupOffsetsResponse;
     DeleteShareGroupOffsetsRequest => DeleteShareGroupOffsetsResponse;
     StreamsGroupTopologyDescriptionUpdateRequest => StreamsGroupTopologyDescriptionUpdateResponse;
 }
 
-macro_rules! of_session {
+macro_rules! deny_session_request {
     ($($request:ident => $response:ident;)*) => {$(
         impl Refusable for $request {
             fn resources(&self, _version: i16) -> Vec<Resource<'_>> {
@@ -56,7 +56,7 @@ macro_rules! of_session {
     )*};
 }
 
-of_session! {
+deny_session_request! {
     ShareAcknowledgeRequest => ShareAcknowledgeResponse;
     ShareFetchRequest => ShareFetchResponse;
 }
@@ -79,12 +79,12 @@ impl Refusable for StreamsGroupHeartbeatRequest {
 }
 
 /// Implements `Refusable` for the requests that brokers send to share coordinators.
-macro_rules! of_state {
+macro_rules! deny_state_request {
     ($($module:ident: $request:ident => $response:ident, $result:ident;)*) => {$(
         impl Refusable for $module::$request {
             fn refused(&self, _version: i16, denied: &Denied) -> $module::$response {
-                let partition = |asked: &$module::PartitionData| $module::PartitionResult {
-                    partition: asked.partition,
+                let partition = |requested: &$module::PartitionData| $module::PartitionResult {
+                    partition: requested.partition,
                     error_code: denied.code,
                     error_message: denied.message(),
                     ..Default::default()
@@ -100,7 +100,7 @@ macro_rules! of_state {
     )*};
 }
 
-of_state! {
+deny_state_request! {
     delete_share_group_state: DeleteShareGroupStateRequest => DeleteShareGroupStateResponse, DeleteStateResult;
     initialize_share_group_state: InitializeShareGroupStateRequest => InitializeShareGroupStateResponse, InitializeStateResult;
     read_share_group_state: ReadShareGroupStateRequest => ReadShareGroupStateResponse, ReadStateResult;

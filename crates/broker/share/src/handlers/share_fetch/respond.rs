@@ -15,7 +15,7 @@ use protocol::messages::share_fetch::{
 };
 use storage::log::LogSlice;
 
-use super::look::{Found, Looking};
+use super::scan::{Found, PendingFetch};
 use crate::handlers::share_members;
 use crate::share_partitions::{Membership, PartitionKey};
 
@@ -23,13 +23,13 @@ use crate::share_partitions::{Membership, PartitionKey};
 pub(super) fn respond(
     context: &RequestContext,
     member: &Membership,
-    looking: Looking,
+    pending_fetch: PendingFetch,
     acknowledged: Vec<(PartitionKey, Result<(), ApiError>)>,
 ) -> Option<Response> {
     let mut partitions: BTreeMap<PartitionKey, (PartitionData, Option<LogSlice>)> = BTreeMap::new();
-    for (key, found) in looking.found {
-        let told = tell(context, key, found);
-        partitions.insert(key, told);
+    for (key, found) in pending_fetch.found {
+        let built = partition_response(context, key, found);
+        partitions.insert(key, built);
     }
     for (key, outcome) in acknowledged {
         let (data, _) = partitions.entry(key).or_insert_with(|| (nothing(key), None));
@@ -38,7 +38,7 @@ pub(super) fn respond(
             data.acknowledge_error_message = error.message.map(|message| (&*message).into());
         }
     }
-    count(looking.partitions.iter().map(|(key, partition)| (key, partition)), &partitions);
+    count(pending_fetch.partitions.iter().map(|(key, partition)| (key, partition)), &partitions);
     let (mut responses, mut slices): (Vec<ShareFetchableTopicResponse>, _) = (Vec::new(), Vec::new());
     let now = clock::now();
     for ((topic_id, _), (data, slice)) in partitions {
@@ -69,7 +69,11 @@ fn nothing(key: PartitionKey) -> PartitionData {
     }
 }
 
-fn tell(context: &RequestContext, key: PartitionKey, found: Found) -> (PartitionData, Option<LogSlice>) {
+fn partition_response(
+    context: &RequestContext,
+    key: PartitionKey,
+    found: Found,
+) -> (PartitionData, Option<LogSlice>) {
     let mut data = nothing(key);
     match found {
         Found::Failed(error) => {
@@ -96,10 +100,10 @@ fn tell(context: &RequestContext, key: PartitionKey, found: Found) -> (Partition
 
 fn count<'a>(
     fetched: impl Iterator<Item = (&'a PartitionKey, &'a std::sync::Arc<crate::share_partitions::GroupPartition>)>,
-    told: &BTreeMap<PartitionKey, (PartitionData, Option<LogSlice>)>,
+    built: &BTreeMap<PartitionKey, (PartitionData, Option<LogSlice>)>,
 ) {
     for (key, partition) in fetched {
-        if let Some((_, Some(slice))) = told.get(key) {
+        if let Some((_, Some(slice))) = built.get(key) {
             partition.partition.counters.bytes_out.add(slice.len() as u64);
         }
     }
@@ -108,7 +112,7 @@ fn count<'a>(
 fn endpoints(context: &RequestContext, responses: &[ShareFetchableTopicResponse]) -> Vec<NodeEndpoint> {
     let partitions = responses.iter().flat_map(|topic| &topic.partitions);
     let leaders = partitions.map(|it| if it.error_code == 0 { -1 } else { it.current_leader.leader_id });
-    let endpoints = endpoints::of_leaders(context, leaders).into_iter().map(|leader| NodeEndpoint {
+    let endpoints = endpoints::leader_addresses(context, leaders).into_iter().map(|leader| NodeEndpoint {
         node_id: leader.node_id,
         host: leader.host,
         port: leader.port,

@@ -6,21 +6,22 @@ use network::file_work;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
-use super::look::Looking;
-use crate::share_partitions::{GroupPartition, Seen};
+use super::scan::PendingFetch;
+use crate::share_partitions::{GroupPartition, ObservedState};
 
-impl Looking {
+impl PendingFetch {
     /// Rechecks the partitions whenever one changes, until there is enough data or the deadline passes.
     pub(super) async fn wait(mut self, deadline: Instant) -> Self {
-        self = self.finish_look().await;
+        self = self.finish_scan().await;
         while !self.is_done() {
             self.has_waited = true;
-            let seen: Vec<Seen> = self.partitions.iter().map(|(_, partition)| partition.seen()).collect();
+            let seen: Vec<ObservedState> =
+                self.partitions.iter().map(|(_, partition)| partition.seen()).collect();
             // Check again before waiting: records that arrived since the first check triggered no
             // notification.
             self.is_last = Instant::now() >= deadline;
-            self.look();
-            self = self.finish_look().await;
+            self.scan();
+            self = self.finish_scan().await;
             if self.is_done() {
                 break;
             }
@@ -34,15 +35,15 @@ impl Looking {
     }
 
     /// Finishes the last check on a blocking thread, if it stopped to avoid waiting for the disk.
-    async fn finish_look(mut self) -> Self {
+    async fn finish_scan(mut self) -> Self {
         if !self.is_cold {
             return self;
         }
-        let look = move || {
-            self.look();
+        let scan = move || {
+            self.scan();
             self
         };
-        file_work::run(look).await
+        file_work::run(scan).await
     }
 }
 
@@ -51,20 +52,20 @@ impl Looking {
 struct Waiting {
     signal: Arc<Notify>,
     partitions: Vec<Arc<GroupPartition>>,
-    has_looked: bool,
+    has_scanned: bool,
 }
 
 impl Waiting {
     /// Joins the queues. Returns `None` if a partition has changed since `seen`.
-    fn begin(looking: &Looking, seen: &[Seen]) -> Option<Self> {
-        let places = looking.partitions.len();
+    fn begin(pending_fetch: &PendingFetch, seen: &[ObservedState]) -> Option<Self> {
+        let capacity = pending_fetch.partitions.len();
         let mut waiting = Self {
             signal: Arc::new(Notify::new()),
-            partitions: Vec::with_capacity(places),
-            has_looked: false,
+            partitions: Vec::with_capacity(capacity),
+            has_scanned: false,
         };
         let now = Instant::now();
-        for ((_, partition), seen) in looking.partitions.iter().zip(seen) {
+        for ((_, partition), seen) in pending_fetch.partitions.iter().zip(seen) {
             if !partition.wait(seen, &waiting.signal, now) {
                 return None;
             }
@@ -75,14 +76,14 @@ impl Waiting {
 
     /// Leaves the queues. The caller checks for records next.
     fn end(mut self) {
-        self.has_looked = true;
+        self.has_scanned = true;
     }
 }
 
 impl Drop for Waiting {
     fn drop(&mut self) {
         for partition in &self.partitions {
-            partition.leave(&self.signal, self.has_looked);
+            partition.leave(&self.signal, self.has_scanned);
         }
     }
 }

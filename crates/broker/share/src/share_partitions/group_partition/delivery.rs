@@ -52,7 +52,7 @@ impl Drop for Delivery {
         let Some(partition) = self.partition.upgrade() else { return };
         if let State::Open(open) = &mut *serving::lock(&partition.state) {
             let effects = open.core.cancel_acquisition(&self.member_id, &self.acquired);
-            partition.carry_out(open, effects, None);
+            partition.apply_effects(open, effects, None);
         }
     }
 }

@@ -14,7 +14,7 @@ use storage::log::LogSlice;
 use tokio::time::Instant;
 
 use super::delivery::Delivery;
-use super::log_read::Found;
+use super::log_read::ScannedBatches;
 use super::{GroupPartition, State};
 
 /// Most log reads before a fetch yields to others. A read can be fruitless because another member was faster,
@@ -23,9 +23,9 @@ const READS_MAX: u32 = 4;
 
 /// A fetch's request for one partition.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Asked<'a> {
+pub(crate) struct AcquireRequest<'a> {
     pub member_id: &'a Arc<str>,
-    pub wish: AcquireOptions,
+    pub acquire_options: AcquireOptions,
     pub bytes_max: usize,
     /// Whether the first batch is read even if it exceeds `bytes_max`.
     pub needs_one_batch: bool,
@@ -51,15 +51,15 @@ pub(crate) struct Records {
 }
 
 impl GroupPartition {
-    pub(crate) fn acquire(&self, now: Instant, asked: &Asked<'_>) -> Acquired {
+    pub(crate) fn acquire(&self, now: Instant, requested: &AcquireRequest<'_>) -> Acquired {
         let mut last = None;
         for _ in 0..READS_MAX {
-            let range = match self.next_read(now, asked.wish.records_max) {
+            let range = match self.next_read(now, requested.acquire_options.records_max) {
                 Ok(Some(range)) if last.as_ref() != Some(&range) => range,
                 Ok(_) => return Acquired::Nothing,
                 Err(closed) => return closed,
             };
-            let Some(read) = try_nonblocking(|| self.read(&range, asked)) else { return Acquired::Cold };
+            let Some(read) = try_nonblocking(|| self.read(&range, requested)) else { return Acquired::Cold };
             match read {
                 Ok(Err(error)) => {
                     let (group, partition) = (&*self.group.id, self.partition.id());
@@ -67,7 +67,7 @@ impl GroupPartition {
                     return Acquired::Failed(ErrorCode::KafkaStorageError);
                 }
                 Ok(Ok(Some(found))) => {
-                    if let Some(records) = self.take(now, asked, range.start, &found) {
+                    if let Some(records) = self.take(now, requested, range.start, &found) {
                         return Acquired::Records(records);
                     }
                 }
@@ -84,12 +84,14 @@ impl GroupPartition {
         Acquired::Nothing
     }
 
-    /// Returns the number of bytes that a fetch would read here, up to `asked.bytes_max`. Returns `None` if
+    /// Returns the number of bytes that a fetch would read here, up to `requested.bytes_max`. Returns `None` if
     /// the records should be acquired now regardless of their size, or if the read would block on the disk.
     #[must_use]
-    pub(crate) fn available_bytes(&self, now: Instant, asked: &Asked<'_>) -> Option<usize> {
-        let Ok(Some(range)) = self.next_read(now, asked.wish.records_max) else { return Some(0) };
-        let read = try_nonblocking(|| self.read_log(self.request(range.start, asked)))?;
+    pub(crate) fn available_bytes(&self, now: Instant, requested: &AcquireRequest<'_>) -> Option<usize> {
+        let Ok(Some(range)) = self.next_read(now, requested.acquire_options.records_max) else {
+            return Some(0);
+        };
+        let read = try_nonblocking(|| self.read_log(self.request(range.start, requested)))?;
         match read {
             // Records from remote storage are cached only briefly.
             Ok(PartitionRead { is_remote: true, slice: Some(_), .. }) => None,
@@ -101,15 +103,15 @@ impl GroupPartition {
         match &*serving::lock(&self.state) {
             State::Loading => Ok(None),
             State::Open(open) => Ok(open.core.next_read(now, records_max)),
-            State::Closed(told) => Err(Acquired::Closed(*told)),
+            State::Closed(member_error) => Err(Acquired::Closed(*member_error)),
         }
     }
 
-    fn request(&self, offset: Offset, asked: &Asked<'_>) -> ReadRequest {
+    fn request(&self, offset: Offset, requested: &AcquireRequest<'_>) -> ReadRequest {
         ReadRequest {
             offset,
-            max_bytes: asked.bytes_max,
-            min_one_batch: asked.needs_one_batch,
+            max_bytes: requested.bytes_max,
+            min_one_batch: requested.needs_one_batch,
             isolation: self.group.settings().isolation,
             current_leader_epoch: LeaderEpoch::NONE,
             last_fetched_epoch: LeaderEpoch::NONE,
@@ -132,26 +134,32 @@ impl GroupPartition {
     fn read(
         &self,
         range: &Range<Offset>,
-        asked: &Asked<'_>,
-    ) -> Result<io::Result<Option<Found>>, PartitionError> {
-        let read = self.read_log(self.request(range.start, asked))?;
+        requested: &AcquireRequest<'_>,
+    ) -> Result<io::Result<Option<ScannedBatches>>, PartitionError> {
+        let read = self.read_log(self.request(range.start, requested))?;
         let settings = self.group.settings();
         let keys_from = settings.partition.is_ordered_by_key.then(|| match &*serving::lock(&self.state) {
             State::Open(open) => open.core.first_unknown_key(),
             _ => range.start,
         });
-        Ok(Found::look(read, range.end, settings.isolation, keys_from, &self.hasher))
+        Ok(ScannedBatches::scan(read, range.end, settings.isolation, keys_from, &self.hasher))
     }
 
-    fn take(&self, now: Instant, asked: &Asked<'_>, fetch_offset: Offset, found: &Found) -> Option<Records> {
+    fn take(
+        &self,
+        now: Instant,
+        requested: &AcquireRequest<'_>,
+        fetch_offset: Offset,
+        found: &ScannedBatches,
+    ) -> Option<Records> {
         let mut state = serving::lock(&self.state);
         let State::Open(open) = &mut *state else { return None };
         let fetched = Fetched { fetch_offset, batches: &found.batches };
-        let acquired = open.core.acquire(now, asked.member_id, &asked.wish, &fetched);
+        let acquired = open.core.acquire(now, requested.member_id, &requested.acquire_options, &fetched);
         if acquired.is_empty() {
             return None;
         }
-        self.set_alarm(open);
+        self.set_timer(open);
         let is_more_available = open.core.next_read(now, 1).is_some_and(|next| next.start < found.end);
         drop(state);
         if is_more_available {
@@ -159,7 +167,7 @@ impl GroupPartition {
         }
         let slice = found.slice_of(&acquired);
         let count = acquired.iter().map(|records| records.last_offset.0 - records.first_offset.0 + 1).sum();
-        let delivery = Delivery::new(self.this.clone(), Arc::clone(asked.member_id), acquired);
+        let delivery = Delivery::new(self.this.clone(), Arc::clone(requested.member_id), acquired);
         Some(Records { slice, delivery, count })
     }
 

@@ -13,12 +13,12 @@ use replication::{FetchIsolation, Partition, PartitionError};
 use storage::fs::serving;
 use tokio::time::Instant;
 
-use super::writing::{Writes, as_told};
+use super::writing::{Writes, to_member_error};
 use super::{GroupPartition, Open, State};
 use crate::share_partitions::settings::OffsetReset;
 
 /// Longest wait for written records to be flushed and committed.
-const DISK_MAX: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl GroupPartition {
     pub(in crate::share_partitions) async fn load(self: Arc<Self>) {
@@ -29,20 +29,20 @@ impl GroupPartition {
                 let (group, partition) = (&*self.group.id, self.partition.id());
                 tracing::warn!(group, %partition, %error, "failed to read share group state");
                 // A client would take the coordinator's troubles for its end. Its next fetch tries again.
-                let is_told = error.code != ErrorCode::CoordinatorNotAvailable;
-                return self.close(is_told.then_some(error.code));
+                let is_reported = error.code != ErrorCode::CoordinatorNotAvailable;
+                return self.close(is_reported.then_some(error.code));
             }
         };
         let mut state = serving::lock(&self.state);
         if matches!(&*state, State::Loading) {
             let mut open =
-                Box::new(Open { core, state_epoch, writes: Writes::default(), letters: 0, alarm: None });
+                Box::new(Open { core, state_epoch, writes: Writes::default(), letters: 0, timer: None });
             let now = Instant::now();
             // The settings may have changed while the state was read.
             open.core.configure(now, self.config());
             let (leader_since, saved) = self.host.retry_delays.load(now, &self.key);
             open.core.restore_delays(now, leader_since, &saved);
-            self.carry_out(&mut open, effects, None);
+            self.apply_effects(&mut open, effects, None);
             *state = State::Open(open);
         }
         drop(state);
@@ -52,7 +52,7 @@ impl GroupPartition {
     async fn read_state(
         &self,
     ) -> Result<(i32, SharePartition, Vec<coordinator::share_partition::Effect>), ApiError> {
-        let state = self.host.states.read(&self.key, self.leader_epoch).await.map_err(as_told)?;
+        let state = self.host.states.read(&self.key, self.leader_epoch).await.map_err(to_member_error)?;
         let start_offset = match state.start_offset {
             Some(start_offset) => start_offset,
             None => {
@@ -66,7 +66,7 @@ impl GroupPartition {
                     delivery_complete_count: 0,
                     batches: Vec::new(),
                 };
-                self.host.states.write(&self.key, &write).await.map_err(as_told)?;
+                self.host.states.write(&self.key, &write).await.map_err(to_member_error)?;
                 start_offset
             }
         };
@@ -77,7 +77,7 @@ impl GroupPartition {
     async fn first_offset(&self, reset: OffsetReset) -> Result<Offset, ApiError> {
         // Include records that were acknowledged with `acks=1` but may not be on disk yet.
         if let Some(end) = self.partition.commit_written() {
-            drop(self.partition.wait_for_high_watermark(end, Instant::now() + DISK_MAX).await);
+            drop(self.partition.wait_for_high_watermark(end, Instant::now() + FLUSH_TIMEOUT).await);
         }
         // Read the end first: a record that is appended during the search must not be skipped.
         let partition = Arc::clone(&self.partition);

@@ -14,7 +14,7 @@ use storage::stored_records::with_records;
 
 /// The batches that were scanned.
 #[derive(Debug)]
-pub(super) struct Found {
+pub(super) struct ScannedBatches {
     slice: LogSlice,
     pub(super) batches: Vec<FetchedBatch>,
     /// End of the records that are visible to the group.
@@ -23,10 +23,10 @@ pub(super) struct Found {
     positions: Vec<usize>,
 }
 
-impl Found {
+impl ScannedBatches {
     /// Scans the batches at the front of `read`, up to the one that holds the record before `until`. With `keys_from`, hashes the keys
     /// of the batches that end at or after that offset. Returns `None` if nothing was read.
-    pub(super) fn look(
+    pub(super) fn scan(
         read: PartitionRead,
         until: Offset,
         isolation: FetchIsolation,

@@ -49,7 +49,7 @@ impl GroupPartition {
 
     async fn write_all(self: Arc<Self>) {
         while let Some((queued, write)) = self.next_write() {
-            let written = self.host.states.write(&self.key, &write).await.map_err(as_told);
+            let written = self.host.states.write(&self.key, &write).await.map_err(to_member_error);
             if let Err(error) = &written {
                 let (group, partition) = (&*self.group.id, self.partition.id());
                 tracing::warn!(group, %partition, %error, "failed to write share group state");
@@ -91,7 +91,7 @@ impl GroupPartition {
         if let State::Open(open) = &mut *serving::lock(&self.state) {
             for Queued { write, .. } in queued {
                 let effects = open.core.written(&write, written.is_ok());
-                self.carry_out(open, effects, None);
+                self.apply_effects(open, effects, None);
                 if written.is_ok() {
                     self.count(&write.batches);
                 }
@@ -121,13 +121,13 @@ impl GroupPartition {
         if let State::Open(open) = &mut *serving::lock(&self.state) {
             open.letters = open.letters.saturating_sub(1);
             let effects = open.core.dead_lettered(&dead_letter);
-            self.carry_out(open, effects, None);
+            self.apply_effects(open, effects, None);
         }
     }
 }
 
 /// Maps a share coordinator's error to the one that the member receives.
-pub(super) fn as_told(error: ApiError) -> ApiError {
+pub(super) fn to_member_error(error: ApiError) -> ApiError {
     let code = match error.code {
         ErrorCode::NotCoordinator
         | ErrorCode::CoordinatorNotAvailable
@@ -140,9 +140,9 @@ pub(super) fn as_told(error: ApiError) -> ApiError {
 }
 
 /// Returns whether the error means that the state has another owner or was deleted.
-fn is_fenced(told: ErrorCode) -> bool {
+fn is_fenced(member_error: ErrorCode) -> bool {
     matches!(
-        told,
+        member_error,
         ErrorCode::NotLeaderOrFollower | ErrorCode::GroupIdNotFound | ErrorCode::UnknownTopicOrPartition
     )
 }

@@ -21,20 +21,20 @@ const SHOWN_MAX: usize = 64;
 
 /// The authentication log of one listener.
 #[derive(Debug)]
-pub(crate) struct Notices {
+pub(crate) struct AuthenticationLog {
     listener: Listener,
     traffic: Option<Arc<ListenerTraffic>>,
     audit: Option<Arc<AuditTrail>>,
-    said: Mutex<HashMap<Cause, Said>>,
+    last_logged: Mutex<HashMap<Cause, LastLogged>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Cause {
     Refused(Refusal),
     Mechanism,
-    NoLogin,
-    SessionOver,
-    Outstayed,
+    UnauthenticatedRequest,
+    SessionExpired,
+    TimedOut,
     PlainToTls,
     TlsToPlain,
     Handshake(std::mem::Discriminant<TlsFailure>),
@@ -46,9 +46,9 @@ impl Cause {
         Reason::Login(match self {
             Self::Refused(why) => return Reason::Refused(why),
             Self::Mechanism => "the mechanism is not enabled",
-            Self::NoLogin => "the client did not authenticate",
-            Self::SessionOver => "the SASL session expired",
-            Self::Outstayed => "authentication timed out",
+            Self::UnauthenticatedRequest => "the client did not authenticate",
+            Self::SessionExpired => "the SASL session expired",
+            Self::TimedOut => "authentication timed out",
             Self::PlainToTls => "the client does not use TLS",
             Self::TlsToPlain => "the client uses TLS, but the listener does not",
             Self::Handshake(_) => "TLS handshake failed",
@@ -58,7 +58,7 @@ impl Cause {
 }
 
 #[derive(Debug)]
-struct Said {
+struct LastLogged {
     at: Instant,
     /// Occurrences of the cause since it was logged.
     since: u64,
@@ -77,24 +77,24 @@ impl Client {
         Self { peer, software: String::new() }
     }
 
-    pub(super) fn is_called(&mut self, request: &ApiVersionsRequest) {
+    pub(super) fn set_software(&mut self, request: &ApiVersionsRequest) {
         let (name, version) = (&request.client_software_name, &request.client_software_version);
-        self.software = shown(&format!("{name} {version}")).trim().to_owned();
+        self.software = sanitize(&format!("{name} {version}")).trim().to_owned();
     }
 }
 
-impl Notices {
+impl AuthenticationLog {
     /// `traffic` counts successful and failed authentications.
     pub(super) fn new(
         listener: Listener,
         traffic: Option<Arc<ListenerTraffic>>,
         audit: Option<Arc<AuditTrail>>,
     ) -> Self {
-        Self { listener, traffic, audit, said: Mutex::default() }
+        Self { listener, traffic, audit, last_logged: Mutex::default() }
     }
 
     /// Records a successful authentication. `how` names the mechanism.
-    pub(super) fn let_in(&self, peer: SocketAddr, principal: &Principal, how: &'static str) {
+    pub(super) fn record_success(&self, peer: SocketAddr, principal: &Principal, how: &'static str) {
         self.traffic.iter().for_each(|traffic| traffic.count_login(true));
         self.note(peer, [&*principal.kind, &*principal.name], Ok(how));
     }
@@ -117,10 +117,15 @@ impl Notices {
     }
 
     pub(super) fn refused(&self, client: &Client, mechanism: Mechanism, refused: &Refused) {
-        let user = shown(refused.user.as_deref().unwrap_or_default());
+        let user = sanitize(refused.user.as_deref().unwrap_or_default());
         let remedy = self.remedy(mechanism, refused.why, &user);
-        let what = format!("authentication failed: {}{remedy}", refused.why);
-        self.say(Cause::Refused(refused.why), client, &user, &format!("{what} (mechanism {mechanism})"));
+        let description = format!("authentication failed: {}{remedy}", refused.why);
+        self.log_limited(
+            Cause::Refused(refused.why),
+            client,
+            &user,
+            &format!("{description} (mechanism {mechanism})"),
+        );
     }
 
     fn remedy(&self, mechanism: Mechanism, why: Refusal, user: &str) -> String {
@@ -137,93 +142,105 @@ impl Notices {
         }
     }
 
-    pub(super) fn mechanism(&self, client: &Client, asked: &str, possible: &[Mechanism]) {
+    pub(super) fn mechanism(&self, client: &Client, requested: &str, possible: &[Mechanism]) {
         let possible: Vec<&str> = possible.iter().map(|mechanism| mechanism.name()).collect();
-        let what = format!(
+        let description = format!(
             "authentication failed: the client's sasl.mechanism is {}, but this listener accepts {}; see \
              sasl.enabled.mechanisms",
-            shown(asked),
+            sanitize(requested),
             possible.join(", ")
         );
-        self.say(Cause::Mechanism, client, "", &what);
+        self.log_limited(Cause::Mechanism, client, "", &description);
     }
 
-    pub(super) fn no_login(&self, client: &Client, api: Option<ApiKey>, sasl: &SaslConfig) {
+    pub(super) fn unauthenticated_request(&self, client: &Client, api: Option<ApiKey>, sasl: &SaslConfig) {
         let possible: Vec<&str> = sasl.mechanisms.iter().map(|known| known.mechanism.name()).collect();
-        let what = format!(
+        let description = format!(
             "the client sent {} without authenticating; it needs security.protocol={} and sasl.mechanism={}",
             api.map_or("an invalid request", ApiKey::name),
             self.listener.protocol.name(),
             possible.join(" or ")
         );
-        self.say(Cause::NoLogin, client, "", &what);
+        self.log_limited(Cause::UnauthenticatedRequest, client, "", &description);
     }
 
-    pub(super) fn session_over(&self, client: &Client, user: &Principal) {
-        let what = "connection closed: the SASL session expired (connections.max.reauth.ms) without re-authentication; \
+    pub(super) fn session_expired(&self, client: &Client, user: &Principal) {
+        let description = "connection closed: the SASL session expired (connections.max.reauth.ms) without re-authentication; \
              the client library must support KIP-368";
-        self.say(Cause::SessionOver, client, &user.name, what);
+        self.log_limited(Cause::SessionExpired, client, &user.name, description);
     }
 
     pub(super) fn expired(&self, peer: SocketAddr) {
-        self.say(Cause::Outstayed, &Client::new(peer), "", "connection closed: authentication timed out");
+        self.log_limited(
+            Cause::TimedOut,
+            &Client::new(peer),
+            "",
+            "connection closed: authentication timed out",
+        );
     }
 
     pub(super) fn plain_to_tls(&self, client: &Client) {
         let protocol = self.listener.protocol.name();
-        let what = format!(
+        let description = format!(
             "the client connected without TLS to a TLS listener; it needs security.protocol={protocol}"
         );
-        self.say(Cause::PlainToTls, client, "", &what);
+        self.log_limited(Cause::PlainToTls, client, "", &description);
     }
 
     pub(super) fn tls_to_plain(&self, peer: SocketAddr) {
         let protocol = self.listener.protocol.name();
-        let what = format!(
+        let description = format!(
             "the client connected with TLS to a listener without TLS; it needs security.protocol={protocol}"
         );
-        self.say(Cause::TlsToPlain, &Client::new(peer), "", &what);
+        self.log_limited(Cause::TlsToPlain, &Client::new(peer), "", &description);
     }
 
     pub(super) fn handshake(&self, peer: SocketAddr, error: &TlsFailure) {
-        let what = format!("TLS handshake failed: {error}{}", remedy_of_tls(error));
-        self.say(Cause::Handshake(std::mem::discriminant(error)), &Client::new(peer), "", &what);
+        let description = format!("TLS handshake failed: {error}{}", tls_remedy(error));
+        self.log_limited(
+            Cause::Handshake(std::mem::discriminant(error)),
+            &Client::new(peer),
+            "",
+            &description,
+        );
     }
 
     pub(super) fn no_rule(&self, peer: SocketAddr, subject: &str) {
-        let what =
-            format!("connection closed: no rule in ssl.principal.mapping.rules matches {}", shown(subject));
-        self.say(Cause::NoRule, &Client::new(peer), "", &what);
+        let description = format!(
+            "connection closed: no rule in ssl.principal.mapping.rules matches {}",
+            sanitize(subject)
+        );
+        self.log_limited(Cause::NoRule, &Client::new(peer), "", &description);
     }
 
-    fn say(&self, cause: Cause, client: &Client, user: &str, what: &str) {
+    fn log_limited(&self, cause: Cause, client: &Client, user: &str, description: &str) {
         self.traffic.iter().for_each(|traffic| traffic.count_login(false));
         let kind = if user.is_empty() { "" } else { Principal::USER };
         self.note(client.peer, [kind, user], Err(cause.reason()));
         let Some(more) = self.is_due(cause, Instant::now()) else { return };
         let Client { peer, software } = client;
         let listener = &self.listener.name;
-        tracing::warn!(%peer, client = software, listener, user, more, "{what}");
+        tracing::warn!(%peer, client = software, listener, user, more, "{description}");
     }
 
     /// Returns the number of suppressed occurrences if the cause should be logged now, and otherwise `None`.
     fn is_due(&self, cause: Cause, now: Instant) -> Option<u64> {
-        let mut said = self.said.lock();
-        match said.get_mut(&cause) {
+        let mut last_logged = self.last_logged.lock();
+        match last_logged.get_mut(&cause) {
             Some(last) if now < last.at + INTERVAL => {
                 last.since += 1;
                 None
             }
             last => {
                 let more = last.map_or(0, |last| last.since);
-                said.insert(cause, Said { at: now, since: 0 });
+                last_logged.insert(cause, LastLogged { at: now, since: 0 });
                 Some(more)
             }
         }
     }
 }
 
-fn remedy_of_tls(error: &TlsFailure) -> &'static str {
+fn tls_remedy(error: &TlsFailure) -> &'static str {
     match error {
         TlsFailure::AlertReceived(_) => {
             "; the client aborted the handshake: check that its ssl.truststore has this broker's CA, and that \
@@ -245,7 +262,7 @@ fn remedy_of_tls(error: &TlsFailure) -> &'static str {
 }
 
 /// Truncates and escapes client-supplied text, so that it cannot break or forge log lines.
-fn shown(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     text.chars().take(SHOWN_MAX).flat_map(char::escape_debug).collect()
 }
 
@@ -255,19 +272,19 @@ mod tests {
     use config::SecurityProtocol;
 
     #[tokio::test(start_paused = true)]
-    async fn a_cause_is_said_once_a_minute() {
+    async fn each_cause_is_logged_once_a_minute() {
         let listener = Listener {
             name: "A".to_owned(),
             host: String::new(),
             port: 1,
             protocol: SecurityProtocol::SaslPlaintext,
         };
-        let notices = Notices::new(listener, None, None);
+        let auth_log = AuthenticationLog::new(listener, None, None);
         let now = Instant::now();
-        assert_eq!(notices.is_due(Cause::NoLogin, now), Some(0));
-        assert_eq!(notices.is_due(Cause::NoLogin, now), None);
-        assert_eq!(notices.is_due(Cause::Mechanism, now), Some(0));
-        assert_eq!(notices.is_due(Cause::NoLogin, now + INTERVAL), Some(1));
-        assert_eq!(shown("a\nb\u{1b}"), "a\\nb\\u{1b}");
+        assert_eq!(auth_log.is_due(Cause::UnauthenticatedRequest, now), Some(0));
+        assert_eq!(auth_log.is_due(Cause::UnauthenticatedRequest, now), None);
+        assert_eq!(auth_log.is_due(Cause::Mechanism, now), Some(0));
+        assert_eq!(auth_log.is_due(Cause::UnauthenticatedRequest, now + INTERVAL), Some(1));
+        assert_eq!(sanitize("a\nb\u{1b}"), "a\\nb\\u{1b}");
     }
 }

@@ -11,13 +11,13 @@ use storage::log::LogSlice;
 use timebase::Now;
 
 use super::Fetch;
-use super::read::{Found, read_one};
+use super::read::{ReadOutcome, read_one};
 use crate::fetch_session::{FetchKey, SessionPartition, Urgency};
 
 /// The results collected so far.
 #[derive(Default)]
-pub(super) struct Round {
-    pub(super) findings: Vec<Finding>,
+pub(super) struct ScanResults {
+    pub(super) partition_results: Vec<PartitionResult>,
     /// Bytes of records.
     pub(super) bytes: usize,
     /// The part of `bytes` that came from remote storage.
@@ -29,21 +29,22 @@ pub(super) struct Round {
     pub(super) is_cut_short: bool,
 }
 
-pub(super) struct Finding {
+pub(super) struct PartitionResult {
     /// The partition's slot in the session.
     pub(super) slot: u32,
     pub(super) partition: Option<Arc<Partition>>,
-    pub(super) found: Found,
+    pub(super) found: ReadOutcome,
 }
 
-impl Round {
+impl ScanResults {
     /// Discards the results of the partitions that are checked again. That always includes those with records
     /// or an error.
     fn begin(&mut self, due: &[u32]) {
-        if !self.findings.is_empty() {
+        if !self.partition_results.is_empty() {
             let mut due = due.to_vec();
             due.sort_unstable();
-            self.findings.retain(|finding| due.binary_search(&finding.slot).is_err());
+            self.partition_results
+                .retain(|partition_result| due.binary_search(&partition_result.slot).is_err());
         }
         // Keep the flag when resuming an interrupted check, because a session reports an error as urgent only
         // once.
@@ -51,20 +52,20 @@ impl Round {
         (self.bytes, self.remote_bytes, self.is_cut_short) = (0, 0, false);
     }
 
-    fn add(&mut self, finding: Finding) {
-        if let Found::Read(read) = &finding.found {
+    fn add(&mut self, partition_result: PartitionResult) {
+        if let ReadOutcome::Read(read) = &partition_result.found {
             self.bytes += read.slice.as_ref().map_or(0, LogSlice::len);
         }
-        self.findings.push(finding);
+        self.partition_results.push(partition_result);
     }
 
     /// Takes the results. With `is_full`, they are in the order of the request.
-    pub(super) fn take(&mut self, is_full: bool) -> Vec<Finding> {
-        let mut findings = std::mem::take(&mut self.findings);
+    pub(super) fn take(&mut self, is_full: bool) -> Vec<PartitionResult> {
+        let mut partition_results = std::mem::take(&mut self.partition_results);
         if is_full {
-            findings.sort_by_key(|finding| finding.slot);
+            partition_results.sort_by_key(|partition_result| partition_result.slot);
         }
-        findings
+        partition_results
     }
 }
 
@@ -87,13 +88,13 @@ impl Fetch {
         if is_allowed { found } else { Err(ErrorCode::TopicAuthorizationFailed) }
     }
 
-    pub(super) fn look_at_all(&mut self) {
+    pub(super) fn scan_all(&mut self) {
         self.session.session.lock().partitions.mark_all();
-        self.look();
+        self.scan();
     }
 
     /// Checks the partitions that the request lists, that have changed, or that had records before.
-    pub(super) fn look(&mut self) {
+    pub(super) fn scan(&mut self) {
         let Now { wall: now, monotonic } = clock::read();
         let session = Arc::clone(&self.session.session);
         let mut session = lock(&session);
@@ -102,8 +103,8 @@ impl Fetch {
         watch.take_changed(|slot| partitions.mark(slot));
         // Partitions tell a session what it waits for, and that the high watermark or, by request, the log start has moved. For the
         // rest (what retention deleted, a follower that is still there) all are checked periodically.
-        if monotonic.0.abs_diff(session.looked_at.0) >= self.context.node.settings.look_at_all_ms {
-            session.looked_at = monotonic;
+        if monotonic.0.abs_diff(session.scanned_at.0) >= self.context.node.settings.full_scan_interval_ms {
+            session.scanned_at = monotonic;
             partitions.mark_all();
         }
         let due = partitions.take_due();
@@ -114,23 +115,27 @@ impl Fetch {
                 partitions.mark(slot);
                 continue;
             }
-            let Some(asked) = partitions.get_mut(slot) else { continue };
-            let partition = find(&self.context.node.replicas, &asked.key, self.uses_topic_ids());
-            let partition = self.authorized(&asked.key, partition);
+            let Some(requested) = partitions.get_mut(slot) else { continue };
+            let partition = find(&self.context.node.replicas, &requested.key, self.uses_topic_ids());
+            let partition = self.authorized(&requested.key, partition);
             let found = match &partition {
                 Ok(partition) => {
                     if self.is_watching {
-                        let watching = asked.watching.take().filter(|watching| watching.is_of(partition));
+                        let watching = requested.watching.take().filter(|watching| watching.is_of(partition));
                         let watching = watching.unwrap_or_else(|| Watching::new(partition, watch, slot));
-                        watching.arm(asked.wish.fetch_offset, self.limits.isolation);
-                        asked.watching = Some(watching);
+                        watching.arm(requested.params.fetch_offset, self.limits.isolation);
+                        requested.watching = Some(watching);
                     }
                     let left = self.limits.max_bytes.saturating_sub(self.round.bytes);
-                    let read = || match self.elsewhere(partition, asked.wish.fetch_offset) {
-                        Some(read) => Found::Read(read),
-                        None => {
-                            read_one(partition, asked.wish, (left, self.round.bytes == 0), self.limits, now)
-                        }
+                    let read = || match self.redirect(partition, requested.params.fetch_offset) {
+                        Some(read) => ReadOutcome::Read(read),
+                        None => read_one(
+                            partition,
+                            requested.params,
+                            (left, self.round.bytes == 0),
+                            self.limits,
+                            now,
+                        ),
                     };
                     let Some(found) = try_nonblocking(read) else {
                         partitions.mark(slot);
@@ -139,17 +144,21 @@ impl Fetch {
                     };
                     self.hold(found)
                 }
-                Err(error) => Found::failed(gone(&self.context.node.replicas, asked, *error)),
+                Err(error) => ReadOutcome::failed(missing_partition_error(
+                    &self.context.node.replicas,
+                    requested,
+                    *error,
+                )),
             };
             match partitions.note(slot, &found.outcome()) {
                 Urgency::Waits => {}
                 Urgency::WaitsForOthers => is_one_missing = true,
-                Urgency::AtOnce => self.round.is_urgent = true,
+                Urgency::Immediate => self.round.is_urgent = true,
             }
             // Remote records are cached only briefly, so do not wait for other records. Kafka does the same.
             self.round.is_urgent |=
-                matches!(&found, Found::Read(read) if read.is_remote && read.slice.is_some());
-            self.round.add(Finding { slot, partition: partition.ok(), found });
+                matches!(&found, ReadOutcome::Read(read) if read.is_remote && read.slice.is_some());
+            self.round.add(PartitionResult { slot, partition: partition.ok(), found });
         }
         // A follower has its own backoff for partitions that its leader does not know yet.
         self.round.is_urgent |= is_one_missing && (self.limits.replica.is_some() || !partitions.has_known());
@@ -171,13 +180,17 @@ fn find(
 
 /// Returns the error for a partition that was not found. As in Kafka, a reader whose topic is deleted while
 /// it fetches by id does not get UNKNOWN_TOPIC_ID, because its id was valid.
-fn gone(replicas: &ReplicaManager, asked: &mut SessionPartition, error: ErrorCode) -> ErrorCode {
-    if let Some(watching) = asked.watching.take() {
-        asked.gone_topic = Some(Arc::clone(&watching.partition().id().topic));
+fn missing_partition_error(
+    replicas: &ReplicaManager,
+    requested: &mut SessionPartition,
+    error: ErrorCode,
+) -> ErrorCode {
+    if let Some(watching) = requested.watching.take() {
+        requested.deleted_topic = Some(Arc::clone(&watching.partition().id().topic));
     }
-    let Some(topic) = asked.gone_topic.as_ref().filter(|_| error == ErrorCode::UnknownTopicId) else {
+    let Some(topic) = requested.deleted_topic.as_ref().filter(|_| error == ErrorCode::UnknownTopicId) else {
         return error;
     };
-    let successor = replicas.topic(topic).and_then(|topic| topic.partition(asked.key.partition));
+    let successor = replicas.topic(topic).and_then(|topic| topic.partition(requested.key.partition));
     if successor.is_some() { ErrorCode::InconsistentTopicId } else { ErrorCode::UnknownTopicOrPartition }
 }

@@ -17,9 +17,9 @@ use protocol::{ApiKey, RequestPrefix};
 use security::{Certificate, Principal};
 use tokio::net::TcpStream;
 
-use super::notices::{Client, Notices};
+use super::auth_log::{AuthenticationLog, Client};
 
-const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// First byte of a TLS connection: the handshake record type.
 const HANDSHAKE_RECORD: u8 = 22;
 const API_VERSIONS_KNOWN: RangeInclusive<i16> = 0..=5;
@@ -31,9 +31,9 @@ pub(super) async fn accept(
     tls: &ServerTls,
     socket: TcpStream,
     peer: SocketAddr,
-    notices: &Notices,
+    auth_log: &AuthenticationLog,
 ) -> Option<Stream> {
-    let shaken = tokio::time::timeout(HANDSHAKE_MAX, async {
+    let shaken = tokio::time::timeout(HANDSHAKE_TIMEOUT, async {
         let mut first = [0];
         if socket.peek(&mut first).await? > 0 && first != [HANDSHAKE_RECORD] {
             return Ok(Err(socket));
@@ -43,8 +43,8 @@ pub(super) async fn accept(
     match shaken.await {
         Ok(Ok(Ok(stream))) => Some(Stream::Tls(Box::new(stream))),
         Ok(Ok(Err(socket))) => {
-            let client = answer_in_plain(Stream::Plain(socket), peer).await;
-            notices.plain_to_tls(&client);
+            let client = send_plaintext_error(Stream::Plain(socket), peer).await;
+            auth_log.plain_to_tls(&client);
             None
         }
         Ok(Err(HandshakeError::Io(error))) => {
@@ -52,11 +52,11 @@ pub(super) async fn accept(
             None
         }
         Ok(Err(HandshakeError::Tls(error))) => {
-            notices.handshake(peer, &error);
+            auth_log.handshake(peer, &error);
             None
         }
         Err(_) => {
-            notices.expired(peer);
+            auth_log.expired(peer);
             None
         }
     }
@@ -64,14 +64,14 @@ pub(super) async fn accept(
 
 /// Sends a plaintext error to a client that does not use TLS. Such a client would misread a TLS alert as a
 /// frame size and log a useless error.
-async fn answer_in_plain(stream: Stream, peer: SocketAddr) -> Client {
+async fn send_plaintext_error(stream: Stream, peer: SocketAddr) -> Client {
     let mut client = Client::new(peer);
     let mut reader = FrameReader::default();
     let read = reader.next(&stream, FrameLens::up_to(REQUEST_BYTES_MAX), || {});
-    let Ok(Ok(Some(frame))) = tokio::time::timeout(HANDSHAKE_MAX, read).await else { return client };
+    let Ok(Ok(Some(frame))) = tokio::time::timeout(HANDSHAKE_TIMEOUT, read).await else { return client };
     let Some(response) = refusal(&frame, &mut client) else { return client };
     let sent = Response::from_bytes(response).send(&stream, || {});
-    drop(tokio::time::timeout(HANDSHAKE_MAX, sent).await);
+    drop(tokio::time::timeout(HANDSHAKE_TIMEOUT, sent).await);
     client
 }
 
@@ -80,7 +80,7 @@ async fn answer_in_plain(stream: Stream, peer: SocketAddr) -> Client {
 fn refusal(frame: &Bytes, client: &mut Client) -> Option<Bytes> {
     let prefix = RequestPrefix::peek(frame).filter(|prefix| prefix.api_key == ApiKey::ApiVersions.code())?;
     if let Ok(request) = read_request_of::<ApiVersionsRequest>(frame.clone()) {
-        client.is_called(&request);
+        client.set_software(&request);
     }
     let response = ApiVersionsResponse {
         error_code: ErrorCode::SecurityDisabled.code(),
@@ -96,14 +96,14 @@ pub(super) fn principal(
     stream: &Stream,
     tls: Option<&ServerTls>,
     peer: SocketAddr,
-    notices: &Notices,
+    auth_log: &AuthenticationLog,
 ) -> Option<Arc<Principal>> {
     let (Stream::Tls(stream), Some(tls)) = (stream, tls) else { return Some(Principal::anonymous()) };
     let Some(certificate) = stream.peer_certificate() else { return Some(Principal::anonymous()) };
     let subject = Certificate::parse(&certificate)?.subject;
     let user = tls.config().principals.user(&subject);
     if user.is_none() {
-        notices.no_rule(peer, &subject);
+        auth_log.no_rule(peer, &subject);
     }
     user.map(|user| Arc::new(Principal::user(&user)))
 }

@@ -9,15 +9,15 @@ use protocol::messages::share_fetch::ShareFetchRequest;
 use security::acl::ResourceType;
 use tokio::time::Instant;
 
-use super::wish;
+use super::acquire_options;
 use crate::Context;
 use crate::share_partitions::{
-    Acquired, Asked, GroupPartition, Membership, PartitionKey, Records, ShareSession,
+    AcquireRequest, Acquired, GroupPartition, Membership, PartitionKey, Records, ShareSession,
 };
 
 /// A share fetch in progress. The default value is a finished one.
 #[derive(Debug, Default)]
-pub(super) struct Looking {
+pub(super) struct PendingFetch {
     member_id: Arc<str>,
     session: Arc<Mutex<ShareSession>>,
     /// In the order in which they may fill the response.
@@ -27,7 +27,7 @@ pub(super) struct Looking {
     records: i32,
     bytes: usize,
     /// Whether there are records, or an error that arose while waiting, to send to the client.
-    has_news: bool,
+    has_result: bool,
     /// False during the first check.
     pub(super) has_waited: bool,
     /// Index of the partition at which a check resumes after it stopped to avoid blocking on the disk.
@@ -39,7 +39,7 @@ pub(super) struct Looking {
 
 #[derive(Debug)]
 struct Limits {
-    wish: AcquireOptions,
+    acquire_options: AcquireOptions,
     bytes_max: usize,
     bytes_min: usize,
     may_wait: bool,
@@ -53,23 +53,23 @@ pub(super) enum Found {
 
 impl Default for Limits {
     fn default() -> Self {
-        let wish = wish(&ShareFetchRequest::default());
-        Self { wish, bytes_max: 0, bytes_min: 0, may_wait: false }
+        let acquire_options = acquire_options(&ShareFetchRequest::default());
+        Self { acquire_options, bytes_max: 0, bytes_min: 0, may_wait: false }
     }
 }
 
-impl Looking {
+impl PendingFetch {
     pub(super) fn new(context: &Context, member: &Membership, request: &ShareFetchRequest) -> Self {
-        let asked = usize::try_from(request.max_bytes).unwrap_or(0);
+        let requested = usize::try_from(request.max_bytes).unwrap_or(0);
         // A larger response would throttle the member for longer than its locks last, so it could not
         // acknowledge.
         let quota_max = context.node.live.client_quotas.fetch_bytes_max(context.client()).max(1);
-        let bytes_max = asked.min(context.node.settings.fetch_max_bytes).min(quota_max);
+        let bytes_max = requested.min(context.node.settings.fetch_max_bytes).min(quota_max);
         let mut this = Self {
             member_id: Arc::clone(&member.member_id),
             session: Arc::clone(&member.session),
             limits: Limits {
-                wish: wish(request),
+                acquire_options: acquire_options(request),
                 bytes_max,
                 bytes_min: usize::try_from(request.min_bytes).unwrap_or(0).min(bytes_max),
                 may_wait: request.max_wait_ms > 0,
@@ -77,11 +77,11 @@ impl Looking {
             ..Self::default()
         };
         let mut session = member.session.lock();
-        let in_turn: Vec<_> = session.in_turn().collect();
+        let round_robin: Vec<_> = session.round_robin().collect();
         let service = &context.service;
         let services = (&service.states, &service.dead_letters, &service.node.reader);
         let image = service.node.image();
-        for (key, opened) in in_turn {
+        for (key, opened) in round_robin {
             let topic = image.topic_by_id(key.0);
             if topic.is_some_and(|topic| !context.may(ResourceType::Topic, &topic.name)) {
                 this.found.push((key, Found::Failed(ErrorCode::TopicAuthorizationFailed)));
@@ -111,11 +111,11 @@ impl Looking {
     /// Returns whether the response can be sent now. Errors that partitions had from the start do not end the
     /// wait, or the client would poll in a tight loop.
     pub(super) fn is_done(&self) -> bool {
-        !self.is_cold && (!self.limits.may_wait || self.is_last || self.has_news)
+        !self.is_cold && (!self.limits.may_wait || self.is_last || self.has_result)
     }
 
     /// Acquires the available records.
-    pub(super) fn look(&mut self) {
+    pub(super) fn scan(&mut self) {
         let goes_on = std::mem::take(&mut self.is_cold);
         let now = Instant::now();
         let takes_any = goes_on || self.is_last || !self.limits.may_wait || self.limits.bytes_min <= 1;
@@ -124,36 +124,37 @@ impl Looking {
         }
         while let Some((key, partition)) = self.partitions.get(self.next) {
             let (key, partition) = (*key, Arc::clone(partition));
-            let wish = AcquireOptions {
-                records_max: self.limits.wish.records_max - self.records,
-                ..self.limits.wish
+            let acquire_options = AcquireOptions {
+                records_max: self.limits.acquire_options.records_max - self.records,
+                ..self.limits.acquire_options
             };
             let bytes_left = self.limits.bytes_max.saturating_sub(self.bytes);
-            if wish.records_max <= 0 || bytes_left == 0 {
-                partition.pass_on();
+            if acquire_options.records_max <= 0 || bytes_left == 0 {
+                partition.wake_next_fetch();
                 self.next += 1;
                 continue;
             }
-            if self.session.lock().is_over {
+            if self.session.lock().has_ended {
                 // The session has ended, so leave these records to other members.
-                partition.pass_on();
+                partition.wake_next_fetch();
                 self.next += 1;
                 continue;
             }
             let (member_id, needs_one_batch) = (&self.member_id, self.bytes == 0);
-            let asked = Asked { member_id, wish, bytes_max: bytes_left, needs_one_batch };
-            match partition.acquire(now, &asked) {
+            let requested =
+                AcquireRequest { member_id, acquire_options, bytes_max: bytes_left, needs_one_batch };
+            match partition.acquire(now, &requested) {
                 Acquired::Records(records) => {
                     self.records =
                         self.records.saturating_add(i32::try_from(records.count).unwrap_or(i32::MAX));
                     self.bytes += records.slice.len();
                     self.session.lock().served(key);
                     self.found.push((key, Found::Records(records)));
-                    self.has_news = true;
+                    self.has_result = true;
                 }
                 Acquired::Failed(error) | Acquired::Closed(Some(error)) => {
                     self.found.push((key, Found::Failed(error)));
-                    self.has_news |= self.has_waited;
+                    self.has_result |= self.has_waited;
                     // Report the error only once.
                     self.partitions.remove(self.next);
                     continue;
@@ -176,19 +177,19 @@ impl Looking {
         let now = Instant::now();
         let mut bytes = 0;
         for (_, partition) in &self.partitions {
-            let asked = Asked {
+            let requested = AcquireRequest {
                 member_id: &self.member_id,
-                wish: self.limits.wish,
+                acquire_options: self.limits.acquire_options,
                 bytes_max: self.limits.bytes_max.saturating_sub(bytes),
                 needs_one_batch: bytes == 0,
             };
-            let Some(available) = partition.available_bytes(now, &asked) else { return true };
+            let Some(available) = partition.available_bytes(now, &requested) else { return true };
             bytes += available;
             if bytes >= self.limits.bytes_min {
                 return true;
             }
         }
-        self.partitions.iter().for_each(|(_, partition)| partition.pass_on());
+        self.partitions.iter().for_each(|(_, partition)| partition.wake_next_fetch());
         false
     }
 }

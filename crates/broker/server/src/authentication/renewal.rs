@@ -9,23 +9,27 @@ use network::tls::{ServerTls, Tls};
 use node::clock;
 use tokio::time::Instant;
 
-use super::serving::Gatekeeper;
+use super::serving::Authenticator;
 use super::tokens::Tokens;
 
 /// Interval between checks for changed files. Dynamic configuration changes apply at once.
-const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// A daily warning is logged from this many days before a certificate expires.
-const DAYS_TO_RENEW: i64 = 14;
-const BETWEEN_WARNINGS: Duration = Duration::from_hours(24);
+const EXPIRY_WARNING_DAYS: i64 = 14;
+const WARNING_INTERVAL: Duration = Duration::from_hours(24);
 
-impl Gatekeeper {
+impl Authenticator {
     /// Reloads changed certificates and keys for as long as it is polled.
-    pub(crate) async fn renew_certificates(self) {
-        let mut said_end: Option<Instant> = None;
+    pub(crate) async fn reload_certificates(self) {
+        let mut last_expiry_warning: Option<Instant> = None;
         loop {
-            if said_end.is_none_or(|at| at.elapsed() >= BETWEEN_WARNINGS) {
-                said_end = Some(Instant::now());
-                self.live.listener_tls.lock().iter().for_each(|tls| warn_of_end(tls, clock::now().0 / 1000));
+            if last_expiry_warning.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+                last_expiry_warning = Some(Instant::now());
+                self.live
+                    .listener_tls
+                    .lock()
+                    .iter()
+                    .for_each(|tls| warn_of_expiry(tls, clock::now().0 / 1000));
             }
             let tokens = self.tokens.lock().clone();
             for tokens in &tokens {
@@ -36,10 +40,10 @@ impl Gatekeeper {
                     );
                 }
             }
-            let gatekeeper = self.clone();
-            drop(file_work::begin(move || gatekeeper.renew(&tokens)).await);
+            let authenticator = self.clone();
+            drop(file_work::begin(move || authenticator.renew(&tokens)).await);
             tokio::select! {
-                () = tokio::time::sleep(LOOK_INTERVAL) => {}
+                () = tokio::time::sleep(CHECK_INTERVAL) => {}
                 () = self.live.listeners_changed.notified() => {}
             }
         }
@@ -47,9 +51,9 @@ impl Gatekeeper {
 
     /// The same for a node that has not joined the cluster yet, which an expired certificate may be
     /// preventing.
-    pub(crate) async fn renew_meanwhile(self) {
-        tokio::time::sleep(LOOK_INTERVAL).await;
-        self.renew_certificates().await;
+    pub(crate) async fn reload_before_join(self) {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        self.reload_certificates().await;
     }
 
     fn renew(&self, tokens: &[Arc<Tokens>]) {
@@ -59,7 +63,7 @@ impl Gatekeeper {
         let (config, all) = (self.live.listeners_config(), self.live.listener_tls.lock().clone());
         for tls in &all {
             if renew(tls, &config, TlsConfig::of_server) {
-                self.look_at_names(tls);
+                self.check_advertised_host(tls);
             }
         }
         for tls in self.live.peers.tls() {
@@ -84,7 +88,7 @@ fn renew<T, P>(tls: &Tls<T>, config: &Config, settings: fn(&Config, &str) -> Res
     renewed.unwrap_or(false)
 }
 
-fn warn_of_end(tls: &ServerTls, now_s: i64) {
+fn warn_of_expiry(tls: &ServerTls, now_s: i64) {
     let listener = &*tls.config().listener;
     if tls.crl_expiry_s().is_some_and(|end| end < now_s) {
         tracing::warn!(
@@ -94,7 +98,7 @@ fn warn_of_end(tls: &ServerTls, now_s: i64) {
     }
     let Some(certificate) = tls.certificate() else { return };
     let days = (certificate.valid.end - now_s).div_euclid(24 * 60 * 60);
-    if days < DAYS_TO_RENEW {
+    if days < EXPIRY_WARNING_DAYS {
         let subject = certificate.subject;
         tracing::warn!(
             listener,

@@ -15,22 +15,22 @@ use tokio::sync::Semaphore;
 pub(super) type Ends = BTreeMap<i32, Result<Offset, ErrorCode>>;
 
 #[derive(Debug, Default)]
-pub(super) struct AskedTogether(Mutex<HashMap<Option<BrokerId>, Arc<Questions>>>);
+pub(super) struct EndOffsetBatcher(Mutex<HashMap<Option<BrokerId>, Arc<LeaderLookups>>>);
 
 /// The pending lookups for one leader.
 #[derive(Debug)]
-struct Questions {
+struct LeaderLookups {
     turn: Semaphore,
-    next: Mutex<Arc<Question>>,
+    next: Mutex<Arc<Lookup>>,
 }
 
 #[derive(Debug, Default)]
-struct Question {
+struct Lookup {
     indexes: Mutex<BTreeSet<i32>>,
     answer: OnceLock<Ends>,
 }
 
-impl AskedTogether {
+impl EndOffsetBatcher {
     /// Returns the end offset of partition `index`, as of this call or later. One of the waiting callers runs
     /// `ask` for all of them.
     pub(super) async fn end<F: Future<Output = Ends>>(
@@ -39,41 +39,41 @@ impl AskedTogether {
         index: i32,
         ask: impl FnOnce(BTreeSet<i32>) -> F,
     ) -> Result<Offset, ErrorCode> {
-        let questions = Arc::clone(self.0.lock().entry(leader).or_default());
-        let question = questions.join(index);
+        let lookups = Arc::clone(self.0.lock().entry(leader).or_default());
+        let lookup = lookups.join(index);
         // The semaphore is never closed.
-        let _turn = questions.turn.acquire().await;
-        let answer = match question.answer.get() {
+        let _turn = lookups.turn.acquire().await;
+        let answer = match lookup.answer.get() {
             Some(answer) => answer,
             None => {
-                let answer = ask(questions.close(&question)).await;
-                question.answer.get_or_init(|| answer)
+                let answer = ask(lookups.close(&lookup)).await;
+                lookup.answer.get_or_init(|| answer)
             }
         };
         answer.get(&index).copied().unwrap_or(Err(ErrorCode::UnknownTopicOrPartition))
     }
 }
 
-impl Default for Questions {
+impl Default for LeaderLookups {
     fn default() -> Self {
         Self { turn: Semaphore::new(1), next: Mutex::default() }
     }
 }
 
-impl Questions {
-    fn join(&self, index: i32) -> Arc<Question> {
+impl LeaderLookups {
+    fn join(&self, index: i32) -> Arc<Lookup> {
         let next = self.next.lock();
         next.indexes.lock().insert(index);
         Arc::clone(&next)
     }
 
     /// Closes the request and returns its partitions. Later callers join the next request.
-    fn close(&self, question: &Arc<Question>) -> BTreeSet<i32> {
+    fn close(&self, lookup: &Arc<Lookup>) -> BTreeSet<i32> {
         let mut next = self.next.lock();
-        if Arc::ptr_eq(&next, question) {
+        if Arc::ptr_eq(&next, lookup) {
             *next = Arc::default();
         }
-        question.indexes.lock().clone()
+        lookup.indexes.lock().clone()
     }
 }
 
@@ -84,17 +84,17 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_thousand_who_ask_at_once_have_two_questions_between_them() {
-        let (asked, questions) = (AskedTogether::default(), Mutex::new(Vec::new()));
+    async fn concurrent_lookups_share_two_requests() {
+        let (requested, lookups) = (EndOffsetBatcher::default(), Mutex::new(Vec::new()));
         let ask = |indexes: BTreeSet<i32>| {
-            questions.lock().push(indexes.len());
+            lookups.lock().push(indexes.len());
             async move {
                 tokio::task::yield_now().await;
                 indexes.into_iter().map(|index| (index, Ok(Offset(index.into())))).collect()
             }
         };
-        let ends = join_all((0..1_000).map(|number| asked.end(None, number % 50, ask))).await;
+        let ends = join_all((0..1_000).map(|number| requested.end(None, number % 50, ask))).await;
         assert!((0..1_000).zip(ends).all(|(number, end)| end == Ok(Offset(number % 50))));
-        assert_eq!(*questions.lock(), [1, 50], "the first one is alone");
+        assert_eq!(*lookups.lock(), [1, 50], "the first one is alone");
     }
 }

@@ -13,7 +13,7 @@ use network::task;
 use node::Settings;
 use node::authorization::Authorization;
 use node::connection_limits::connection_limits;
-use node::counters::Metrics;
+use node::counters::NodeCounters;
 use node::live_configs::LiveConfigs;
 use node::memory::memory_budget;
 use node::peers::Peers;
@@ -29,34 +29,34 @@ use tokio_util::sync::CancellationToken;
 
 use super::StartError;
 use super::controller_options::controller_options;
-use super::listening::{Bound, Ports};
-use super::taking_over::take_over;
-use crate::login::Gatekeeper;
+use super::listening::{BoundSocket, ListenerContext};
+use super::takeover::take_over;
+use crate::authentication::Authenticator;
 
 /// The components that exist before the node is registered.
 #[derive(Clone)]
-pub(super) struct Opened {
+pub(super) struct NodeComponents {
     pub(super) config: Arc<Config>,
-    pub(super) metrics: Arc<Metrics>,
+    pub(super) metrics: Arc<NodeCounters>,
     pub(super) log_manager: Arc<LogManager>,
     pub(super) live: Arc<LiveConfigs>,
     pub(super) replicas: Arc<ReplicaManager>,
     pub(super) connections: Arc<ConnectionRegistry>,
-    pub(super) gatekeeper: Gatekeeper,
+    pub(super) authenticator: Authenticator,
     pub(super) publisher: Arc<BrokerPublisher>,
     pub(super) controller: Arc<Controller>,
     pub(super) authorization: Option<Arc<Authorization>>,
     pub(super) shutdown: CancellationToken,
 }
 
-impl Opened {
-    pub(super) fn ports(&self) -> Ports {
-        Ports {
+impl NodeComponents {
+    pub(super) fn listener_context(&self) -> ListenerContext {
+        ListenerContext {
             connections: Arc::clone(&self.connections),
             controller: Arc::clone(&self.controller),
             authorization: self.authorization.clone(),
             frame_len_max: Settings::of(&self.config).request_bytes_max,
-            gatekeeper: self.gatekeeper.clone(),
+            authenticator: self.authenticator.clone(),
             shutdown: self.shutdown.clone(),
         }
     }
@@ -65,16 +65,16 @@ impl Opened {
 /// Locks the directories and starts the controller on the `control` runtime.
 pub(super) async fn open(
     config: &Arc<Config>,
-    listeners: &[Bound],
+    listeners: &[BoundSocket],
     control: &Handle,
-) -> Result<Opened, StartError> {
-    let metrics = Arc::new(Metrics::new(listeners.iter().map(|bound| Arc::clone(&bound.name))));
+) -> Result<NodeComponents, StartError> {
+    let metrics = Arc::new(NodeCounters::new(listeners.iter().map(|bound| Arc::clone(&bound.name))));
     let fs: Arc<dyn Fs> = Arc::new(RealFs::observed(Arc::clone(&metrics.flushes) as _));
     // A controller that joins an existing quorum takes that cluster's id, unless it was already formatted
     // with one.
-    let is_told = !config.has_role(CONTROLLER) || follows_others(config) && is_new(config, &*fs);
+    let learns_cluster_id = !config.has_role(CONTROLLER) || follows_others(config) && is_new(config, &*fs);
     let peers = run_blocking(|| Peers::new(config));
-    let found = if is_told { Some(discover(config, &peers.controllers).await) } else { None };
+    let found = if learns_cluster_id { Some(discover(config, &peers.controllers).await) } else { None };
     let log_manager = Arc::new(open_logs(config, &fs, found.as_ref().map(|found| &*found.cluster_id))?);
     let live = Arc::new(LiveConfigs::new(Arc::clone(config), peers));
     let replicas = Arc::new(replica_manager(config, &log_manager, &live));
@@ -89,8 +89,11 @@ pub(super) async fn open(
         delete_delay: delete_delay(config),
         runtime: Handle::current(),
     });
-    let reached: Vec<_> =
-        listeners.iter().filter(|bound| bound.of_controller).map(|bound| bound.endpoint.clone()).collect();
+    let reached: Vec<_> = listeners
+        .iter()
+        .filter(|bound| bound.is_for_controller)
+        .map(|bound| bound.endpoint.clone())
+        .collect();
     let quorum = quorum_options(config, &reached, live.peers.clone());
     let options = controller_options(config, &log_manager, quorum);
     let shutdown = CancellationToken::new();
@@ -104,10 +107,10 @@ pub(super) async fn open(
         follow_metadata(&live, &log_manager, (&observer, controllers), shutdown.clone());
         observer
     };
-    Ok(Opened {
+    Ok(NodeComponents {
         config: Arc::clone(config),
         log_manager,
-        gatekeeper: Gatekeeper::new(Arc::clone(config), Arc::clone(&live), Arc::clone(&metrics)),
+        authenticator: Authenticator::new(Arc::clone(config), Arc::clone(&live), Arc::clone(&metrics)),
         metrics,
         live,
         replicas,

@@ -8,7 +8,7 @@ use security::sasl::Credentials;
 use security::scram::{Credential, ITERATIONS_MIN, ScramKeys, ScramMechanism};
 use security::token::{TokenFault, TokenOwner};
 
-use super::Logins;
+use super::SaslState;
 
 /// Secret from which the salts of tokens and of nonexistent users are derived, so that repeated attempts get
 /// the same salt.
@@ -20,9 +20,9 @@ use super::Logins;
 static SECRET: LazyLock<[u8; 32]> = LazyLock::new(rand::random);
 
 /// Number of credentials sampled to give an unknown user a realistic SCRAM iteration count.
-const LOOKED_AT_MAX: usize = 16;
+const CREDENTIALS_SAMPLED_MAX: usize = 16;
 
-impl Credentials for Logins {
+impl Credentials for SaslState {
     fn token(&self, token: &str) -> Result<TokenOwner, TokenFault> {
         let tokens = self.tokens.as_ref().ok_or(TokenFault::UnknownKey)?;
         tokens.owner(token, clock::now().0 / 1000)
@@ -62,7 +62,7 @@ impl Credentials for Logins {
         }
         let others = [ScramMechanism::Sha256, ScramMechanism::Sha512];
         let has_other = others.iter().any(|other| image.scram_credential(user, other.id()).is_some());
-        let mut looked_at = image.scram_credentials().take(LOOKED_AT_MAX);
+        let mut looked_at = image.scram_credentials().take(CREDENTIALS_SAMPLED_MAX);
         let real = looked_at.find(|(_, id, _)| *id == mechanism.id());
         let iterations = real.map_or(ITERATIONS_MIN, |(_, _, credential)| credential.iterations);
         let fake = Credential::fake(mechanism, &*SECRET, user, iterations);

@@ -9,14 +9,14 @@
 //!                               └── re-authentication before the session expires (KIP-368) ───┘
 //! ```
 
+mod auth_log;
 mod credentials;
 mod encrypted;
-mod notices;
 mod renewal;
 mod serving;
 mod tokens;
 
-pub(crate) use serving::{Gatekeeper, serve, serve_anybody};
+pub(crate) use serving::{Authenticator, serve, serve_unauthenticated};
 
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
@@ -42,14 +42,14 @@ use security::sasl::{Exchange, Step};
 use security::{Mechanism, Principal, Refused};
 use tokio::time::Instant;
 
-use notices::{Client, Notices};
+use auth_log::{AuthenticationLog, Client};
 use tokens::Tokens;
 
 pub(crate) const HANDSHAKE_VERSIONS: RangeInclusive<i16> = 0..=1;
 pub(crate) const AUTHENTICATE_VERSIONS: RangeInclusive<i16> = 0..=2;
 /// Kafka's minimum interval between re-authentications, which keeps clients from using them to load the
 /// broker.
-const BETWEEN_LOGINS_MIN: Duration = Duration::from_secs(1);
+const REAUTHENTICATION_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 /// A service that receives its client's authenticated principal.
 pub(crate) trait Identified: Service {
@@ -58,29 +58,29 @@ pub(crate) trait Identified: Service {
 
 /// The SASL state shared by a listener's connections.
 #[derive(Debug)]
-pub(crate) struct Logins {
+pub(crate) struct SaslState {
     sasl: SaslConfig,
     live: Arc<LiveConfigs>,
     /// Token validation for OAUTHBEARER, if enabled.
     tokens: Option<Arc<Tokens>>,
-    notices: Arc<Notices>,
+    auth_log: Arc<AuthenticationLog>,
 }
 
 /// Wraps a listener's service, and withholds requests from it until the client has authenticated.
-struct LoginService<S> {
+struct SaslService<S> {
     inner: S,
-    logins: Arc<Logins>,
+    sasl_state: Arc<SaslState>,
     client: Client,
-    running: Option<Running>,
+    running: Option<SaslExchange>,
     session: Option<Session>,
     /// Start time of the last re-authentication.
-    again: Option<Instant>,
+    reauthenticated_at: Option<Instant>,
     /// Dropped after the first successful authentication.
     newcomer: Option<UnauthenticatedGuard>,
 }
 
 /// A SASL exchange in progress.
-struct Running {
+struct SaslExchange {
     exchange: Exchange,
     /// Whether tokens arrive in SaslAuthenticate requests rather than as bare frames.
     is_wrapped: bool,
@@ -94,15 +94,23 @@ struct Session {
 
 /// How the response to a token is framed.
 #[derive(Clone, Copy)]
-enum Wrapping {
+enum TokenFraming {
     Bare,
     Response { version: i16, correlation_id: i32 },
 }
 
-impl<S: Identified> LoginService<S> {
-    fn new(inner: S, logins: Arc<Logins>, peer: SocketAddr, newcomer: UnauthenticatedGuard) -> Self {
+impl<S: Identified> SaslService<S> {
+    fn new(inner: S, sasl_state: Arc<SaslState>, peer: SocketAddr, newcomer: UnauthenticatedGuard) -> Self {
         let client = Client::new(peer);
-        Self { inner, logins, client, running: None, session: None, again: None, newcomer: Some(newcomer) }
+        Self {
+            inner,
+            sasl_state,
+            client,
+            running: None,
+            session: None,
+            reauthenticated_at: None,
+            newcomer: Some(newcomer),
+        }
     }
 
     fn handshake(&mut self, frame: Bytes, prefix: RequestPrefix) -> Reply {
@@ -117,7 +125,7 @@ impl<S: Identified> LoginService<S> {
         // Re-authentication must use the same mechanism.
         let possible: Vec<Mechanism> = match &self.session {
             Some(session) => vec![session.mechanism],
-            None => self.logins.sasl.mechanisms.iter().map(|known| known.mechanism).collect(),
+            None => self.sasl_state.sasl.mechanisms.iter().map(|known| known.mechanism).collect(),
         };
         let chosen = possible.iter().find(|mechanism| mechanism.name() == &*request.mechanism);
         let code = if chosen.is_some() { ErrorCode::None } else { ErrorCode::UnsupportedSaslMechanism };
@@ -129,15 +137,15 @@ impl<S: Identified> LoginService<S> {
         let response =
             encode_response_of::<SaslHandshakeRequest>(&response, version, prefix.correlation_id).ok();
         let Some(mechanism) = chosen else {
-            self.logins.notices.mechanism(&self.client, &request.mechanism, &possible);
+            self.sasl_state.auth_log.mechanism(&self.client, &request.mechanism, &possible);
             return self.refuse(response);
         };
-        self.running = Some(Running { exchange: Exchange::new(*mechanism), is_wrapped: version > 0 });
+        self.running = Some(SaslExchange { exchange: Exchange::new(*mechanism), is_wrapped: version > 0 });
         answer(response)
     }
 
-    fn token(&mut self, mut running: Running, frame: Bytes) -> Reply {
-        let (token, wrapping) = match token_in(&running, frame) {
+    fn token(&mut self, mut running: SaslExchange, frame: Bytes) -> Reply {
+        let (token, framing) = match token_in(&running, frame) {
             Ok(found) => found,
             Err(reason) => {
                 tracing::debug!(peer = %self.client.peer, reason, "authentication abandoned");
@@ -146,23 +154,23 @@ impl<S: Identified> LoginService<S> {
         };
         let mechanism = running.exchange.mechanism();
         let nonce = format!("{:032x}", rand::random::<u128>());
-        match running.exchange.step(&token, &nonce, &*self.logins) {
+        match running.exchange.step(&token, &nonce, &*self.sasl_state) {
             Ok(Step::Challenge(text)) => {
                 self.running = Some(running);
-                answer(wrapping.right(text, Duration::ZERO))
+                answer(framing.success(text, Duration::ZERO))
             }
             Ok(Step::Done { user, answer: text, ends_s, by_delegation_token }) => {
                 let principal =
                     Principal { token_authenticated: by_delegation_token, ..Principal::user(&user) };
                 match self.begin_session(principal, mechanism, ends_s) {
-                    Ok(lasts) => answer(wrapping.right(text, lasts)),
-                    Err(told) => self.refuse(wrapping.wrong(&told)),
+                    Ok(lasts) => answer(framing.success(text, lasts)),
+                    Err(told) => self.refuse(framing.failure(&told)),
                 }
             }
             Err(refused) => {
-                self.logins.notices.refused(&self.client, mechanism, &refused);
+                self.sasl_state.auth_log.refused(&self.client, mechanism, &refused);
                 let Refused { why, .. } = refused;
-                self.refuse(wrapping.wrong(&mechanism.told(why)))
+                self.refuse(framing.failure(&mechanism.told(why)))
             }
         }
     }
@@ -184,7 +192,7 @@ impl<S: Identified> LoginService<S> {
                 dotted(&principal)
             ));
         }
-        let known = self.logins.sasl.mechanisms.iter().find(|known| known.mechanism == mechanism);
+        let known = self.sasl_state.sasl.mechanisms.iter().find(|known| known.mechanism == mechanism);
         let lasts = known.and_then(|known| known.session_max);
         // The session must not outlive the token.
         let rest_s = ends_s.map(|ends_s| ends_s.saturating_sub(clock::now().0 / 1000));
@@ -193,7 +201,7 @@ impl<S: Identified> LoginService<S> {
         self.inner.identify(&principal);
         if self.newcomer.take().is_some() {
             let how = if principal.token_authenticated { "delegation token" } else { mechanism.name() };
-            self.logins.notices.let_in(self.client.peer, &principal, how);
+            self.sasl_state.auth_log.record_success(self.client.peer, &principal, how);
         }
         let ends = lasts.map(|lasts| Instant::now() + lasts);
         self.session = Some(Session { principal, mechanism, ends });
@@ -202,7 +210,7 @@ impl<S: Identified> LoginService<S> {
 
     /// Sends the failure response after a delay, to slow down password guessing, and closes the connection.
     fn refuse(&self, response: Option<Bytes>) -> Reply {
-        let delay = self.logins.sasl.failure_delay;
+        let delay = self.sasl_state.sasl.failure_delay;
         Reply::Exclusive(Box::pin(async move {
             tokio::time::sleep(delay).await;
             response.map(|response| Response { is_last: true, ..Response::from_bytes(response) })
@@ -210,24 +218,26 @@ impl<S: Identified> LoginService<S> {
     }
 
     /// Returns whether a handshake starts an authentication, instead of being handled as an ordinary request.
-    fn may_log_in(&mut self) -> bool {
+    fn may_authenticate(&mut self) -> bool {
         let now = Instant::now();
         if self.session.is_none() {
             return true;
         }
-        let is_soon = self.again.is_some_and(|again| now < again + BETWEEN_LOGINS_MIN);
+        let is_soon = self
+            .reauthenticated_at
+            .is_some_and(|reauthenticated_at| now < reauthenticated_at + REAUTHENTICATION_INTERVAL_MIN);
         if !is_soon {
-            self.again = Some(now);
+            self.reauthenticated_at = Some(now);
         }
         !is_soon
     }
 }
 
-impl<S: Identified> Service for LoginService<S> {
+impl<S: Identified> Service for SaslService<S> {
     fn frame_lens(&self) -> FrameLens {
-        let max = self.logins.sasl.message_bytes_max;
+        let max = self.sasl_state.sasl.message_bytes_max;
         match (&self.running, &self.session) {
-            (Some(Running { is_wrapped: false, .. }), _) => FrameLens { min: 1, max },
+            (Some(SaslExchange { is_wrapped: false, .. }), _) => FrameLens { min: 1, max },
             (None, Some(_)) => self.inner.frame_lens(),
             _ => FrameLens::up_to(max),
         }
@@ -241,18 +251,18 @@ impl<S: Identified> Service for LoginService<S> {
             return Reply::Close("frame too short for a request header".to_owned());
         };
         let api = ApiKey::from_code(prefix.api_key);
-        if api == Some(ApiKey::SaslHandshake) && self.may_log_in() {
+        if api == Some(ApiKey::SaslHandshake) && self.may_authenticate() {
             return self.handshake(frame, prefix);
         }
         match &self.session {
             Some(session) if session.ends.is_some_and(|ends| ends < Instant::now()) => {
-                self.logins.notices.session_over(&self.client, &session.principal);
+                self.sasl_state.auth_log.session_expired(&self.client, &session.principal);
                 Reply::CloseQuietly("the SASL session expired without re-authentication".to_owned())
             }
             Some(_) => self.inner.call(frame),
             None if api == Some(ApiKey::ApiVersions) => {
                 if let Ok(request) = read_request_of::<ApiVersionsRequest>(frame.clone()) {
-                    self.client.is_called(&request);
+                    self.client.set_software(&request);
                 }
                 // Do not throttle: all unauthenticated clients share one quota.
                 match self.inner.call(frame) {
@@ -261,7 +271,7 @@ impl<S: Identified> Service for LoginService<S> {
                 }
             }
             None => {
-                self.logins.notices.no_login(&self.client, api, &self.logins.sasl);
+                self.sasl_state.auth_log.unauthenticated_request(&self.client, api, &self.sasl_state.sasl);
                 Reply::CloseQuietly("the client did not authenticate".to_owned())
             }
         }
@@ -280,9 +290,9 @@ fn answer(response: Option<Bytes>) -> Reply {
 }
 
 /// Extracts the token from a frame, and returns it with the framing for the response.
-fn token_in(running: &Running, frame: Bytes) -> Result<(Bytes, Wrapping), &'static str> {
+fn token_in(running: &SaslExchange, frame: Bytes) -> Result<(Bytes, TokenFraming), &'static str> {
     if !running.is_wrapped {
-        return Ok((frame, Wrapping::Bare));
+        return Ok((frame, TokenFraming::Bare));
     }
     let prefix = RequestPrefix::peek(&frame).ok_or("frame too short for a request header")?;
     if prefix.api_key != ApiKey::SaslAuthenticate.code() {
@@ -294,11 +304,11 @@ fn token_in(running: &Running, frame: Bytes) -> Result<(Bytes, Wrapping), &'stat
     }
     let request = read_request_of::<SaslAuthenticateRequest>(frame);
     let request = request.map_err(|_| "malformed SaslAuthenticate request")?;
-    Ok((request.auth_bytes, Wrapping::Response { version, correlation_id }))
+    Ok((request.auth_bytes, TokenFraming::Response { version, correlation_id }))
 }
 
-impl Wrapping {
-    fn right(self, token: String, session_lasts: Duration) -> Option<Bytes> {
+impl TokenFraming {
+    fn success(self, token: String, session_lasts: Duration) -> Option<Bytes> {
         self.wrap(SaslAuthenticateResponse {
             auth_bytes: token.into(),
             session_lifetime_ms: i64::try_from(session_lasts.as_millis()).unwrap_or(i64::MAX),
@@ -307,7 +317,7 @@ impl Wrapping {
     }
 
     /// Builds the failure response. With bare tokens, there is no way to report an error.
-    fn wrong(self, told: &str) -> Option<Bytes> {
+    fn failure(self, told: &str) -> Option<Bytes> {
         let response = SaslAuthenticateResponse {
             error_code: ErrorCode::SaslAuthenticationFailed.code(),
             error_message: Some(told.into()),

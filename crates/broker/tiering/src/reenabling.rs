@@ -19,12 +19,12 @@ use remote::TopicIdPartition;
 use crate::Tiering;
 
 /// Timeout for replaying the topic's metadata records. Clients wait for 30 s.
-const LOOK_MAX: Duration = Duration::from_secs(15);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
 impl Tiering {
     /// # Errors
     /// Segments remain, or their state cannot be determined.
-    pub(crate) async fn check_nothing_is_left(
+    pub(crate) async fn check_no_segments_remain(
         &self,
         node: &Node,
         topic: &TopicImage,
@@ -39,15 +39,15 @@ impl Tiering {
         let with_records: BTreeMap<i32, &TopicIdPartition> =
             ids.iter().map(|id| (id.metadata_partition(count), id)).collect();
         with_records.keys().for_each(|index| self.position.follow(*index));
-        let look = async {
+        let inspect = async {
             for id in with_records.values() {
                 self.catch_up(node, id).await?;
             }
             Ok::<(), ApiError>(())
         };
-        let looked = tokio::time::timeout(LOOK_MAX, look).await;
+        let checked = tokio::time::timeout(CHECK_TIMEOUT, inspect).await;
         let refuse = |message: String| Err(ApiError::new(ErrorCode::InvalidConfig, message));
-        if let Err(error) = looked.unwrap_or_else(|_| Err(ErrorCode::RequestTimedOut.into())) {
+        if let Err(error) = checked.unwrap_or_else(|_| Err(ErrorCode::RequestTimedOut.into())) {
             return refuse(format!(
                 "Cannot determine whether remote storage still has earlier segments of topic {}; try again later. \
                  Failed to read {REMOTE_LOG_METADATA}: {error}",
@@ -55,7 +55,8 @@ impl Tiering {
             ));
         }
         let is_left = |id: &TopicIdPartition| {
-            self.known.with((id.topic_id, id.partition), |known| !known.segments().is_empty())
+            self.remote_state
+                .with((id.topic_id, id.partition), |remote_state| !remote_state.segments().is_empty())
         };
         if ids.iter().any(is_left) {
             return refuse(format!(

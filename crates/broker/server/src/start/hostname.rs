@@ -4,16 +4,16 @@ use std::net::{IpAddr, ToSocketAddrs};
 use std::time::Duration;
 
 /// Timeout for DNS lookups. The node starts even if its name cannot be resolved.
-const LOOK_UP_MAX: Duration = Duration::from_secs(10);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 const LOCALHOST: &str = "localhost";
 
 /// Returns this machine's canonical name, as Apache Kafka advertises it for a listener without a host. Falls
 /// back to `localhost` if the host name does not resolve, since other machines could not use it either.
-pub(super) async fn own_name() -> String {
+pub(super) async fn hostname() -> String {
     let name = platform::host::name().unwrap_or_default();
     let wanted = name.clone();
     let found = tokio::task::spawn_blocking(move || canonical(&wanted, &addresses_of, &name_of));
-    match tokio::time::timeout(LOOK_UP_MAX, found).await {
+    match tokio::time::timeout(LOOKUP_TIMEOUT, found).await {
         Ok(Ok(Some(found))) => found,
         _ => {
             tracing::warn!(
@@ -63,8 +63,8 @@ mod tests {
     fn of(name: &str, hosts: &[(&str, &str)], names: &[(&str, &str)]) -> Option<String> {
         let is = |address: &str, other: IpAddr| address.parse::<IpAddr>().unwrap() == other;
         let addresses = |name: &str| {
-            let of_name = hosts.iter().filter(|(known, _)| *known == name);
-            of_name.map(|(_, address)| address.parse().unwrap()).collect()
+            let matching = hosts.iter().filter(|(known, _)| *known == name);
+            matching.map(|(_, address)| address.parse().unwrap()).collect()
         };
         let name_of = |address: IpAddr| {
             let found = names.iter().find(|(known, _)| is(known, address));
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn the_full_name_counts_if_it_leads_back() {
+    fn canonical_name_is_used_if_it_resolves_back() {
         let full = ("kafka-1.example.org", "10.0.0.1");
         assert_eq!(of("kafka-1", &[("kafka-1", full.1), full], &[(full.1, full.0)]).unwrap(), full.0);
         assert_eq!(of("kafka-1", &[("kafka-1", full.1)], &[(full.1, full.0)]).unwrap(), full.1);
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_never_localhost_for_a_machine_with_a_name() {
+    fn named_machine_never_advertises_localhost() {
         let hosts = [("vm", "127.0.0.1"), ("localhost", "127.0.0.1"), ("vm.example.org", "127.0.1.1")];
         assert_eq!(of("vm", &hosts, &[("127.0.0.1", "localhost")]).unwrap(), "vm");
         assert_eq!(of("vm.example.org", &hosts, &[]).unwrap(), "vm.example.org");

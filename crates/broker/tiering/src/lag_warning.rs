@@ -9,29 +9,29 @@ use tokio::time::Instant;
 use crate::Key;
 
 /// Interval between warnings while any partition lags.
-const BETWEEN: Duration = Duration::from_secs(30);
+const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default)]
-pub(super) struct Behind {
+pub(super) struct LagWarning {
     partitions: HashSet<Key>,
-    told: Option<Instant>,
+    warned_at: Option<Instant>,
 }
 
-impl Behind {
+impl LagWarning {
     /// Records a failure. Returns the number of lagging partitions if a warning is due.
     pub(super) fn failed(&mut self, partition: Key, now: Instant) -> Option<usize> {
         self.partitions.insert(partition);
-        if self.told.is_some_and(|told| now < told + BETWEEN) {
+        if self.warned_at.is_some_and(|warned_at| now < warned_at + WARNING_INTERVAL) {
             return None;
         }
-        self.told = Some(now);
+        self.warned_at = Some(now);
         Some(self.partitions.len())
     }
 
     pub(super) fn caught_up(&mut self, partition: &Key) {
         self.partitions.remove(partition);
         if self.partitions.is_empty() {
-            self.told = None;
+            self.warned_at = None;
         }
     }
 }
@@ -43,16 +43,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_thousand_partitions_that_fail_all_the_time_are_a_line_every_half_a_minute() {
-        let (mut behind, begun) = (Behind::default(), Instant::now());
+    fn failing_partitions_log_one_warning_per_interval() {
+        let (mut lag_warning, begun) = (LagWarning::default(), Instant::now());
         let key = |index| (Uuid([1; 16]), index);
-        let mut told = Vec::new();
+        let mut warned_at = Vec::new();
         for second in 0..60 {
             let now = begun + Duration::from_secs(second);
-            told.extend((0..1_000).filter_map(|index| behind.failed(key(index), now)));
+            warned_at.extend((0..1_000).filter_map(|index| lag_warning.failed(key(index), now)));
         }
-        assert_eq!(told, [1, 1_000]);
-        (0..1_000).for_each(|index| behind.caught_up(&key(index)));
-        assert_eq!(behind.failed(key(5), begun + Duration::from_secs(60)), Some(1), "that is news again");
+        assert_eq!(warned_at, [1, 1_000]);
+        (0..1_000).for_each(|index| lag_warning.caught_up(&key(index)));
+        assert_eq!(
+            lag_warning.failed(key(5), begun + Duration::from_secs(60)),
+            Some(1),
+            "that is news again"
+        );
     }
 }

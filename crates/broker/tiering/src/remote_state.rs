@@ -12,10 +12,10 @@ use tokio::sync::watch;
 use crate::Key;
 
 /// Longest wait for a written record to be replayed.
-const REPLAY_MAX: Duration = Duration::from_secs(30);
+const REPLAY_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default)]
-pub(super) struct Known {
+pub(super) struct RemoteState {
     partitions: Mutex<HashMap<Key, Entry>>,
     /// Incremented for each replayed record.
     replayed: watch::Sender<u64>,
@@ -29,7 +29,7 @@ struct Entry {
     log: Option<(LeaderEpochCache, Arc<RemoteLog>)>,
 }
 
-impl Known {
+impl RemoteState {
     pub(super) fn replay(&self, record: &RemoteMetadataRecord) {
         let key = (record.partition.topic_id, record.partition.partition);
         let mut partitions = self.partitions.lock();
@@ -56,11 +56,11 @@ impl Known {
         self.partitions.lock().retain(|_, entry| !is_forgotten(&entry.id));
     }
 
-    /// Calls `look` with a partition's state, which is empty if no record mentions the partition.
-    pub(crate) fn with<T>(&self, key: Key, look: impl FnOnce(&RemotePartition) -> T) -> T {
+    /// Calls `inspect` with a partition's state, which is empty if no record mentions the partition.
+    pub(crate) fn with<T>(&self, key: Key, inspect: impl FnOnce(&RemotePartition) -> T) -> T {
         match self.partitions.lock().get(&key) {
-            Some(entry) => look(&entry.partition),
-            None => look(&RemotePartition::default()),
+            Some(entry) => inspect(&entry.partition),
+            None => inspect(&RemotePartition::default()),
         }
     }
 
@@ -68,7 +68,7 @@ impl Known {
     pub(crate) fn log(&self, key: Key, epochs: &LeaderEpochCache) -> Arc<RemoteLog> {
         let mut partitions = self.partitions.lock();
         let Some(entry) = partitions.get_mut(&key) else { return Arc::default() };
-        if let Some((_, log)) = entry.log.as_ref().filter(|(known, _)| known == epochs) {
+        if let Some((_, log)) = entry.log.as_ref().filter(|(remote_state, _)| remote_state == epochs) {
             return Arc::clone(log);
         }
         let log = Arc::new(entry.partition.log(epochs));
@@ -76,11 +76,11 @@ impl Known {
         log
     }
 
-    /// Waits until `is_so` holds for a partition. Returns false on a timeout.
-    pub(super) async fn wait_until(&self, key: Key, is_so: impl Fn(&RemotePartition) -> bool) -> bool {
+    /// Waits until `condition` holds for a partition. Returns false on a timeout.
+    pub(super) async fn wait_until(&self, key: Key, condition: impl Fn(&RemotePartition) -> bool) -> bool {
         let mut replayed = self.replayed.subscribe();
-        let waited = tokio::time::timeout(REPLAY_MAX, async {
-            while !self.with(key, &is_so) {
+        let waited = tokio::time::timeout(REPLAY_TIMEOUT, async {
+            while !self.with(key, &condition) {
                 if replayed.changed().await.is_err() {
                     return;
                 }

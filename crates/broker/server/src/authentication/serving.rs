@@ -11,48 +11,48 @@ use network::limits::ConnectionSlot;
 use network::stream::Stream;
 use network::tls::{ClientTls, ServerTls};
 use network::unauthenticated::{UnauthenticatedConnections, UnauthenticatedGuard};
-use node::counters::Metrics;
+use node::counters::NodeCounters;
 use node::live_configs::LiveConfigs;
 use parking_lot::Mutex;
 use storage::fs::serving::run_blocking;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
-use super::notices::Notices;
+use super::auth_log::AuthenticationLog;
 use super::tokens::Tokens;
-use super::{Identified, LoginService, Logins, encrypted};
+use super::{Identified, SaslService, SaslState, encrypted};
 
 /// Limit on connections that have not authenticated yet.
-const NEWCOMERS_MAX: usize = 1024;
+const UNAUTHENTICATED_MAX: usize = 1024;
 /// Timeout for the TLS handshake and SASL together, counted from the accept.
-const ENTRY_MAX: Duration = Duration::from_secs(30);
+const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sets up authentication for all listeners.
 #[derive(Clone, Debug)]
-pub(crate) struct Gatekeeper {
+pub(crate) struct Authenticator {
     config: Arc<Config>,
     pub(super) live: Arc<LiveConfigs>,
-    metrics: Arc<Metrics>,
+    metrics: Arc<NodeCounters>,
     unauthenticated: Arc<UnauthenticatedConnections>,
     pub(super) tokens: Arc<Mutex<Vec<Arc<Tokens>>>>,
 }
 
 /// The TLS and SASL setup of one listener.
 #[derive(Clone, Debug)]
-pub(crate) struct Gate {
+pub(crate) struct ListenerSecurity {
     tls: Option<Arc<ServerTls>>,
-    logins: Option<Arc<Logins>>,
-    notices: Arc<Notices>,
+    sasl_state: Option<Arc<SaslState>>,
+    auth_log: Arc<AuthenticationLog>,
     unauthenticated: Arc<UnauthenticatedConnections>,
 }
 
-impl Gatekeeper {
-    pub(crate) fn new(config: Arc<Config>, live: Arc<LiveConfigs>, metrics: Arc<Metrics>) -> Self {
+impl Authenticator {
+    pub(crate) fn new(config: Arc<Config>, live: Arc<LiveConfigs>, metrics: Arc<NodeCounters>) -> Self {
         Self {
             config,
             live,
             metrics,
-            unauthenticated: UnauthenticatedConnections::new(NEWCOMERS_MAX),
+            unauthenticated: UnauthenticatedConnections::new(UNAUTHENTICATED_MAX),
             tokens: Arc::default(),
         }
     }
@@ -61,21 +61,21 @@ impl Gatekeeper {
     ///
     /// # Errors
     /// The listener's settings are invalid, or its certificates are unusable.
-    pub(crate) fn gate(&self, name: &str) -> Result<Gate, String> {
+    pub(crate) fn gate(&self, name: &str) -> Result<ListenerSecurity, String> {
         let listener = self.config.listeners().into_iter().find(|listener| listener.name == name);
         let listener: Listener = listener.ok_or_else(|| format!("there is no listener {name}"))?;
         let protocol = listener.protocol;
         let traffic = self.metrics.listener(name).cloned();
-        let notices = Arc::new(Notices::new(listener, traffic, self.live.audit.clone()));
+        let auth_log = Arc::new(AuthenticationLog::new(listener, traffic, self.live.audit.clone()));
         let tls = if protocol.has_tls() {
             let tls = Arc::new(run_blocking(|| self.server_tls(name))?);
-            self.look_at_names(&tls);
+            self.check_advertised_host(&tls);
             self.live.listener_tls.lock().push(Arc::clone(&tls));
             Some(tls)
         } else {
             None
         };
-        let logins = if protocol.has_sasl() {
+        let sasl_state = if protocol.has_sasl() {
             // Dynamic SASL settings take effect at the next start.
             let sasl = SaslConfig::new(&self.live.listeners_config(), name)
                 .or_else(|_| SaslConfig::new(&self.config, name))
@@ -88,12 +88,12 @@ impl Gatekeeper {
                 }
                 None => None,
             };
-            let (live, notices) = (Arc::clone(&self.live), Arc::clone(&notices));
-            Some(Arc::new(Logins { sasl, live, tokens, notices }))
+            let (live, auth_log) = (Arc::clone(&self.live), Arc::clone(&auth_log));
+            Some(Arc::new(SaslState { sasl, live, tokens, auth_log }))
         } else {
             None
         };
-        Ok(Gate { tls, logins, notices, unauthenticated: Arc::clone(&self.unauthenticated) })
+        Ok(ListenerSecurity { tls, sasl_state, auth_log, unauthenticated: Arc::clone(&self.unauthenticated) })
     }
 
     /// Builds the listener's TLS state, preferring dynamic settings. If those are unusable, the static ones
@@ -108,7 +108,7 @@ impl Gatekeeper {
 
     /// Warns if the certificate does not cover the advertised host. Clients reject such a certificate, and
     /// the broker would not see why.
-    pub(super) fn look_at_names(&self, tls: &ServerTls) {
+    pub(super) fn check_advertised_host(&self, tls: &ServerTls) {
         let listener = &*tls.config().listener;
         let advertised = self.config.advertised_listeners().into_iter().find(|known| known.name == listener);
         let (Some(host), Some(certificate)) = (advertised.map(|known| known.host), tls.certificate()) else {
@@ -133,17 +133,17 @@ impl Gatekeeper {
     }
 }
 
-impl Gate {
+impl ListenerSecurity {
     /// Returns whether the listener uses neither TLS nor SASL.
     pub(crate) fn is_open(&self) -> bool {
-        self.tls.is_none() && self.logins.is_none()
+        self.tls.is_none() && self.sasl_state.is_none()
     }
 }
 
 /// Like [`connection::serve`], for a listener whose gate is open. Not an `async fn`, which would store the
 /// connection's state twice.
-pub(crate) fn serve_anybody(
-    notices: Arc<Notices>,
+pub(crate) fn serve_unauthenticated(
+    auth_log: Arc<AuthenticationLog>,
     (socket, peer, slot): (TcpStream, SocketAddr, ConnectionSlot),
     shutdown: CancellationToken,
     service: impl Identified,
@@ -151,14 +151,14 @@ pub(crate) fn serve_anybody(
     let served = connection::serve(Stream::Plain(socket), peer, slot, shutdown, service);
     served.map(move |is_tls| {
         if is_tls {
-            notices.tls_to_plain(peer);
+            auth_log.tls_to_plain(peer);
         }
     })
 }
 
 /// Like [`connection::serve`], but authenticates the client first.
 pub(crate) async fn serve(
-    gate: Gate,
+    gate: ListenerSecurity,
     (socket, peer, slot): (TcpStream, SocketAddr, ConnectionSlot),
     shutdown: CancellationToken,
     service: impl Identified,
@@ -168,7 +168,7 @@ pub(crate) async fn serve(
         let stream = match &gate.tls {
             None => Stream::Plain(socket),
             Some(tls) => {
-                let accepted = encrypted::accept(tls, socket, peer, &gate.notices);
+                let accepted = encrypted::accept(tls, socket, peer, &gate.auth_log);
                 match shutdown.run_until_cancelled(accepted).await.flatten() {
                     Some(stream) => stream,
                     None => return,
@@ -179,38 +179,38 @@ pub(crate) async fn serve(
     };
     tokio::select! {
         () = entered => {}
-        () = welcome.expired(ENTRY_MAX) => gate.notices.expired(peer),
+        () = welcome.expired(AUTHENTICATION_TIMEOUT) => gate.auth_log.expired(peer),
     }
 }
 
 async fn serve_within(
-    gate: &Gate,
+    gate: &ListenerSecurity,
     (stream, peer, slot): (Stream, SocketAddr, ConnectionSlot),
     shutdown: CancellationToken,
     (mut service, newcomer): (impl Identified, UnauthenticatedGuard),
 ) {
-    let is_tls = match (&gate.logins, &gate.tls) {
-        (Some(logins), _) => {
-            let service = LoginService::new(service, Arc::clone(logins), peer, newcomer);
+    let is_tls = match (&gate.sasl_state, &gate.tls) {
+        (Some(sasl_state), _) => {
+            let service = SaslService::new(service, Arc::clone(sasl_state), peer, newcomer);
             connection::serve(stream, peer, slot, shutdown, service).await
         }
         (None, tls) => {
-            let Some(principal) = encrypted::principal(&stream, tls.as_deref(), peer, &gate.notices) else {
+            let Some(principal) = encrypted::principal(&stream, tls.as_deref(), peer, &gate.auth_log) else {
                 return;
             };
             service.identify(&principal);
-            gate.notices.let_in(peer, &principal, "TLS");
+            gate.auth_log.record_success(peer, &principal, "TLS");
             drop(newcomer);
             connection::serve(stream, peer, slot, shutdown, service).await
         }
     };
     if is_tls {
-        gate.notices.tls_to_plain(peer);
+        gate.auth_log.tls_to_plain(peer);
     }
 }
 
-impl Gate {
-    pub(crate) fn notices(&self) -> Arc<Notices> {
-        Arc::clone(&self.notices)
+impl ListenerSecurity {
+    pub(crate) fn auth_log(&self) -> Arc<AuthenticationLog> {
+        Arc::clone(&self.auth_log)
     }
 }

@@ -10,30 +10,30 @@ use tokio::time::{Instant, sleep_until};
 
 /// A queue of timer targets, ordered by deadline.
 #[derive(Debug)]
-pub(super) struct Alarm<T> {
-    calls: Mutex<BinaryHeap<Call<T>>>,
+pub(super) struct TimerQueue<T> {
+    entries: Mutex<BinaryHeap<TimerEntry<T>>>,
     /// Notified when a new timer is the earliest.
     changed: Notify,
 }
 
 #[derive(Debug)]
-struct Call<T> {
+struct TimerEntry<T> {
     at: Instant,
-    whom: T,
+    target: T,
 }
 
-impl<T> Default for Alarm<T> {
+impl<T> Default for TimerQueue<T> {
     fn default() -> Self {
-        Self { calls: Mutex::new(BinaryHeap::new()), changed: Notify::new() }
+        Self { entries: Mutex::new(BinaryHeap::new()), changed: Notify::new() }
     }
 }
 
-impl<T> Alarm<T> {
-    pub(super) fn set(&self, at: Instant, whom: T) {
-        let mut calls = self.calls.lock();
-        let is_first = calls.peek().is_none_or(|first| at < first.at);
-        calls.push(Call { at, whom });
-        drop(calls);
+impl<T> TimerQueue<T> {
+    pub(super) fn set(&self, at: Instant, target: T) {
+        let mut entries = self.entries.lock();
+        let is_first = entries.peek().is_none_or(|first| at < first.at);
+        entries.push(TimerEntry { at, target });
+        drop(entries);
         if is_first {
             self.changed.notify_one();
         }
@@ -42,8 +42,8 @@ impl<T> Alarm<T> {
     /// Waits for the earliest call to be due, and returns its target.
     pub(super) async fn next(&self) -> T {
         loop {
-            let earliest = match self.calls.lock().peek_mut() {
-                Some(first) if first.at <= Instant::now() => return PeekMut::pop(first).whom,
+            let earliest = match self.entries.lock().peek_mut() {
+                Some(first) if first.at <= Instant::now() => return PeekMut::pop(first).target,
                 first => first.map(|first| first.at),
             };
             match earliest {
@@ -58,25 +58,25 @@ impl<T> Alarm<T> {
 }
 
 /// Reverses the order, so that the max-heap yields the earliest deadline first.
-impl<T> Ord for Call<T> {
+impl<T> Ord for TimerEntry<T> {
     fn cmp(&self, other: &Self) -> Ordering {
         other.at.cmp(&self.at)
     }
 }
 
-impl<T> PartialOrd for Call<T> {
+impl<T> PartialOrd for TimerEntry<T> {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl<T> PartialEq for Call<T> {
+impl<T> PartialEq for TimerEntry<T> {
     fn eq(&self, other: &Self) -> bool {
         self.at == other.at
     }
 }
 
-impl<T> Eq for Call<T> {}
+impl<T> Eq for TimerEntry<T> {}
 
 #[cfg(test)]
 mod tests {
@@ -85,14 +85,14 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn calls_come_in_their_order_and_not_before_their_time() {
-        let alarm = Alarm::default();
+    async fn timers_fire_in_order_and_never_early() {
+        let timer = TimerQueue::default();
         let start = Instant::now();
-        alarm.set(start + Duration::from_millis(50), "late");
-        alarm.set(start + Duration::from_millis(20), "early");
-        assert_eq!(alarm.next().await, "early");
+        timer.set(start + Duration::from_millis(50), "late");
+        timer.set(start + Duration::from_millis(20), "early");
+        assert_eq!(timer.next().await, "early");
         assert!((20..50).contains(&start.elapsed().as_millis()));
-        assert_eq!(alarm.next().await, "late");
+        assert_eq!(timer.next().await, "late");
         assert!(start.elapsed().as_millis() >= 50);
     }
 }

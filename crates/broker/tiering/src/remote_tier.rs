@@ -25,7 +25,7 @@ impl RemoteTier for Tiering {
     fn check_can_enable<'a>(&'a self, topic: &'a TopicImage) -> BoxFuture<'a, Result<(), ApiError>> {
         Box::pin(async move {
             let node = self.node.upgrade().ok_or(ErrorCode::BrokerNotAvailable)?;
-            self.check_nothing_is_left(&node, topic).await
+            self.check_no_segments_remain(&node, topic).await
         })
     }
 }
@@ -38,7 +38,7 @@ impl Tiering {
         start: Offset,
     ) -> Result<Option<TimestampOffset>, RemoteError> {
         let epochs = partition.local_start().map(|(_, epochs)| epochs).unwrap_or_default();
-        let log = self.known.log(key_of(partition), &epochs);
+        let log = self.remote_state.log(key_of(partition), &epochs);
         if log.holding(start).is_none() {
             // An answer from the local log alone would make the reader skip earlier records.
             let unknown = RemoteError::Unavailable {

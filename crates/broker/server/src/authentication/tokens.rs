@@ -225,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_password_of_an_address_is_not_shown() {
+    fn url_password_is_redacted() {
         let rules =
             TokenRules { audiences: Vec::new(), issuer: None, user_claim: "sub".to_owned(), clock_skew_s: 0 };
         let jwks = JwksLocation::Url("https://me:sesame@issuer/a b".to_owned());
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn cve_2026_110985_a_token_that_nobody_has_signed_counts_for_nobody() {
+    fn cve_2026_110985_unsigned_token_is_rejected() {
         let keys = parse(br#"{"keys": [{"kty": "RSA", "n": "AQAB", "e": "AQAB"}]}"#).unwrap();
         for algorithm in ["none", "None", "", "HS256"] {
             let signature = Signature { algorithm, key_id: None, signed: b"a.b", signature: b"" };
