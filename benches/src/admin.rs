@@ -103,7 +103,7 @@ pub fn create_topic(address: SocketAddr, topic: &Topic) -> anyhow::Result<()> {
     let request = CreateTopicsRequest { topics: vec![creatable], ..CreateTopicsRequest::default() };
     let response: CreateTopicsResponse =
         Connection::open(address)?.call(CREATE_TOPICS_VERSION, &request).context("CreateTopics")?;
-    let result = response.topics.first().context("CreateTopics answered for no topic")?;
+    let result = response.topics.first().context("the CreateTopics response has no topic")?;
     match result.error_code {
         0 | TOPIC_ALREADY_EXISTS => Ok(()),
         code => bail!("CreateTopics: error {code} {:?}", result.error_message),
@@ -178,7 +178,7 @@ pub fn fetch_one(
     connection.send(&frame.bytes)?;
     let response = connection.receive()?;
     let code = read_i16(response, at.partition_error_at);
-    ensure!(code == 0, "fetch of {topic}-{partition} answered with error {code}");
+    ensure!(code == 0, "fetch of {topic}-{partition} failed with error {code}");
     Ok(usize::try_from(read_i32(response, at.records_len_at)).unwrap_or(0))
 }
 
@@ -222,7 +222,8 @@ fn alter(
     };
     let response: IncrementalAlterConfigsResponse =
         Connection::open(address)?.call(INCREMENTAL_ALTER_CONFIGS_VERSION, &request)?;
-    let code = response.responses.first().context("IncrementalAlterConfigs answered nothing")?.error_code;
+    let code =
+        response.responses.first().context("the IncrementalAlterConfigs response is empty")?.error_code;
     ensure!(code == 0, "IncrementalAlterConfigs: error {code}");
     Ok(())
 }
@@ -263,7 +264,7 @@ pub fn delete_topic(address: SocketAddr, name: &str) -> anyhow::Result<()> {
     };
     let response: DeleteTopicsResponse =
         Connection::open(address)?.call(DELETE_TOPICS_VERSION, &request).context("DeleteTopics")?;
-    let code = response.responses.first().context("DeleteTopics answered for no topic")?.error_code;
+    let code = response.responses.first().context("the DeleteTopics response has no topic")?.error_code;
     ensure!(code == 0, "DeleteTopics: error {code}");
     Ok(())
 }

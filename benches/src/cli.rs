@@ -12,7 +12,7 @@ use crate::compare::{self, Group, Settings};
 use crate::floor::{self, Mode};
 use crate::server::{System, end_after, end_on_interrupt};
 
-/// Measures Kafka-compatible brokers and what they are judged by.
+/// Benchmarks Kafka-compatible brokers against each other and against a minimal server (the floor).
 #[derive(Debug, Parser)]
 #[command(name = "benches")]
 pub struct Cli {
@@ -22,11 +22,11 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Floor, Ottla and Apache Kafka in turn; prints a table
+    /// Measure the floor, Ottla and Apache Kafka in turn and print a table
     Compare(Compare),
-    /// Serve as the floor on a free loopback port until killed
+    /// Run the floor server on a free loopback port until killed
     Floor(Floor),
-    /// How long a small write takes to become durable on the disk of DATA_DIR
+    /// Measure the latency of a small write and fdatasync in DATA_DIR
     Fdatasync(Fdatasync),
     /// Produce to a running broker as fast as the in-flight limit allows
     Produce(single::Produce),
@@ -34,7 +34,7 @@ enum Command {
     Fetch(single::Fetch),
     /// Produce to a running broker at a fixed rate (open loop)
     Latency(single::Latency),
-    /// Start a broker and measure until it has acknowledged a record
+    /// Start a broker and measure the time until it acknowledges a record
     Startup(single::Startup),
     /// Start a broker and measure its memory after traffic
     Memory(single::Memory),
@@ -44,31 +44,31 @@ enum Command {
 
 #[derive(Debug, Args)]
 struct Compare {
-    /// What is compared; a group other than the first takes about five minutes and one pair
+    /// Benchmark group to run; most groups other than single run one round of about five minutes
     #[arg(default_value = "single")]
     group: Group,
-    /// A few minutes instead of half an hour
+    /// Run for a few minutes instead of half an hour
     #[arg(long)]
     quick: bool,
-    /// Tiny sizes, to see that everything runs; the figures mean nothing
+    /// Use tiny sizes to check that everything runs; the figures are meaningless
     #[arg(long)]
     smoke: bool,
     /// Rounds in which each system is measured once (single: 5, quick: 2; perf-test: 3; other groups: 1)
     #[arg(long, visible_alias = "rounds")]
     pairs: Option<usize>,
-    /// How often a measurement is repeated at most while the host takes processors away (3)
+    /// Maximum repetitions of a measurement that is disturbed by CPU steal time (default: 3)
     #[arg(long)]
     repetitions: Option<usize>,
     /// Only rows whose key begins with one of these (perf-test: large, small, latency)
     #[arg(long, value_delimiter = ',')]
     rows: Vec<String>,
-    /// Who is measured
+    /// Systems to measure
     #[arg(long, value_delimiter = ',', default_value = "floor,ottla,kafka")]
     systems: Vec<System>,
-    /// Bytes of the log in the recovery row, in GiB
+    /// Log size for the recovery row, in GiB
     #[arg(long)]
     recovery_gib: Option<u64>,
-    /// Rows that begin later than so many minutes are left out (single, perf-test, librdkafka: 90, other groups: 5)
+    /// Skip rows that would start after this many minutes (single, perf-test, librdkafka: 90, other groups: 5)
     #[arg(long)]
     minutes_max: Option<u64>,
     #[command(flatten)]
@@ -78,10 +78,10 @@ struct Compare {
 #[derive(Debug, Args)]
 struct Floor {
     mode: Mode,
-    /// Where its file goes
+    /// Directory for the server's data file
     #[arg(long, default_value = "/tmp")]
     data_dir: PathBuf,
-    /// Bytes of each answer in fetch mode
+    /// Response size in fetch mode, in bytes
     #[arg(long, default_value_t = 1 << 20)]
     fetch_bytes: usize,
 }

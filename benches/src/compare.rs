@@ -38,7 +38,7 @@ pub fn run(settings: &Settings) -> anyhow::Result<String> {
     ensure_disk_holds(2 * settings.produce_bytes)?;
     let load_before = load_average();
     for system in [System::Ottla, System::Baseline].into_iter().filter(|it| settings.systems.contains(it)) {
-        crate::server::binary_of(system).with_context(|| format!("the program of {system}"))?;
+        crate::server::binary_of(system).with_context(|| format!("failed to find or build {system}"))?;
     }
     let rows = settings.group.rows().iter().filter(|row| settings.chooses(row.key));
     let mut measured: Vec<Measured<'_>> = rows.map(Measured::new).collect();
@@ -52,7 +52,8 @@ pub fn run(settings: &Settings) -> anyhow::Result<String> {
         if clock::now() >= deadline {
             eprintln!("no time left");
             let limit = settings.limit.as_secs() / 60;
-            measured[turn.row].fail(turn.system, format!("not measured: {limit} minutes were over"));
+            measured[turn.row]
+                .fail(turn.system, format!("not measured: the limit of {limit} minutes was reached"));
             continue;
         }
         if row.fresh_brokers {
@@ -73,7 +74,7 @@ pub fn run(settings: &Settings) -> anyhow::Result<String> {
         std::io::stderr().flush().ok();
     }
     let conditions = format!(
-        "load average {load_before} before, {} after; the host took away up to {stolen_percent:.1} % of the processors",
+        "load average {load_before} before, {} after; up to {stolen_percent:.1} % steal time",
         load_average()
     );
     Ok(table::render(settings, &measured, &conditions))

@@ -111,7 +111,7 @@ impl Connection {
         let api_key = ApiKey::from_code(Q::API_KEY).context("a request")?;
         let mut input = Decoder::new(Bytes::copy_from_slice(self.receive()?));
         let header = ResponseHeader::read(&mut input, api_key.response_header_version(version))?;
-        ensure!(header.correlation_id == 0, "a response to another request");
+        ensure!(header.correlation_id == 0, "the response has an unexpected correlation ID");
         Ok(R::read(&mut input, version)?)
     }
 

@@ -56,7 +56,7 @@ impl ConsumerMember {
                 return Ok(member);
             }
             let is_early = COORDINATOR_ERRORS.contains(&code) && clock::now() < deadline;
-            ensure!(is_early, "a join is answered with error {code}");
+            ensure!(is_early, "join failed with error {code}");
             std::thread::sleep(RETRY_PAUSE);
         }
     }
@@ -67,7 +67,7 @@ impl ConsumerMember {
         let news = std::mem::take(&mut self.has_news).then(|| self.owned.clone());
         let request = ConsumerGroupHeartbeatRequest { topic_partitions: news, ..self.request() };
         let code = self.ask(connection, &request)?;
-        ensure!(code == 0, "a heartbeat is answered with error {code}");
+        ensure!(code == 0, "heartbeat failed with error {code}");
         Ok(())
     }
 
@@ -77,7 +77,7 @@ impl ConsumerMember {
         self.epoch = LEAVE_EPOCH;
         let request = self.request();
         let code = self.ask(connection, &request)?;
-        ensure!(code == 0, "a member that leaves is answered with error {code}");
+        ensure!(code == 0, "leaving the group failed with error {code}");
         Ok(())
     }
 

@@ -97,7 +97,7 @@ pub fn commit(
             // The coordinator of this group is still loading.
             Some(code) => ensure!(
                 [COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR].contains(&code) && clock::now() < deadline,
-                "commit answered with error {code}"
+                "commit failed with error {code}"
             ),
         }
         std::thread::sleep(RETRY_PAUSE);
@@ -155,11 +155,11 @@ pub fn join_and_sync(
             }
             ensure!(
                 synced.error_code == REBALANCE_IN_PROGRESS,
-                "SyncGroup answered with error {}",
+                "SyncGroup failed with error {}",
                 synced.error_code
             );
         }
-        ensure!(clock::now() < deadline, "JoinGroup answered with error {}", joined.error_code);
+        ensure!(clock::now() < deadline, "JoinGroup failed with error {}", joined.error_code);
         std::thread::sleep(RETRY_PAUSE);
     }
 }

@@ -22,7 +22,7 @@ pub struct Memory {
 pub fn cpu_time(pid: u32) -> anyhow::Result<Duration> {
     let path = format!("/proc/{pid}/stat");
     let stat = fs::read_to_string(&path).with_context(|| format!("reading {path}"))?;
-    let ticks = parse_cpu_ticks(&stat).with_context(|| format!("{path} is not understood"))?;
+    let ticks = parse_cpu_ticks(&stat).with_context(|| format!("failed to parse {path}"))?;
     Ok(ticks_to_duration(ticks, rustix::param::clock_ticks_per_second()))
 }
 
@@ -31,7 +31,7 @@ pub fn cpu_time(pid: u32) -> anyhow::Result<Duration> {
 pub fn memory(pid: u32) -> anyhow::Result<Memory> {
     let path = format!("/proc/{pid}/status");
     let status = fs::read_to_string(&path).with_context(|| format!("reading {path}"))?;
-    parse_memory(&status).with_context(|| format!("{path} is not understood"))
+    parse_memory(&status).with_context(|| format!("failed to parse {path}"))
 }
 
 /// Bytes that the process has read and written with system calls so far, sockets included.
@@ -43,7 +43,7 @@ pub fn read_and_written(pid: u32) -> anyhow::Result<u64> {
     let io = fs::read_to_string(&path).with_context(|| format!("reading {path}"))?;
     let field = |name: &str| io.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<u64>().ok());
     let (read, written) =
-        field("rchar:").zip(field("wchar:")).with_context(|| format!("{path} is not understood"))?;
+        field("rchar:").zip(field("wchar:")).with_context(|| format!("failed to parse {path}"))?;
     Ok(read + written)
 }
 
@@ -55,7 +55,7 @@ pub fn bytes_written(pid: u32) -> anyhow::Result<u64> {
     let path = format!("/proc/{pid}/io");
     let io = fs::read_to_string(&path).with_context(|| format!("reading {path}"))?;
     let written = io.lines().find_map(|line| line.strip_prefix("write_bytes:")?.trim().parse().ok());
-    written.with_context(|| format!("{path} is not understood"))
+    written.with_context(|| format!("failed to parse {path}"))
 }
 
 /// CPU time since boot in ticks, summed over all cores.
@@ -72,7 +72,7 @@ impl Processors {
     pub fn now() -> anyhow::Result<Self> {
         let path = "/proc/stat";
         let stat = fs::read_to_string(path).with_context(|| format!("reading {path}"))?;
-        Self::parse(&stat).with_context(|| format!("{path} is not understood"))
+        Self::parse(&stat).with_context(|| format!("failed to parse {path}"))
     }
 
     /// Parses the first line: user, nice, system, idle, iowait, irq, softirq, steal. Later fields are

@@ -74,7 +74,7 @@ impl Broker {
         match system {
             System::Ottla | System::Baseline => OttlaServer::start_of(system, config).map(Self::Ottla),
             System::Kafka => KafkaServer::start_with(config).map(Self::Kafka),
-            System::Floor => anyhow::bail!("the floor is no broker"),
+            System::Floor => anyhow::bail!("the floor server is not a broker"),
         }
     }
 
@@ -125,7 +125,7 @@ pub fn connect_within(address: SocketAddr, limit: Duration) -> anyhow::Result<Co
     loop {
         match Connection::open(address) {
             Ok(connection) => return Ok(connection),
-            Err(error) => ensure!(clock::now() < deadline, "{address} does not accept: {error}"),
+            Err(error) => ensure!(clock::now() < deadline, "failed to connect to {address}: {error}"),
         }
         std::thread::sleep(CONNECT_PAUSE);
     }
@@ -137,7 +137,7 @@ fn ready_address(child: &mut Child) -> anyhow::Result<SocketAddr> {
     let mut lines = BufReader::new(child.stdout.take().context("stdout")?).lines();
     let address = lines.by_ref().map_while(Result::ok).find_map(|line| parse_ready_line(&line));
     std::thread::spawn(move || lines.map_while(Result::ok).for_each(drop));
-    address.context("it ended without saying where it listens")
+    address.context("the server exited without printing its address")
 }
 
 fn parse_ready_line(line: &str) -> Option<SocketAddr> {
@@ -154,7 +154,7 @@ fn free_port() -> anyhow::Result<u16> {
             return Ok(port);
         }
     }
-    anyhow::bail!("no two free ports beside each other")
+    anyhow::bail!("failed to find two adjacent free ports")
 }
 
 fn temporary_dir(name: &str) -> anyhow::Result<tempfile::TempDir> {

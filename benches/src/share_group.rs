@@ -72,7 +72,7 @@ impl ShareMember {
                 return Ok(member);
             }
             let is_early = COORDINATOR_ERRORS.contains(&code) && clock::now() < deadline;
-            ensure!(is_early, "a join is answered with error {code}");
+            ensure!(is_early, "join failed with error {code}");
             std::thread::sleep(RETRY_PAUSE);
         }
     }
@@ -85,8 +85,8 @@ impl ShareMember {
         let deadline = clock::now() + LIMIT;
         while self.topic_id.is_zero() {
             let code = self.beat(None)?;
-            ensure!(code == 0, "a heartbeat is answered with error {code}");
-            ensure!(clock::now() < deadline, "a member of a share group is assigned nothing");
+            ensure!(code == 0, "heartbeat failed with error {code}");
+            ensure!(clock::now() < deadline, "the share group member received no assignment");
             std::thread::sleep(RETRY_PAUSE);
         }
         Ok(())
@@ -99,7 +99,7 @@ impl ShareMember {
     pub fn fetch(&mut self) -> anyhow::Result<&[AcquiredRecords]> {
         if clock::now() >= self.next_heartbeat {
             let code = self.beat(None)?;
-            ensure!(code == 0, "a heartbeat is answered with error {code}");
+            ensure!(code == 0, "heartbeat failed with error {code}");
         }
         let batches = self.accepted().map(|(first_offset, last_offset)| AcknowledgementBatch {
             first_offset,
@@ -123,13 +123,13 @@ impl ShareMember {
             ..ShareFetchRequest::default()
         };
         let response: ShareFetchResponse = self.connection.call(FETCH_VERSION, &request)?;
-        ensure!(response.error_code == 0, "a share fetch is answered with error {}", response.error_code);
+        ensure!(response.error_code == 0, "share fetch failed with error {}", response.error_code);
         self.session_epoch += 1;
         self.acquired.clear();
         for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             let codes = [partition.error_code, partition.acknowledge_error_code];
             let is_early = COORDINATOR_ERRORS.contains(&codes[0]);
-            ensure!(codes == [0, 0] || is_early, "a share fetch is answered with errors {codes:?}");
+            ensure!(codes == [0, 0] || is_early, "share fetch failed with errors {codes:?}");
             self.acquired.extend(partition.acquired_records);
         }
         Ok(&self.acquired)
@@ -167,7 +167,7 @@ impl ShareMember {
         ensure!(response.error_code == 0, "the last acknowledgement: error {}", response.error_code);
         self.member_epoch = LEAVES;
         let code = self.beat(None)?;
-        ensure!(code == 0, "a member that leaves is answered with error {code}");
+        ensure!(code == 0, "leaving the group failed with error {code}");
         Ok(())
     }
 

@@ -143,7 +143,7 @@ impl TransactionalProducer {
     /// When the broker refused it.
     pub fn take_answer(&mut self) -> anyhow::Result<()> {
         let code = read_i16(self.connection.receive()?, self.error_at);
-        ensure!(code == 0, "a transactional produce was answered with error {code}");
+        ensure!(code == 0, "transactional produce failed with error {code}");
         Ok(())
     }
 
@@ -191,7 +191,7 @@ fn again<T>(what: &str, mut ask: impl FnMut() -> anyhow::Result<(i16, T)>) -> an
         if code == 0 {
             return Ok(answer);
         }
-        ensure!(RETRIABLE.contains(&code) && clock::now() < deadline, "{what} answered with error {code}");
+        ensure!(RETRIABLE.contains(&code) && clock::now() < deadline, "{what} failed with error {code}");
         std::thread::sleep(RETRY_PAUSE);
     }
 }

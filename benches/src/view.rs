@@ -119,7 +119,9 @@ pub fn wait_until(
     loop {
         match View::of(address, topics) {
             Ok(view) if is_wished(&view) => return Ok(view),
-            Ok(_) => ensure!(clock::now() < deadline, "{topics:?} are not as wished on {address}"),
+            Ok(_) => {
+                ensure!(clock::now() < deadline, "{topics:?} did not reach the expected state on {address}")
+            }
             Err(error) => ensure!(clock::now() < deadline, "{address}: {error:#}"),
         }
         std::thread::sleep(RETRY_PAUSE);
@@ -140,7 +142,7 @@ pub fn active_controller(address: SocketAddr) -> anyhow::Result<i32> {
     let response: DescribeQuorumResponse =
         Connection::open(address)?.call(DESCRIBE_QUORUM_VERSION, &request)?;
     let partition = response.topics.first().and_then(|topic| topic.partitions.first()).context("a quorum")?;
-    ensure!(response.error_code == 0 && partition.error_code == 0, "DescribeQuorum answered with an error");
+    ensure!(response.error_code == 0 && partition.error_code == 0, "DescribeQuorum returned an error");
     Ok(partition.leader_id)
 }
 

@@ -21,10 +21,10 @@ struct BrokerArgs {
     /// host:port of the broker, or of a floor with `--floor`
     #[arg(long)]
     broker: SocketAddr,
-    /// Its process id, for CPU time and memory
+    /// Process ID of the server, to measure CPU time and memory
     #[arg(long)]
     pid: u32,
-    /// The server is a floor
+    /// The target is a floor server
     #[arg(long)]
     floor: bool,
 }
@@ -34,17 +34,17 @@ struct LoadArgs {
     /// 0, 1 or -1 (all)
     #[arg(long, default_value_t = 1, allow_hyphen_values = true)]
     acks: i16,
-    /// The topic acknowledges acks=all from the disk (flush.messages=1)
+    /// Flush to disk before acknowledging acks=all (flush.messages=1)
     #[arg(long)]
     durable: bool,
     #[arg(long, default_value_t = 1)]
     partitions: i32,
     #[arg(long, default_value_t = 1)]
     connections: u32,
-    /// Bytes of a record's value
+    /// Record value size in bytes
     #[arg(long, default_value_t = 1024)]
     record_bytes: usize,
-    /// Bytes of a batch, one batch a request; 0 for one record
+    /// Batch size in bytes, one batch per request; 0 for a single record
     #[arg(long, default_value_t = 64 << 10)]
     batch_bytes: usize,
 }
@@ -55,7 +55,7 @@ pub(super) struct Produce {
     broker: BrokerArgs,
     #[command(flatten)]
     load: LoadArgs,
-    /// Unanswered requests of each connection
+    /// Maximum in-flight requests per connection
     #[arg(long, default_value_t = 8)]
     in_flight: usize,
     #[arg(long, default_value_t = 16_384)]
@@ -72,13 +72,13 @@ pub(super) struct Fetch {
     record_bytes: usize,
     #[arg(long, default_value_t = 64 << 10)]
     batch_bytes: usize,
-    /// Bytes of each fetch
+    /// Fetch size in bytes
     #[arg(long, default_value_t = 1 << 20)]
     fetch_bytes: i32,
-    /// MiB in the topic
+    /// Topic size in MiB
     #[arg(long, default_value_t = 512)]
     log_mib: u64,
-    /// MiB to fetch, over and over
+    /// Total MiB to fetch, rereading the topic as needed
     #[arg(long, default_value_t = 4096)]
     mib: u64,
 }
@@ -89,7 +89,7 @@ pub(super) struct Latency {
     broker: BrokerArgs,
     #[command(flatten)]
     load: LoadArgs,
-    /// Requests per second, all connections together
+    /// Requests per second, across all connections
     #[arg(long, default_value_t = 10_000)]
     rate: u64,
     #[arg(long, default_value_t = 5)]

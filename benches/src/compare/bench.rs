@@ -109,7 +109,7 @@ fn delete(target: Target, topic: &str) {
 
 /// Warms up a cluster with large and small replicated requests.
 fn warm_up_cluster(cluster: &ClusterServers, settings: &Settings) -> anyhow::Result<()> {
-    eprintln!("warming up three brokers of Apache Kafka with {} MiB", settings.cluster_warm_up_bytes >> 20);
+    eprintln!("warming up three Apache Kafka brokers with {} MiB", settings.cluster_warm_up_bytes >> 20);
     measure::produce_replicated(cluster, "warm-up", settings.cluster_warm_up_bytes)?;
     measure::produce_single(cluster, "warm-up-small", settings.cluster_warm_up_bytes >> 13)?;
     for topic in ["warm-up", "warm-up-small"] {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::rows::{self, Row};
 use crate::server::System;
 
-/// What is compared.
+/// A benchmark group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum Group {
     /// One broker: produce, consume, latency, start, memory, recovery, groups
@@ -15,23 +15,23 @@ pub enum Group {
     PerfTest,
     /// One broker and three: librdkafka as the client
     Librdkafka,
-    /// One broker: transactions, and reading what is committed
+    /// One broker: transactions, and read_committed consumers
     Transactions,
-    /// One broker: groups whose members it assigns (KIP-848)
+    /// One broker: consumer groups with server-side assignment (KIP-848)
     ConsumerGroups,
-    /// One broker: groups whose members share partitions (KIP-932)
+    /// One broker: share groups (KIP-932)
     ShareGroups,
     /// One broker: TLS and ACLs
     Security,
     /// One broker: compaction and retention
     LogLife,
-    /// One broker: copies to remote storage, and reads from there
+    /// One broker: uploads to and reads from remote storage
     Tiered,
     /// Three brokers: CPU of replication, latency of acknowledgements, end-to-end latency
     Cluster,
-    /// Three brokers: a leader or the active controller ends, a broker catches up
+    /// Three brokers: leader and controller failover, and replica catch-up
     Failover,
-    /// Three brokers with thousands of partitions: memory, idle CPU, new leaders for all
+    /// Three brokers with thousands of partitions: memory, idle CPU, failover time
     Partitions,
 }
 

@@ -162,7 +162,7 @@ pub(super) const SINGLE: &[Row] = &[
     },
     Row {
         key: "group-heartbeats",
-        figures: &[figure("5,000 idle members, heartbeats each 3 s: CPU", "% of a core", "≤ 2")],
+        figures: &[figure("5,000 idle members, heartbeats every 3 s: CPU", "% of a core", "≤ 2")],
         fresh_brokers: false,
         measure: group_heartbeats,
     },
@@ -174,14 +174,14 @@ pub(super) const SINGLE: &[Row] = &[
     },
     Row {
         key: "group-failover",
-        figures: &[figure("death of a member to its successor's assignment, session 6 s", "ms", "")],
+        figures: &[figure("member failure to reassignment of its partitions, session 6 s", "ms", "")],
         fresh_brokers: true,
         measure: group_failover,
     },
     Row {
         key: "group-restart",
         figures: &[figure(
-            "kill -9 with 1,000,000 committed offsets to every group's answer",
+            "kill -9 with 1,000,000 committed offsets until every group's offsets are served",
             "ms",
             "≤ 1,000",
         )],

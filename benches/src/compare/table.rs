@@ -73,8 +73,8 @@ pub(super) fn render(settings: &Settings, measured: &[Measured], conditions: &st
     // Writing to a string does not fail.
     let _ = writeln!(
         out,
-        "{} run, {} alternating pairs (3 at most below the latencies), {processors} processors, Linux {}; {conditions}. \
-         Median (lowest to highest); ratios are medians over pairs.\n",
+        "{} run, {} alternating pairs (at most 3 for the rows after the latencies), {processors} CPU cores, \
+         Linux {}; {conditions}. Median (lowest to highest); ratios are medians over pairs.\n",
         settings.name,
         settings.pairs,
         kernel.trim()

@@ -46,7 +46,7 @@ fn connection(
         let position = end.fetch_add(frame.len() as u64, Ordering::Relaxed);
         file.write_all_at(frame, position)?;
         let sent = written.send(Written { stream: Arc::clone(stream), answer: answer(frame) });
-        sent.map_err(|_| io::Error::other("the flusher has ended"))?;
+        sent.map_err(|_| io::Error::other("the flush thread has exited"))?;
     }
     Ok(())
 }

@@ -92,7 +92,7 @@ pub(super) fn take_answers(
 ) -> anyhow::Result<Report> {
     for _ in 0..count {
         let code = read_i16(connection.receive()?, error_at);
-        ensure!(code == 0, "produce answered with error {code}");
+        ensure!(code == 0, "produce failed with error {code}");
     }
     Ok(Report { requests: 0, bytes: 0, elapsed: Duration::ZERO, latencies: latencies()? })
 }
@@ -122,7 +122,7 @@ impl Consumer {
             let response = self.connection.receive()?;
             let now = clock::now();
             let code = read_i16(response, at.partition_error_at);
-            ensure!(code == 0, "fetch answered with error {code}");
+            ensure!(code == 0, "fetch failed with error {code}");
             let records_len = usize::try_from(read_i32(response, at.records_len_at)).unwrap_or(0);
             for _ in 0..records_len / self.batch.bytes.len() {
                 let due = self.first_due + self.interval * u32::try_from(received)?;

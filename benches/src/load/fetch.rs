@@ -62,7 +62,10 @@ impl FetchLoad {
             connection.send(&frame.bytes)?;
             let len = connection.receive_head(head_len, &mut head, &mut discard)?;
             record(&mut report.latencies, clock::now().duration_since(sent));
-            ensure!(read_i32(&head, 0) == report.requests as i32, "an answer to another request");
+            ensure!(
+                read_i32(&head, 0) == report.requests as i32,
+                "the response has an unexpected correlation ID"
+            );
             report.requests += 1;
             report.bytes += (len - head.len()) as u64;
             if self.peer == Peer::Kafka {
@@ -76,10 +79,10 @@ impl FetchLoad {
     fn next_offset(&self, offset: i64, head: &[u8], at: FetchHead) -> anyhow::Result<i64> {
         let (request, partition) =
             (read_i16(head, at.request_error_at), read_i16(head, at.partition_error_at));
-        ensure!(request == 0 && partition == 0, "fetch answered with errors {request} and {partition}");
+        ensure!(request == 0 && partition == 0, "fetch failed with errors {request} and {partition}");
         let records_len = usize::try_from(read_i32(head, at.records_len_at)).unwrap_or(0);
         let batches = records_len / self.batch_bytes;
-        ensure!(batches > 0, "fetch at offset {offset} answered with {records_len} bytes of records");
+        ensure!(batches > 0, "fetch at offset {offset} returned {records_len} bytes of records");
         let next = offset + batches as i64 * i64::from(self.batch_records);
         Ok(if next >= self.end_offset { self.first_offset } else { next })
     }

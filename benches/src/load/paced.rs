@@ -47,7 +47,10 @@ impl PacedLoad {
     /// # Errors
     /// When a connection breaks or a partition answers with an error.
     pub fn run_on(&self, routes: &[Route]) -> anyhow::Result<Report> {
-        ensure!(self.acks != 0 && self.requests_per_second > 0, "a paced load needs answers and a rate");
+        ensure!(
+            self.acks != 0 && self.requests_per_second > 0,
+            "a paced load needs acknowledgements and a rate"
+        );
         let batch = self.shape.build(clock::unix_ms());
         let mut frame = frame::produce(&self.topic, self.acks, &batch.bytes)?;
         let error_at = frame::produce_error_at(&self.topic)?;
@@ -109,7 +112,7 @@ impl Receiver {
                 let now = clock::now();
                 if let Some(at) = self.error_at {
                     let code = read_i16(response, at);
-                    ensure!(code == 0, "produce answered with error {code}");
+                    ensure!(code == 0, "produce failed with error {code}");
                 }
                 let due = self.dues.recv()?;
                 if due >= self.count_from {

@@ -136,12 +136,12 @@ impl Producer {
         let correlation_id = read_i32(response, 0);
         ensure!(
             correlation_id == self.answered as i32,
-            "answer {correlation_id} instead of {}",
+            "got correlation ID {correlation_id} instead of {}",
             self.answered
         );
         if let Some(at) = self.error_at {
             let code = read_i16(response, at);
-            ensure!(code == 0, "produce answered with error {code}");
+            ensure!(code == 0, "produce failed with error {code}");
         }
         self.answered += 1;
         if let Some(sent) = self.sent.pop_front() {

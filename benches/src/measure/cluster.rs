@@ -25,7 +25,7 @@ const IN_SYNC_WITHIN: Duration = Duration::from_secs(60);
 /// # Errors
 /// When that takes longer than a minute.
 pub fn create_replicated(cluster: &ClusterServers, topic: &Topic) -> anyhow::Result<View> {
-    let address = *cluster.addresses().first().context("a node that runs")?;
+    let address = *cluster.addresses().first().context("no node is running")?;
     let deadline = clock::now() + IN_SYNC_WITHIN;
     // A cluster that has just started may not have its brokers yet.
     while let Err(error) = admin::create_topic(address, topic) {

@@ -77,7 +77,7 @@ fn failover(cluster: &mut ClusterServers, topics: &[String]) -> anyhow::Result<D
     cluster.kill(node)?;
     let killed = clock::now();
     let dead = i32::try_from(node)?;
-    let address = *cluster.addresses().first().context("a node that runs")?;
+    let address = *cluster.addresses().first().context("no node is running")?;
     view::wait_until(address, topics, LEADERS_WITHIN, |view| {
         view.partitions.iter().all(|partition| partition.leader > 0 && partition.leader != dead)
     })?;

@@ -59,7 +59,7 @@ pub fn time_without_leader(
         .partitions
         .iter()
         .find(|partition| is_victim(partition.leader))
-        .context("no broker of this kind leads")?;
+        .context("no broker of this kind is a leader")?;
     let (partition, node) = (led.index, usize::try_from(led.leader)?);
     let prober = Prober {
         topic: topic.to_owned(),

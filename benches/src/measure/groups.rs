@@ -117,7 +117,7 @@ impl Members {
             std::thread::sleep(due.saturating_duration_since(clock::now()));
             let index = at % self.connections.len();
             let error = heartbeat(&mut self.connections[index], &self.members[at])?;
-            ensure!(error == 0, "heartbeat answered with error {error}");
+            ensure!(error == 0, "heartbeat failed with error {error}");
             record(&mut report.latencies, due.elapsed());
             report.requests += 1;
             due += gap;
@@ -168,10 +168,10 @@ pub fn failover(address: SocketAddr) -> anyhow::Result<Duration> {
                 ensure!(survivor.generation_id > first.generation_id, "no new generation");
                 return Ok(died.elapsed());
             }
-            error => anyhow::bail!("heartbeat answered with error {error}"),
+            error => anyhow::bail!("heartbeat failed with error {error}"),
         }
     }
-    anyhow::bail!("the dead member was not noticed")
+    anyhow::bail!("the dead member was not evicted")
 }
 
 fn fill_with_offsets(address: SocketAddr, groups: usize, partitions: i32) -> anyhow::Result<()> {
@@ -193,7 +193,7 @@ fn all_offsets_answer(address: SocketAddr, started: Instant, groups: usize) -> a
             match committed(&mut connection, &group, "offsets") {
                 Ok(Ok(7)) => break,
                 Ok(Ok(offset)) => anyhow::bail!("the offset of {group} is {offset}"),
-                Ok(Err(code)) => ensure!(clock::now() < deadline, "OffsetFetch answered with error {code}"),
+                Ok(Err(code)) => ensure!(clock::now() < deadline, "OffsetFetch failed with error {code}"),
                 Err(error) => {
                     ensure!(clock::now() < deadline, "{error:#}");
                     connection = connect_within(address, LIMIT)?;

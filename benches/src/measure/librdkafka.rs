@@ -35,14 +35,14 @@ impl ClientLoad {
     pub fn start(arguments: &[&str]) -> anyhow::Result<Self> {
         let mut command = Command::new(program()?);
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped());
-        Ok(Self(command.spawn().context("the client of librdkafka")?))
+        Ok(Self(command.spawn().context("the librdkafka client")?))
     }
 
     /// # Errors
     /// When the load fails. The program prints the reason to standard error.
     pub fn finish(self) -> anyhow::Result<ClientReport> {
         let output = self.0.wait_with_output()?;
-        ensure!(output.status.success(), "the client of librdkafka: {}", output.status);
+        ensure!(output.status.success(), "the librdkafka client: {}", output.status);
         Ok(serde_json::from_slice(&output.stdout)?)
     }
 }

@@ -138,7 +138,7 @@ fn fill(address: SocketAddr, log_bytes: u64, keys: u64) -> anyhow::Result<()> {
         unanswered.push_back(());
         while unanswered.len() >= IN_FLIGHT || (sent >= end && !unanswered.is_empty()) {
             let code = read_i16(connection.receive()?, error_at);
-            ensure!(code == 0, "produce answered with error {code}");
+            ensure!(code == 0, "produce failed with error {code}");
             unanswered.pop_front();
         }
     }
@@ -169,7 +169,7 @@ impl Activity {
             if self.look()? {
                 return Ok(looked);
             }
-            ensure!(asked.elapsed() < LIMIT, "nothing is compacted");
+            ensure!(asked.elapsed() < LIMIT, "compaction did not start");
             std::thread::sleep(POLL);
         }
     }
@@ -183,7 +183,7 @@ impl Activity {
             if self.look()? {
                 last = clock::now();
             }
-            ensure!(began.elapsed() < LIMIT, "the compaction does not end");
+            ensure!(began.elapsed() < LIMIT, "compaction did not finish");
         }
         Ok(last)
     }

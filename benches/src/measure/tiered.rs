@@ -106,8 +106,8 @@ pub fn produce_beside_copy(span: Span) -> anyhow::Result<DisturbanceReport> {
     admin::alter_topic(log.address(), TOPIC, "remote.storage.enable", "true")?;
     let beside = paced(log.target(), &load("beside"), Durability::PageCache)?.latency_micros(99.0);
     let copied = log.offset(LATEST_TIERED)?;
-    ensure!(copied > 0, "nothing was copied beside the load");
-    ensure!(!log.is_sealed_before(copied), "the copy ended before the load did");
+    ensure!(copied > 0, "nothing was uploaded during the load");
+    ensure!(!log.is_sealed_before(copied), "the upload finished before the load did");
     Ok(DisturbanceReport { alone, beside })
 }
 
@@ -174,7 +174,7 @@ impl OldLog {
         let response: ListOffsetsResponse =
             Connection::open(self.address())?.call(LIST_OFFSETS_VERSION, &request)?;
         let partition = response.topics.first().and_then(|topic| topic.partitions.first());
-        let partition = partition.context("ListOffsets answered for no partition")?;
+        let partition = partition.context("the ListOffsets response has no partition")?;
         ensure!(partition.error_code == 0, "ListOffsets: error {}", partition.error_code);
         Ok(partition.offset)
     }
@@ -209,7 +209,7 @@ impl OldLog {
         let (mut bytes, mut answers) = (0, 0);
         while next < end {
             let batches = reader.fetch(next)? / SHAPE.batch_bytes;
-            ensure!(batches > 0, "a fetch at offset {next} brought no whole batch");
+            ensure!(batches > 0, "a fetch at offset {next} returned no complete batch");
             next += i64::try_from(batches)? * self.records_per_batch;
             bytes += (batches * SHAPE.batch_bytes) as u64;
             answers += 1;
@@ -271,9 +271,9 @@ impl OldReader {
             self.connection.send(&self.frame.bytes)?;
             self.connection.receive_head(self.at.len(), &mut self.head, &mut self.discard)?;
             let code = read_i16(&self.head, self.at.partition_error_at);
-            ensure!(code == 0, "fetch at offset {offset} answered with error {code}");
+            ensure!(code == 0, "fetch at offset {offset} failed with error {code}");
             match usize::try_from(read_i32(&self.head, self.at.records_len_at)) {
-                Ok(0) | Err(_) => ensure!(begun.elapsed() < LIMIT, "nothing comes at offset {offset}"),
+                Ok(0) | Err(_) => ensure!(begun.elapsed() < LIMIT, "no records at offset {offset}"),
                 Ok(len) => return Ok(len),
             }
         }

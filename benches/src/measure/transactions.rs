@@ -191,7 +191,7 @@ impl Reader<'_> {
             let response = connection.receive()?;
             record(&mut report.latencies, sent.elapsed());
             let code = read_i16(response, at.partition_error_at);
-            ensure!(code == 0, "fetch answered with error {code}");
+            ensure!(code == 0, "fetch failed with error {code}");
             let len = usize::try_from(read_i32(response, at.records_len_at)).unwrap_or(0);
             let records = response.get(at.len()..at.len() + len).context("records")?;
             let next = end_of_batches(records).with_context(|| format!("nothing to read at {offset}"))?;

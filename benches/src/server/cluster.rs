@@ -39,7 +39,7 @@ impl ClusterServers {
     /// # Errors
     /// When a process does not come up.
     pub fn start(system: System) -> anyhow::Result<Self> {
-        ensure!(system != System::Floor, "the floor is no broker");
+        ensure!(system != System::Floor, "the floor server is not a broker");
         let dir = temporary_dir("cluster")?;
         let mut cluster = Self { system, dir, port: free_ports()?, pids: [0; NODES], children: Vec::new() };
         if system == System::Kafka {
@@ -105,7 +105,7 @@ impl ClusterServers {
         let pid = self.pids[id - 1];
         let deadline = clock::now() + ENDED_WITHIN;
         while proc_stat::is_running(pid) {
-            ensure!(clock::now() < deadline, "node {id} does not end");
+            ensure!(clock::now() < deadline, "node {id} did not exit");
             std::thread::sleep(POLL_PAUSE);
         }
         for child in self.children.iter_mut().filter(|child| child.id() == pid) {
@@ -220,7 +220,7 @@ fn wait(script: &mut Child) -> anyhow::Result<std::process::ExitStatus> {
         if clock::now() >= deadline {
             script.kill().ok();
             script.wait().ok();
-            anyhow::bail!("broker.sh does not end");
+            anyhow::bail!("broker.sh did not exit");
         }
         std::thread::sleep(POLL_PAUSE);
     }

@@ -106,7 +106,7 @@ impl KafkaServer {
         cleanup::kill(self.pid);
         let deadline = clock::now() + Duration::from_secs(10);
         while proc_stat::is_running(self.pid) {
-            ensure!(clock::now() < deadline, "process {} does not end", self.pid);
+            ensure!(clock::now() < deadline, "process {} did not exit", self.pid);
             std::thread::sleep(POLL_PAUSE);
         }
         cleanup::forget(self.pid);

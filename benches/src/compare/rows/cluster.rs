@@ -11,7 +11,7 @@ pub(in crate::compare) const CLUSTER: &[Row] = &[
     Row {
         key: "cluster-produce",
         figures: &[
-            figure("three brokers, RF 3, min ISR 2, acks=all, 64 KiB batches: CPU of all", "s/GiB", "≤ 3.0"),
+            figure("three brokers, RF 3, min ISR 2, acks=all, 64 KiB batches: total CPU", "s/GiB", "≤ 3.0"),
             figure("— throughput", "MiB/s", ""),
         ],
         fresh_brokers: true,
@@ -20,10 +20,10 @@ pub(in crate::compare) const CLUSTER: &[Row] = &[
     Row {
         key: "cluster-latency",
         figures: &[
-            figure("10,000/s of one record a request, 200 partitions, RF 3, page-cache acks: p50", "µs", ""),
+            figure("10,000 single-record requests/s, 200 partitions, RF 3, page-cache acks: p50", "µs", ""),
             figure("— p99", "µs", "≤ 2,000"),
             figure("— p99.9", "µs", ""),
-            figure("— CPU of all", "µs/request", ""),
+            figure("— total CPU", "µs/request", ""),
         ],
         fresh_brokers: true,
         measure: latency,
@@ -31,10 +31,10 @@ pub(in crate::compare) const CLUSTER: &[Row] = &[
     Row {
         key: "cluster-durable",
         figures: &[
-            figure("the same, flushed before the answer (Ottla's default): p50", "µs", ""),
+            figure("the same, flushed before the acknowledgement (Ottla's default): p50", "µs", ""),
             figure("— p99", "µs", "≤ 5,000"),
             figure("— p99.9", "µs", ""),
-            figure("— CPU of all", "µs/request", ""),
+            figure("— total CPU", "µs/request", ""),
         ],
         fresh_brokers: true,
         measure: durable,
@@ -55,7 +55,7 @@ pub(in crate::compare) const CLUSTER: &[Row] = &[
 pub(in crate::compare) const FAILOVER: &[Row] = &[
     Row {
         key: "failover-stop",
-        figures: &[figure("controlled stop of a leader: time without a leader", "ms", "")],
+        figures: &[figure("controlled shutdown of a leader: time without a leader", "ms", "")],
         fresh_brokers: true,
         measure: controlled_stop,
     },
@@ -67,7 +67,11 @@ pub(in crate::compare) const FAILOVER: &[Row] = &[
     },
     Row {
         key: "failover-active",
-        figures: &[figure("kill -9 of a leader that is the active controller: the same", "ms", "")],
+        figures: &[figure(
+            "kill -9 of a leader that is the active controller: time without a leader",
+            "ms",
+            "",
+        )],
         fresh_brokers: true,
         measure: kill_active,
     },
@@ -79,7 +83,7 @@ pub(in crate::compare) const FAILOVER: &[Row] = &[
     },
     Row {
         key: "failover-catch-up",
-        figures: &[figure("a broker that was away catches up", "MiB/s", "")],
+        figures: &[figure("catch-up of a restarted broker", "MiB/s", "")],
         fresh_brokers: true,
         measure: catch_up,
     },
@@ -93,7 +97,7 @@ pub(in crate::compare) const PARTITIONS: &[Row] = &[
             figure("4,000 partitions on each of three brokers: created and in sync", "s", ""),
             figure("— RSS of a broker", "MiB", ""),
             figure("— CPU of an idle broker", "% of a core", ""),
-            figure("— kill -9 of a broker to leaders of all", "s", ""),
+            figure("— kill -9 of a broker until every partition has a leader", "s", ""),
         ],
         fresh_brokers: true,
         measure: few_partitions,
@@ -104,7 +108,7 @@ pub(in crate::compare) const PARTITIONS: &[Row] = &[
             figure("10,000 partitions on each of three brokers: created and in sync", "s", ""),
             figure("— RSS of a broker", "MiB", ""),
             figure("— CPU of an idle broker", "% of a core", ""),
-            figure("— kill -9 of a broker to leaders of all", "s", ""),
+            figure("— kill -9 of a broker until every partition has a leader", "s", ""),
         ],
         fresh_brokers: true,
         measure: many_partitions,

@@ -8,7 +8,7 @@ use crate::server::System;
 pub(in crate::compare) const CONSUMER_GROUPS: &[Row] = &[
     Row {
         key: "idle-members",
-        figures: &[figure("5,000 idle members, heartbeats each 5 s: CPU", "% of a core", "≤ 3")],
+        figures: &[figure("5,000 idle members, heartbeats every 5 s: CPU", "% of a core", "≤ 3")],
         fresh_brokers: false,
         measure: idle_members,
     },
@@ -16,7 +16,7 @@ pub(in crate::compare) const CONSUMER_GROUPS: &[Row] = &[
         key: "hand-over",
         figures: &[
             figure("a member leaves: its successor's first record", "ms", ""),
-            figure("— dies, with a session of 1 s", "ms", ""),
+            figure("— a member dies, 1 s session timeout", "ms", ""),
         ],
         fresh_brokers: true,
         measure: hand_over,
@@ -24,7 +24,7 @@ pub(in crate::compare) const CONSUMER_GROUPS: &[Row] = &[
     Row {
         key: "large-group",
         figures: &[
-            figure("one joins 1,000 members over 10,000 partitions: all stable", "ms", "≤ 2,000"),
+            figure("a member joins 1,000 others on 10,000 partitions: time until stable", "ms", "≤ 2,000"),
             figure("— CPU, without heartbeats", "ms", ""),
         ],
         fresh_brokers: true,

@@ -86,7 +86,11 @@ pub(in crate::compare) const LIBRDKAFKA: &[Row] = &[
     Row {
         key: "rd-latency",
         figures: &[
-            figure("one broker, 10,000/s of one record, acks=all, one connection: p50", "µs", "≤ 250"),
+            figure(
+                "one broker, 10,000 single-record requests/s, acks=all, one connection: p50",
+                "µs",
+                "≤ 250",
+            ),
             figure("— p99", "µs", "≤ 600"),
         ],
         fresh_brokers: false,
@@ -101,7 +105,7 @@ pub(in crate::compare) const LIBRDKAFKA: &[Row] = &[
     Row {
         key: "rd-cluster-slow",
         figures: &[
-            figure("three brokers, RF 3, min ISR 2, acks=all, 1,000/s of one record: p50", "µs", ""),
+            figure("three brokers, RF 3, min ISR 2, acks=all, 1,000 single-record requests/s: p50", "µs", ""),
             figure("— p99", "µs", "≤ 1,500"),
         ],
         fresh_brokers: true,
@@ -128,9 +132,9 @@ pub(in crate::compare) const LIBRDKAFKA: &[Row] = &[
     Row {
         key: "rd-cluster-produce",
         figures: &[
-            figure("— 64 KiB batches, 6 partitions: CPU of all", "s/GiB", "≤ 4"),
+            figure("— 64 KiB batches, 6 partitions: total CPU", "s/GiB", "≤ 4"),
             figure("— throughput", "MiB/s", "≥ 200"),
-            figure("— written to the disk for each byte", "", "≤ 3.3"),
+            figure("— disk bytes written per byte produced", "", "≤ 3.3"),
         ],
         fresh_brokers: true,
         measure: |bench, system| produce_replicated(bench, system, false),
@@ -138,9 +142,9 @@ pub(in crate::compare) const LIBRDKAFKA: &[Row] = &[
     Row {
         key: "rd-cluster-cached",
         figures: &[
-            figure("— page cache: CPU of all", "s/GiB", ""),
+            figure("— page cache: total CPU", "s/GiB", ""),
             figure("— throughput", "MiB/s", ""),
-            figure("— written to the disk for each byte", "", ""),
+            figure("— disk bytes written per byte produced", "", ""),
         ],
         fresh_brokers: true,
         measure: |bench, system| produce_replicated(bench, system, true),

@@ -19,15 +19,15 @@ pub(in crate::compare) const LOG_LIFE: &[Row] = &[
         key: "compaction-beside",
         figures: &[
             figure("produce at 10,000/s, acks=1: p99", "µs", ""),
-            figure("— beside a compaction at full speed", "µs", ""),
-            figure("— beside it : alone", "", "≤ 2"),
+            figure("— during unthrottled compaction", "µs", ""),
+            figure("— ratio to the undisturbed run", "", "≤ 2"),
         ],
         fresh_brokers: true,
         measure: beside,
     },
     Row {
         key: "retention",
-        figures: &[figure("a pass of retention over 10,000 partitions: CPU", "ms", "≤ 50")],
+        figures: &[figure("retention check of 10,000 partitions: CPU", "ms", "≤ 50")],
         fresh_brokers: true,
         measure: retention,
     },

@@ -11,7 +11,7 @@ pub(in crate::compare) const SECURITY: &[Row] = &[
         key: "tls-produce",
         figures: &[
             figure(
-                "produce through TLS 1.3, acks=1, 64 KiB batches: CPU",
+                "produce over TLS 1.3, acks=1, 64 KiB batches: CPU",
                 "s/GiB",
                 "≤ 1.3 × floor, ≤ 0.5 × Kafka",
             ),
@@ -23,7 +23,7 @@ pub(in crate::compare) const SECURITY: &[Row] = &[
     Row {
         key: "tls-consume",
         figures: &[
-            figure("consume through TLS 1.3, 1 MiB per fetch: CPU", "s/GiB", "≤ 1.3 × floor, ≤ 0.5 × Kafka"),
+            figure("consume over TLS 1.3, 1 MiB per fetch: CPU", "s/GiB", "≤ 1.3 × floor, ≤ 0.5 × Kafka"),
             figure("— throughput", "MiB/s", ""),
         ],
         fresh_brokers: false,
@@ -40,7 +40,7 @@ pub(in crate::compare) const SECURITY: &[Row] = &[
     },
     Row {
         key: "tls-memory",
-        figures: &[figure("an idle connection through TLS: RSS", "KiB", "≤ 30")],
+        figures: &[figure("an idle TLS connection: RSS", "KiB", "≤ 30")],
         fresh_brokers: false,
         measure: tls_memory,
     },

@@ -9,10 +9,10 @@ pub(in crate::compare) const TIERED: &[Row] = &[
     Row {
         key: "tiers",
         figures: &[
-            figure("copy to remote storage, 1 KiB records", "MiB/s", ""),
+            figure("upload to remote storage, 1 KiB records", "MiB/s", ""),
             figure("— CPU", "s/GiB", ""),
             figure("— memory", "MiB", ""),
-            figure("first record of a log that is in remote storage alone", "ms", ""),
+            figure("first record of a log that is only in remote storage", "ms", ""),
             figure("read from remote storage, 1 MiB per fetch", "MiB/s", ""),
             figure("— CPU", "s/GiB", ""),
             figure("— memory", "MiB", ""),
@@ -24,8 +24,8 @@ pub(in crate::compare) const TIERED: &[Row] = &[
         key: "beside-copy",
         figures: &[
             figure("produce at 10,000/s, acks=1: p99", "µs", ""),
-            figure("— beside a copy of 100 MiB/s to remote storage", "µs", ""),
-            figure("— beside it : alone", "", "≤ 1.1"),
+            figure("— during a 100 MiB/s upload to remote storage", "µs", ""),
+            figure("— ratio to the undisturbed run", "", "≤ 1.1"),
         ],
         fresh_brokers: true,
         measure: beside,
