@@ -5,14 +5,14 @@ use std::fmt::Write as _;
 use super::differences::ON_PURPOSE;
 
 const HEAD: &str = "\
-# Answers that differ from Apache Kafka 4.4.0
+# Responses that differ from Apache Kafka 4.4.0
 
-On purpose, each for its reason. `tests/compare` sends the same requests, good and bad ones, in every version, to Apache Kafka
-and to Ottla, and fails on any other difference. This page is written from its list: `UPDATE=1 cargo test --test all differ`.
+These differences are intentional. `tests/compare` sends the same valid and invalid requests, in every version, to Apache Kafka
+and to Ottla, and fails on any other difference. To regenerate this page: `UPDATE=1 cargo test --test all differences_page`.
 ";
 
 #[test]
-fn the_page_of_differences_is_the_list() {
+fn differences_page_is_up_to_date() {
     let path = tests::dir().join("compare/differences.md");
     if std::env::var_os("UPDATE").is_some() {
         std::fs::write(&path, page()).expect("differences.md");

@@ -18,7 +18,7 @@ TITLES = {
     "storage": "Tiered storage and logs (`kafka-storage`)",
 }
 # Of a test without a result.
-NOT_RUN = "a run: there is no result yet"
+NOT_RUN = "a test run: there is no result yet"
 # What a failure says that stands for a reason.
 TELLING = {
     "PLAIN has no users": "security: TLS, SASL, ACLs",
@@ -81,9 +81,9 @@ def judge(row, got, reasons, before):
     if skipped:
         return False, skipped
     if java:
-        return False, "a Java class that the broker would have to load"
+        return False, "a Java plug-in loaded by the broker"
     if baseline != "passed":
-        return False, "the inside of Kafka's own broker"
+        return False, "access to the internals of Kafka's broker"
     short = name.removeprefix("org.apache.kafka.")
     if short in before and not any(known == name for known, _ in got):
         reason = before[short].get("*", before[short].get(plain(test)))
@@ -133,7 +133,7 @@ def by_size(missing):
 
 
 def listing(missing, baseline_sizes):
-    yield "\n## What does not pass, by what it needs\n"
+    yield "\n## Tests that do not pass, by requirement\n"
     for reason in by_size(missing):
         classes = missing[reason]
         yield f"\n### {reason[0].upper() + reason[1:]}: {sum(map(len, classes.values()))}\n"
