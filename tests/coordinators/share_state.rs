@@ -20,7 +20,7 @@ const ACKNOWLEDGED: i8 = 2;
 const AVAILABLE: i8 = 0;
 
 #[test]
-fn kafka_itself_says_how_batches_are_merged() {
+fn state_batch_merging_matches_kafka_oracle() {
     tests::kafka_says::compare(
         "ShareStateBatches.java",
         "../crates/engine/coordinator/testdata/share/batches.tsv",

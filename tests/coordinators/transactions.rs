@@ -23,10 +23,10 @@ fn transactions_are_whole_though_the_broker_is_killed() {
     survive(3, 60, 3);
 }
 
-/// `cargo test --test all transactions_are_whole_under_many_kills -- --ignored`
+/// `cargo test --test all transactions_stay_atomic_under_many_kills -- --ignored`
 #[test]
 #[ignore = "takes many minutes"]
-fn transactions_are_whole_under_many_kills() {
+fn transactions_stay_atomic_under_many_kills() {
     survive(5, 2_000, 40);
 }
 

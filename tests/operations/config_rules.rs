@@ -1,6 +1,6 @@
 //! Checks the table of settings that Apache Kafka accepts and rejects against Kafka itself.
 
 #[test]
-fn kafka_itself_says_which_settings_it_takes() {
+fn config_validation_matches_kafka_oracle() {
     tests::kafka_says::compare("ConfigRules.java", "../crates/common/config/src/kafka_rules.tsv");
 }

@@ -18,7 +18,7 @@ pub fn compare(program: &str, table: &str) {
     let read = || std::fs::read_to_string(&path).unwrap();
     let stamp = || format!("{} {}\n", digest(read().as_bytes()), table.trim_start_matches("../"));
     let stamp_path = format!("kafka/recorded/{}.txt", program.trim_end_matches(".java"));
-    let recording = Recording { path: &stamp_path, test: "kafka_itself_says" };
+    let recording = Recording { path: &stamp_path, test: "kafka_oracle" };
     let recorded = recording.load_or_record(|| {
         let table = read();
         let inputs: Vec<&str> = table.lines().map(|line| line.split("\t=>\t").next().unwrap()).collect();

@@ -232,7 +232,7 @@ const USERS: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config=\
 fn who(name: &str) -> Vec<String> {
     let login = format!("sasl.username={name}");
     let settings = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.password=1", &login];
-    settings.iter().flat_map(|setting| ["-X".to_owned(), (*setting).to_owned()]).collect()
+    settings.iter().flat_map(|pair| ["-X".to_owned(), (*pair).to_owned()]).collect()
 }
 
 #[test]
