@@ -2,7 +2,7 @@
 //!
 //! `SUBJECT=kafka` runs the same tests against Apache Kafka. A test that fails there is wrong.
 
-mod across;
+mod compacted_tables;
 mod compaction;
 mod connect;
 mod consoles;
@@ -11,7 +11,6 @@ mod groups;
 mod import;
 mod java;
 mod kcat;
-mod keyed;
 mod members;
 mod node;
 mod patterns;
@@ -19,6 +18,7 @@ mod python;
 mod retention;
 mod rolling_upgrade;
 mod rust;
+mod segment_interop;
 mod shares;
 mod streams;
 mod topic_configs;

@@ -81,12 +81,12 @@ const CASES: [Cases; 26] = [
 ];
 
 #[test]
-fn ottla_answers_as_apache_kafka_does() {
+fn responses_match_apache_kafka() {
     compare(&[], &CASES);
 }
 
 #[test]
-fn acls_deny_as_with_apache_kafka() {
+fn acl_denials_match_apache_kafka() {
     compare(&denied::CONFIG, &[("denied", denied::cases)]);
 }
 

@@ -162,7 +162,7 @@ fn client_tools_do_not_depend_on_the_engine_even_indirectly() {
 }
 
 #[test]
-fn no_modules_use_each_other_in_a_circle() {
+fn modules_have_no_dependency_cycles() {
     let crates = crates();
     let mut cycles = Vec::new();
     for (name, _) in MAY_USE {

@@ -21,10 +21,10 @@ mod coordinators {
 mod operations {
     mod config;
     mod config_rules;
-    mod first_minutes;
     mod idle;
     mod log_lines;
     pub(crate) mod metrics;
+    mod startup;
 }
 
 /// The wire format, connections, and the limits on what a request may cost.
@@ -40,7 +40,7 @@ mod protocol {
 /// Authentication, TLS and authorization.
 mod security {
     mod acls;
-    mod logins;
+    mod authentication;
 }
 
 /// Durability, disk failures, backups, and data directories of other versions and of Apache Kafka.
@@ -48,12 +48,12 @@ mod storage {
     mod adoption;
     mod backup;
     mod durability;
+    mod export_to_kafka;
     mod formats;
-    mod going_back;
     mod kafka_directories;
     mod log_dirs;
     mod mapped_segments;
-    mod scarcity;
+    mod resource_exhaustion;
 }
 
 /// Tiered storage.

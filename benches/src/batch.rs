@@ -161,31 +161,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_batch_has_exactly_the_wished_size() {
+    fn batch_has_exactly_the_requested_size() {
         for batch_bytes in [2_000, 16_384, 65_536, 1 << 20] {
             let batch = BatchShape { record_bytes: 1024, batch_bytes }.build(0);
             assert_eq!(batch.bytes.len(), batch_bytes);
-            let wished = batch_bytes / 1040..=batch_bytes / 1033;
-            assert!(wished.contains(&(batch.records as usize)), "{} records", batch.records);
+            let wanted = batch_bytes / 1040..=batch_bytes / 1033;
+            assert!(wanted.contains(&(batch.records as usize)), "{} records", batch.records);
         }
     }
 
     #[test]
-    fn a_batch_has_the_wished_number_of_records() {
+    fn batch_has_the_requested_record_count() {
         for count in [1, 2, 3, 50, 64, 65, 500] {
             assert_eq!(BatchShape::of_records(count, 100).build(0).records, count);
         }
     }
 
     #[test]
-    fn a_small_batch_has_one_record_of_the_wished_size() {
+    fn small_batch_has_one_record_of_the_requested_size() {
         let batch = BatchShape::single(1024).build(0);
         assert_eq!(batch.records, 1);
         assert_eq!(batch.bytes.len(), BATCH_HEADER_LEN + record_len(0, 1024));
     }
 
     #[test]
-    fn a_stamped_batch_has_its_producer_and_a_right_crc() {
+    fn stamped_batch_has_producer_fields_and_a_valid_crc() {
         let mut batch = BatchShape::single(2).build(0);
         stamp(&mut batch.bytes, 7, 3, 9);
         assert_eq!(batch.bytes[21..23], [0, 0x10]);
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bytes_of_a_batch_are_those_that_kafka_documents() {
+    fn batch_encoding_matches_the_kafka_format() {
         let batch = BatchShape::single(2).build(0x0102);
         let records = [16, 0, 0, 0, 1, 4, b'a', b'b', 0];
         assert_eq!(batch.bytes[BATCH_HEADER_LEN..], records);

@@ -18,7 +18,7 @@ pub use settings::Settings;
 
 use crate::clock;
 use crate::page_cache::Filler;
-use crate::proc_stat::Processors;
+use crate::proc_stat::CpuTimes;
 use crate::server::{System, ensure_disk_holds};
 use bench::Bench;
 use rows::Row;
@@ -102,9 +102,9 @@ fn undisturbed(
         // Flush the previous measurement's dirty pages, so that this one does not wait for them.
         rustix::fs::sync();
         filler.fill()?;
-        let before = Processors::now()?;
+        let before = CpuTimes::now()?;
         let figures = (row.measure)(bench, system)?;
-        let stolen_percent = Processors::now()?.stolen_percent_since(before);
+        let stolen_percent = CpuTimes::now()?.stolen_percent_since(before);
         eprintln!("{figures:.2?}, {stolen_percent:.1} % stolen");
         if best.as_ref().is_none_or(|best| stolen_percent < best.stolen_percent) {
             best = Some(Sample { figures, stolen_percent });

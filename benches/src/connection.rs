@@ -130,8 +130,8 @@ impl Connection {
         if self.buffer.len() - self.start < len {
             self.buffer.copy_within(self.start..self.end, 0);
             (self.start, self.end) = (0, self.end - self.start);
-            let wished = self.buffer.len().max(len);
-            self.buffer.resize(wished, 0);
+            let wanted = self.buffer.len().max(len);
+            self.buffer.resize(wanted, 0);
         }
         while self.end - self.start < len {
             match self.stream.read(&mut self.buffer[self.end..]) {
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn responses_are_told_apart_however_they_arrive() {
+    fn responses_are_framed_regardless_of_read_boundaries() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let mut connection = Connection::open(listener.local_addr().unwrap()).unwrap();
         let (mut peer, _) = listener.accept().unwrap();

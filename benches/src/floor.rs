@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn the_load_generator_and_the_floor_understand_each_other() {
+    fn load_generator_runs_against_the_floor_server() {
         for mode in [Mode::Produce, Mode::Flushed, Mode::Echo] {
             let dir = tempfile::tempdir().unwrap();
             let listener = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn places_in_responses_are_those_of_the_documented_layout() {
+    fn response_field_offsets_match_the_documented_layout() {
         // Correlation id, array, "t", array, index.
         assert_eq!(produce_error_at("t").unwrap(), 4 + 4 + 3 + 4 + 4);
         let head = FetchHead::new("t").unwrap();

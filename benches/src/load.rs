@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_latency_that_does_not_fit_counts_as_the_highest() {
+    fn out_of_range_latency_is_clamped_to_the_maximum() {
         let mut latencies = latencies().unwrap();
         record(&mut latencies, Duration::from_micros(150));
         assert_eq!(latencies.max() / 1000, 150);

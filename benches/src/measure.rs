@@ -7,7 +7,7 @@ mod faults;
 mod fetch;
 mod groups;
 mod librdkafka;
-mod log_life;
+mod log_cleanup;
 mod memory;
 mod perf_test;
 mod produce;
@@ -35,7 +35,7 @@ pub use faults::{End, Victim, catch_up, time_to_new_controller, time_without_lea
 pub use fetch::{FetchPlan, fetch};
 pub use groups::{CommitPlan, commits, failover, heartbeats, memory_of_groups, restart_with_offsets};
 pub use librdkafka::{ClientLoad, ClientReport};
-pub use log_life::{
+pub use log_cleanup::{
     CompactionReport, DisturbanceReport, compaction, produce_beside_compaction, retention_pass,
 };
 pub use memory::{MemoryReport, create_idle_partitions, idle, memory};

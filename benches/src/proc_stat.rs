@@ -60,13 +60,13 @@ pub fn bytes_written(pid: u32) -> anyhow::Result<u64> {
 
 /// CPU time since boot in ticks, summed over all cores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Processors {
+pub struct CpuTimes {
     total: u64,
     /// Steal time: the cores had work, but the hypervisor ran other guests.
     stolen: u64,
 }
 
-impl Processors {
+impl CpuTimes {
     /// # Errors
     /// There is no `/proc/stat`.
     pub fn now() -> anyhow::Result<Self> {
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cpu_time_is_found_behind_a_name_with_parentheses_and_spaces() {
+    fn cpu_time_is_parsed_after_a_name_with_parentheses_and_spaces() {
         let stat = "42 (a) b (c) S 1 42 42 0 -1 4194304 100 0 0 0 250 75 9 9 20 0 3 0 1000 1 1 1";
         assert_eq!(parse_cpu_ticks(stat), Some(325));
         assert_eq!(ticks_to_duration(325, 100), Duration::from_millis(3250));
@@ -151,14 +151,14 @@ mod tests {
     }
 
     #[test]
-    fn what_a_hypervisor_took_is_a_part_of_all_time() {
-        let at = |stat| Processors::parse(stat).unwrap();
+    fn steal_time_is_a_share_of_total_cpu_time() {
+        let at = |stat| CpuTimes::parse(stat).unwrap();
         let before = at("cpu  10 0 10 80 0 0 0 0 0 0\ncpu0 1");
         let after = at("cpu  60 0 60 170 0 5 5 10 50 0\ncpu0 1");
         assert!((after.stolen_percent_since(before) - 4.76).abs() < 0.01);
         assert!(before.stolen_percent_since(before).abs() < f64::EPSILON);
-        assert_eq!(Processors::parse("cpu 1 2 3"), None);
-        Processors::now().unwrap();
+        assert_eq!(CpuTimes::parse("cpu 1 2 3"), None);
+        CpuTimes::now().unwrap();
     }
 
     #[test]

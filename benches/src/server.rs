@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_ready_line_is_told_from_other_output() {
+    fn ready_line_is_distinguished_from_other_output() {
         assert_eq!(
             parse_ready_line(r#"{"kafka":"127.0.0.1:9092","x":1}"#),
             Some(SocketAddr::from(([127, 0, 0, 1], 9092)))

@@ -32,8 +32,8 @@ impl Certificates {
     pub fn new() -> anyhow::Result<Self> {
         let dir = tempfile::tempdir()?;
         let output = Command::new(ottla_binary()?).args(["tls", "dev-certs"]).arg(dir.path()).output()?;
-        let said = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "ottla tls dev-certs: {said}");
+        let printed = String::from_utf8_lossy(&output.stderr);
+        ensure!(output.status.success(), "ottla tls dev-certs: {printed}");
         Ok(Self { dir })
     }
 
@@ -53,7 +53,7 @@ impl Certificates {
     ///
     /// # Errors
     /// When the CA's certificate cannot be read.
-    pub fn speak_with(&self, address: SocketAddr) -> anyhow::Result<()> {
+    pub fn enable_for(&self, address: SocketAddr) -> anyhow::Result<()> {
         let mut roots = RootCertStore::empty();
         for certificate in CertificateDer::pem_file_iter(self.authority())? {
             roots.add(certificate?)?;

@@ -141,7 +141,7 @@ impl TransactionalProducer {
     ///
     /// # Errors
     /// When the broker refused it.
-    pub fn take_answer(&mut self) -> anyhow::Result<()> {
+    pub fn receive_response(&mut self) -> anyhow::Result<()> {
         let code = read_i16(self.connection.receive()?, self.error_at);
         ensure!(code == 0, "transactional produce failed with error {code}");
         Ok(())

@@ -9,7 +9,7 @@ use tests::tool::Tool;
 use tests::wait::until;
 
 const TOPIC: &str = "keyed";
-const QUICK: &[&str] = &["log.cleaner.backoff.ms=200"];
+const FAST_CLEANER: &[&str] = &["log.cleaner.backoff.ms=200"];
 /// Settings for several segments, eager compaction and short-lived tombstones.
 const CONFIGS: [&str; 5] = [
     "cleanup.policy=compact",
@@ -102,8 +102,8 @@ fn adopt(from: &Path, to: &Path) {
 /// Both brokers receive the same updates and then swap their files.
 #[test]
 #[ignore = "tier 2: needs java, kcat, python"]
-fn apache_kafka_and_ottla_compact_to_the_same_and_go_on_with_each_others_files() {
-    let (mut ottla, kafka) = (Subject::start_with(QUICK), Oracle::start(QUICK));
+fn compaction_matches_kafka_and_each_can_use_the_others_files() {
+    let (mut ottla, kafka) = (Subject::start_with(FAST_CLEANER), Oracle::start(FAST_CLEANER));
     let kafka_at = kafka.address().to_string();
     let mut values = Values::new();
     let lines = updates(50_000, 1, &mut values);
@@ -121,7 +121,7 @@ fn apache_kafka_and_ottla_compact_to_the_same_and_go_on_with_each_others_files()
     kafka.stop();
     let Some(dir) = ottla.log_dir() else { return };
     let (of_ottla, of_kafka) = (dir.join(format!("{TOPIC}-0")), kafka.log_dir().join(format!("{TOPIC}-0")));
-    is_sound(&of_ottla);
+    assert_dump_log_passes(&of_ottla);
     assert_eq!(producers(&of_ottla), producers(&of_kafka), "what the snapshots say of the producers");
     let kept = tempfile::tempdir().unwrap();
     std::fs::write(kept.path().join("partition.metadata"), "").unwrap();
@@ -154,7 +154,7 @@ fn dump(arguments: &[&str], files: &[String]) -> String {
 }
 
 /// Checks that `kafka-dump-log.sh` finds no problem in the files.
-fn is_sound(dir: &Path) {
+fn assert_dump_log_passes(dir: &Path) {
     let segments = dump(&["--deep-iteration"], &files(dir, "log"));
     let batches = segments.lines().filter(|line| line.starts_with("baseOffset: "));
     assert!(
@@ -196,7 +196,7 @@ fn producers(dir: &Path) -> Vec<String> {
 
 #[test]
 #[ignore = "tier 2: needs kcat, python"]
-fn a_record_without_a_key_is_refused_and_the_topic_goes_on() {
+fn compacted_topic_rejects_a_null_key_and_stays_writable() {
     let subject = Subject::start();
     let topic = subject.create_topic("_schemas", 1, &["cleanup.policy=compact"]);
     let produce = ["-P", "-t", &topic, "-p", "0", "-X", "acks=all"];
@@ -209,8 +209,8 @@ fn a_record_without_a_key_is_refused_and_the_topic_goes_on() {
 
 #[test]
 #[ignore = "tier 2: needs java, python"]
-fn committed_offsets_outlive_the_compaction_of_their_topic() {
-    let settings = [QUICK, &["offsets.topic.num.partitions=1"]].concat();
+fn committed_offsets_survive_compaction() {
+    let settings = [FAST_CLEANER, &["offsets.topic.num.partitions=1"]].concat();
     let subject = Subject::start_with(&settings);
     let topic = subject.create_topic("read", 1, &[]);
     let admin = |args: &[&str]| Tool::python("admin.py").arg(subject.bootstrap()).args(args);

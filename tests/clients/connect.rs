@@ -10,7 +10,7 @@ use tests::wait::until;
 
 #[test]
 #[ignore = "tier 2: needs java, python"]
-fn connect_carries_a_file_through_a_topic() {
+fn connect_copies_a_file_through_a_topic() {
     let subject = Subject::start_with(&["group.initial.rebalance.delay.ms=0"]);
     let directory = tempfile::tempdir().unwrap();
     let rest = format!("http://127.0.0.1:{}", free_ports(1));
@@ -50,7 +50,7 @@ fn connect_carries_a_file_through_a_topic() {
 /// loses a line.
 #[test]
 #[ignore = "tier 2: needs curl, java, kcat"]
-fn connect_carries_each_line_once_though_its_worker_is_killed() {
+fn connect_delivers_each_line_once_when_its_worker_is_killed() {
     let mut subject =
         Subject::start_with(&["group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000"]);
     let directory = tempfile::tempdir().unwrap();
@@ -120,7 +120,7 @@ fn committed(bootstrap: &str, topic: &str) -> Vec<String> {
 /// Committed offsets are mirrored too, so that groups can resume in the target.
 #[test]
 #[ignore = "tier 2: needs java, kcat, python"]
-fn mirror_maker_carries_topics_and_groups_from_one_broker_to_another() {
+fn mirror_maker_replicates_topics_and_groups() {
     let (source, target) = (Subject::start(), Subject::start());
     let topic = source.create_topic("mirrored", 2, &["retention.ms=7654321"]);
     let directory = tempfile::tempdir().unwrap();

@@ -33,7 +33,7 @@ const DIFFERENCES: [(&str, &str); 2] = [
 
 #[test]
 #[ignore = "tier 2: needs go"]
-fn redpanda_console_shows_what_it_shows_of_apache_kafka() {
+fn redpanda_console_shows_the_same_as_for_apache_kafka() {
     let is_kafka = std::env::var("SUBJECT").as_deref() == Ok("kafka");
     let cluster = Cluster::start_subject(3, &CONFIG, &[], |_, _| {});
     let shown = Tool::go_member("redpanda_console").arg(cluster.bootstrap()).stdout();

@@ -12,7 +12,7 @@ const RECORDS: u64 = 50;
 /// A joins and reads ─▶ B joins, both read ─▶ A leaves, B reads ─▶ B is killed ─▶ C reads.
 #[test]
 #[ignore = "tier 2: needs go, java, kcat"]
-fn franz_go_accepts_gives_back_and_refuses_what_a_share_group_gives_it() {
+fn franz_go_accepts_releases_and_rejects_share_group_records() {
     let subject = Subject::start_with(&[
         "group.share.min.session.timeout.ms=6000",
         "group.share.session.timeout.ms=6000",

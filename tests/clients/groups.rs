@@ -23,27 +23,27 @@ const RECORDS: u64 = 50;
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn confluent_kafka_shares_hands_over_and_survives() {
-    life_of_a_group(|| Tool::python_member("confluent_member.py").arg("range"));
+fn confluent_kafka_rebalances_and_survives_kills() {
+    run_group_scenario(|| Tool::python_member("confluent_member.py").arg("range"));
 }
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn confluent_kafka_hands_over_cooperatively() {
-    life_of_a_group(|| Tool::python_member("confluent_member.py").arg("cooperative-sticky"));
+fn confluent_kafka_rebalances_cooperatively() {
+    run_group_scenario(|| Tool::python_member("confluent_member.py").arg("cooperative-sticky"));
 }
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn confluent_kafka_is_assigned_by_the_broker() {
-    let group_type = life_of_a_group(|| Tool::python_member("confluent_member.py").arg("consumer"));
+fn confluent_kafka_uses_server_side_assignment() {
+    let group_type = run_group_scenario(|| Tool::python_member("confluent_member.py").arg("consumer"));
     assert_eq!(group_type, "consumer");
 }
 
 #[test]
 #[ignore = "tier 2: needs java, python"]
-fn java_is_assigned_by_the_broker() {
-    let group_type = life_of_a_group(|| Tool::java_member("Member.java").arg("consumer"));
+fn java_uses_server_side_assignment() {
+    let group_type = run_group_scenario(|| Tool::java_member("Member.java").arg("consumer"));
     assert_eq!(group_type, "consumer");
 }
 
@@ -53,7 +53,7 @@ fn java_is_assigned_by_the_broker() {
 #[ignore = "tier 2: needs python"]
 fn a_group_changes_its_protocol_while_it_has_members() {
     let started = Cell::new(0);
-    let group_type = life_of_a_group(|| {
+    let group_type = run_group_scenario(|| {
         started.set(started.get() + 1);
         let strategy = if started.get() == 2 { "consumer" } else { "cooperative-sticky" };
         Tool::python_member("confluent_member.py").arg(strategy)
@@ -67,7 +67,7 @@ fn a_group_changes_its_protocol_while_it_has_members() {
 #[ignore = "tier 2: needs java, python"]
 fn java_members_change_their_protocol_one_by_one() {
     let started = Cell::new(0);
-    let group_type = life_of_a_group(|| {
+    let group_type = run_group_scenario(|| {
         started.set(started.get() + 1);
         Tool::java_member("Member.java").arg(if started.get() == 2 { "consumer" } else { "RangeAssignor" })
     });
@@ -76,20 +76,20 @@ fn java_members_change_their_protocol_one_by_one() {
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn aiokafka_shares_hands_over_and_survives() {
-    life_of_a_group(|| Tool::python_member("aiokafka_member.py"));
+fn aiokafka_rebalances_and_survives_kills() {
+    run_group_scenario(|| Tool::python_member("aiokafka_member.py"));
 }
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn kafka_python_shares_hands_over_and_survives() {
-    life_of_a_group(|| Tool::python_member("kafka_python_member.py"));
+fn kafka_python_rebalances_and_survives_kills() {
+    run_group_scenario(|| Tool::python_member("kafka_python_member.py"));
 }
 
 #[test]
 #[ignore = "tier 2: needs node, python"]
-fn kafkajs_shares_hands_over_and_survives() {
-    life_of_a_group(|| Tool::node_member("kafkajs_member.js"));
+fn kafkajs_rebalances_and_survives_kills() {
+    run_group_scenario(|| Tool::node_member("kafkajs_member.js"));
 }
 
 /// This client commits on a timer. librdkafka resends such a commit after newer ones if the broker died, and
@@ -97,48 +97,48 @@ fn kafkajs_shares_hands_over_and_survives() {
 /// flight when the broker is killed or the member leaves.
 #[test]
 #[ignore = "tier 2: needs node, python"]
-fn confluent_kafka_javascript_shares_hands_over_and_survives() {
+fn confluent_kafka_javascript_rebalances_and_survives_kills() {
     let is_committed =
         |group: &Group<'_>| until("everything is committed", || group.committed() == group.ends());
-    life_with_pauses(|| Tool::node_member("confluent_member.js"), is_committed);
+    run_group_scenario_with_pauses(|| Tool::node_member("confluent_member.js"), is_committed);
 }
 
 #[test]
 #[ignore = "tier 2: needs java, python"]
-fn java_shares_hands_over_and_survives() {
-    life_of_a_group(|| Tool::java_member("Member.java").arg("RangeAssignor"));
+fn java_rebalances_and_survives_kills() {
+    run_group_scenario(|| Tool::java_member("Member.java").arg("RangeAssignor"));
 }
 
 #[test]
 #[ignore = "tier 2: needs java, python"]
-fn java_hands_over_cooperatively() {
-    life_of_a_group(|| Tool::java_member("Member.java").arg("CooperativeStickyAssignor"));
+fn java_rebalances_cooperatively() {
+    run_group_scenario(|| Tool::java_member("Member.java").arg("CooperativeStickyAssignor"));
 }
 
 #[test]
 #[ignore = "tier 2: needs go, python"]
-fn franz_go_shares_hands_over_and_survives() {
-    life_of_a_group(|| Tool::go_member("franz").arg("classic"));
+fn franz_go_rebalances_and_survives_kills() {
+    run_group_scenario(|| Tool::go_member("franz").arg("classic"));
 }
 
 /// franz-go silently falls back to the classic protocol if it finds the consumer protocol insufficient.
 #[test]
 #[ignore = "tier 2: needs go, python"]
-fn franz_go_is_assigned_by_the_broker() {
-    let group_type = life_of_a_group(|| Tool::go_member("franz").arg("consumer"));
+fn franz_go_uses_server_side_assignment() {
+    let group_type = run_group_scenario(|| Tool::go_member("franz").arg("consumer"));
     assert_eq!(group_type, "consumer");
 }
 
 #[test]
 #[ignore = "tier 2: needs go, python"]
-fn sarama_shares_hands_over_and_survives() {
-    life_of_a_group(|| Tool::go_member("sarama"));
+fn sarama_rebalances_and_survives_kills() {
+    run_group_scenario(|| Tool::go_member("sarama"));
 }
 
 #[test]
 #[ignore = "tier 2: needs python, rdkafka"]
-fn rdkafka_shares_hands_over_and_survives() {
-    life_of_a_group(|| Tool::rust_member("rdkafka_member"));
+fn rdkafka_rebalances_and_survives_kills() {
+    run_group_scenario(|| Tool::rust_member("rdkafka_member"));
 }
 
 struct Group<'a> {
@@ -152,12 +152,12 @@ struct Group<'a> {
 }
 
 /// Runs the scenario and returns the group's final type.
-fn life_of_a_group(program: impl Fn() -> Tool) -> String {
-    life_with_pauses(program, |_| {})
+fn run_group_scenario(program: impl Fn() -> Tool) -> String {
+    run_group_scenario_with_pauses(program, |_| {})
 }
 
 /// Calls `pause` before the broker is killed and before the last member leaves.
-fn life_with_pauses(program: impl Fn() -> Tool, pause: impl Fn(&Group<'_>)) -> String {
+fn run_group_scenario_with_pauses(program: impl Fn() -> Tool, pause: impl Fn(&Group<'_>)) -> String {
     let subject = Subject::start_with(&[
         "group.initial.rebalance.delay.ms=0",
         "group.consumer.min.session.timeout.ms=6000",

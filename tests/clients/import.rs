@@ -11,8 +11,8 @@ const TOPICS: [&str; 5] = ["codecs", "compacted", "trimmed", "txn", "half"];
 
 /// Returns every record with its offset.
 fn records(brokers: &str, topic: &str, more: &[&str]) -> Vec<String> {
-    let said = Tool::ottla(brokers, &[&["consume", topic, "-o", "json"], more].concat()).stdout();
-    let mut lines: Vec<String> = said.lines().map(str::to_owned).collect();
+    let printed = Tool::ottla(brokers, &[&["consume", topic, "-o", "json"], more].concat()).stdout();
+    let mut lines: Vec<String> = printed.lines().map(str::to_owned).collect();
     lines.sort();
     lines
 }
@@ -21,53 +21,53 @@ fn records(brokers: &str, topic: &str, more: &[&str]) -> Vec<String> {
 #[ignore = "tier 2: needs java"]
 fn a_kafka_cluster_is_copied_with_its_offsets() {
     let kafka = Oracle::start(&["log.cleaner.backoff.ms=200"]);
-    let there = kafka.address().to_string();
-    fill(&there);
+    let source = kafka.address().to_string();
+    fill(&source);
     let broker = BrokerProcess::start(&[]);
-    let here = broker.address().to_string();
+    let target = broker.address().to_string();
 
     // An import that is interrupted at any point can be resumed.
-    let import = ["import", "--from", &there];
-    let first = Tool::ottla(&here, &import).spawn();
+    let import = ["import", "--from", &source];
+    let first = Tool::ottla(&target, &import).spawn();
     wait::until("some records are here", || {
-        Tool::ottla(&here, &["consume", "codecs", "-n", "1"]).run().code == Some(0)
+        Tool::ottla(&target, &["consume", "codecs", "-n", "1"]).run().code == Some(0)
     });
     end(first);
-    Tool::ottla(&here, &import).succeeds();
+    Tool::ottla(&target, &import).succeeds();
     for topic in TOPICS {
         for more in [&[][..], &["--committed"]] {
-            assert_eq!(records(&here, topic, more), records(&there, topic, more), "{topic} {more:?}");
+            assert_eq!(records(&target, topic, more), records(&source, topic, more), "{topic} {more:?}");
         }
     }
-    let offsets = Tool::ottla(&here, &["consume", "compacted", "-f", "%o "]).stdout();
+    let offsets = Tool::ottla(&target, &["consume", "compacted", "-f", "%o "]).stdout();
     assert!(!offsets.starts_with("0 1 2 3 4 5 6 "), "compaction has left gaps: {offsets}");
 
     for what in [&["share", "describe", "jobs"], &["config", "get", "group:jobs"]] {
-        assert_eq!(Tool::ottla(&here, what).stdout(), Tool::ottla(&there, what).stdout(), "{what:?}");
+        assert_eq!(Tool::ottla(&target, what).stdout(), Tool::ottla(&source, what).stdout(), "{what:?}");
     }
 
     // Follow mode copies new records and group offsets.
-    let follower = Tool::ottla(&here, &[&import[..], &["--follow"]].concat()).spawn();
-    Tool::ottla(&there, &["produce", "half", "--value", "11"]).succeeds();
+    let follower = Tool::ottla(&target, &[&import[..], &["--follow"]].concat()).spawn();
+    Tool::ottla(&source, &["produce", "half", "--value", "11"]).succeeds();
     wait::until("the last record is here", || {
-        Tool::ottla(&here, &["consume", "half"]).stdout().ends_with("11\n")
+        Tool::ottla(&target, &["consume", "half"]).stdout().ends_with("11\n")
     });
     end(follower);
-    assert_eq!(consume(&here, 7), "5\n6\n7\n8\n9\n10\n11\n");
+    assert_eq!(consume(&target, 7), "5\n6\n7\n8\n9\n10\n11\n");
     Tool::kafka("kafka-console-producer")
-        .args(["--bootstrap-server", &here, "--topic", "half"])
+        .args(["--bootstrap-server", &target, "--topic", "half"])
         .stdin("12\n")
         .succeeds();
-    assert_eq!(Tool::ottla(&here, &["consume", "half", "--from", "-1", "-f", "%o %v"]).stdout(), "11 12");
+    assert_eq!(Tool::ottla(&target, &["consume", "half", "--from", "-1", "-f", "%o %v"]).stdout(), "11 12");
 }
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn settings_of_all_brokers_are_copied_and_others_named() {
+fn cluster_wide_configs_are_copied_and_others_reported() {
     let kafka = Oracle::start(&[]);
-    let there = kafka.address().to_string();
+    let source = kafka.address().to_string();
     let set = |what: &[&str], settings: &str| {
-        let configs = Tool::kafka("kafka-configs").args(["--bootstrap-server", &there, "--alter"]);
+        let configs = Tool::kafka("kafka-configs").args(["--bootstrap-server", &source, "--alter"]);
         configs.args(what).args(["--add-config", settings]).succeeds();
     };
     // A thread count may at most double in one change. Kafka reaches 20 in steps, but the target rejects the
@@ -81,9 +81,10 @@ fn settings_of_all_brokers_are_copied_and_others_named() {
     set(&["--entity-type", "client-metrics", "--entity-name", "ours"], "interval.ms=60000");
 
     let broker = BrokerProcess::start(&[]);
-    let here = broker.address().to_string();
-    let import = |more: &[&str]| Tool::ottla(&here, &[&["import", "--from", &there], more].concat()).stdout();
-    let get = |what: &str| Tool::ottla(&here, &["config", "get", what]).stdout();
+    let target = broker.address().to_string();
+    let import =
+        |more: &[&str]| Tool::ottla(&target, &[&["import", "--from", &source], more].concat()).stdout();
+    let get = |what: &str| Tool::ottla(&target, &["config", "get", what]).stdout();
     let before = get("brokers");
     let planned = import(&["--dry-run"]);
     assert!(planned.contains("all brokers would get "), "{planned}");
@@ -91,13 +92,13 @@ fn settings_of_all_brokers_are_copied_and_others_named() {
 
     assert!(!import(&["--only", "topics,groups"]).contains("brokers"));
     assert_eq!(get("brokers"), before);
-    let said = import(&[]);
+    let printed = import(&[]);
     for line in [
         "log.retention.ms=86400000, message.max.bytes=3000000",
         "cluster-wide broker settings that are not copied: listener.name.plaintext.max.connections",
         "per-broker settings are not copied: broker 1 has log.segment.delete.delay.ms=30000",
     ] {
-        assert!(said.contains(line), "{line}: {said}");
+        assert!(printed.contains(line), "{line}: {printed}");
     }
     let set = get("brokers");
     assert!(set.contains("86400000") && set.contains("3000000"), "{set}");
@@ -122,56 +123,56 @@ fn consume(brokers: &str, count: usize) -> String {
     Tool::kafka("kafka-console-consumer").args(args).arg(count.to_string()).stdout()
 }
 
-fn fill(there: &str) {
-    let says = |args: &[&str]| Tool::ottla(there, args).stdout();
+fn fill(source: &str) {
+    let says = |args: &[&str]| Tool::ottla(source, args).stdout();
     says(&["topic", "create", "codecs", "-n", "2"]);
     for codec in CODECS {
         let lines: String =
             (0..10).map(|i| format!("codec:{codec},number:{i}\tk{i}\t{codec}-{i}\n")).collect();
         let parsed = ["--reader-property", "parse.headers=true", "--reader-property", "parse.key=true"];
         let producer =
-            Tool::kafka("kafka-console-producer").args(["--bootstrap-server", there, "--topic", "codecs"]);
+            Tool::kafka("kafka-console-producer").args(["--bootstrap-server", source, "--topic", "codecs"]);
         producer.args(["--compression-codec", codec]).args(parsed).stdin(lines).succeeds();
     }
     says(&["topic", "create", "trimmed", "half", "txn", "-n", "1"]);
     let lines =
         |numbers: std::ops::RangeInclusive<i32>| numbers.map(|i| format!("{i}\n")).collect::<String>();
-    Tool::ottla(there, &["produce", "trimmed"]).stdin(lines(1..=20)).succeeds();
+    Tool::ottla(source, &["produce", "trimmed"]).stdin(lines(1..=20)).succeeds();
     says(&["topic", "trim", "trimmed", "--before", "7", "--yes"]);
-    Tool::ottla(there, &["produce", "half"]).stdin(lines(1..=10)).succeeds();
-    assert_eq!(consume(there, 4), "1\n2\n3\n4\n");
-    share(there);
+    Tool::ottla(source, &["produce", "half"]).stdin(lines(1..=10)).succeeds();
+    assert_eq!(consume(source, 4), "1\n2\n3\n4\n");
+    share(source);
     says(&["config", "set", "topic:txn", "max.message.bytes=1000"]);
-    let transaction = |lines: &str| Tool::ottla(there, &["produce", "txn", "--txn", "loader"]).stdin(lines);
+    let transaction = |lines: &str| Tool::ottla(source, &["produce", "txn", "--txn", "loader"]).stdin(lines);
     transaction("good\n").succeeds();
     drop(transaction(&format!("lost\n{}\n", "x".repeat(5_000))).fails());
     transaction("good too\n").succeeds();
-    compact(there);
+    compact(source);
 }
 
 /// Creates a share group with its own setting and has it consume the first records of a topic.
-fn share(there: &str) {
-    Tool::ottla(there, &["config", "set", "group:jobs", "share.auto.offset.reset=earliest"]).succeeds();
-    let consumer = Tool::kafka("kafka-console-share-consumer").args(["--bootstrap-server", there]);
+fn share(source: &str) {
+    Tool::ottla(source, &["config", "set", "group:jobs", "share.auto.offset.reset=earliest"]).succeeds();
+    let consumer = Tool::kafka("kafka-console-share-consumer").args(["--bootstrap-server", source]);
     let taken = consumer.args(["--topic", "half", "--group", "jobs", "--max-messages", "3"]).stdout();
     assert_eq!(taken, "1\n2\n3\n");
     wait::until("they are acknowledged", || {
-        let described = Tool::ottla(there, &["share", "describe", "jobs"]).stdout();
+        let described = Tool::ottla(source, &["share", "describe", "jobs"]).stdout();
         described.lines().any(|line| line.split_whitespace().take(2).eq(["half-0", "3"]))
     });
 }
 
 /// Fills a topic and waits until compaction has left gaps.
-fn compact(there: &str) {
+fn compact(source: &str) {
     let settings = ["cleanup.policy=compact", "segment.ms=500", "min.cleanable.dirty.ratio=0.01"];
     let settings = settings.iter().flat_map(|setting| ["--set", setting]);
-    Tool::ottla(there, &["topic", "create", "compacted", "-n", "1"]).args(settings).succeeds();
+    Tool::ottla(source, &["topic", "create", "compacted", "-n", "1"]).args(settings).succeeds();
     let mut round = 0;
     wait::until("the topic is compacted", || {
         round += 1;
-        Tool::ottla(there, &["produce", "compacted", "-K", ":"])
+        Tool::ottla(source, &["produce", "compacted", "-K", ":"])
             .stdin(format!("a:{round}\nb:{round}\n"))
             .succeeds();
-        !Tool::ottla(there, &["consume", "compacted", "-f", "%o "]).stdout().starts_with("0 1 ")
+        !Tool::ottla(source, &["consume", "compacted", "-f", "%o "]).stdout().starts_with("0 1 ")
     });
 }

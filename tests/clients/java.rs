@@ -10,7 +10,7 @@ use tests::tool::{Tool, kafka_home};
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn java_keeps_static_members_follows_patterns_seeks_pauses_and_commits_without_waiting() {
+fn java_static_membership_patterns_seek_pause_and_async_commit_work() {
     let subject = Subject::start_with(&["group.initial.rebalance.delay.ms=0"]);
     let done = Tool::java("Consuming.java").args([&subject.bootstrap(), &unique("consuming")]).stdout();
     let parts = [
@@ -25,7 +25,7 @@ fn java_keeps_static_members_follows_patterns_seeks_pauses_and_commits_without_w
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn java_begins_again_when_its_brokers_address_leads_to_another_cluster() {
+fn java_rebootstraps_when_its_broker_address_leads_to_another_cluster() {
     // The proxy keeps a broker at the address at all times. A client that finds none would rebootstrap by
     // itself.
     let proxy = Proxy::start(([127, 0, 0, 1], 0).into());

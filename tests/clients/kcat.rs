@@ -52,7 +52,7 @@ fn metadata_shows_the_broker_and_every_partition_of_a_topic() {
 
 #[test]
 #[ignore = "tier 2: needs kcat"]
-fn a_topic_comes_into_being_with_its_first_record() {
+fn topic_is_auto_created_by_its_first_record() {
     let subject = Subject::start();
     let topic = unique("auto-created");
     produce(&subject, &topic, "one\ntwo\n", &[]);
@@ -61,7 +61,7 @@ fn a_topic_comes_into_being_with_its_first_record() {
 
 #[test]
 #[ignore = "tier 2: needs kcat"]
-fn reading_starts_at_the_beginning_an_offset_or_so_many_before_the_end() {
+fn consumer_starts_at_the_beginning_an_offset_or_relative_to_the_end() {
     let subject = Subject::start();
     let topic = subject.create_topic("positions", 1, &[]);
     produce(&subject, &topic, &numbered(1000), &[]);
@@ -74,7 +74,7 @@ fn reading_starts_at_the_beginning_an_offset_or_so_many_before_the_end() {
 
 #[test]
 #[ignore = "tier 2: needs kcat"]
-fn a_reader_at_the_end_gets_what_is_produced_from_then_on() {
+fn consumer_at_the_log_end_receives_new_records() {
     let subject = Subject::start();
     let topic = subject.create_topic("tail", 1, &[]);
     produce(&subject, &topic, "early\n", &[]);
@@ -167,7 +167,7 @@ fn keys_headers_and_nulls_survive() {
 
 #[test]
 #[ignore = "tier 2: needs kcat"]
-fn every_kind_of_acknowledgement_works_and_so_does_idempotence() {
+fn every_acks_setting_and_idempotence_work() {
     let subject = Subject::start();
     let topic = subject.create_topic("acks", 1, &[]);
     for (value, setting) in
@@ -217,7 +217,7 @@ fn query_mode_gives_the_offsets_for_times() {
 
 #[test]
 #[ignore = "tier 2: needs kcat"]
-fn a_partition_that_does_not_exist_is_named_as_such() {
+fn unknown_partition_is_reported() {
     let subject = Subject::start();
     let topic = subject.create_topic("one-partition", 1, &[]);
     let refused = kcat(&subject, &["-P", "-t", &topic, "-p", "7"]).stdin("lost\n").fails();
@@ -226,7 +226,7 @@ fn a_partition_that_does_not_exist_is_named_as_such() {
 
 #[test]
 #[ignore = "tier 2: needs kcat"]
-fn an_offset_beyond_the_end_resets_as_the_client_asks() {
+fn out_of_range_offset_follows_auto_offset_reset() {
     let subject = Subject::start();
     let topic = subject.create_topic("reset", 1, &[]);
     produce(&subject, &topic, "one\ntwo\n", &[]);

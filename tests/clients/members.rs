@@ -14,7 +14,7 @@ use tests::subject::Subject;
 use tests::tool::{Tool, signal};
 
 /// Much longer than any client needs between two events.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// An event printed by a member.
 #[derive(Debug)]
@@ -69,7 +69,7 @@ impl Members {
     /// Processes member events until `is_reached` holds.
     pub(super) fn wait_until(&mut self, what: &str, is_reached: impl Fn(&Self) -> bool) {
         while !is_reached(self) {
-            match self.events.recv_timeout(PATIENCE) {
+            match self.events.recv_timeout(TIMEOUT) {
                 Ok((member, Event::Assigned(partitions))) => {
                     if let Some(owned) = self.owned.get_mut(&member) {
                         *owned = partitions;

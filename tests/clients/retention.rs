@@ -36,7 +36,7 @@ fn segments(subject: &Subject, topic: &str) -> Option<usize> {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn a_topic_whose_retention_is_shortened_loses_its_old_records_and_goes_on() {
+fn shortened_retention_deletes_old_records_and_the_topic_stays_usable() {
     let mut subject = Subject::start_with(SETTINGS);
     let topic = subject.create_topic("short", 1, &["retention.ms=-1"]);
     produce(&subject, &topic, &["a", "b", "c"]);
@@ -61,14 +61,14 @@ fn a_topic_whose_retention_is_shortened_loses_its_old_records_and_goes_on() {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn sizes_and_deleted_records_count_and_what_is_deleted_stays_deleted() {
+fn size_retention_and_delete_records_remove_data_permanently() {
     let mut subject = Subject::start_with(SETTINGS);
     let topic = subject.create_topic("small", 1, &["internal.segment.bytes=100"]);
     produce(&subject, &topic, &["a", "b", "c", "d", "e"]);
     let file = tempfile::NamedTempFile::new().unwrap();
-    let wish =
+    let request =
         serde_json::json!({"version": 1, "partitions": [{"topic": topic, "partition": 0, "offset": 2}]});
-    std::fs::write(file.path(), wish.to_string()).unwrap();
+    std::fs::write(file.path(), request.to_string()).unwrap();
     let path = file.path().to_str().unwrap();
     tool(&subject, "kafka-delete-records", &["--offset-json-file", path]).succeeds();
     assert_eq!(read(&subject, &topic), "2 c\n3 d\n4 e\n");

@@ -19,11 +19,11 @@ const PARTITIONS: u32 = 3;
 /// Records produced to each partition per phase.
 const RECORDS: u64 = 200;
 /// Much longer than a client needs between two events.
-const PATIENCE_S: u32 = 120;
+const TIMEOUT_S: u32 = 120;
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn every_record_is_acknowledged_whoever_dies() {
+fn every_record_is_acknowledged_despite_member_and_broker_kills() {
     let mut group = Group::new();
     let (a, b) = (group.start_member(), group.start_member());
     group.produce_until_shared(&[a, b]);
@@ -44,7 +44,7 @@ fn every_record_is_acknowledged_whoever_dies() {
     group.produce();
     group.wait_until_done("C goes on alone");
     group.leave(c);
-    group.assert_nothing_is_left();
+    group.assert_drained();
 }
 
 #[derive(Debug)]
@@ -168,12 +168,12 @@ impl Group {
             if self.listen(what, Duration::from_secs(1)) {
                 continue;
             }
-            if self.delivered.len() as u64 == all && self.is_nothing_left() {
+            if self.delivered.len() as u64 == all && self.is_drained() {
                 return;
             }
             idle_s += 1;
             let (got, missing) = (&self.got, self.missing());
-            assert!(idle_s < PATIENCE_S, "not reached: {what}; got {got:?}, missing {missing:?}");
+            assert!(idle_s < TIMEOUT_S, "not reached: {what}; got {got:?}, missing {missing:?}");
         }
     }
 
@@ -185,7 +185,7 @@ impl Group {
     }
 
     /// Returns whether `kafka-share-groups` shows no lag for the group.
-    fn is_nothing_left(&self) -> bool {
+    fn is_drained(&self) -> bool {
         let tool = Tool::kafka("kafka-share-groups").args(["--bootstrap-server", &self.bootstrap()]);
         let described = tool.args(["--describe", "--group", &self.group]).run().stdout;
         // GROUP, TOPIC, PARTITION, START-OFFSET, LAG
@@ -218,7 +218,7 @@ impl Group {
     }
 
     /// Checks that a late member receives only a new record, and none that were acknowledged.
-    fn assert_nothing_is_left(&mut self) {
+    fn assert_drained(&mut self) {
         let arguments = ["-P", "-q", "-t", &self.topic, "-p", "0", "-X", "acks=all"];
         Tool::new("kcat").args(["-b", &self.bootstrap()]).args(arguments).stdin("last\n").succeeds();
         let consumer = Tool::kafka("kafka-console-share-consumer");

@@ -33,13 +33,13 @@ fn a_streams_group_counts_words() {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn a_streams_group_counts_every_word_though_one_of_two_instances_is_killed() {
+fn a_streams_group_counts_every_word_when_an_instance_is_killed() {
     count_with_two_instances("at_least_once", 2);
 }
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn a_streams_group_counts_every_word_exactly_once_though_one_of_two_instances_is_killed() {
+fn a_streams_group_counts_every_word_exactly_once_when_an_instance_is_killed() {
     count_with_two_instances("exactly_once_v2", 2);
 }
 
@@ -52,7 +52,7 @@ fn a_streams_group_counts_every_word_exactly_once_under_many_kills() {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn streams_counts_every_word_exactly_once_though_it_and_the_broker_are_killed() {
+fn streams_counts_every_word_exactly_once_when_it_and_the_broker_are_killed() {
     count_exactly_once("rocksdb", 2, Brokers::one());
 }
 
@@ -67,7 +67,7 @@ fn streams_counts_every_word_exactly_once_under_many_kills() {
 /// `cargo test --test all streams_counts_every_word -- --ignored`
 #[test]
 #[ignore = "takes minutes"]
-fn streams_counts_every_word_exactly_once_though_one_broker_of_three_after_the_other_is_killed() {
+fn streams_counts_every_word_exactly_once_when_one_broker_of_three_is_killed_in_turn() {
     count_exactly_once("rocksdb", 20, Brokers::three());
 }
 

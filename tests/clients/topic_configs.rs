@@ -14,7 +14,7 @@ fn produce_dated(subject: &Subject, topic: &str) -> Tool {
 
 #[test]
 #[ignore = "tier 2: needs kcat, python"]
-fn a_topic_of_append_times_dates_its_records_itself() {
+fn log_append_time_overrides_record_timestamps() {
     let subject = Subject::start();
     let topic = subject.create_topic("append-time", 1, &["message.timestamp.type=LogAppendTime"]);
     produce_dated(&subject, &topic).succeeds();
@@ -25,7 +25,7 @@ fn a_topic_of_append_times_dates_its_records_itself() {
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn a_topic_that_bounds_timestamps_refuses_the_others() {
+fn timestamps_outside_the_topic_limits_are_rejected() {
     let subject = Subject::start();
     let topic = subject.create_topic("bounded", 1, &["message.timestamp.before.max.ms=3600000"]);
     let refused = produce_dated(&subject, &topic).fails();
@@ -34,7 +34,7 @@ fn a_topic_that_bounds_timestamps_refuses_the_others() {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat, python"]
-fn a_topic_stores_what_it_is_sent_with_the_codec_that_it_names() {
+fn batches_are_recompressed_with_the_topic_codec() {
     for (codec, sent) in [("gzip", "zstd"), ("lz4", "none"), ("uncompressed", "snappy"), ("producer", "lz4")]
     {
         let mut subject = Subject::start();

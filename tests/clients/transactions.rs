@@ -7,29 +7,31 @@ use tests::subject::{Subject, unique};
 use tests::tool::Tool;
 
 /// Makes the broker detect timed-out transactions quickly.
-const SOON: &str = "transaction.abort.timed.out.transaction.cleanup.interval.ms=100";
+const FAST_TRANSACTION_EXPIRY: &str = "transaction.abort.timed.out.transaction.cleanup.interval.ms=100";
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn java_transacts_at_every_level_of_the_feature() {
-    let subject = Subject::start_with(&[SOON, "group.initial.rebalance.delay.ms=0"]);
+fn java_transactions_work_at_every_feature_level() {
+    let subject = Subject::start_with(&[FAST_TRANSACTION_EXPIRY, "group.initial.rebalance.delay.ms=0"]);
     java_transacts(Tool::java("Transacting.java"), &subject.bootstrap());
 }
 
 /// Unlike newer clients, this one identifies topics by name in transactional offset commits.
 #[test]
 #[ignore = "tier 2: needs java"]
-fn an_older_java_client_transacts() {
-    let subject = Subject::start_with(&[SOON, "group.initial.rebalance.delay.ms=0"]);
+fn older_java_client_runs_transactions() {
+    let subject = Subject::start_with(&[FAST_TRANSACTION_EXPIRY, "group.initial.rebalance.delay.ms=0"]);
     java_transacts(Tool::older_java("Transacting.java"), &subject.bootstrap());
 }
 
 /// Coordinators and the leaders of partitions are on different brokers here.
 #[test]
 #[ignore = "tier 2: needs java"]
-fn java_transacts_across_three_brokers() {
-    let cluster =
-        Cluster::start(3, &[SOON, "group.initial.rebalance.delay.ms=0", "default.replication.factor=3"]);
+fn java_transactions_span_three_brokers() {
+    let cluster = Cluster::start(
+        3,
+        &[FAST_TRANSACTION_EXPIRY, "group.initial.rebalance.delay.ms=0", "default.replication.factor=3"],
+    );
     java_transacts(Tool::java("Transacting.java"), &cluster.bootstrap());
 }
 
@@ -68,7 +70,7 @@ fn franz_go_moves_records_from_topic_to_topic() {
 /// Runs the program that Apache Kafka's system tests use to copy a topic record by record, in order.
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn the_copier_of_kafkas_system_tests_copies_exactly_once_though_it_and_the_broker_are_killed() {
+fn transactional_message_copier_is_exactly_once_when_it_and_the_broker_are_killed() {
     const RECORDS: usize = 6_000;
     let mut subject = Subject::start();
     let (input, output) = (subject.create_topic("input", 1, &[]), subject.create_topic("output", 1, &[]));

@@ -24,14 +24,14 @@ fn brokers(cluster: &Cluster, by: i32) -> Vec<i32> {
 }
 
 /// Returns whether every partition has a leader and broker `id` is neither a leader nor in any ISR.
-fn is_out(cluster: &Cluster, by: i32, id: i32) -> bool {
+fn is_out_of_every_isr(cluster: &Cluster, by: i32, id: i32) -> bool {
     partitions(cluster, by)
         .iter()
         .all(|(leader, isr)| *leader > 0 && *leader != id && !isr.contains(&id) && !isr.is_empty())
 }
 
 #[test]
-fn others_lead_when_a_broker_dies_or_stops() {
+fn leadership_moves_when_a_broker_dies_or_stops() {
     let mut cluster =
         Cluster::start(3, &["broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=300"]);
     cluster.create_topic(assigned_topic(TOPIC, &REPLICAS));
@@ -46,7 +46,7 @@ fn others_lead_when_a_broker_dies_or_stops() {
 
     // A crashed broker is fenced after the session timeout.
     cluster.kill(dies);
-    wait::until("others lead", || is_out(&cluster, stays, dies));
+    wait::until("others lead", || is_out_of_every_isr(&cluster, stays, dies));
     assert!(brokers(&cluster, stays).contains(&-dies));
 
     // It rejoins right after a restart.
@@ -57,7 +57,7 @@ fn others_lead_when_a_broker_dies_or_stops() {
     let led = partitions(&cluster, stays).iter().filter(|(leader, _)| *leader == active).count();
     assert!(led > 0, "there is something to give away");
     cluster.signal(active, "TERM");
-    wait::until("others lead", || is_out(&cluster, stays, active));
+    wait::until("others lead", || is_out_of_every_isr(&cluster, stays, active));
     assert!(!brokers(&cluster, stays).is_empty(), "the cluster goes on");
     cluster.stop(active);
     wait::until("it is fenced", || brokers(&cluster, stays).contains(&-active));
@@ -66,7 +66,7 @@ fn others_lead_when_a_broker_dies_or_stops() {
 }
 
 #[test]
-fn a_process_that_is_gone_is_noticed_though_its_session_lasts_for_long() {
+fn dead_broker_process_is_detected_before_its_session_expires() {
     let mut cluster = Cluster::start(3, &["broker.session.timeout.ms=600000"]);
     cluster.create_topic(assigned_topic(TOPIC, &REPLICAS));
     let active = cluster.active_controller();
@@ -74,7 +74,7 @@ fn a_process_that_is_gone_is_noticed_though_its_session_lasts_for_long() {
     for killed in [other, active] {
         cluster.kill(killed);
         let by = cluster.ids().find(|id| *id != killed).unwrap();
-        wait::until("others lead", || is_out(&cluster, by, killed));
+        wait::until("others lead", || is_out_of_every_isr(&cluster, by, killed));
         cluster.restart(killed);
         wait::until("it is back", || partitions(&cluster, by).iter().all(|(_, isr)| isr.contains(&killed)));
     }

@@ -15,24 +15,24 @@
 
 mod clients;
 mod faults;
-mod judge;
+mod verify_history;
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::time::Duration;
 
 use testkit::requests::topic;
-use tests::chance::Chance;
 use tests::cluster::Cluster;
+use tests::rng::TestRng;
 use tests::tool::Tool;
 use tests::wait;
 
 use clients::{Ledger, Readers, Transactions};
 use faults::{FAULTS, Fault, Victims};
-use judge::judge;
+use verify_history::verify_history;
 
 /// The topics that librdkafka and Apache Kafka's Java client write to.
 const TOPICS: [&str; 2] = ["first", "second"];
-const OF_TRANSACTIONS: [&str; 3] = ["input", "side", "output"];
+const TRANSACTION_TOPICS: [&str; 3] = ["input", "side", "output"];
 const ROUNDS: u64 = FAULTS.len() as u64 + 1;
 const SETTINGS: [&str; 7] = [
     "broker.session.timeout.ms=2000",
@@ -46,7 +46,7 @@ const SETTINGS: [&str; 7] = [
 /// Time allowed for recovery, far more than a slow machine needs.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(300);
 
-fn is_whole(cluster: &Cluster) -> bool {
+fn is_recovered(cluster: &Cluster) -> bool {
     let is_in_sync = |id: i32, topic: &str| {
         let partitions = cluster.partitions(id, topic);
         partitions.iter().any(|partition| partition.leader_id > 0 && partition.isr_nodes.len() == 3)
@@ -56,15 +56,15 @@ fn is_whole(cluster: &Cluster) -> bool {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat, python"]
-fn what_was_acknowledged_outlives_chaos() {
+fn acknowledged_records_survive_chaos() {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse().ok());
     let seed = number("OTTLA_CHAOS_SEED").unwrap_or_else(|| RandomState::new().build_hasher().finish() | 1);
     let rounds = number("OTTLA_CHAOS_ROUNDS").unwrap_or(ROUNDS);
     println!("OTTLA_CHAOS_SEED={seed} OTTLA_CHAOS_ROUNDS={rounds}");
-    let mut chance = Chance(seed);
+    let mut rng = TestRng(seed);
     let dir = tempfile::tempdir().unwrap();
     let mut victims = Victims::start(dir.path());
-    TOPICS.iter().chain(&OF_TRANSACTIONS).for_each(|name| victims.cluster.create_topic(topic(name, 1, 3)));
+    TOPICS.iter().chain(&TRANSACTION_TOPICS).for_each(|name| victims.cluster.create_topic(topic(name, 1, 3)));
     let bootstrap = victims.cluster.bootstrap();
     // The newer clients and faults are opt-in until they have proved stable.
     let is_full = std::env::var_os("OTTLA_CHAOS_FULL").is_some();
@@ -74,7 +74,7 @@ fn what_was_acknowledged_outlives_chaos() {
         producers.into_iter().zip(TOPICS).map(|(tool, topic)| Ledger::open(tool, &bootstrap, topic));
     let ledgers: Vec<Ledger> = ledgers.collect();
     let readers = is_full.then(|| Readers::open(&bootstrap, TOPICS[0]));
-    let transactions = is_full.then(|| Transactions::open(&bootstrap, OF_TRANSACTIONS));
+    let transactions = is_full.then(|| Transactions::open(&bootstrap, TRANSACTION_TOPICS));
     let mut made = 0;
     for round in 0..rounds {
         // Every kind of fault occurs. The seed determines the order and the victims.
@@ -84,20 +84,20 @@ fn what_was_acknowledged_outlives_chaos() {
         if !is_full && matches!(fault, Fault::FullDisk | Fault::FailSyncs) {
             continue;
         }
-        let victim = i32::try_from(1 + chance.below(3)).unwrap();
+        let victim = i32::try_from(1 + rng.below(3)).unwrap();
         println!("{round}: {fault:?} {victim}");
-        if victims.disturb(fault, victim, &mut chance) {
+        if victims.inject_fault(fault, victim, &mut rng) {
             made += 1;
         } else {
             println!("SKIPPED {fault:?}: not possible on this machine");
         }
-        chance.pause(300, 2_000);
-        wait::within(RECOVERY_TIMEOUT, "the cluster is whole again", || is_whole(&victims.cluster));
+        rng.pause(300, 2_000);
+        wait::within(RECOVERY_TIMEOUT, "the cluster is whole again", || is_recovered(&victims.cluster));
     }
     let mut written = Vec::new();
     for (topic, ledger) in TOPICS.iter().zip(ledgers) {
         let acknowledged = ledger.close();
-        let count = judge(&victims.cluster, topic, &acknowledged);
+        let count = verify_history(&victims.cluster, topic, &acknowledged);
         println!("{topic}: {} records acknowledged, 0 lost, 0 twice; {count} in the log", acknowledged.len());
         assert!(acknowledged.len() > 100);
         written.push(count);
@@ -111,7 +111,7 @@ fn what_was_acknowledged_outlives_chaos() {
             "transactions: {} committed, {} aborted, {} unknown",
             found.committed, found.aborted, found.unknown
         );
-        assert!(found.is_flawless(), "{found:#?}");
+        assert!(found.is_clean(), "{found:#?}");
         assert!(found.committed > 10);
     }
     println!("{made} faults");

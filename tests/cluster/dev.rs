@@ -32,7 +32,7 @@ fn bootstrap(ready: &Value) -> String {
 }
 
 #[test]
-fn three_brokers_start_stop_and_come_back_with_what_was_acknowledged() {
+fn three_brokers_restart_with_all_acknowledged_records() {
     let dir = tempfile::tempdir().unwrap();
     let (mut child, ready) = dev(dir.path());
     assert_eq!(ready["nodes"].as_array().map(Vec::len), Some(3), "{ready}");

@@ -13,7 +13,7 @@ fn caught_up_voters(cluster: &Cluster, by: i32) -> Vec<i32> {
 }
 
 #[test]
-fn three_nodes_are_one_cluster_and_outlive_their_active_controller() {
+fn three_nodes_form_a_cluster_and_survive_losing_the_active_controller() {
     let mut cluster =
         Cluster::start(3, &["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"]);
     for id in cluster.ids() {
@@ -51,7 +51,7 @@ fn three_nodes_are_one_cluster_and_outlive_their_active_controller() {
 }
 
 #[test]
-fn an_active_controller_that_is_gone_is_replaced_whatever_the_fetch_timeout() {
+fn dead_active_controller_is_replaced_regardless_of_the_fetch_timeout() {
     let settings = ["controller.quorum.fetch.timeout.ms=600000", "controller.quorum.auto.join.enable=true"];
     // A single voter also becomes active without waiting for a timeout.
     let mut cluster = Cluster::start_standalone(3, &settings);

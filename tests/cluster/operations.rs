@@ -9,15 +9,15 @@
 //!
 //! `OTTLA_OPERATIONS_ONLY=SwapAddresses,ReplaceDisk` limits a run to some operations.
 
+mod deployment;
 mod ledger;
-mod site;
 mod steps;
 
 use std::time::Instant;
 
-use tests::chance::Chance;
+use tests::rng::TestRng;
 
-use site::Site;
+use deployment::Deployment;
 use steps::{OPERATIONS, Operation};
 
 const DEFAULT_SEED: u64 = 0x5eed;
@@ -25,31 +25,31 @@ const DEFAULT_SEED: u64 = 0x5eed;
 #[test]
 #[ignore = "tier 2: needs faketime, kcat, python, root"]
 #[allow(clippy::disallowed_methods)] // The time is only printed.
-fn routine_operations_lose_nothing_and_health_checks_tell_the_truth() {
+fn routine_operations_lose_no_records_and_health_checks_are_accurate() {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let seed = number("OTTLA_OPERATIONS_SEED").unwrap_or(DEFAULT_SEED);
     let steps = number("OTTLA_OPERATIONS_STEPS").unwrap_or(OPERATIONS.len() as u64);
     println!("OTTLA_OPERATIONS_SEED={seed} OTTLA_OPERATIONS_STEPS={steps}");
-    let mut chance = Chance(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
+    let mut rng = TestRng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
     let only = std::env::var("OTTLA_OPERATIONS_ONLY").ok();
     let is_chosen =
         |operation: &Operation| only.as_ref().is_none_or(|only| only.contains(&format!("{operation:?}")));
     let chosen: Vec<Operation> = OPERATIONS.into_iter().filter(is_chosen).collect();
     assert!(!chosen.is_empty(), "OTTLA_OPERATIONS_ONLY must name some of {OPERATIONS:?}");
-    let mut site = Site::start();
+    let mut deployment = Deployment::start();
     let mut remaining: Vec<Operation> = Vec::new();
     for step in 1..=steps {
         if remaining.is_empty() {
             remaining.extend(&chosen);
         }
-        let operation = remaining.swap_remove(chance.index(remaining.len()));
+        let operation = remaining.swap_remove(rng.index(remaining.len()));
         let mut nodes = [1, 2, 3];
-        nodes.rotate_left(chance.index(3));
+        nodes.rotate_left(rng.index(3));
         println!("step {step}: {operation:?} on node {}", nodes[0]);
         let started = Instant::now();
-        operation.run(&mut site, nodes, &mut chance);
-        site.await_recovery();
-        let records = site.ledger.verify(&site.cluster.bootstrap());
+        operation.run(&mut deployment, nodes, &mut rng);
+        deployment.await_recovery();
+        let records = deployment.ledger.verify(&deployment.cluster.bootstrap());
         println!("step {step}: {records} acknowledged records, none lost, after {:.1?}", started.elapsed());
     }
 }

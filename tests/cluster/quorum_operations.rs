@@ -176,7 +176,7 @@ fn controllers_are_added_replaced_and_removed_with_the_cluster_command() {
 }
 
 #[test]
-fn a_controller_formatted_to_join_never_founds_a_cluster() {
+fn controller_formatted_to_join_never_bootstraps_a_cluster() {
     let cluster = Cluster::start_standalone(2, &SETTINGS);
     let only_itself = format!("controller.quorum.bootstrap.servers={}", cluster.controller_address(2));
     assert!(

@@ -131,7 +131,7 @@ fn fake(id: i32, incarnation: u8, dir: u8) -> FakeBroker {
 }
 
 #[test]
-fn a_broker_stops_when_another_process_was_registered_in_its_place() {
+fn broker_stops_when_another_process_registers_with_its_id() {
     let mut cluster = Cluster::start();
     let properties = std::fs::read_to_string(cluster.broker.data_dir().join("meta.properties")).unwrap();
     let dir = properties.lines().find_map(|line| line.strip_prefix("directory.id=")).unwrap();
@@ -142,7 +142,7 @@ fn a_broker_stops_when_another_process_was_registered_in_its_place() {
 }
 
 #[test]
-fn brokers_register_live_stop_and_fall_silent() {
+fn brokers_register_heartbeat_shut_down_and_time_out() {
     let cluster = Cluster::start();
     let mut two = fake(2, 20, 2);
 

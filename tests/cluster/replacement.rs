@@ -146,7 +146,7 @@ fn a_leader_with_a_full_disk_hands_over_until_it_has_space() {
 }
 
 #[test]
-fn a_drained_broker_gets_no_replicas_and_only_an_empty_one_is_forgotten() {
+fn drained_broker_gets_no_replicas_and_only_an_empty_one_is_unregistered() {
     let mut cluster = Cluster::start_with_separate_roles(3, 1, &[]);
     let run = |cluster: &Cluster, args: &[&str]| cluster.ottla_via(1, args).arg("--yes");
     cluster.create_topic(topic("before", 3, 2));

@@ -26,7 +26,7 @@ fn produce(cluster: &Cluster, values: std::ops::Range<usize>) {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn brokers_follow_controllers_apart_and_outlive_them() {
+fn brokers_follow_dedicated_controllers_and_survive_their_loss() {
     let mut cluster = Cluster::start_with_separate_roles(BROKERS.len(), 3, &SETTINGS);
     for by in BROKERS {
         wait::until("both brokers are known", || cluster.live_brokers(by) == BROKERS.len());

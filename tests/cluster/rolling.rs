@@ -58,7 +58,7 @@ fn produce_to(
 
 #[test]
 #[ignore = "tier 2: needs kcat, python"]
-fn a_rolling_restart_costs_no_record() {
+fn rolling_restart_loses_no_records() {
     produce_meanwhile(|cluster, id| {
         cluster.stop(id);
         cluster.restart(id);
@@ -68,12 +68,12 @@ fn a_rolling_restart_costs_no_record() {
 /// All nodes and the producer use TLS, and the producer and the brokers authenticate.
 #[test]
 #[ignore = "tier 2: needs kcat, openssl, python"]
-fn a_rolling_restart_of_a_secured_cluster_costs_no_record() {
+fn rolling_restart_of_a_secured_cluster_loses_no_records() {
     let certificates = Certificates::new();
     let cluster = Cluster::start_secured(3, &SETTINGS, &[], &certificates, |_, _| {});
-    let (internal, authority) = (cluster.internal(), format!("ssl.ca.location={}", certificates.authority()));
+    let (internal, ca_cert) = (cluster.internal(), format!("ssl.ca.location={}", certificates.ca_cert()));
     let login = ["security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.username=client"];
-    let settings = [&login[..], &["sasl.password=client-secret", &authority]].concat();
+    let settings = [&login[..], &["sasl.password=client-secret", &ca_cert]].concat();
     produce_to(cluster, &internal, &settings, |cluster, id| {
         cluster.stop(id);
         cluster.restart(id);
@@ -82,7 +82,7 @@ fn a_rolling_restart_of_a_secured_cluster_costs_no_record() {
 
 #[test]
 #[ignore = "tier 2: needs kcat, python"]
-fn three_leaders_killed_one_after_the_other_cost_no_record() {
+fn killing_three_leaders_in_turn_loses_no_records() {
     produce_meanwhile(|cluster, _| {
         let (leader, _) = partition(cluster);
         cluster.kill(leader);

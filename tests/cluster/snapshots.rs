@@ -64,7 +64,7 @@ fn log_bytes(cluster: &Cluster, node: i32) -> u64 {
 
 #[test]
 #[ignore = "tier 2: slow"]
-fn who_was_away_for_longer_than_the_log_reaches_back_catches_up() {
+fn node_behind_the_log_start_catches_up_from_a_snapshot() {
     let mut cluster = Cluster::start_with_separate_roles(2, 3, &SETTINGS);
     // Broker 2 is frozen below.
     let mut client = Client::new(&cluster.address(1).to_string());
@@ -109,7 +109,7 @@ fn who_was_away_for_longer_than_the_log_reaches_back_catches_up() {
 
 /// Fetches a snapshot chunk from the controller. Returns the error code, the bytes and the snapshot's total
 /// size.
-fn piece(cluster: &Cluster, id: (i64, i32), leader_epoch: i32, position: i64) -> (ErrorCode, Records, i64) {
+fn chunk(cluster: &Cluster, id: (i64, i32), leader_epoch: i32, position: i64) -> (ErrorCode, Records, i64) {
     let (end_offset, epoch) = id;
     let partition = RequestPartitionSnapshot {
         current_leader_epoch: leader_epoch,
@@ -125,15 +125,15 @@ fn piece(cluster: &Cluster, id: (i64, i32), leader_epoch: i32, position: i64) ->
     let request = FetchSnapshotRequest { topics: vec![topic], max_bytes: 1000, ..Default::default() };
     let mut answer = controller(cluster).answer(&request, 1);
     assert_eq!(answer.error_code, 0);
-    let piece = answer.topics.remove(0).partitions.remove(0);
-    (ErrorCode::from_code(piece.error_code), piece.unaligned_records, piece.size)
+    let chunk = answer.topics.remove(0).partitions.remove(0);
+    (ErrorCode::from_code(chunk.error_code), chunk.unaligned_records, chunk.size)
 }
 
 fn controller(cluster: &Cluster) -> RawClient {
     RawClient::open(cluster.controller_address(1))
 }
 
-fn fetch_in_pieces(cluster: &Cluster, path: &Path) {
+fn fetch_in_chunks(cluster: &Cluster, path: &Path) {
     let name = path.file_stem().unwrap().to_str().unwrap();
     let (end_offset, epoch) = name.split_once('-').unwrap();
     let (end_offset, epoch) = (end_offset.parse().unwrap(), epoch.parse().unwrap());
@@ -141,14 +141,14 @@ fn fetch_in_pieces(cluster: &Cluster, path: &Path) {
     let (mut fetched, size) = (Vec::new(), i64::try_from(written.len()).unwrap());
     while fetched.len() < written.len() {
         let position = i64::try_from(fetched.len()).unwrap();
-        let (error, records, of) = piece(cluster, (end_offset, epoch), -1, position);
+        let (error, records, of) = chunk(cluster, (end_offset, epoch), -1, position);
         let Records::Bytes(bytes) = records else { panic!("{records:?}") };
         assert_eq!((error, of), (ErrorCode::None, size));
         assert!(!bytes.is_empty() && bytes.len() <= 1000);
         fetched.extend_from_slice(&bytes);
     }
     assert_eq!(fetched, written);
-    let error = |id, leader_epoch, position| piece(cluster, id, leader_epoch, position).0;
+    let error = |id, leader_epoch, position| chunk(cluster, id, leader_epoch, position).0;
     assert_eq!(error((end_offset, epoch), -1, size), ErrorCode::PositionOutOfRange);
     assert_eq!(error((end_offset, epoch), -1, -1), ErrorCode::PositionOutOfRange);
     assert_eq!(error((end_offset + 1, epoch), -1, 0), ErrorCode::SnapshotNotFound);
@@ -169,7 +169,7 @@ fn kafkas_tools_read_log_and_snapshot() {
         set_retention(&mut client, "seen", value * 1000);
     }
     wait::until("there is a snapshot", || !files(&cluster, 1, "checkpoint").is_empty());
-    fetch_in_pieces(&cluster, &files(&cluster, 1, "checkpoint")[0]);
+    fetch_in_chunks(&cluster, &files(&cluster, 1, "checkpoint")[0]);
     cluster.stop(1);
     let dump = |path: &PathBuf| {
         let tool = Tool::kafka("kafka-dump-log").args(["--cluster-metadata-decoder", "--files"]);

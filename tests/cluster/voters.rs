@@ -38,7 +38,7 @@ fn remove(cluster: &Cluster, by: i32, voter: &ReplicaState) -> Tool {
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn a_quorum_grows_from_one_node_and_outlives_it() {
+fn quorum_grows_from_one_node_and_survives_losing_it() {
     let mut cluster = Cluster::start_standalone(3, &SETTINGS);
     cluster.submit_topic(1, topic("alone", 1, 1));
     cluster.start_all(&[2, 3]);
@@ -48,8 +48,8 @@ fn a_quorum_grows_from_one_node_and_outlives_it() {
             "a controller that does not vote yet is a broker all the same"
         );
         wait::until("it is told of as an observer", || ids(&cluster.quorum(id).observers).contains(&id));
-        let said = add(&cluster, 1, id).stdout();
-        assert!(said.contains(&format!("Added controller {id} with directory id ")), "{said}");
+        let printed = add(&cluster, 1, id).stdout();
+        assert!(printed.contains(&format!("Added controller {id} with directory id ")), "{printed}");
     }
     let before = cluster.quorum(1);
     assert_eq!((ids(&before.current_voters), ids(&before.observers)), (vec![1, 2, 3], vec![]));
@@ -58,8 +58,8 @@ fn a_quorum_grows_from_one_node_and_outlives_it() {
     cluster.kill(1);
     let first = before.current_voters.iter().find(|voter| voter.replica_id == 1).unwrap();
     assert_ne!(cluster.active_controller(), 1);
-    let said = remove(&cluster, 2, first).stdout();
-    assert!(said.starts_with("Removed KRaft controller 1 with directory id "), "{said}");
+    let printed = remove(&cluster, 2, first).stdout();
+    assert!(printed.starts_with("Removed KRaft controller 1 with directory id "), "{printed}");
     assert_eq!(ids(&cluster.quorum(3).current_voters), [2, 3]);
     cluster.submit_topic(3, topic("without", 1, 1));
 

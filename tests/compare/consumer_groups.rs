@@ -28,8 +28,8 @@ pub(super) fn cases(pair: &mut Pair) {
     pair.settle("its groups", VERSION, &beat("missing", "m", 1), |answer| {
         answer.error_code == ErrorCode::GroupIdNotFound.code()
     });
-    bad_by_themselves(pair);
-    strangers(pair);
+    invalid_requests(pair);
+    unknown_group(pair);
     patterns(pair);
     epochs(pair);
     instances(pair);
@@ -61,7 +61,7 @@ fn owned(side: &Side, partitions: &[i32]) -> Option<Vec<RequestTopicPartitions>>
     Some(vec![RequestTopicPartitions { topic_id, partitions, ..RequestTopicPartitions::default() }])
 }
 
-fn bad_by_themselves(pair: &mut Pair) {
+fn invalid_requests(pair: &mut Pair) {
     pair.ask_all("no group", |_, _| join("", "m"));
     pair.ask("no member id", VERSION, |_| join(GROUP, ""));
     pair.ask_all("a blank member id", |_, _| beat(GROUP, " ", 1));
@@ -100,7 +100,7 @@ fn bad_by_themselves(pair: &mut Pair) {
 }
 
 /// Requests for a group that does not exist.
-fn strangers(pair: &mut Pair) {
+fn unknown_group(pair: &mut Pair) {
     for epoch in [1, i32::MAX, -1] {
         pair.ask_all(&format!("epoch {epoch} in a missing group"), |_, _| beat("missing", "m", epoch));
     }

@@ -3,7 +3,7 @@
 use tests::broken_batches::NOW;
 
 /// Fields with a broker-specific ID, time or amount. Only whether they are set is compared.
-const OWN: [&str; 22] = [
+const BROKER_SPECIFIC: [&str; 22] = [
     "assignment_epoch",
     "cluster_id",
     "controller_id",
@@ -57,7 +57,7 @@ pub(super) const UNORDERED: [&str; 23] = [
 
 /// Intentional differences: the API, a substring of the case name, a path prefix without array indices or
 /// configuration names, and the reason.
-pub(super) const ON_PURPOSE: &[(&str, &str, &str, &str)] = &[
+pub(super) const INTENTIONAL: &[(&str, &str, &str, &str)] = &[
     (
         "ApiVersions",
         "",
@@ -198,7 +198,7 @@ pub(super) const ON_PURPOSE: &[(&str, &str, &str, &str)] = &[
 /// Normalizes a value so that it should be equal on both sides.
 pub(super) fn replace(name: &str, value: &str) -> String {
     const NOTHING: [&str; 5] = ["0", "-1", "None", "\"\"", "AAAAAAAAAAAAAAAAAAAAAA"];
-    if OWN.contains(&name) && !NOTHING.contains(&value) {
+    if BROKER_SPECIFIC.contains(&name) && !NOTHING.contains(&value) {
         return format!("some {name}");
     }
     // The texts differ on purpose, so Kafka's need not be recorded.
@@ -237,7 +237,7 @@ fn member_id(value: &str) -> Option<String> {
 }
 
 /// Returns whether a difference is intentional.
-pub(super) fn is_on_purpose(api: &str, what: &str, path: &str, values: (&str, &str)) -> bool {
+pub(super) fn is_intentional(api: &str, what: &str, path: &str, values: (&str, &str)) -> bool {
     // When one side intentionally rejects an invalid batch, later batches get different offsets.
     let is_offset = |value: &str| value.parse::<i64>().is_ok_and(|offset| offset >= 0);
     if api == "Produce"
@@ -250,7 +250,7 @@ pub(super) fn is_on_purpose(api: &str, what: &str, path: &str, values: (&str, &s
     }
     let plain = without(path, '[', ']');
     let bare = without(&plain, '(', ')');
-    ON_PURPOSE.iter().any(|(one, case, start, _)| {
+    INTENTIONAL.iter().any(|(one, case, start, _)| {
         *one == api && what.contains(case) && (plain.starts_with(start) || bare.starts_with(start))
     })
 }

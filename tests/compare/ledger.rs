@@ -157,7 +157,7 @@ fn unintended(kafka: &Step, ottla: &Step) -> Vec<(String, i16)> {
     for version in versions {
         let [theirs, ours] = [kafka, ottla].map(|step| step.responses.get(&version).unwrap_or(&not_sent));
         for (path, theirs, ours) in compare(theirs, ours) {
-            if !differences::is_on_purpose(api, what, &path, (&theirs, &ours)) {
+            if !differences::is_intentional(api, what, &path, (&theirs, &ours)) {
                 lines.push((format!("{api}, {what}: {path}: Kafka {theirs}, Ottla {ours}"), version));
             }
         }

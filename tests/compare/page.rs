@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::differences::ON_PURPOSE;
+use super::differences::INTENTIONAL;
 
 const HEAD: &str = "\
 # Responses that differ from Apache Kafka 4.4.0
@@ -22,7 +22,7 @@ fn differences_page_is_up_to_date() {
 
 fn page() -> String {
     let mut page = HEAD.to_owned();
-    for (api, case, path, reason) in ON_PURPOSE {
+    for (api, case, path, reason) in INTENTIONAL {
         if *reason != "as above" {
             let mut letters = reason.chars();
             let first = letters.next().map(|letter| letter.to_uppercase().to_string());

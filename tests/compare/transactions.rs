@@ -40,9 +40,9 @@ pub(super) fn cases(pair: &mut Pair) {
     find(pair);
     load(pair);
     initialisations(pair);
-    strangers(pair);
-    lives(pair);
-    lives_with_epochs(pair);
+    unknown_producers(pair);
+    lifecycles(pair);
+    lifecycles_with_epochs(pair);
     fences(pair);
     batches(pair);
     lists(pair);
@@ -106,17 +106,17 @@ fn initialisations(pair: &mut Pair) {
             [("its epoch", 0), ("again", 0), ("the next", 1), ("a fenced one", 0), ("a later one", 9)]
         {
             producer.epoch = Number::fixed(epoch);
-            pair.ask(&format!("that goes on with {what}"), version, |side| going_on(side, &producer));
+            pair.ask(&format!("that goes on with {what}"), version, |side| reinit_request(side, &producer));
         }
         producer.id = Number::fixed(77);
-        pair.ask("that goes on with another id", version, |side| going_on(side, &producer));
+        pair.ask("that goes on with another id", version, |side| reinit_request(side, &producer));
         producer.transactional_id.push_str("-new");
-        pair.ask("that goes on with a new transactional id", version, |side| going_on(side, &producer));
+        pair.ask("that goes on with a new transactional id", version, |side| reinit_request(side, &producer));
     }
 }
 
 /// Requests from unknown producers and from producers with a wrong identity.
-fn strangers(pair: &mut Pair) {
+fn unknown_producers(pair: &mut Pair) {
     let known = initialise(pair, "known");
     let with = |name: &str, id, epoch| Producer {
         transactional_id: name.to_owned(),
@@ -165,7 +165,7 @@ fn ask_ends(pair: &mut Pair, what: &str, producer: &Producer, with_abort_of_5: b
     }
 }
 
-fn lives(pair: &mut Pair) {
+fn lifecycles(pair: &mut Pair) {
     for version in 0..=ADD {
         let producer = initialise(pair, &format!("life-{version}"));
         for (what, topics) in [
@@ -198,7 +198,7 @@ fn lives(pair: &mut Pair) {
     }
 }
 
-fn lives_with_epochs(pair: &mut Pair) {
+fn lifecycles_with_epochs(pair: &mut Pair) {
     for committed in [true, false] {
         let mut producer = initialise(pair, &format!("epochs-{committed}"));
         pair.ask("a commit of nothing", END_WITH_EPOCH, |side| end(side, &producer, true));
@@ -242,12 +242,12 @@ fn fences(pair: &mut Pair) {
     let second = initialise(pair, "fenced");
     describe(pair, "of who fenced", "fenced");
     ask_everything(pair, "of the fenced", &first);
-    pair.ask("of the fenced", INIT, |side| going_on(side, &first));
+    pair.ask("of the fenced", INIT, |side| reinit_request(side, &first));
     pair.ask("a partition", ADD, |side| add(side, &second, &[(TOPIC, &[0])]));
     ask_everything(pair, "of the fenced again", &first);
-    pair.ask("that goes on while a transaction is open", INIT, |side| going_on(side, &second));
+    pair.ask("that goes on while a transaction is open", INIT, |side| reinit_request(side, &second));
     completed(pair, &second, false);
-    pair.ask("that goes on", INIT, |side| going_on(side, &second));
+    pair.ask("that goes on", INIT, |side| reinit_request(side, &second));
 }
 
 fn batches(pair: &mut Pair) {
@@ -332,7 +332,7 @@ fn init(transactional_id: &str) -> InitProducerIdRequest {
     }
 }
 
-fn going_on(side: &Side, producer: &Producer) -> InitProducerIdRequest {
+fn reinit_request(side: &Side, producer: &Producer) -> InitProducerIdRequest {
     InitProducerIdRequest {
         producer_id: side.pick(producer.id),
         producer_epoch: side.pick(producer.epoch),

@@ -106,7 +106,7 @@ impl Node {
 }
 
 #[test]
-fn debug_text_becomes_paths() {
+fn debug_output_is_flattened_into_field_paths() {
     #[derive(Debug)]
     struct Inner {
         #[allow(dead_code)]

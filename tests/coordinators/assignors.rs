@@ -2,12 +2,15 @@
 
 #[test]
 fn partition_assignments_match_kafka_oracle() {
-    tests::kafka_says::compare("Assignors.java", "../crates/engine/coordinator/testdata/assignor/kafka.tsv");
+    tests::kafka_tables::compare(
+        "Assignors.java",
+        "../crates/engine/coordinator/testdata/assignor/kafka.tsv",
+    );
 }
 
 #[test]
 fn streams_task_assignments_match_kafka_oracle() {
-    tests::kafka_says::compare(
+    tests::kafka_tables::compare(
         "StreamsAssignors.java",
         "../crates/engine/coordinator/testdata/streams_assignor/kafka.tsv",
     );

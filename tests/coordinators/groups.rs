@@ -48,7 +48,7 @@ fn a_group_survives_kill_9() {
 }
 
 #[test]
-fn offsets_go_with_their_topic() {
+fn deleting_a_topic_deletes_its_committed_offsets() {
     let broker = broker();
     broker.client().create_topic(topic(TOPIC, 1, 1));
     broker.client().create_topic(topic("stays", 1, 1));
@@ -66,13 +66,13 @@ fn offsets_go_with_their_topic() {
 }
 
 #[test]
-fn a_stop_does_not_wait_for_who_waits_for_a_group() {
+fn shutdown_does_not_wait_for_pending_group_requests() {
     let mut broker = BrokerProcess::start(&["group.initial.rebalance.delay.ms=60000"]);
     broker.client().create_topic(topic(TOPIC, 1, 1));
     let address = broker.address();
     let waiting = std::thread::spawn(move || Member::join_at(address, "waits"));
     // Wait until the member has joined and is waiting for others.
-    let mut observer = Member::stranger(address, "waits");
+    let mut observer = Member::non_member(address, "waits");
     until("the group rebalances", || observer.state() == "PreparingRebalance");
     // The pending request must get a response before its connection is closed.
     broker.stop();
@@ -81,7 +81,7 @@ fn a_stop_does_not_wait_for_who_waits_for_a_group() {
 }
 
 #[test]
-fn a_topic_of_offsets_without_offsets_has_no_files() {
+fn empty_offsets_topic_has_no_files() {
     let broker = broker();
     broker.client().create_topic(topic(TOPIC, 1, 1));
     let mut member = Member::join(&broker, "one");

@@ -21,14 +21,14 @@ const AVAILABLE: i8 = 0;
 
 #[test]
 fn state_batch_merging_matches_kafka_oracle() {
-    tests::kafka_says::compare(
+    tests::kafka_tables::compare(
         "ShareStateBatches.java",
         "../crates/engine/coordinator/testdata/share/batches.tsv",
     );
 }
 
 #[test]
-fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
+fn share_group_state_survives_kills_and_is_pruned() {
     let subject = Subject::start_with(&[
         "share.coordinator.state.topic.num.partitions=2",
         "share.coordinator.snapshot.update.records.per.snapshot=3",
@@ -39,7 +39,7 @@ fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
     let connect =
         |subject: &Subject| StateClient::connect(subject.bootstrap().parse().unwrap(), "g:1", &topic);
     let mut client = connect(&subject);
-    refuses_what_is_no_key(&mut client);
+    rejects_invalid_keys(&mut client);
     until("a coordinator", || client.coordinator(0).is_ok());
 
     let uninitialized = "Write operation on uninitialized share partition not allowed.";
@@ -76,7 +76,7 @@ fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
     until("the state is gone", || client.read(0, 2) == Err((ErrorCode::InvalidRequest, message.clone())));
 }
 
-fn refuses_what_is_no_key(client: &mut StateClient) {
+fn rejects_invalid_keys(client: &mut StateClient) {
     let id = Uuid::from_u128(7);
     for key in ["g", "g:1", &format!("g:{id}:x"), &format!(" :{id}:1"), &format!("g:{id}")] {
         assert_eq!(client.find(key), Err(ErrorCode::InvalidRequest), "{key}");
@@ -95,7 +95,7 @@ fn refuses_old_epochs_and_missing_partitions(client: &mut StateClient) {
 }
 
 #[test]
-fn another_broker_goes_on_where_a_share_coordinator_was_killed() {
+fn share_coordinator_fails_over_with_its_state() {
     let name = unique("moving");
     let mut cluster = Cluster::start(3, &["share.coordinator.state.topic.num.partitions=1"]);
     cluster.create_topic(topic(&name, 1, 3));

@@ -36,7 +36,7 @@ fn group_metric(broker: &BrokerProcess, name: &str) -> Option<f64> {
 }
 
 #[test]
-fn a_record_is_with_one_member_until_that_says_what_became_of_it() {
+fn record_is_locked_to_one_member_until_acknowledged() {
     let (broker, id) = broker(&[], &[], "abcdef");
     let mut a = Member::join(&broker, GROUP, "a", (TOPIC, id));
     let mut b = Member::join(&broker, GROUP, "b", (TOPIC, id));
@@ -60,24 +60,24 @@ fn a_record_is_with_one_member_until_that_says_what_became_of_it() {
 }
 
 #[test]
-fn nothing_is_forgotten_when_the_broker_is_killed() {
+fn delivery_state_survives_a_broker_kill() {
     let (broker, id) = broker(&[], &[], "abcd");
     let mut member = Member::join(&broker, GROUP, "a", (TOPIC, id));
     assert_eq!(member.fetch(&[]), [(0, 3, 1)]);
     assert_eq!(member.acknowledge(&[(0, 0, ACCEPT), (2, 2, RELEASE)]), Ok(()));
     let broker = broker.kill_and_restart();
-    let mut member = Member::stranger(&broker, GROUP, "a", id);
+    let mut member = Member::non_member(&broker, GROUP, "a", id);
     // Only persisted delivery counts survive the restart.
     assert_eq!(member.fetch(&[]), [(1, 1, 1), (2, 2, 2), (3, 3, 1)]);
     assert_eq!(member.fetch_at_once(&[(1, 3, ACCEPT)]), []);
 }
 
 #[test]
-fn acknowledgements_of_what_a_member_does_not_have_are_refused() {
+fn acknowledging_unacquired_records_is_rejected() {
     let (broker, id) =
         broker(&["group.share.min.record.lock.duration.ms=1000"], &[(LOCK_MS, "60000")], "abcdef");
     let mut a = Member::join(&broker, GROUP, "a", (TOPIC, id));
-    let mut b = Member::stranger(&broker, GROUP, "b", id);
+    let mut b = Member::non_member(&broker, GROUP, "b", id);
     assert_eq!(a.fetch(&[]), [(0, 5, 1)]);
     assert_eq!(b.fetch_at_once(&[]), []);
     assert_eq!(b.acknowledge(&[(0, 0, ACCEPT)]), Err(ErrorCode::InvalidRecordState));
@@ -104,7 +104,7 @@ fn acknowledgements_of_what_a_member_does_not_have_are_refused() {
 }
 
 #[test]
-fn sessions_have_their_order_and_their_number() {
+fn share_sessions_enforce_epochs_and_the_session_limit() {
     let (broker, id) = broker(&["group.share.max.share.sessions=2", "group.share.max.size=2"], &[], "a");
     let mut a = Member::join(&broker, GROUP, "a", (TOPIC, id));
     a.epoch = 1;
@@ -122,24 +122,24 @@ fn sessions_have_their_order_and_their_number() {
     assert_eq!(a.ask(&[]).err(), Some(ErrorCode::InvalidShareSessionEpoch));
     a.epoch = 1;
     assert_eq!(a.fetch_at_once(&[]), []);
-    let mut b = Member::stranger(&broker, GROUP, "b", id);
+    let mut b = Member::non_member(&broker, GROUP, "b", id);
     assert_eq!(b.fetch_at_once(&[]), []);
-    let mut c = Member::stranger(&broker, "other", "c", id);
+    let mut c = Member::non_member(&broker, "other", "c", id);
     c.request.max_wait_ms = 10;
     assert_eq!(c.ask(&[]).err(), Some(ErrorCode::ShareSessionLimitReached));
     b.epoch = -1;
     assert!(b.ask(&[]).is_ok());
-    assert!(Member::stranger(&broker, GROUP, "d", id).fetch_at_once(&[]).is_empty());
-    let mut nobody = Member::stranger(&broker, GROUP, "", id);
+    assert!(Member::non_member(&broker, GROUP, "d", id).fetch_at_once(&[]).is_empty());
+    let mut nobody = Member::non_member(&broker, GROUP, "", id);
     assert_eq!(nobody.ask(&[]).err(), Some(ErrorCode::InvalidRequest));
 }
 
 #[test]
-fn records_with_one_key_are_with_one_member_at_a_time() {
+fn records_with_the_same_key_go_to_one_member_at_a_time() {
     let configs = [("ottla.share.order", "key"), (RETRY_DELAY_MS, "3600000")];
     let (broker, id) = broker(&[], &configs, "xyxzy");
     let mut a = Member::join(&broker, GROUP, "a", (TOPIC, id));
-    let mut b = Member::stranger(&broker, GROUP, "b", id);
+    let mut b = Member::non_member(&broker, GROUP, "b", id);
     (a.request.share_acquire_mode, a.request.max_records) = (1, 1);
     assert_eq!(a.fetch(&[]), [(0, 0, 1)]);
     assert_eq!(b.fetch(&[]), [(1, 1, 1), (3, 3, 1)]);

@@ -3,10 +3,10 @@
 //!
 //! `SUBJECT=kafka` runs the same tests against Apache Kafka.
 
+mod disruptions;
 pub(crate) mod history;
 mod known_bugs;
 mod markers;
-mod misfortune;
 pub(crate) mod producer;
 
 use std::hash::{BuildHasher, RandomState};
@@ -19,7 +19,7 @@ use history::{History, Topics};
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn transactions_are_whole_though_the_broker_is_killed() {
+fn transactions_stay_atomic_when_the_broker_is_killed() {
     survive(3, 60, 3);
 }
 
@@ -62,12 +62,12 @@ fn survive(producers: usize, transactions: usize, kills: usize) {
         }
     }
     assert!(program.wait().unwrap().success());
-    let found = history.judge();
+    let found = history.verify_history();
     println!(
         "committed {}, aborted {}, unknown {}, records {}",
         found.committed, found.aborted, found.unknown, found.records
     );
-    assert!(found.is_flawless(), "{found:#?}");
+    assert!(found.is_clean(), "{found:#?}");
     assert!(found.committed > producers * transactions / 2, "{found:?}");
 }
 

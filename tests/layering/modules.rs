@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 
 /// A module's path within its crate. Empty for `lib.rs`.
-type Place = Vec<String>;
+type ModulePath = Vec<String>;
 
 /// The edges in each directory: source module, target module, and the path that causes the edge.
-pub(super) type Arrows = BTreeMap<Place, BTreeMap<String, BTreeMap<String, String>>>;
+pub(super) type Arrows = BTreeMap<ModulePath, BTreeMap<String, BTreeMap<String, String>>>;
 
 /// Maximum length of a chain of aliases that is followed.
 const ALIASES_MAX: usize = 8;
@@ -75,8 +75,8 @@ fn way_back(folder: &BTreeMap<String, BTreeMap<String, String>>, start: &str) ->
     None
 }
 
-fn place_of(file: &Path) -> Place {
-    let mut place: Place =
+fn place_of(file: &Path) -> ModulePath {
+    let mut place: ModulePath =
         file.with_extension("").iter().map(|part| part.to_string_lossy().into_owned()).collect();
     if place == ["lib"] || place == ["main"] {
         place.clear();
@@ -84,12 +84,12 @@ fn place_of(file: &Path) -> Place {
     place
 }
 
-fn within(place: &[String], rest: &[String]) -> Place {
+fn within(place: &[String], rest: &[String]) -> ModulePath {
     [place, rest].concat()
 }
 
 /// Resolves a path from the crate root. Returns `None` if it starts with another crate or an imported name.
-fn absolute(modules: &BTreeMap<Place, Module>, at: &[String], path: &[String]) -> Option<Place> {
+fn absolute(modules: &BTreeMap<ModulePath, Module>, at: &[String], path: &[String]) -> Option<ModulePath> {
     let (first, rest) = path.split_first()?;
     match first.as_str() {
         "crate" => Some(rest.to_vec()),
@@ -103,7 +103,7 @@ fn absolute(modules: &BTreeMap<Place, Module>, at: &[String], path: &[String]) -
 }
 
 /// Returns the module that defines the item at `path`, following re-exports.
-fn owner(modules: &BTreeMap<Place, Module>, path: &[String], aliases: usize) -> Place {
+fn owner(modules: &BTreeMap<ModulePath, Module>, path: &[String], aliases: usize) -> ModulePath {
     let len = (0..=path.len()).rev().find(|len| modules.contains_key(&path[..*len])).unwrap_or(0);
     let (place, rest) = path.split_at(len);
     let alias = rest.first().and_then(|name| modules.get(place)?.names.get(name));
@@ -254,7 +254,7 @@ fn quoted_len(text: &str, quote: char) -> usize {
 }
 
 #[test]
-fn a_circle_is_found_through_names_that_are_passed_on_and_says_who_names_what() {
+fn cycle_through_re_exports_is_found_and_explained() {
     let dir = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(dir.path().join(name), text).unwrap();
     std::fs::create_dir(dir.path().join("low")).unwrap();

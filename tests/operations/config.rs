@@ -43,7 +43,7 @@ fn explained(key: &str, args: &[&str], environment: &[(&str, &str)]) -> String {
 
 /// `UPDATE=1` rewrites the file.
 #[test]
-fn the_reference_file_is_what_the_table_of_keys_makes() {
+fn reference_file_is_up_to_date() {
     let path = tests::dir().join("../config/ottla.toml");
     let made = stdout(&ottla(&["config", "defaults"], &[]));
     if std::env::var_os("UPDATE").is_some() {
@@ -53,7 +53,7 @@ fn the_reference_file_is_what_the_table_of_keys_makes() {
 }
 
 #[test]
-fn the_reference_file_without_its_marks_is_a_configuration_with_the_same_values() {
+fn uncommented_reference_file_yields_the_same_values() {
     let made = stdout(&ottla(&["config", "defaults"], &[]));
     let lines = made
         .lines()
@@ -73,7 +73,7 @@ fn the_reference_file_without_its_marks_is_a_configuration_with_the_same_values(
 
 /// A key that the broker's code reads must not be documented as having no effect.
 #[test]
-fn what_has_an_effect_is_not_described_as_without() {
+fn effective_keys_are_not_described_as_ignored() {
     let mut sources = vec![tests::dir().join("../crates")];
     let (mut declarations, mut code) = (String::new(), String::new());
     while let Some(path) = sources.pop() {
@@ -106,7 +106,7 @@ fn what_has_an_effect_is_not_described_as_without() {
 }
 
 #[test]
-fn every_source_is_over_the_one_before_it() {
+fn each_config_source_overrides_the_previous_one() {
     let (_dir, path) = file(
         "ottla.toml",
         "[log]\nretention.ms = 1000\nsegment.bytes = 2_000_000\n\n[num]\npartitions = 2\n",
@@ -142,7 +142,7 @@ fn a_server_properties_of_apache_kafka_is_read_as_it_is() {
 
 /// Editors and Windows save files in many encodings. That must never change a node's identity.
 #[test]
-fn a_file_says_the_same_however_it_was_saved() {
+fn config_file_is_read_in_any_encoding() {
     let text = "node.id=7\r\nbroker.rack=S\u{fc}d\r\nlog.dirs=/data/a\r\n";
     let utf_16: Vec<u8> =
         "\u{feff}".encode_utf16().chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect();
@@ -160,7 +160,7 @@ fn a_file_says_the_same_however_it_was_saved() {
         assert_eq!(value("node.id"), format!("7 ({path}:1)"), "{how}");
         assert_eq!(value("broker.rack"), format!("S\u{fc}d ({path}:2)"), "{how}");
     }
-    for (bytes, said) in [
+    for (bytes, error_text) in [
         (&b"n\0o\0d\0e\0.\0i\0d\0=\x007\0"[..], "UTF-16"),
         (b"log.dirs=/data/\x93a\x94\n", "in another encoding"),
         (b"Node.Id=7\n", "write node.id"),
@@ -170,7 +170,7 @@ fn a_file_says_the_same_however_it_was_saved() {
         std::fs::write(&path, bytes).unwrap();
         let output = ottla(&["config", "check", "--config", &path], &[]);
         assert_eq!(output.status.code(), Some(2));
-        assert!(stderr(&output).contains(said), "{}", stderr(&output));
+        assert!(stderr(&output).contains(error_text), "{}", stderr(&output));
     }
 }
 
@@ -190,7 +190,7 @@ fn placeholders_of_the_file_are_resolved_and_no_others() {
 }
 
 #[test]
-fn mistakes_are_all_told_with_place_and_remedy_and_end_with_code_2() {
+fn all_config_errors_are_reported_with_location_and_fix_and_exit_2() {
     let text = "log.segment.bytes = 5\nlog.retentoin.ms = 7\nnum.partitions = \"many\"\n";
     let (_dir, path) = file("ottla.toml", text);
     for args in [
@@ -214,19 +214,19 @@ fn mistakes_are_all_told_with_place_and_remedy_and_end_with_code_2() {
 }
 
 #[test]
-fn an_unknown_key_in_what_was_written_for_kafka_fails_the_check_only() {
+fn unknown_key_in_a_kafka_config_fails_only_the_check() {
     let (_dir, path) = file("server.properties", "log.retentoin.ms=5\n");
     let output = ottla(&["config", "check", "--config", &path], &[]);
     assert_eq!(output.status.code(), Some(2));
-    let said = format!(
+    let error_text = format!(
         "error: {path}:1: log.retentoin.ms is not a Kafka configuration key; did you mean log.retention.ms?\n"
     );
-    assert_eq!(stderr(&output), said);
+    assert_eq!(stderr(&output), error_text);
     assert_eq!(explained("log.retention.ms", &["--config", &path], &[]), " (default)".trim());
 }
 
 #[test]
-fn wrong_usage_ends_with_code_2_and_help_with_examples() {
+fn usage_errors_exit_2_and_help_has_examples() {
     assert_eq!(ottla(&["serve", "--nonsense"], &[]).status.code(), Some(2));
     assert_eq!(ottla(&["config", "explain", "log.retention.mss"], &[]).status.code(), Some(2));
     let help = ottla(&["--help"], &[]);
@@ -246,16 +246,16 @@ fn version_prints_the_commit() {
 }
 
 #[test]
-fn a_taken_port_ends_with_code_1_and_says_who_has_it() {
+fn port_in_use_exits_1_and_names_its_owner() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();
     let dir = tempfile::tempdir().unwrap();
     let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{port}");
     let output = ottla(&["--data-dir", dir.path().to_str().unwrap(), "--override", &listeners], &[]);
     assert_eq!(output.status.code(), Some(1));
-    let said = stderr(&output);
-    assert!(said.contains(&format!("(pid {})", std::process::id())), "{said}");
-    assert!(said.contains("--override listeners="), "{said}");
+    let error_text = stderr(&output);
+    assert!(error_text.contains(&format!("(pid {})", std::process::id())), "{error_text}");
+    assert!(error_text.contains("--override listeners="), "{error_text}");
 }
 
 #[test]
@@ -264,6 +264,9 @@ fn a_directory_of_a_running_broker_is_refused() {
     let dir = broker.data_dir().to_str().unwrap();
     let output = ottla(&["--data-dir", dir, "--override", "listeners=PLAINTEXT://127.0.0.1:0"], &[]);
     assert_eq!(output.status.code(), Some(1));
-    let said = stderr(&output);
-    assert!(said.contains("is locked by another process") && said.contains("--data-dir DIR"), "{said}");
+    let error_text = stderr(&output);
+    assert!(
+        error_text.contains("is locked by another process") && error_text.contains("--data-dir DIR"),
+        "{error_text}"
+    );
 }

@@ -2,5 +2,5 @@
 
 #[test]
 fn config_validation_matches_kafka_oracle() {
-    tests::kafka_says::compare("ConfigRules.java", "../crates/common/config/src/kafka_rules.tsv");
+    tests::kafka_tables::compare("ConfigRules.java", "../crates/common/config/src/kafka_rules.tsv");
 }

@@ -24,7 +24,7 @@ fn send_nonsense(address: SocketAddr) {
 }
 
 #[test]
-fn a_burst_of_refusals_is_told_once_with_the_client_and_then_counted() {
+fn burst_of_rejections_is_logged_once_and_then_counted() {
     let dir = tempfile::tempdir().unwrap();
     let log = dir.path().join("log");
     let address: SocketAddr = ([127, 0, 0, 1], free_ports(1)).into();
@@ -45,10 +45,10 @@ fn a_burst_of_refusals_is_told_once_with_the_client_and_then_counted() {
     let lines = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let warnings: Vec<Value> = lines.filter(|line| line["level"] == "WARN").collect();
     let of = |target: &str| warnings.iter().filter(|line| line["target"] == target).collect::<Vec<_>>();
-    let told = of("network::connection");
+    let reported = of("network::connection");
     let counted: u64 = of("repeated").iter().map(|line| line["again"].as_u64().unwrap()).sum();
-    assert!(!told.is_empty() && told.len() < REFUSED / 3, "{text}");
-    assert_eq!(told.len() as u64 + counted, REFUSED as u64, "{text}");
-    assert!(told.iter().all(|line| line["client"] == "127.0.0.1"), "{text}");
-    assert!(told[0]["reason"].as_str().unwrap().contains("unknown API key 32767"), "{text}");
+    assert!(!reported.is_empty() && reported.len() < REFUSED / 3, "{text}");
+    assert_eq!(reported.len() as u64 + counted, REFUSED as u64, "{text}");
+    assert!(reported.iter().all(|line| line["client"] == "127.0.0.1"), "{text}");
+    assert!(reported[0]["reason"].as_str().unwrap().contains("unknown API key 32767"), "{text}");
 }

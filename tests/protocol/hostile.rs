@@ -54,7 +54,7 @@ fn hostile_clients_do_no_harm() {
 }
 
 #[test]
-fn cve_2026_83525_a_controller_outlives_whoever_asks_for_no_snapshot() {
+fn cve_2026_83525_controller_survives_fetching_a_missing_snapshot() {
     let controller = ([127, 0, 0, 1], free_ports(1)).into();
     let mut broker =
         BrokerProcess::start(&[&format!("listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{controller}")]);

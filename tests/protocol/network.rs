@@ -23,7 +23,7 @@ const UNKNOWN_TOPIC_ID: i16 = 100;
 
 /// The coordinator logs a line when it aborts a timed-out transaction.
 #[test]
-fn a_transaction_is_aborted_though_nobody_reads_the_log() {
+fn transaction_is_aborted_when_log_output_is_closed() {
     let broker = BrokerProcess::start_with_closed_output(&[
         "transaction.abort.timed.out.transaction.cleanup.interval.ms=100",
     ]);
@@ -92,7 +92,7 @@ fn fetch(client: &mut RawClient, topics: &[Uuid], session: (i32, i32)) -> (i32, 
 
 /// This matches Apache Kafka. With an immediate response, a client would retry 10,000 times per second.
 #[test]
-fn who_reads_a_topic_that_is_gone_waits_for_the_others() {
+fn fetch_with_a_deleted_topic_waits_for_the_other_topics() {
     let broker = BrokerProcess::start(&[]);
     let mut client = broker.connect();
     let [idle, deleted] = ["idle", "deleted"].map(|name| broker.client().create_topic(topic(name, 1, 1)));
@@ -111,22 +111,22 @@ fn who_reads_a_topic_that_is_gone_waits_for_the_others() {
 }
 
 #[test]
-fn a_listener_without_a_host_is_reached_by_the_name_of_the_machine() {
+fn listener_without_a_host_advertises_the_hostname() {
     let broker = BrokerProcess::start(&["listeners=PLAINTEXT://:0"]);
     let port = broker.address().port();
     let mut client = RawClient::open((Ipv4Addr::LOCALHOST, port).into());
     if TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).is_ok() {
         client = RawClient::open((Ipv6Addr::LOCALHOST, port).into());
     }
-    let told = client.answer(&MetadataRequest::default(), 12).brokers[0].host.to_string();
+    let reported = client.answer(&MetadataRequest::default(), 12).brokers[0].host.to_string();
     let own = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
     let has_name = (own.trim(), 0).to_socket_addrs().is_ok();
-    assert_eq!(told == "localhost", !has_name || own.trim() == "localhost", "{told}");
-    assert!((&*told, port).to_socket_addrs().is_ok(), "{told}");
+    assert_eq!(reported == "localhost", !has_name || own.trim() == "localhost", "{reported}");
+    assert!((&*reported, port).to_socket_addrs().is_ok(), "{reported}");
 }
 
 #[test]
-fn clients_make_room_for_brokers() {
+fn client_connections_are_closed_to_admit_brokers() {
     let port = free_ports(1);
     let listeners = format!("listeners=PLAINTEXT://127.0.0.1:0,CLIENTS://127.0.0.1:{port}");
     let broker = BrokerProcess::start(&[

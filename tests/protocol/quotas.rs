@@ -81,7 +81,7 @@ fn records_len(response: &FetchResponse) -> usize {
 }
 
 #[test]
-fn a_producer_over_its_quota_is_answered_at_once_and_read_later() {
+fn throttled_producer_gets_its_response_and_is_then_muted() {
     let subject = Subject::start();
     let mut admin = connect(&subject, "admin");
     admin.create_topic("t", 1);
@@ -104,7 +104,7 @@ fn a_producer_over_its_quota_is_answered_at_once_and_read_later() {
 }
 
 #[test]
-fn a_consumer_over_its_quota_gets_nothing_until_it_is_allowed_more() {
+fn throttled_consumer_gets_no_records_until_its_quota_allows() {
     let subject = Subject::start();
     let mut admin = connect(&subject, "admin");
     admin.create_topic("t", 1);
@@ -138,7 +138,7 @@ fn a_consumer_gets_a_batch_that_is_larger_than_its_quota() {
 }
 
 #[test]
-fn a_client_that_keeps_threads_busy_waits() {
+fn request_quota_throttles_a_busy_client() {
     let subject = Subject::start();
     let mut admin = connect(&subject, "admin");
     set(&mut admin, ("client-id", Some("busy")), "request_percentage", Some(0.001));
@@ -155,7 +155,7 @@ fn create(client: &mut RawClient, name: &str, version: i16) -> CreateTopicsRespo
 }
 
 #[test]
-fn who_has_created_too_many_partitions_is_refused_or_waits_afterwards() {
+fn controller_mutation_quota_rejects_or_throttles() {
     let subject = Subject::start();
     let mut admin = connect(&subject, "admin");
     set(&mut admin, ("client-id", Some("maker")), "controller_mutation_rate", Some(0.5));
@@ -173,7 +173,7 @@ fn who_has_created_too_many_partitions_is_refused_or_waits_afterwards() {
 
 /// The controller tracks the quota, and the client's broker applies the throttling.
 #[test]
-fn what_a_controller_elsewhere_refuses_is_waited_for_here() {
+fn broker_applies_the_throttle_of_a_remote_controller() {
     let cluster = Cluster::start_with_separate_roles(1, 1, &[]);
     let connect = |name| RawClient::open_as(cluster.address(BROKER), name);
     set(&mut connect("admin"), ("user", None), "controller_mutation_rate", Some(0.5));
@@ -209,7 +209,7 @@ fn configure(subject: &Subject, entity: [&str; 4], change: [&str; 2]) {
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn what_kafkas_tool_sets_counts_for_connections_that_are_open() {
+fn quotas_set_with_kafka_configs_apply_to_open_connections() {
     let subject = Subject::start_with(&[SHORT_WINDOWS]);
     let mut client = connect(&subject, "client");
     client.create_topic("t", 1);
@@ -252,12 +252,12 @@ fn java_librdkafka_and_franz_go_report_that_they_are_throttled() {
     assert!(longest_wait(&read, "fetch-throttle-time-max") > 0.0, "{read}");
     Tool::python("confluent.py").args([&bootstrap, "throttled", "t"]).succeeds();
     admin.create_topic("u", 1);
-    let told = Tool::go_member("franz_quota").args([&bootstrap, "u"]).stdout();
-    for line in told.lines() {
-        let (_, times) = line.split_once(' ').expect(&told);
-        assert!(times.parse::<u32>().unwrap() > 0, "{told}");
+    let reported = Tool::go_member("franz_quota").args([&bootstrap, "u"]).stdout();
+    for line in reported.lines() {
+        let (_, times) = line.split_once(' ').expect(&reported);
+        assert!(times.parse::<u32>().unwrap() > 0, "{reported}");
     }
-    assert_eq!(told.lines().count(), 2, "{told}");
+    assert_eq!(reported.lines().count(), 2, "{reported}");
 }
 
 /// Returns a throttle time from the Java client's metrics, in milliseconds.

@@ -30,15 +30,15 @@ const READ: i8 = 3;
 const CLUSTER_ACTION: i8 = 9;
 const ALTER_CONFIGS: i8 = 11;
 
-struct Setting {
+struct Fixture {
     broker: BrokerProcess,
     client: RawClient,
 }
 
-fn start() -> Setting {
+fn start() -> Fixture {
     let broker = BrokerProcess::start(&[AUTHORIZER, FOR_EVERYBODY, "super.users=User:admin"]);
     let client = broker.connect();
-    Setting { broker, client }
+    Fixture { broker, client }
 }
 
 fn acl(
@@ -57,7 +57,7 @@ fn acl(
     }
 }
 
-impl Setting {
+impl Fixture {
     fn create(&mut self, creations: Vec<AclCreation>) {
         let request = CreateAclsRequest { creations, ..CreateAclsRequest::default() };
         let results = self.client.answer(&request, 3).results;
@@ -81,7 +81,7 @@ impl Setting {
 }
 
 #[test]
-fn who_may_not_see_a_topic_neither_finds_nor_writes_it() {
+fn unauthorized_user_cannot_list_or_write_a_topic() {
     let mut it = start();
     it.client.create_topic("open", 1);
     it.client.create_topic("secret", 1);
@@ -98,7 +98,7 @@ fn who_may_not_see_a_topic_neither_finds_nor_writes_it() {
 }
 
 #[test]
-fn cve_2018_17196_records_of_a_transaction_need_its_id_whatever_the_request_says() {
+fn cve_2018_17196_transactional_batches_always_need_the_transactional_id_acl() {
     let mut it = start();
     it.client.create_topic("open", 1);
     it.create(vec![acl((TRANSACTIONAL_ID, "t"), "User:alice", (ALLOW, ALL))]);
@@ -112,7 +112,7 @@ fn cve_2018_17196_records_of_a_transaction_need_its_id_whatever_the_request_says
 }
 
 #[test]
-fn cve_2026_112375_a_setting_is_looked_at_once_the_client_may_change_it() {
+fn cve_2026_112375_configs_are_validated_only_after_authorization() {
     let mut it = start();
     let cluster = (CLUSTER, "kafka-cluster");
     it.create(vec![
@@ -133,7 +133,7 @@ fn cve_2026_112375_a_setting_is_looked_at_once_the_client_may_change_it() {
 }
 
 #[test]
-fn acls_outlive_a_kill_and_the_command_line_says_which_decides() {
+fn acls_survive_a_kill_and_the_cli_shows_the_deciding_acl() {
     let mut it = start();
     it.create(vec![
         acl((TOPIC, "t"), "User:alice", (ALLOW, READ)),
@@ -148,11 +148,11 @@ fn acls_outlive_a_kill_and_the_command_line_says_which_decides() {
         let finished = broker.ottla(&["acl", "check", "--resource", "topic:t"]).args(subject).run();
         (finished.code, finished.stdout)
     };
-    let (code, said) = check("User:alice", "describe");
-    assert!(code == Some(0) && said.starts_with("allowed: by (pattern=ResourcePattern("), "{said}");
-    let (code, said) = check("User:bob", "Read");
+    let (code, printed) = check("User:alice", "describe");
+    assert!(code == Some(0) && printed.starts_with("allowed: by (pattern=ResourcePattern("), "{printed}");
+    let (code, printed) = check("User:bob", "Read");
     let remedy = "--remove --deny-principal User:bob --deny-host '*' --operation All --topic t";
-    assert!(code == Some(1) && said.starts_with("denied: by ") && said.contains(remedy), "{said}");
+    assert!(code == Some(1) && printed.starts_with("denied: by ") && printed.contains(remedy), "{printed}");
     assert_eq!(
         check("User:admin", "Alter"),
         (Some(0), "allowed: the principal is in super.users\n".to_owned())
@@ -160,7 +160,7 @@ fn acls_outlive_a_kill_and_the_command_line_says_which_decides() {
 }
 
 #[test]
-fn brokers_need_clusteraction_and_what_they_forward_is_their_clients() {
+fn brokers_need_cluster_action_and_forward_as_the_client_principal() {
     let mut cluster = Cluster::start(3, &[AUTHORIZER, FOR_EVERYBODY]);
     wait::until("all brokers are known", || cluster.live_brokers(1) == 3);
     let request = |operation| CreateAclsRequest {

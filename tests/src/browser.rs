@@ -15,9 +15,9 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 /// Generous timeout, because a page can be slow on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Number of polls of a page that add up to the same timeout.
-const LOOKS: u32 = 1200;
+const POLLS_MAX: u32 = 1200;
 const PAUSE: Duration = Duration::from_millis(50);
 /// Chromium expects the pipes on descriptors 3 and 4. Its sandbox is disabled because it runs in a container.
 const START: &str = "exec chromium --headless=new --no-sandbox --hide-scrollbars --disable-gpu --disable-dev-shm-usage --no-first-run \
@@ -34,7 +34,7 @@ pub struct Browser {
     session: String,
     last: u64,
     /// Errors and warnings from pages that have not been retrieved yet.
-    complaints: Vec<String>,
+    console_errors: Vec<String>,
     _profile: TempDir,
 }
 
@@ -48,12 +48,12 @@ impl Browser {
         let mut command = Command::new("sh");
         command.args(["-c", START]).arg(profile.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().expect("sh");
-        let (said, output) = channel();
+        let (line_sender, output) = channel();
         let answers = BufReader::new(child.stdout.take().expect("stdout"));
         std::thread::spawn(move || {
             for message in answers.split(0).map_while(Result::ok) {
                 let message = serde_json::from_slice(&message).expect("JSON of the browser");
-                if said.send(message).is_err() {
+                if line_sender.send(message).is_err() {
                     return;
                 }
             }
@@ -65,32 +65,34 @@ impl Browser {
             output,
             session: String::new(),
             last: 0,
-            complaints: Vec::new(),
+            console_errors: Vec::new(),
             _profile: profile,
         };
-        let made = browser.tell("Target.createTarget", &json!({ "url": "about:blank" }));
-        let attached =
-            browser.tell("Target.attachToTarget", &json!({ "targetId": made["targetId"], "flatten": true }));
+        let made = browser.call_devtools("Target.createTarget", &json!({ "url": "about:blank" }));
+        let attached = browser.call_devtools(
+            "Target.attachToTarget",
+            &json!({ "targetId": made["targetId"], "flatten": true }),
+        );
         browser.session = attached["sessionId"].as_str().expect("a session").to_owned();
         for domain in ["Page.enable", "Runtime.enable", "Log.enable", "Network.enable"] {
-            browser.tell(domain, &json!({}));
+            browser.call_devtools(domain, &json!({}));
         }
         browser
     }
 
     /// Navigates to a URL.
     pub fn open(&mut self, url: &str) {
-        let opened = self.tell("Page.navigate", &json!({ "url": url }));
+        let opened = self.call_devtools("Page.navigate", &json!({ "url": url }));
         assert!(opened["errorText"].is_null(), "{url}: {opened}");
     }
 
     /// Sets the window size and the colour scheme.
-    pub fn shape(&mut self, width: u32, height: u32, is_dark: bool) {
+    pub fn set_viewport(&mut self, width: u32, height: u32, is_dark: bool) {
         let size = json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": false });
-        self.tell("Emulation.setDeviceMetricsOverride", &size);
+        self.call_devtools("Emulation.setDeviceMetricsOverride", &size);
         let scheme =
             json!({ "name": "prefers-color-scheme", "value": if is_dark { "dark" } else { "light" } });
-        self.tell("Emulation.setEmulatedMedia", &json!({ "features": [scheme] }));
+        self.call_devtools("Emulation.setEmulatedMedia", &json!({ "features": [scheme] }));
     }
 
     /// Evaluates a JavaScript expression.
@@ -99,7 +101,7 @@ impl Browser {
     /// When the expression throws.
     pub fn run(&mut self, script: &str) -> Value {
         let asked = json!({ "expression": script, "returnByValue": true, "awaitPromise": true });
-        let answer = self.tell("Runtime.evaluate", &asked);
+        let answer = self.call_devtools("Runtime.evaluate", &asked);
         assert!(answer["exceptionDetails"].is_null(), "{script}: {answer}");
         answer["result"]["value"].clone()
     }
@@ -116,60 +118,62 @@ impl Browser {
     pub fn wait_for(&mut self, script: &str) {
         // The expression may throw while the page is being replaced.
         let look = format!("(() => {{ try {{ return Boolean({script}) }} catch {{ return false }} }})()");
-        for _ in 0..LOOKS {
+        for _ in 0..POLLS_MAX {
             if self.run(&look) == json!(true) {
                 return;
             }
             std::thread::sleep(PAUSE);
         }
-        let (text, complaints) = (self.text(), self.complaints());
-        panic!("{script} does not become true; the page shows:\n{text}\n{complaints:?}");
+        let (text, console_errors) = (self.text(), self.console_errors());
+        panic!("{script} does not become true; the page shows:\n{text}\n{console_errors:?}");
     }
 
     /// Types into the field that a selector finds, as a person would.
     pub fn type_into(&mut self, selector: &str, text: &str) {
         self.run(&format!("document.querySelector({}).focus()", json!(selector)));
-        self.tell("Input.insertText", &json!({ "text": text }));
+        self.call_devtools("Input.insertText", &json!({ "text": text }));
     }
 
     /// Returns the browser console's errors and warnings, and the rejected requests, since the last call.
-    pub fn complaints(&mut self) -> Vec<String> {
+    pub fn console_errors(&mut self) -> Vec<String> {
         // A round trip ensures that pending events have arrived.
         self.run("0");
-        std::mem::take(&mut self.complaints)
+        std::mem::take(&mut self.console_errors)
     }
 
     /// Saves a screenshot of the whole page.
-    pub fn picture(&mut self, path: &Path) {
-        let taken =
-            self.tell("Page.captureScreenshot", &json!({ "format": "png", "captureBeyondViewport": true }));
+    pub fn screenshot(&mut self, path: &Path) {
+        let taken = self.call_devtools(
+            "Page.captureScreenshot",
+            &json!({ "format": "png", "captureBeyondViewport": true }),
+        );
         std::fs::write(path, decoded(taken["data"].as_str().expect("a picture"))).expect("a file");
     }
 
     /// Saves a screenshot in the directory named by `OTTLA_PICTURES`, if that is set.
-    pub fn picture_for_people(&mut self, name: &str) {
+    pub fn screenshot_if_requested(&mut self, name: &str) {
         if let Some(dir) = std::env::var_os("OTTLA_PICTURES") {
-            self.picture(&Path::new(&dir).join(format!("{name}.png")));
+            self.screenshot(&Path::new(&dir).join(format!("{name}.png")));
         }
     }
 
     /// Accepts even certificates from unknown CAs.
     pub fn trust_every_certificate(&mut self) {
-        self.tell("Security.setIgnoreCertificateErrors", &json!({ "ignore": true }));
+        self.call_devtools("Security.setIgnoreCertificateErrors", &json!({ "ignore": true }));
     }
 
     /// Returns the page's cookies, as objects with `name`, `secure` and other fields.
     pub fn cookies(&mut self) -> Vec<Value> {
-        let found = self.tell("Network.getCookies", &json!({}));
+        let found = self.call_devtools("Network.getCookies", &json!({}));
         found["cookies"].as_array().cloned().unwrap_or_default()
     }
 
     /// Runs a script in every page opened from now on, before the page's own scripts.
-    pub fn prepare_pages(&mut self, script: &str) {
-        self.tell("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": script }));
+    pub fn add_init_script(&mut self, script: &str) {
+        self.call_devtools("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": script }));
     }
 
-    fn tell(&mut self, method: &str, params: &Value) -> Value {
+    fn call_devtools(&mut self, method: &str, params: &Value) -> Value {
         self.last += 1;
         let mut message = json!({ "id": self.last, "method": method, "params": params });
         if !self.session.is_empty() {
@@ -178,13 +182,13 @@ impl Browser {
         let sent = self.input.write_all(format!("{message}\0").as_bytes()).and_then(|()| self.input.flush());
         sent.expect("the browser listens: is chromium installed (tests/install.sh)?");
         loop {
-            let heard = self.output.recv_timeout(PATIENCE);
+            let heard = self.output.recv_timeout(TIMEOUT);
             let mut heard = heard.unwrap_or_else(|error| panic!("no answer to {method}: {error}"));
             if heard["id"] == self.last {
                 assert!(heard["error"].is_null(), "{method}: {heard}");
                 return heard["result"].take();
             }
-            self.complaints.extend(complaint(&heard));
+            self.console_errors.extend(console_error(&heard));
         }
     }
 }
@@ -197,7 +201,7 @@ impl Drop for Browser {
     }
 }
 
-fn complaint(event: &Value) -> Option<String> {
+fn console_error(event: &Value) -> Option<String> {
     let params = &event["params"];
     match event["method"].as_str()? {
         "Runtime.exceptionThrown" => Some(params["exceptionDetails"].to_string()),

@@ -31,7 +31,7 @@ impl Certificates {
 
     /// Returns the path of the CA's certificate.
     #[must_use]
-    pub fn authority(&self) -> String {
+    pub fn ca_cert(&self) -> String {
         self.path("ca.pem").display().to_string()
     }
 

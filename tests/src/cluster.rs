@@ -156,7 +156,7 @@ impl Cluster {
                  user_node=\"node-secret\" user_client=\"client-secret\";"
             ),
             format!("ssl.keystore.location={}", certificates.issue("node", "/CN=node")),
-            format!("ssl.truststore.location={}", certificates.authority()),
+            format!("ssl.truststore.location={}", certificates.ca_cert()),
         ];
         let overrides: Vec<&str> =
             overrides.iter().copied().chain(secured.iter().map(String::as_str)).collect();

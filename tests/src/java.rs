@@ -8,7 +8,8 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 /// Options for a JVM that runs for only a few seconds.
-pub(crate) const BRIEF: [&str; 3] = ["-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+pub(crate) const SHORT_LIVED_JVM_OPTIONS: [&str; 3] =
+    ["-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 
 /// Returns the `java` arguments that precede the class name, with the programs in `sources` and Apache
 /// Kafka's jars in `home` on the class path.
@@ -16,7 +17,7 @@ pub(crate) fn arguments(home: &Path, sources: &Path, cache: &Path) -> Vec<String
     static CLASSES: OnceLock<PathBuf> = OnceLock::new();
     let jars = format!("{}/lib/*", home.display());
     let classes = CLASSES.get_or_init(|| compiled(&jars, sources, cache));
-    let mut arguments = BRIEF.map(str::to_owned).to_vec();
+    let mut arguments = SHORT_LIVED_JVM_OPTIONS.map(str::to_owned).to_vec();
     // `kafka/setup.sh` creates this archive. A JVM that cannot use it ignores it.
     arguments.push(format!("-XX:SharedArchiveFile={}/config/tools.jsa", home.display()));
     arguments.extend(["-Xshare:auto", "-Xlog:cds=off", "-Xlog:class+path=off", "-cp"].map(str::to_owned));

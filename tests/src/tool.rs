@@ -98,7 +98,7 @@ impl Tool {
     #[must_use]
     pub fn older_kafka_member(name: &str) -> Self {
         static HOME: OnceLock<PathBuf> = OnceLock::new();
-        let home = HOME.get_or_init(|| brought(&["4.3.1"]));
+        let home = HOME.get_or_init(|| install_kafka(&["4.3.1"]));
         Self::member(&home.join("bin").join(format!("{name}.sh")))
     }
 
@@ -129,7 +129,10 @@ impl Tool {
     /// A Java program that uses Kafka's 4.3.1 client, whose jars are installed for Kafka's own tests.
     #[must_use]
     pub fn older_java(source: &str) -> Self {
-        let java = Self::new("java").args(java::BRIEF).arg("-cp").arg(cache().join("kafka-tests/lib/*"));
+        let java = Self::new("java")
+            .args(java::SHORT_LIVED_JVM_OPTIONS)
+            .arg("-cp")
+            .arg(cache().join("kafka-tests/lib/*"));
         java.arg(members_dir().join(source))
     }
 
@@ -306,11 +309,11 @@ fn members_dir() -> PathBuf {
 #[must_use]
 pub fn kafka_home() -> &'static Path {
     static HOME: OnceLock<PathBuf> = OnceLock::new();
-    HOME.get_or_init(|| brought(&[]))
+    HOME.get_or_init(|| install_kafka(&[]))
 }
 
 /// Runs `kafka/setup.sh` and returns the directory in which it installed Apache Kafka.
-fn brought(version: &[&str]) -> PathBuf {
+fn install_kafka(version: &[&str]) -> PathBuf {
     let setup = tests_dir().join("kafka/setup.sh");
     let output = Command::new("bash").arg(setup).args(version).output().expect("setup.sh");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

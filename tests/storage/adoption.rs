@@ -8,7 +8,7 @@ use tests::tool::Tool;
 /// The data that clients read from Apache Kafka.
 pub(crate) const HELD: &str = include_str!("adoption/held.txt");
 /// Expected output when the clients resume after the adoption.
-const WENT_ON: &str = "\
+const EXPECTED_AFTER_RESUME: &str = "\
 readers reads on at [4]
 newer-readers reads on at [4]
 - committed(9)
@@ -24,7 +24,7 @@ pub(crate) fn unpack(written_by: &str, dir: &Path) {
 
 #[test]
 #[ignore = "tier 2: needs java, python"]
-fn clients_go_on_when_ottla_is_started_on_a_directory_of_apache_kafka() {
+fn clients_resume_when_ottla_starts_on_a_kafka_data_directory() {
     for written_by in ["4.4.0-stopped", "4.3.1-killed"] {
         let dir = tempfile::tempdir().unwrap();
         unpack(written_by, dir.path());
@@ -47,7 +47,7 @@ fn clients_go_on_when_ottla_is_started_on_a_directory_of_apache_kafka() {
             Tool::python("cluster.py").args([what, &broker.address().to_string()]).stdout()
         };
         assert_eq!(clients(&broker, "read"), HELD, "{written_by}");
-        assert_eq!(clients(&broker, "go-on"), WENT_ON, "{written_by}");
+        assert_eq!(clients(&broker, "go-on"), EXPECTED_AFTER_RESUME, "{written_by}");
         let address = broker.address().to_string();
         let rest = Tool::kafka("kafka-console-share-consumer")
             .args(["--bootstrap-server", &address, "--topic", "codec-zstd", "--group", "sharers"])

@@ -87,7 +87,7 @@ fn with_topic(cluster: Cluster, replicas: &[i32]) -> Cluster {
 }
 
 #[test]
-fn the_only_replica_serves_what_its_backup_has_and_reports_the_rest() {
+fn restored_sole_replica_serves_its_backup_and_reports_the_loss() {
     let live = BrokerProcess::start(&[]);
     live.ottla(&["topic", "create", TOPIC, "--set", "retention.ms=-1"]).succeeds();
     produce(&mut live.client(), TOPIC, 10);

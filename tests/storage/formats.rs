@@ -19,7 +19,7 @@ compacted: compact 100
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn a_directory_of_every_released_format_opens_whole() {
+fn every_released_format_opens_with_all_its_data() {
     for name in ["1-stopped", "1-killed", "2-stopped", "2-killed"] {
         let dir = tempfile::tempdir().unwrap();
         let packed = tests::dir().join(format!("storage/formats/{name}.tar.gz"));

@@ -93,8 +93,8 @@ fn a_directory_of_kafka_3_9_is_taken_over_and_exported_in_its_own_record_version
     broker.ottla(&["topic", "create", "new"]).succeeds();
     broker.stop();
 
-    let said = on_data_dir(&["storage", "export-to-kafka"], dir.path(), &[]).stdout();
-    assert!(said.contains("Use Kafka 3.9 or later") && said.contains("omitted: readers."), "{said}");
+    let printed = on_data_dir(&["storage", "export-to-kafka"], dir.path(), &[]).stdout();
+    assert!(printed.contains("Use Kafka 3.9 or later") && printed.contains("omitted: readers."), "{printed}");
     let Exported { mut versions, settings } = exported(dir.path());
     versions.retain(|(_, version)| *version > 0);
     assert_eq!(versions, [(RegisterBrokerRecord::API_KEY, 3), (PartitionRecord::API_KEY, 1)].into());
@@ -115,9 +115,9 @@ fn an_export_refuses_tiered_topics_unless_their_remote_records_are_abandoned() {
     let refused = export().fails();
     assert!(refused.stderr.contains("tiered topics: archive."), "{refused}");
     assert!(!fs::read(dir.path().join(METADATA_LOG).join("quorum-state")).unwrap().starts_with(b"{"));
-    let said = export().arg("--abandon-remote-records").stdout();
-    assert!(said.contains("local records of: archive."), "{said}");
-    assert!(said.contains("  remote.log.storage.system.enable=false"), "{said}");
+    let printed = export().arg("--abandon-remote-records").stdout();
+    assert!(printed.contains("local records of: archive."), "{printed}");
+    assert!(printed.contains("  remote.log.storage.system.enable=false"), "{printed}");
     assert!(!exported(dir.path()).settings.contains(&"archive:remote.storage.enable".to_owned()));
 }
 
@@ -125,10 +125,10 @@ fn an_export_refuses_tiered_topics_unless_their_remote_records_are_abandoned() {
 fn storage_info_finds_the_obstacles_of_a_broker_only_node() {
     let dir = written_by_kafka_3();
     let info = |more: &[&str]| on_data_dir(&["storage", "info"], dir.path(), &[&BROKER_ONLY, more].concat());
-    let said = info(&[]).stdout();
+    let printed = info(&[]).stdout();
     assert!(
-        said.contains("broker-only") && said.ends_with("The next start takes over this data.\n"),
-        "{said}"
+        printed.contains("broker-only") && printed.ends_with("The next start takes over this data.\n"),
+        "{printed}"
     );
 
     let other_node = info(&["node.id=2"]).fails();

@@ -23,20 +23,20 @@ const TOPIC: &str = "spread";
 const PARTITIONS: i32 = 6;
 
 /// Directories below one temporary directory, and a broker that uses them all.
-struct Setting {
+struct Fixture {
     _base: tempfile::TempDir,
     dirs: Vec<PathBuf>,
     broker: BrokerProcess,
 }
 
-fn start(names: &[&str], overrides: &[&str]) -> Setting {
+fn start(names: &[&str], overrides: &[&str]) -> Fixture {
     let base = tempfile::Builder::new().prefix("ottla-test-").tempdir().unwrap();
     let dirs: Vec<PathBuf> = names.iter().map(|name| base.path().join(name)).collect();
     let list: Vec<&str> = dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
     let metadata = format!("metadata.log.dir={}/metadata", base.path().display());
     let overrides: Vec<&str> = overrides.iter().copied().chain([metadata.as_str()]).collect();
     let broker = BrokerProcess::start_on(Path::new(&list.join(",")), &overrides);
-    Setting { _base: base, dirs, broker }
+    Fixture { _base: base, dirs, broker }
 }
 
 fn produce_request(topic: &str, partition: i32) -> ProduceRequest {
@@ -94,8 +94,8 @@ fn repair_dir(dir: &Path) {
 }
 
 #[test]
-fn a_failed_log_directory_takes_its_own_partitions_offline_and_they_come_back_with_it() {
-    let Setting { _base, dirs, mut broker } = start(&["a", "b"], &[]);
+fn failed_log_directory_takes_only_its_partitions_offline_until_repaired() {
+    let Fixture { _base, dirs, mut broker } = start(&["a", "b"], &[]);
     broker.client().create_topic(topic(TOPIC, PARTITIONS, 1));
     for partition in 0..PARTITIONS {
         assert_eq!(produce(&broker, TOPIC, partition), 0);
@@ -154,7 +154,7 @@ fn check_degraded(broker: &BrokerProcess, kept: &[i32], lost: &[i32]) {
 
 #[test]
 fn a_partition_whose_files_cannot_be_opened_is_offline_until_they_can() {
-    let Setting { _base, dirs, mut broker } = start(&["a"], &[]);
+    let Fixture { _base, dirs, mut broker } = start(&["a"], &[]);
     broker.client().create_topic(topic(TOPIC, 2, 1));
     assert_eq!([produce(&broker, TOPIC, 0), produce(&broker, TOPIC, 1)], [0, 0]);
     broker.stop();
@@ -177,7 +177,7 @@ fn a_partition_whose_files_cannot_be_opened_is_offline_until_they_can() {
 
 #[test]
 fn the_broker_stops_when_its_last_log_directory_has_failed() {
-    let Setting { _base, dirs, mut broker } = start(&["a", "b"], &[]);
+    let Fixture { _base, dirs, mut broker } = start(&["a", "b"], &[]);
     broker.client().create_topic(topic(TOPIC, 2, 1));
     dirs.iter().for_each(|dir| break_dir(dir));
     until("the end of the broker", || {
@@ -193,18 +193,18 @@ fn the_broker_stops_when_its_last_log_directory_has_failed() {
 }
 
 /// Returns the directory of partition 0 and, during a move, that of its future replica.
-fn place(broker: &BrokerProcess) -> (Option<PathBuf>, Option<PathBuf>) {
+fn replica_dirs(broker: &BrokerProcess) -> (Option<PathBuf>, Option<PathBuf>) {
     let results =
         broker.connect().answer(&DescribeLogDirsRequest { topics: None, ..Default::default() }, 4).results;
-    let mut place = (None, None);
+    let mut replica_dirs = (None, None);
     for dir in results {
         let of_topic = dir.topics.iter().filter(|topic| *topic.name == *TOPIC);
         for partition in of_topic.flat_map(|topic| &topic.partitions) {
-            let slot = if partition.is_future_key { &mut place.1 } else { &mut place.0 };
+            let slot = if partition.is_future_key { &mut replica_dirs.1 } else { &mut replica_dirs.0 };
             assert_eq!(slot.replace(PathBuf::from(&*dir.log_dir)), None, "one of each kind");
         }
     }
-    place
+    replica_dirs
 }
 
 fn move_to(broker: &BrokerProcess, dir: &str, topic: &str) -> ErrorCode {
@@ -228,10 +228,10 @@ fn limit_moves(broker: &BrokerProcess, bytes_per_second: &str) {
 #[ignore = "tier 2: needs kcat, python"]
 fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kills() {
     const RECORDS: usize = 6_000;
-    let Setting { _base, dirs, broker } = start(&["a", "b"], &[]);
+    let Fixture { _base, dirs, broker } = start(&["a", "b"], &[]);
     broker.client().create_topic(topic(TOPIC, 1, 1));
     assert_eq!(produce(&broker, TOPIC, 0), 0);
-    let (at, copy) = place(&broker);
+    let (at, copy) = replica_dirs(&broker);
     assert_eq!(copy, None);
     let at = at.unwrap();
     let other = dirs.iter().find(|dir| **dir != at).unwrap().clone();
@@ -250,7 +250,7 @@ fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kil
     for (to, dir) in [(away, &other), (home, &at), (away, &other), (home, &at)] {
         counted += acknowledged.by_ref().take(RECORDS / 8).count();
         assert_eq!(move_to(&broker, to, TOPIC), ErrorCode::None);
-        until("it has moved", || place(&broker) == (Some(dir.clone()), None));
+        until("it has moved", || replica_dirs(&broker) == (Some(dir.clone()), None));
     }
     assert_eq!(counted + acknowledged.count(), RECORDS);
     assert!(producer.wait().unwrap().success());
@@ -258,19 +258,19 @@ fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kil
     // Cancel one move by moving to the current directory, then resume another after a kill.
     limit_moves(&broker, "1000");
     assert_eq!(move_to(&broker, away, TOPIC), ErrorCode::None);
-    assert_eq!(place(&broker), (Some(at.clone()), Some(other.clone())));
+    assert_eq!(replica_dirs(&broker), (Some(at.clone()), Some(other.clone())));
     assert_eq!(move_to(&broker, home, TOPIC), ErrorCode::None);
-    assert_eq!(place(&broker), (Some(at.clone()), None));
+    assert_eq!(replica_dirs(&broker), (Some(at.clone()), None));
     assert_eq!(move_to(&broker, away, TOPIC), ErrorCode::None);
     let broker = broker.kill_and_restart();
-    assert_eq!(place(&broker), (Some(at.clone()), Some(other.clone())));
+    assert_eq!(replica_dirs(&broker), (Some(at.clone()), Some(other.clone())));
     assert_eq!(produce(&broker, TOPIC, 0), 0);
     limit_moves(&broker, "9223372036854775807");
-    until("it has moved", || place(&broker) == (Some(other.clone()), None));
+    until("it has moved", || replica_dirs(&broker) == (Some(other.clone()), None));
     until("nothing is left behind", || names_of(&at).iter().all(|name| !name.starts_with(TOPIC)));
     assert_eq!(names_of(&other).iter().filter(|name| name.starts_with(TOPIC)).count(), 1);
     let broker = broker.kill_and_restart();
-    assert_eq!(place(&broker), (Some(other.clone()), None));
+    assert_eq!(replica_dirs(&broker), (Some(other.clone()), None));
     let read = ["-C", "-q", "-e", "-t", TOPIC, "-p", "0", "-o", "beginning", "-X", "check.crcs=true"];
     let output = Tool::new("kcat").args(["-b", &broker.address().to_string()]).args(read).stdout();
     let numbers: Vec<usize> =
@@ -300,7 +300,7 @@ fn more_new_partitions_than_file_descriptors_fail_nothing() {
 
 #[test]
 fn a_disk_of_another_cluster_is_refused_by_name() {
-    let Setting { _base: other_base, dirs: others, broker: mut other } = start(&["x"], &[]);
+    let Fixture { _base: other_base, dirs: others, broker: mut other } = start(&["x"], &[]);
     other.stop();
     let base = tempfile::Builder::new().prefix("ottla-test-").tempdir().unwrap();
     let own = base.path().join("own");
@@ -310,15 +310,15 @@ fn a_disk_of_another_cluster_is_refused_by_name() {
         .args(["serve", "--data-dir", &list, "--override", "listeners=PLAINTEXT://127.0.0.1:0"])
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(!output.status.success() && said.contains("x/meta.properties: cluster.id is"), "{said}");
-    assert!(said.contains("belongs to another node or cluster"), "{said}");
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(!output.status.success() && printed.contains("x/meta.properties: cluster.id is"), "{printed}");
+    assert!(printed.contains("belongs to another node or cluster"), "{printed}");
     drop(other_base);
 }
 
 #[test]
-fn a_cordoned_log_directory_keeps_what_it_has_and_gets_nothing_new() {
-    let Setting { _base, dirs, broker } = start(&["a", "b"], &[]);
+fn cordoned_log_directory_keeps_its_replicas_and_gets_no_new_ones() {
+    let Fixture { _base, dirs, broker } = start(&["a", "b"], &[]);
     broker.client().create_topic(topic("before", 2, 1));
     assert_eq!([produce(&broker, "before", 0), produce(&broker, "before", 1)], [0, 0]);
     let second = dirs[1].to_str().unwrap();

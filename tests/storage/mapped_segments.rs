@@ -28,7 +28,7 @@ fn a_tls_fetch_maps_the_active_segment_until_the_partition_is_idle() {
     let certificates = Certificates::new();
     let keystore = format!("ssl.keystore.location={}", certificates.issue("broker", "/CN=broker"));
     let broker = BrokerProcess::start(&["listeners=SSL://127.0.0.1:0", &keystore]);
-    let ca = format!("ssl.ca.location={}", certificates.authority());
+    let ca = format!("ssl.ca.location={}", certificates.ca_cert());
     let kcat = || {
         let tls = ["-X", "security.protocol=SSL", "-X", &ca];
         Tool::new("kcat")

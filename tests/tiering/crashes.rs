@@ -11,8 +11,8 @@ use remote::{RemoteMetadataRecord, RemotePartition, RemoteSegment, SegmentState}
 use testkit::requests::{EARLIEST, EARLIEST_LOCAL, LATEST, with_configs};
 use testkit::{Client, RawBatch};
 use tests::broker_process::BrokerProcess;
-use tests::chance::Chance;
 use tests::reader::Reader;
+use tests::rng::TestRng;
 use tests::tiered::{RemoteStore, topic};
 use tests::wait::until;
 
@@ -41,7 +41,7 @@ fn produce(client: &mut Client, offset: i64) {
 }
 
 #[test]
-fn a_broker_killed_while_it_copies_and_deletes_loses_nothing_and_leaves_nothing_behind() {
+fn kill_during_upload_and_deletion_loses_no_records_and_leaks_no_objects() {
     let folder = RemoteStore::new();
     let quota = format!("remote.log.manager.copy.max.bytes.per.second={COPY_BYTES_PER_SECOND}");
     let mut broker = BrokerProcess::start(&folder.settings(&[&quota]));
@@ -50,14 +50,14 @@ fn a_broker_killed_while_it_copies_and_deletes_loses_nothing_and_leaves_nothing_
     let topic = with_configs(topic(TOPIC, 1, SEGMENT_BYTES), &[("retention.bytes", &retention)]);
     client.create_topic(topic);
 
-    let (reader, mut chance, mut end) = (Reader::new(TOPIC), Chance(7), 0);
+    let (reader, mut rng, mut end) = (Reader::new(TOPIC), TestRng(7), 0);
     for _ in 0..KILLS {
         assert_eq!(reader.offset(&mut client, LATEST), end, "what was acknowledged is there");
-        for _ in 0..20 + chance.below(30) {
+        for _ in 0..20 + rng.below(30) {
             produce(&mut client, end);
             end += 1;
         }
-        chance.pause(0, 400);
+        rng.pause(0, 400);
         broker = broker.kill_and_restart();
     }
 
@@ -81,7 +81,7 @@ fn a_broker_killed_while_it_copies_and_deletes_loses_nothing_and_leaves_nothing_
 
     let mut expected = BTreeSet::new();
     until("the store has what is known, and nothing else", || {
-        expected = known(&mut client);
+        expected = expected_objects(&mut client);
         !expected.is_empty() && stored(&folder) == expected
     });
 }
@@ -99,7 +99,7 @@ fn stored(folder: &RemoteStore) -> BTreeSet<String> {
 }
 
 /// Returns the objects that should exist, or none while an upload or deletion is unfinished.
-fn known(client: &mut Client) -> BTreeSet<String> {
+fn expected_objects(client: &mut Client) -> BTreeSet<String> {
     let mut partition = RemotePartition::default();
     for record in Reader::new(METADATA_TOPIC).read_all(client) {
         let record = RemoteMetadataRecord::decode(record.value.unwrap()).unwrap();

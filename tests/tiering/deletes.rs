@@ -17,12 +17,12 @@ use crate::operations::metrics::samples::Samples;
 const TOPIC: &str = "years";
 
 /// A broker that quickly uploads old segments to a directory, and a topic with small segments.
-struct Setting {
+struct Fixture {
     broker: BrokerProcess,
     store: RemoteStore,
 }
 
-impl Setting {
+impl Fixture {
     fn new(more: &[&str]) -> Self {
         let store = RemoteStore::new();
         let settings = [&["rlmm.config.remote.log.metadata.topic.num.partitions=3"], more].concat();
@@ -32,7 +32,7 @@ impl Setting {
     }
 
     /// Runs a command that must succeed and returns its stdout.
-    fn says(&self, args: &[&str]) -> String {
+    fn stdout_of(&self, args: &[&str]) -> String {
         self.broker.ottla(args).stdout()
     }
 
@@ -55,7 +55,7 @@ impl Setting {
 
     /// Returns the numbers of all records in the topic.
     fn read(&self) -> Vec<i64> {
-        let read = self.says(&["consume", TOPIC, "-o", "json"]);
+        let read = self.stdout_of(&["consume", TOPIC, "-o", "json"]);
         let number = |line: &str| line.split_once("record ").unwrap().1[..6].parse().unwrap();
         read.lines().map(number).collect()
     }
@@ -67,8 +67,8 @@ impl Setting {
 }
 
 #[test]
-fn a_topic_gets_remote_storage_again_when_nothing_is_left_of_before() {
-    let setting = Setting::new(&[]);
+fn remote_storage_is_reenabled_only_after_old_segments_are_deleted() {
+    let setting = Fixture::new(&[]);
     setting.produce(0, 100);
     until("old segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 50);
     assert_eq!(setting.offset(EARLIEST), 0);
@@ -94,26 +94,26 @@ fn a_topic_gets_remote_storage_again_when_nothing_is_left_of_before() {
 }
 
 #[test]
-fn a_deleted_topic_keeps_what_it_has_in_remote_storage_as_long_as_it_can_come_back() {
-    let mut setting = Setting::new(&["ottla.remote.storage.delete.delay.ms=3600000"]);
+fn deleted_topic_keeps_its_remote_segments_while_it_can_be_restored() {
+    let mut setting = Fixture::new(&["ottla.remote.storage.delete.delay.ms=3600000"]);
     setting.produce(0, 100);
     until("old segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 50);
-    setting.says(&["topic", "delete", TOPIC, "--yes"]);
+    setting.stdout_of(&["topic", "delete", TOPIC, "--yes"]);
     // The broker checks for deleted topics many times per second.
     setting.broker = setting.broker.stop_and_restart();
-    setting.says(&["topic", "create", "other", "--set", "remote.storage.enable=true"]);
+    setting.stdout_of(&["topic", "create", "other", "--set", "remote.storage.enable=true"]);
     assert!(setting.objects() > 0);
-    assert_eq!(setting.says(&["topic", "undelete", TOPIC]), format!("restored topic {TOPIC}\n"));
+    assert_eq!(setting.stdout_of(&["topic", "undelete", TOPIC]), format!("restored topic {TOPIC}\n"));
     assert_eq!(setting.read(), (0..100).collect::<Vec<_>>());
 
-    setting.says(&["config", "set", "brokers", "ottla.remote.storage.delete.delay.ms=0"]);
-    setting.says(&["topic", "delete", TOPIC, "--yes"]);
+    setting.stdout_of(&["config", "set", "brokers", "ottla.remote.storage.delete.delay.ms=0"]);
+    setting.stdout_of(&["topic", "delete", TOPIC, "--yes"]);
     until("nothing is left of the topic", || setting.objects() == 0);
 }
 
 #[test]
 fn uploads_continue_while_the_store_refuses_a_deletion() {
-    let setting = Setting::new(&[]);
+    let setting = Fixture::new(&[]);
     setting.produce(0, 100);
     until("old segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 50);
     // Even root cannot unlink a directory as if it were a file.
@@ -124,12 +124,12 @@ fn uploads_continue_while_the_store_refuses_a_deletion() {
     let locked = files_below(setting.store.path()).into_iter().find(is_first_segment).unwrap();
     fs::remove_file(&locked).unwrap();
     fs::create_dir(&locked).unwrap();
-    setting.says(&["topic", "trim", TOPIC, "--before", "20", "--yes"]);
+    setting.stdout_of(&["topic", "trim", TOPIC, "--before", "20", "--yes"]);
     until("the deletion has been refused twice", || {
         let samples = Samples::parse(&get(setting.broker.metrics_address().unwrap(), "/metrics").body);
         samples.value("kafka_server_brokertopicmetrics_remotedeleteerrors_total", &[]) >= 2.0
     });
-    assert!(setting.says(&["doctor"]).contains("failed to upload or delete a remote segment"));
+    assert!(setting.stdout_of(&["doctor"]).contains("failed to upload or delete a remote segment"));
 
     setting.produce(100, 200);
     until("new segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 150);

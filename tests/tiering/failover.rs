@@ -31,7 +31,7 @@ fn start(folder: &RemoteStore) -> Cluster {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat, python"]
-fn every_acknowledged_record_is_read_though_leaders_die_while_they_copy() {
+fn acknowledged_records_survive_leader_kills_during_uploads() {
     let folder = RemoteStore::new();
     let mut cluster = start(&folder);
     cluster.create_topic(with_configs(topic(TOPIC, 3, 20_000), &[("min.insync.replicas", "2")]));

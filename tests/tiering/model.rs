@@ -13,8 +13,8 @@ use protocol::messages::produce::ProduceRequest;
 use testkit::requests::{self, EARLIEST, EARLIEST_LOCAL, LATEST, with_configs};
 use testkit::{Client, RawBatch, RawClient, RawRecord};
 use tests::broker_process::BrokerProcess;
-use tests::chance::Chance;
 use tests::reader::Reader;
+use tests::rng::TestRng;
 use tests::tiered::{RemoteStore, topic};
 use tests::wait::until;
 
@@ -33,7 +33,7 @@ const CODECS: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
 #[test]
-fn a_tiered_log_reads_as_a_flat_one_whatever_happens() {
+fn tiered_log_matches_a_local_log_under_random_operations() {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let seeds = match number("OTTLA_TIERING_SEED") {
         Some(seed) => seed..=seed,
@@ -44,7 +44,7 @@ fn a_tiered_log_reads_as_a_flat_one_whatever_happens() {
 
 #[test]
 #[ignore = "tier 2: slow"]
-fn a_tiered_log_reads_as_a_flat_one_with_more_seeds() {
+fn tiered_log_matches_a_local_log_with_more_seeds() {
     check_seeds(SEEDS + 1..=SEEDS_TOTAL);
 }
 
@@ -71,7 +71,7 @@ struct Transactions {
 
 /// The two topics and the operations on them.
 struct Logs {
-    chance: Chance,
+    rng: TestRng,
     // Declared first, so that the broker is dropped before the directory that it writes to.
     broker: Option<BrokerProcess>,
     _folder: RemoteStore,
@@ -103,7 +103,7 @@ impl Logs {
         });
         let mut logs = Self {
             // Scramble the seed so that adjacent seeds do not start alike.
-            chance: Chance(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1),
+            rng: TestRng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1),
             connection: broker.connect(),
             broker: Some(broker),
             _folder: folder,
@@ -117,7 +117,7 @@ impl Logs {
     }
 
     fn step(&mut self) {
-        match self.chance.below(100) {
+        match self.rng.below(100) {
             0..45 => self.produce(None),
             45..65 => self.transact(),
             65..69 => self.delete_records(),
@@ -131,7 +131,7 @@ impl Logs {
     fn produce(&mut self, by: Option<usize>) {
         let batch = self.batch();
         let count = i32::try_from(batch.records.len()).unwrap();
-        let codec = CODECS[self.chance.index(CODECS.len())];
+        let codec = CODECS[self.rng.index(CODECS.len())];
         let mut transactional_id = None;
         let batch = match by.and_then(|by| self.transactions.get_mut(by)) {
             Some(Transactions { producer, sequence, .. }) => {
@@ -160,13 +160,13 @@ impl Logs {
     /// Returns a few records, with and without keys, whose timestamps mostly increase.
     fn batch(&mut self) -> RawBatch {
         let mut batch = RawBatch::of(&[], FIRST_TIMESTAMP + 10 * self.produced);
-        for _ in 0..1 + self.chance.below(8) {
+        for _ in 0..1 + self.rng.below(8) {
             let number = self.produced;
-            let value = format!("{number}{}", "x".repeat(self.chance.index(60)));
+            let value = format!("{number}{}", "x".repeat(self.rng.index(60)));
             batch.records.push(RawRecord {
-                timestamp_delta: self.chance.below(100).cast_signed(),
-                key: self.chance.is(30).then(|| format!("key {number}").into_bytes()),
-                value: self.chance.is(95).then(|| value.into_bytes()),
+                timestamp_delta: self.rng.below(100).cast_signed(),
+                key: self.rng.is(30).then(|| format!("key {number}").into_bytes()),
+                value: self.rng.is(95).then(|| value.into_bytes()),
                 ..RawRecord::default()
             });
             self.produced += 1;
@@ -175,8 +175,8 @@ impl Logs {
     }
 
     fn transact(&mut self) {
-        let index = self.chance.index(self.transactions.len());
-        if self.transactions[index].is_open && self.chance.is(40) {
+        let index = self.rng.index(self.transactions.len());
+        if self.transactions[index].is_open && self.rng.is(40) {
             return self.end(index);
         }
         if !self.transactions[index].is_open {
@@ -189,16 +189,16 @@ impl Logs {
     /// Ends a transaction and waits for its markers in both topics. Otherwise the coordinator could write
     /// them again after a kill.
     fn end(&mut self, index: usize) {
-        let is_commit = self.chance.is(50);
+        let is_commit = self.rng.is(50);
         let Transactions { producer, is_open, .. } = &mut self.transactions[index];
         assert_eq!(producer.end(is_commit), 0);
-        until("the transaction is over", || producer.is_over());
+        until("the transaction is over", || producer.is_complete());
         *is_open = false;
     }
 
     fn delete_records(&mut self) {
         let (start, _, end) = self.ends();
-        let offset = start + self.chance.below(1 + (end - start).cast_unsigned() / 3).cast_signed();
+        let offset = start + self.rng.below(1 + (end - start).cast_unsigned() / 3).cast_signed();
         self.delete_before(offset);
     }
 
@@ -221,7 +221,7 @@ impl Logs {
 
     fn restart(&mut self) {
         let broker = self.broker.take().unwrap();
-        let broker = if self.chance.is(60) { broker.kill_and_restart() } else { broker.stop_and_restart() };
+        let broker = if self.rng.is(60) { broker.kill_and_restart() } else { broker.stop_and_restart() };
         self.connection = broker.connect();
         for transactions in &mut self.transactions {
             transactions.producer.connect_again(&broker.address().to_string());
@@ -277,12 +277,12 @@ impl Logs {
 
     fn compare_some(&mut self) {
         let (start, stable, end) = self.ends();
-        let is_committed = self.chance.is(50);
-        let partition_max_bytes = [1, 200, 1_500, 100_000][self.chance.index(4)];
+        let is_committed = self.rng.is(50);
+        let partition_max_bytes = [1, 200, 1_500, 100_000][self.rng.index(4)];
         // Include some offsets that are out of range.
-        let from = start - 2 + self.chance.below((end - start).cast_unsigned() + 5).cast_signed();
+        let from = start - 2 + self.rng.below((end - start).cast_unsigned() + 5).cast_signed();
         let last = if is_committed { stable } else { end };
-        let to = last.min(from + 1 + self.chance.below(80).cast_signed());
+        let to = last.min(from + 1 + self.rng.below(80).cast_signed());
         let compared = self.same(|topic, client| {
             let reader = Reader { is_committed, partition_max_bytes, ..Reader::new(topic) };
             if (start..=end).contains(&from) {
@@ -298,7 +298,7 @@ impl Logs {
     fn compare_times(&mut self) {
         self.ends();
         let timestamp =
-            FIRST_TIMESTAMP - 20 + self.chance.below(10 * self.produced.cast_unsigned() + 200).cast_signed();
+            FIRST_TIMESTAMP - 20 + self.rng.below(10 * self.produced.cast_unsigned() + 200).cast_signed();
         self.same(|topic, client| {
             let reader = Reader::new(topic);
             loop {

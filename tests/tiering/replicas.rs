@@ -55,7 +55,7 @@ fn has_first(cluster: &Cluster, id: i32) -> bool {
 }
 
 #[test]
-fn a_broker_that_was_away_while_the_others_let_go_of_their_records_has_all_when_it_is_left_alone() {
+fn replica_that_missed_offloaded_segments_serves_all_records_alone() {
     let folder = RemoteStore::new();
     // The separate controller stays up.
     let mut cluster = Cluster::start_with_separate_roles(3, 1, &folder.settings(SETTINGS));

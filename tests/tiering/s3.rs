@@ -39,7 +39,7 @@ fn expected(from: i64, to: i64) -> Vec<Record> {
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn a_topic_goes_to_an_s3_store_which_may_be_away_and_leaves_nothing_there_when_it_is_deleted() {
+fn s3_tiering_survives_an_outage_and_cleans_up_deleted_topics() {
     let moto = Moto::start().unwrap();
     moto.request("PUT", "/logs").unwrap();
     // The server keeps its data in memory, so simulate an outage with a proxy rather than stopping it.

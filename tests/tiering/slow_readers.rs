@@ -70,7 +70,7 @@ impl SlowReader {
 }
 
 #[test]
-fn slow_readers_of_old_records_share_a_bounded_memory_and_all_get_theirs() {
+fn slow_remote_readers_all_finish_within_bounded_memory() {
     let folder = RemoteStore::new();
     let broker = BrokerProcess::start(&folder.settings(&[]));
     let mut client = broker.client();

@@ -70,7 +70,7 @@ fn object_count(dir: &Path) -> usize {
 }
 
 #[test]
-fn what_was_copied_leaves_the_disk_and_is_read_as_before() {
+fn uploaded_segments_are_deleted_locally_and_stay_readable() {
     let store = RemoteStore::new();
     let broker = start(&store);
     let mut client = broker.client();
@@ -99,7 +99,7 @@ fn what_was_copied_leaves_the_disk_and_is_read_as_before() {
 }
 
 #[test]
-fn while_the_store_is_away_all_goes_on_and_nothing_leaves_the_disk() {
+fn remote_store_outage_keeps_the_topic_available_and_segments_local() {
     let store = RemoteStore::new();
     let broker = start(&store);
     let mut client = broker.client();
@@ -120,7 +120,7 @@ fn while_the_store_is_away_all_goes_on_and_nothing_leaves_the_disk() {
 
 /// Simulates a network file system that was not mounted when the broker started.
 #[test]
-fn an_empty_folder_in_the_place_of_the_store_costs_no_record() {
+fn empty_directory_replacing_the_store_loses_no_records() {
     const KAFKA_STORAGE_ERROR: i16 = 56;
     let store = RemoteStore::new();
     let mut broker = start(&store);
@@ -149,7 +149,7 @@ fn an_empty_folder_in_the_place_of_the_store_costs_no_record() {
 }
 
 #[test]
-fn another_leader_goes_on_copying_and_a_replica_begins_where_the_disk_of_its_leader_does() {
+fn new_leader_resumes_uploads_and_a_replica_starts_at_the_local_log_start() {
     let store = RemoteStore::new();
     let settings = store.settings(&[
         METADATA_PARTITIONS,

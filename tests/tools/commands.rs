@@ -1,12 +1,12 @@
 //! The `ottla` commands that act on a cluster, as used by people and by scripts.
 
 mod answers;
+mod authentication;
 mod doctor;
 mod encodings;
+mod exact_input;
 mod groups;
-mod guesses;
 mod import;
-mod logins;
 mod records;
 mod schemas;
 mod tokens;
@@ -19,12 +19,12 @@ use tests::broker_process::BrokerProcess;
 use tests::tool::{Finished, Tool};
 
 /// A broker, and a home directory without profiles.
-struct Setting {
+struct Fixture {
     broker: BrokerProcess,
     home: TempDir,
 }
 
-impl Setting {
+impl Fixture {
     fn new(overrides: &[&str]) -> Self {
         // Otherwise the first member of each group waits three seconds for others.
         let broker = BrokerProcess::start(&[&["group.initial.rebalance.delay.ms=0"], overrides].concat());
@@ -40,7 +40,7 @@ impl Setting {
     }
 
     /// Runs a command that must succeed and returns its stdout.
-    fn says(&self, args: &[&str]) -> String {
+    fn stdout_of(&self, args: &[&str]) -> String {
         self.tool(args).stdout()
     }
 

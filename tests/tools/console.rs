@@ -1,11 +1,11 @@
 //! The console's JSON API, and its pages in a real browser.
 
 mod access;
+mod authentication;
 mod browser;
 mod cluster;
 mod day;
 mod http;
-mod logins;
 mod proxy;
 
 use serde_json::{Value, json};
@@ -40,7 +40,7 @@ fn start() -> (BrokerProcess, Console) {
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn every_page_is_json_for_programs_and_its_command_runs_in_a_terminal() {
+fn every_page_has_json_and_a_working_cli_command() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders" }));
     console.post("/topics/orders/messages", &json!({ "key": "a", "value": "1" }));
@@ -74,7 +74,7 @@ fn every_page_is_json_for_programs_and_its_command_runs_in_a_terminal() {
 }
 
 #[test]
-fn messages_are_found_by_what_they_have_and_shown_as_they_are() {
+fn messages_are_searchable_and_shown_unchanged() {
     let (_broker, console) = start();
     console.post("/topics", &json!({ "name": "orders", "partitions": 3 }));
     for number in 0..30 {
@@ -106,12 +106,13 @@ fn messages_are_found_by_what_they_have_and_shown_as_they_are() {
 }
 
 #[test]
-fn what_cannot_be_done_is_said_in_a_sentence() {
+fn failures_have_readable_error_messages() {
     let (_broker, console) = start();
     let refused = |method: &str, path: &str, headers: &[(&str, &str)], body: &str| {
         let answer = console.ask(method, path, headers, body);
-        let said = answer.json()["error"].as_str().unwrap_or_else(|| panic!("{path}: {answer:?}")).to_owned();
-        (answer.status, said)
+        let error_text =
+            answer.json()["error"].as_str().unwrap_or_else(|| panic!("{path}: {answer:?}")).to_owned();
+        (answer.status, error_text)
     };
     for (path, status, words) in [
         ("/api/topics/nowhere", 404, "no such topic"),
@@ -122,8 +123,8 @@ fn what_cannot_be_done_is_said_in_a_sentence() {
         ("/api/nothing", 404, "not found"),
         ("/api/brokers/first", 400, "not a number"),
     ] {
-        let (found, said) = refused("GET", path, &[], "");
-        assert!(found == status && said.contains(words), "{path}: {found} {said}");
+        let (found, error_text) = refused("GET", path, &[], "");
+        assert!(found == status && error_text.contains(words), "{path}: {found} {error_text}");
     }
     let own = ("x-ottla-console", "1");
     let topic = json!({ "name": "orders" }).to_string();
@@ -135,7 +136,7 @@ fn what_cannot_be_done_is_said_in_a_sentence() {
 }
 
 #[test]
-fn offsets_are_reset_as_it_was_shown_and_only_then() {
+fn offset_reset_applies_only_the_previewed_plan() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders" }));
     for number in 0..5 {
@@ -164,7 +165,7 @@ fn offsets_are_reset_as_it_was_shown_and_only_then() {
 }
 
 #[test]
-fn a_console_that_strangers_reach_needs_logins() {
+fn publicly_reachable_console_requires_authentication() {
     let dir = tempfile::tempdir().unwrap();
     let start = |value: &str| {
         let listener = format!("ottla.console.listener={value}");

@@ -25,7 +25,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use cases::{Case, File, Verdict};
-use normal::Seen;
+use normal::NormalizedOutput;
 use recorded::{Recorded, shown};
 use runner::Runner;
 use shell::Shell;
@@ -46,7 +46,7 @@ fn is_set(name: &str) -> bool {
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn the_tools_answer_as_with_apache_kafka() {
+fn kafka_tools_print_the_same_as_against_apache_kafka() {
     if tests::recorded::is_recording() {
         report(&in_parallel(Shell::start, record_kafka));
     } else if is_set("OTTLA_TOOLS_ORACLE") {
@@ -56,7 +56,7 @@ fn the_tools_answer_as_with_apache_kafka() {
 }
 
 #[test]
-fn ottlas_own_tools_answer_as_those_of_apache_kafka() {
+fn built_in_tools_print_the_same_as_kafka_tools() {
     report(&in_parallel(own::OwnTools::default, own::check));
 }
 
@@ -98,7 +98,7 @@ fn record_kafka(shell: &mut dyn Runner, file: &File) -> Vec<String> {
 }
 
 /// Runs a case. An `eventually` case is repeated until it gives the same output twice.
-fn settled(shell: &mut dyn Runner, side: &Side, case: &Case) -> Seen {
+fn settled(shell: &mut dyn Runner, side: &Side, case: &Case) -> NormalizedOutput {
     let mut seen = side.ask(shell, case);
     for _ in 0..TRIES.0 {
         if !case.is_eventual {
@@ -136,8 +136,8 @@ fn check_ottla(shell: &mut dyn Runner, file: &File) -> Vec<String> {
         return Vec::new();
     }
     let ours_name = format!("{}.ottla", file.name);
-    let mut books =
-        Books { theirs: recorded::load(&file.name), ours: recorded::load(&ours_name), kept: Vec::new() };
+    let mut recordings =
+        Recordings { theirs: recorded::load(&file.name), ours: recorded::load(&ours_name), kept: Vec::new() };
     let mut side = Side::ottla(file);
     let mut failures = Vec::new();
     let mut compared = 0;
@@ -147,21 +147,21 @@ fn check_ottla(shell: &mut dyn Runner, file: &File) -> Vec<String> {
             continue;
         }
         compared += 1;
-        failures.extend(compare(shell, &side, (file, case), &key, &mut books));
+        failures.extend(compare(shell, &side, (file, case), &key, &mut recordings));
     }
     end(shell);
     println!("{}: {compared} of {} command lines compared", file.name, file.cases.len());
     if is_set("UPDATE") {
-        recorded::store(&ours_name, books.kept.iter().map(|(text, seen)| (text.as_str(), seen)));
+        recorded::store(&ours_name, recordings.kept.iter().map(|(text, seen)| (text.as_str(), seen)));
     }
     failures
 }
 
 /// A file's recorded output from Kafka, and from Ottla where it differs.
-struct Books {
+struct Recordings {
     theirs: Recorded,
     ours: Recorded,
-    kept: Vec<(String, Seen)>,
+    kept: Vec<(String, NormalizedOutput)>,
 }
 
 /// Runs one case against Ottla.
@@ -170,9 +170,9 @@ fn compare(
     side: &Side,
     (file, case): (&File, &Case),
     key: &(usize, String),
-    books: &mut Books,
+    recordings: &mut Recordings,
 ) -> Option<String> {
-    let theirs = books.theirs.get(key);
+    let theirs = recordings.theirs.get(key);
     match case.verdict {
         Verdict::Equal => {
             let seen = awaited(shell, side, case, theirs);
@@ -185,10 +185,10 @@ fn compare(
             differs.or_else(|| difference(file, case, warm, ("the script", &script)))
         }
         Verdict::Differs(_) => {
-            let ours = if is_set("UPDATE") { theirs } else { books.ours.get(key) };
+            let ours = if is_set("UPDATE") { theirs } else { recordings.ours.get(key) };
             let seen = awaited(shell, side, case, ours);
-            let failure = difference_on_purpose(file, case, (theirs, ours), &seen);
-            books.kept.push((case.text.clone(), seen));
+            let failure = intentional_difference(file, case, (theirs, ours), &seen);
+            recordings.kept.push((case.text.clone(), seen));
             failure
         }
         Verdict::Later(_) => {
@@ -216,7 +216,12 @@ fn keyed(file: &File) -> Vec<(&Case, (usize, String))> {
 }
 
 /// Runs a case. An `eventually` case is repeated until its output is as expected.
-fn awaited(shell: &mut dyn Runner, side: &Side, case: &Case, expected: Option<&Seen>) -> Seen {
+fn awaited(
+    shell: &mut dyn Runner,
+    side: &Side,
+    case: &Case,
+    expected: Option<&NormalizedOutput>,
+) -> NormalizedOutput {
     let attempt = || {
         let seen = side.ask(shell, case);
         if !case.is_eventual || expected == Some(&seen) { Ok(seen) } else { Err(seen) }
@@ -229,8 +234,8 @@ type Named<'a, T> = (&'a str, T);
 fn difference(
     file: &File,
     case: &Case,
-    expected: Named<'_, Option<&Seen>>,
-    seen: Named<'_, &Seen>,
+    expected: Named<'_, Option<&NormalizedOutput>>,
+    seen: Named<'_, &NormalizedOutput>,
 ) -> Option<String> {
     let Some(known) = expected.1 else {
         let remedy =
@@ -253,11 +258,11 @@ fn only_in(text: &mut String, mark: &str, all: &str, other: &str) {
 }
 
 /// Checks that a case marked as different does differ, and in the recorded way.
-fn difference_on_purpose(
+fn intentional_difference(
     file: &File,
     case: &Case,
-    (theirs, ours): (Option<&Seen>, Option<&Seen>),
-    seen: &Seen,
+    (theirs, ours): (Option<&NormalizedOutput>, Option<&NormalizedOutput>),
+    seen: &NormalizedOutput,
 ) -> Option<String> {
     if theirs == Some(seen) {
         return Some(failure(file, case, "marked as different, but the answers are equal"));

@@ -14,7 +14,7 @@ use super::{Settings, load_average};
 use crate::clock;
 use crate::measure::PerfTools;
 use crate::page_cache::Filler;
-use crate::proc_stat::Processors;
+use crate::proc_stat::CpuTimes;
 use crate::server::{System, ensure_disk_holds};
 use contender::{Contender, Kind, Sample, Unit};
 
@@ -86,7 +86,7 @@ pub fn run(settings: &Settings, options: PerfTestOptions) -> anyhow::Result<Stri
         Some(kafka) => run.warm_up(kafka, options.warm_ups)?,
         None => String::new(),
     };
-    let before = Processors::now()?;
+    let before = CpuTimes::now()?;
     let rounds = run.rounds(&mut contenders, deadline)?;
     Ok(format!(
         "Kafka's benchmark tools, {} node(s), scale {}, {} round(s), {} CPU cores; load average {load_before} before; \
@@ -95,7 +95,7 @@ pub fn run(settings: &Settings, options: PerfTestOptions) -> anyhow::Result<Stri
         run.scale,
         rounds.len(),
         std::thread::available_parallelism().map_or(0, usize::from),
-        Processors::now()?.stolen_percent_since(before),
+        CpuTimes::now()?.stolen_percent_since(before),
         table(&contenders.iter().map(|contender| contender.kind).collect::<Vec<_>>(), &rounds),
     ))
 }

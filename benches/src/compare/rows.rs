@@ -3,7 +3,7 @@
 mod cluster;
 mod consumer_groups;
 mod librdkafka;
-mod log_life;
+mod log_cleanup;
 mod security;
 mod share_groups;
 mod tiered;
@@ -38,11 +38,11 @@ pub(super) struct Row {
     pub(super) measure: fn(&mut Bench, System) -> anyhow::Result<Vec<f64>>,
 }
 
-const PAIRS_MAX_OF_FRESH: usize = 3;
+const FRESH_BROKER_PAIRS_MAX: usize = 3;
 
 impl Row {
     pub(super) fn pairs(&self, settings: &Settings) -> usize {
-        if self.fresh_brokers { settings.pairs.min(PAIRS_MAX_OF_FRESH) } else { settings.pairs }
+        if self.fresh_brokers { settings.pairs.min(FRESH_BROKER_PAIRS_MAX) } else { settings.pairs }
     }
 }
 
@@ -53,7 +53,7 @@ const fn figure(name: &'static str, unit: &'static str, aim: &'static str) -> Fi
 pub(super) use cluster::{CLUSTER, FAILOVER, PARTITIONS};
 pub(super) use consumer_groups::CONSUMER_GROUPS;
 pub(super) use librdkafka::LIBRDKAFKA;
-pub(super) use log_life::LOG_LIFE;
+pub(super) use log_cleanup::LOG_LIFE;
 pub(super) use security::SECURITY;
 pub(super) use share_groups::SHARE_GROUPS;
 pub(super) use tiered::TIERED;

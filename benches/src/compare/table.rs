@@ -139,14 +139,14 @@ mod tests {
     };
 
     #[test]
-    fn a_median_of_an_even_count_lies_between() {
+    fn median_of_an_even_count_averages_the_middle_values() {
         assert_eq!(median(&[]), None);
         assert_eq!(median(&[3.0, 1.0, 2.0]), Some(2.0));
         assert_eq!(median(&[4.0, 1.0]), Some(2.5));
     }
 
     #[test]
-    fn ratios_are_of_the_same_pair() {
+    fn ratios_are_computed_within_each_pair() {
         let mut measured = Measured::new(&ROW);
         for (floor, ottla) in [(1.0, 2.0), (10.0, 20.0), (2.0, 6.0)] {
             measured.push(System::Floor, &[floor]);

@@ -55,7 +55,7 @@ impl EndToEndLoad {
             let connection = Connection::open(*leader)?;
             senders.push(connection.sender()?);
             let error_at = frame::produce_error_at(&self.topic)?;
-            threads.push(std::thread::spawn(move || take_answers(connection, rounds, error_at)));
+            threads.push(std::thread::spawn(move || receive_responses(connection, rounds, error_at)));
         }
         self.send(&mut senders, &batch, started, rounds)?;
         let report = join(threads)?;
@@ -85,7 +85,7 @@ impl EndToEndLoad {
     }
 }
 
-pub(super) fn take_answers(
+pub(super) fn receive_responses(
     mut connection: Connection,
     count: u64,
     error_at: usize,

@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_next_fetch_begins_behind_the_last_whole_batch() {
+    fn next_fetch_starts_after_the_last_complete_batch() {
         let load = FetchLoad {
             address: SocketAddr::from(([127, 0, 0, 1], 1)),
             peer: Peer::Kafka,

@@ -122,16 +122,16 @@ impl Producer {
             }
             self.sent.push_back(now);
             while self.sent.len() >= self.in_flight_max {
-                self.take_answer()?;
+                self.receive_response()?;
             }
         }
         while !self.sent.is_empty() {
-            self.take_answer()?;
+            self.receive_response()?;
         }
         Ok(())
     }
 
-    fn take_answer(&mut self) -> anyhow::Result<()> {
+    fn receive_response(&mut self) -> anyhow::Result<()> {
         let response = self.connection.receive()?;
         let correlation_id = read_i32(response, 0);
         ensure!(
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn partitions_are_shared_out() {
+    fn partitions_are_distributed_over_connections() {
         let load = |connections, partitions| ProduceLoad {
             address: SocketAddr::from(([127, 0, 0, 1], 1)),
             peer: Peer::Kafka,

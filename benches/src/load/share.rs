@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use super::end_to_end::take_answers;
+use super::end_to_end::receive_responses;
 use super::paced::{set_timer_slack, sleep_until};
 use super::{Report, join, latencies, record};
 use crate::batch::BatchShape;
@@ -50,7 +50,7 @@ impl Schedule {
         let error_at = frame::produce_error_at(topic)?;
         let connection = Connection::open(address)?;
         let mut sender = connection.sender()?;
-        let answers = std::thread::spawn(move || take_answers(connection, count, error_at));
+        let answers = std::thread::spawn(move || receive_responses(connection, count, error_at));
         set_timer_slack();
         let mut due = self.first_due;
         for _ in 0..count {

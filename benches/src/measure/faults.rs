@@ -21,7 +21,7 @@ use crate::view::{self, View};
 const LIMIT: Duration = Duration::from_secs(90);
 const RETRY_PAUSE: Duration = Duration::from_millis(2);
 /// How long the load runs before and after the fault.
-const CALM: Duration = Duration::from_secs(1);
+const STEADY_SPAN: Duration = Duration::from_secs(1);
 const PARTITIONS: i32 = 12;
 
 /// How a broker is stopped.
@@ -77,7 +77,7 @@ pub fn time_without_leader(
         result
     })?;
     let gap = prober.longest_gap();
-    bring_back(cluster, node, &[topic.to_owned()])?;
+    restart_and_wait(cluster, node, &[topic.to_owned()])?;
     Ok(gap)
 }
 
@@ -87,7 +87,7 @@ fn end_under_load(
     end: End,
     prober: &Prober,
 ) -> anyhow::Result<()> {
-    std::thread::sleep(CALM);
+    std::thread::sleep(STEADY_SPAN);
     match end {
         End::Killed => cluster.kill(node)?,
         End::Controlled => {
@@ -100,7 +100,7 @@ fn end_under_load(
         ensure!(ended.elapsed() < LIMIT, "no leader after {} s", LIMIT.as_secs());
         std::thread::sleep(RETRY_PAUSE);
     }
-    std::thread::sleep(CALM);
+    std::thread::sleep(STEADY_SPAN);
     Ok(())
 }
 
@@ -178,7 +178,7 @@ pub fn time_to_new_controller(cluster: &mut ClusterServers, prefix: &str) -> any
         std::thread::sleep(RETRY_PAUSE);
     }
     let taken = killed.elapsed();
-    bring_back(cluster, node, &[topic.name])?;
+    restart_and_wait(cluster, node, &[topic.name])?;
     Ok(taken)
 }
 
@@ -187,7 +187,7 @@ pub fn time_to_new_controller(cluster: &mut ClusterServers, prefix: &str) -> any
 ///
 /// # Errors
 /// When that takes longer than 90 s.
-pub(super) fn bring_back(
+pub(super) fn restart_and_wait(
     cluster: &mut ClusterServers,
     node: usize,
     topics: &[String],
@@ -230,6 +230,6 @@ pub fn catch_up(cluster: &mut ClusterServers, topic: &str, bytes: u64) -> anyhow
         requests: bytes / shape.batch_bytes as u64,
     };
     let produced = load.run_on(view.routes(4)?)?.bytes;
-    let taken = bring_back(cluster, node, &topics)?;
+    let taken = restart_and_wait(cluster, node, &topics)?;
     Ok(produced as f64 / f64::from(1 << 20) / taken.as_secs_f64())
 }

@@ -184,7 +184,7 @@ fn fill_with_offsets(address: SocketAddr, groups: usize, partitions: i32) -> any
     Ok(())
 }
 
-fn all_offsets_answer(address: SocketAddr, started: Instant, groups: usize) -> anyhow::Result<Duration> {
+fn fetch_all_offsets(address: SocketAddr, started: Instant, groups: usize) -> anyhow::Result<Duration> {
     let deadline = clock::now() + LIMIT;
     let mut connection = connect_within(address, LIMIT)?;
     for group in 0..groups {
@@ -228,7 +228,7 @@ pub fn restart_with_offsets(system: System, groups: usize, partitions: i32) -> a
     let mut broker = Broker::start(system)?;
     fill_with_offsets(broker.address(), groups, partitions)?;
     broker.kill_and_restart()?;
-    all_offsets_answer(broker.address(), broker.started(), groups)
+    fetch_all_offsets(broker.address(), broker.started(), groups)
 }
 
 fn create_topic(address: SocketAddr, name: &str, partitions: i32) -> anyhow::Result<()> {

@@ -41,7 +41,7 @@ impl TlsServer {
             let server = Broker::start_with(system, &lines)?;
             (server.address(), server.pid(), Peer::Kafka, Running::Broker { _server: server })
         };
-        certificates.speak_with(address)?;
+        certificates.enable_for(address)?;
         let target = Target { address, pid, peer };
         Ok(Self { target, _server: server, _certificates: certificates })
     }

@@ -85,13 +85,13 @@ fn run_one(
                 report.bytes += batch.batch_len() as u64;
                 unanswered += 1;
                 if unanswered == IN_FLIGHT_MAX {
-                    producer.take_answer()?;
+                    producer.receive_response()?;
                     unanswered -= 1;
                 }
             }
         }
         for _ in 0..unanswered {
-            producer.take_answer()?;
+            producer.receive_response()?;
         }
         record(&mut report.latencies, producer.commit()?);
         report.requests += 1;
@@ -151,11 +151,11 @@ fn fill(address: SocketAddr, topic: &str, log_bytes: u64) -> anyhow::Result<i64>
         for sent in 0..BATCHES_A_TRANSACTION {
             producer.send(&mut batch, 0)?;
             if sent >= IN_FLIGHT_MAX as u64 {
-                producer.take_answer()?;
+                producer.receive_response()?;
             }
         }
         for _ in 0..IN_FLIGHT_MAX {
-            producer.take_answer()?;
+            producer.receive_response()?;
         }
         producer.commit()?;
     }
@@ -223,7 +223,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_end_is_that_of_the_last_whole_batch() {
+    fn end_offset_comes_from_the_last_complete_batch() {
         let batch = BatchShape::of_records(3, 10).build(0);
         let mut second = batch.bytes.clone();
         second[..8].copy_from_slice(&3i64.to_be_bytes());

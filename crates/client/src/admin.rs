@@ -6,6 +6,7 @@ pub mod configs;
 pub mod copies;
 pub mod delegation_tokens;
 pub mod deleted_topics;
+mod fan_out;
 pub mod groups;
 pub mod log_dirs;
 pub mod offsets;
@@ -13,13 +14,12 @@ pub mod partitions;
 pub mod quorum;
 pub mod quotas;
 pub mod shares;
-mod spread;
 pub mod streams;
 pub mod topics;
 pub mod transactions;
 pub mod users;
 
-pub use spread::on_all_brokers;
+pub use fan_out::on_all_brokers;
 
 use super::ClientError;
 

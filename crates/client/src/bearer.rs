@@ -116,14 +116,15 @@ impl Provider {
         let answer = self.endpoint.ask(self.tls.as_ref(), &question).await;
         let wrong = |why: String| io::Error::other(format!("{} returned no token: {why}", self.url));
         let answer = answer.map_err(|error| wrong(error.to_string()))?;
-        let said: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
-        let text = |name: &str| said.get(name).and_then(Value::as_str);
+        let response_json: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
+        let text = |name: &str| response_json.get(name).and_then(Value::as_str);
         let Some(token) = text("access_token").filter(|_| answer.is_ok()) else {
             let reasons = [Some(&*answer.status), text("error"), text("error_description")];
             return Err(wrong(reasons.into_iter().flatten().collect::<Vec<_>>().join(": ")));
         };
         let token = Secret(token.to_owned());
-        let lasts = said.get("expires_in").and_then(Value::as_u64).map_or(LIFETIME, Duration::from_secs);
+        let lasts =
+            response_json.get("expires_in").and_then(Value::as_u64).map_or(LIFETIME, Duration::from_secs);
         *self.kept.lock() = Some((token.clone(), Instant::now() + lasts.min(MAX_KEPT) * 4 / 5));
         Ok(token)
     }
@@ -137,7 +138,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_file_has_one_token_and_nothing_else() {
+    async fn token_file_must_contain_exactly_one_token() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("token");
         let source = TokenFile(path.clone());

@@ -10,7 +10,7 @@ use transport::tls::TlsStream;
 
 use super::ClientOptions;
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the broker's certificate, or `None` if TLS is not configured or the handshake does not complete.
 pub async fn certificate(options: &ClientOptions, host: &str, port: u16) -> Option<Certificate> {
@@ -20,6 +20,6 @@ pub async fn certificate(options: &ClientOptions, host: &str, port: u16) -> Opti
         let socket = TcpStream::connect((host, port)).await.ok()?;
         TlsStream::connect(socket, tls.current(), name).await.ok()
     };
-    let stream = timeout(PATIENCE, shaken).await.ok()??;
+    let stream = timeout(TIMEOUT, shaken).await.ok()??;
     Certificate::parse(&stream.peer_certificate()?)
 }

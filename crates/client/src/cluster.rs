@@ -1,8 +1,8 @@
 //! A client's view of a cluster. Routes each request to the right broker.
 
 mod coordinators;
+mod erased_request;
 mod node;
-mod question;
 mod topics;
 
 use std::collections::HashMap;
@@ -19,9 +19,9 @@ use tokio::time::Instant;
 use super::metadata::{Metadata, Topic, Topics};
 use super::{ClientError, ClientOptions};
 
+use erased_request::{ErasedRequest, PendingRequest};
 pub(crate) use node::Lane;
 use node::Node;
-use question::{Asked, Question};
 
 /// Initial backoff between retries after a transient error.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -68,7 +68,7 @@ pub enum Target<'a> {
 
 /// Options for sending one request.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Way {
+pub(crate) struct CallOptions {
     pub(crate) version_max: i16,
     pub(crate) lane: Lane,
     pub(crate) timeout: Duration,
@@ -203,17 +203,17 @@ impl Cluster {
         request: &Q,
     ) -> Result<Q::Response, ClientError> {
         let timeout = self.options.request_timeout;
-        self.call(target, request, Way { version_max, lane: Lane::Quick, timeout }).await
+        self.call(target, request, CallOptions { version_max, lane: Lane::Quick, timeout }).await
     }
 
     pub(crate) async fn call<Q: Request>(
         &self,
         target: Target<'_>,
         request: &Q,
-        way: Way,
+        call_options: CallOptions,
     ) -> Result<Q::Response, ClientError> {
-        let mut asked = Asked::new(request);
-        self.ask(target, way, &mut asked).await?;
+        let mut asked = PendingRequest::new(request);
+        self.ask(target, call_options, &mut asked).await?;
         asked.response.ok_or_else(|| ClientError::Invalid("no response".to_owned()))
     }
 
@@ -221,39 +221,39 @@ impl Cluster {
     fn ask<'a>(
         &'a self,
         target: Target<'a>,
-        way: Way,
-        question: &'a mut dyn Question,
+        call_options: CallOptions,
+        erased_request: &'a mut dyn ErasedRequest,
     ) -> Pin<Box<dyn Future<Output = Result<(), ClientError>> + Send + 'a>> {
-        Box::pin(self.ask_who_is_right(target, way, question))
+        Box::pin(self.ask_who_is_right(target, call_options, erased_request))
     }
 
     async fn ask_who_is_right(
         &self,
         target: Target<'_>,
-        way: Way,
-        question: &mut dyn Question,
+        call_options: CallOptions,
+        erased_request: &mut dyn ErasedRequest,
     ) -> Result<(), ClientError> {
         let deadline = Instant::now() + self.options.request_timeout;
         if self.prefers_forwarding && target == Target::Controller {
-            self.ask_any(way, question).await?;
-            if !question.has_moved() {
+            self.ask_any(call_options, erased_request).await?;
+            if !erased_request.has_moved() {
                 return Ok(());
             }
         }
         let mut pause = PAUSE;
         loop {
             let node = match target {
-                Target::Any => return self.ask_any(way, question).await,
+                Target::Any => return self.ask_any(call_options, erased_request).await,
                 Target::Broker(id) => self.node(id).await?,
                 Target::Controller => match self.controller().await? {
                     Some(id) => self.node(id).await?,
-                    None => return self.ask_any(way, question).await,
+                    None => return self.ask_any(call_options, erased_request).await,
                 },
                 Target::Coordinator(kind, key) => self.node(self.coordinator(kind, key).await?).await?,
             };
-            let answered = node.send(way, question).await;
+            let answered = node.send(call_options, erased_request).await;
             let has_moved = match &answered {
-                Ok(()) => question.has_moved(),
+                Ok(()) => erased_request.has_moved(),
                 Err(ClientError::Unreachable { .. }) => !matches!(target, Target::Broker(_)),
                 Err(_) => false,
             };
@@ -266,7 +266,11 @@ impl Cluster {
         }
     }
 
-    async fn ask_any(&self, way: Way, question: &mut dyn Question) -> Result<(), ClientError> {
+    async fn ask_any(
+        &self,
+        call_options: CallOptions,
+        erased_request: &mut dyn ErasedRequest,
+    ) -> Result<(), ClientError> {
         let candidates: Vec<Arc<Node>> = {
             let state = self.state.lock();
             state.bootstrap.iter().chain(state.brokers.values()).cloned().collect()
@@ -279,7 +283,7 @@ impl Cluster {
                     failed.get_or_insert(error);
                     continue;
                 }
-                _ => node.send(way, question).await,
+                _ => node.send(call_options, erased_request).await,
             };
             match answered {
                 Err(error @ ClientError::Unreachable { .. }) => _ = failed.get_or_insert(error),

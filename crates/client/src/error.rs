@@ -47,7 +47,7 @@ fn versions(theirs: Option<(i16, i16)>) -> String {
 /// Returns whether `code` can result from a leader change, in which case a read can be retried. The old
 /// leader knows that it no longer leads. The new one may not yet know that it leads, that the topic exists,
 /// or the high watermark.
-pub(crate) fn is_between_leaders(code: ErrorCode) -> bool {
+pub(crate) fn is_leader_change(code: ErrorCode) -> bool {
     matches!(
         code,
         ErrorCode::NotLeaderOrFollower
@@ -91,7 +91,7 @@ impl ClientError {
         matches!(self, Self::Unreachable { .. } | Self::Disconnected { .. } | Self::TimedOut { .. })
     }
 
-    pub(crate) fn of_peer(error: PeerError, address: &str) -> Self {
+    pub(crate) fn from_peer_error(error: PeerError, address: &str) -> Self {
         match error {
             PeerError::Unreachable { address, reason } => Self::Unreachable { address, reason },
             PeerError::Disconnected { address, reason } => Self::Disconnected { address, reason },

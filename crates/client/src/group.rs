@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use super::admin::groups;
 use super::admin::offsets::OffsetSpec;
 use super::{ClientError, Cluster, Reader, ReaderOptions, Record};
-use heartbeat::{Heartbeat, Standing};
+use heartbeat::{Heartbeat, MemberStatus};
 pub use member::ConsumerGroupMember;
 use membership::Membership;
 use starts::starts;
@@ -127,15 +127,15 @@ impl GroupConsumer {
         self.mark_done();
         if let Some(joined) = &mut self.joined {
             match joined.heartbeat.standing() {
-                Standing::Stable => {}
-                Standing::Rebalancing => {
+                MemberStatus::Stable => {}
+                MemberStatus::Rebalancing => {
                     if self.options.commit_interval.is_some() {
                         // If this fails, the partition's next owner reads these records again.
                         drop(self.commit_done().await);
                     }
                     self.joined = None;
                 }
-                Standing::Lost => {
+                MemberStatus::Lost => {
                     self.member_id.clear();
                     self.joined = None;
                 }
@@ -157,7 +157,7 @@ impl GroupConsumer {
             self.committed_at = Instant::now();
             match self.commit_done().await {
                 // The next heartbeat determines the member's state.
-                Err(error) if error.is_of_network() || is_of_rebalance(&error) => {}
+                Err(error) if error.is_of_network() || is_rebalance_error(&error) => {}
                 committed => committed?,
             }
         }
@@ -275,7 +275,7 @@ impl GroupConsumer {
     }
 }
 
-fn is_of_rebalance(error: &ClientError) -> bool {
+fn is_rebalance_error(error: &ClientError) -> bool {
     matches!(
         error.code(),
         Some(ErrorCode::RebalanceInProgress | ErrorCode::IllegalGeneration | ErrorCode::UnknownMemberId)

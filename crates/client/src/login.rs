@@ -168,7 +168,7 @@ mod tests {
 
     #[test]
     fn missing_oauth_settings_are_named() {
-        for (text, said) in [
+        for (text, expected_error) in [
             (String::new(), ENDPOINT),
             (format!("{ENDPOINT}=token.txt"), "file:///path"),
             (format!("{ENDPOINT}=http://localhost/token"), CLIENT_ID),
@@ -181,7 +181,7 @@ mod tests {
             (format!("{ENDPOINT}=file:/a\nsasl.oauthbearer.extensions=auth=x"), "\"auth\""),
         ] {
             let error = logs_in(&format!("{BEARER}{text}")).unwrap_err();
-            assert!(error.contains(said) && !error.contains("sesame"), "{text}: {error}");
+            assert!(error.contains(expected_error) && !error.contains("sesame"), "{text}: {error}");
         }
     }
 }

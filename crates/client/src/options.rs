@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn invalid_settings_are_reported_with_a_remedy() {
-        for (text, said) in [
+        for (text, expected_error) in [
             ("bootstrap.servers=", "specify a broker"),
             ("bootstrap.servers=a:x", "expected HOST:PORT"),
             ("security.protocol=TLS", "SASL_SSL"),
@@ -137,7 +137,7 @@ mod tests {
             ("request.timeout.ms=soon", "milliseconds"),
         ] {
             let error = options(text).unwrap_err();
-            assert!(error.contains(said) && !error.contains("secret"), "{text}: {error}");
+            assert!(error.contains(expected_error) && !error.contains("secret"), "{text}: {error}");
         }
     }
 }

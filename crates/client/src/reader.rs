@@ -16,8 +16,8 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::admin::offsets::{self, OffsetSpec, Wanted};
-use super::cluster::{Cluster, Lane, Target, Way};
-use super::error::is_between_leaders;
+use super::cluster::{CallOptions, Cluster, Lane, Target};
+use super::error::is_leader_change;
 use super::{ClientError, Record};
 pub use aborted::AbortedTransactions;
 use batches::Fetched;
@@ -168,7 +168,7 @@ impl Reader {
 
     async fn next_as<T: Readable>(&mut self) -> Result<Vec<T>, ClientError> {
         if let Err(error) = self.ask().await {
-            return self.give_up_later(&HashMap::new(), error).await;
+            return self.tolerate_network_errors(&HashMap::new(), error).await;
         }
         let Some(answer) = self.fetches.join_next().await else { return Ok(Vec::new()) };
         let answer = answer.map_err(|error| ClientError::Invalid(error.to_string()))?;
@@ -197,8 +197,8 @@ impl Reader {
             self.turn = self.turn.wrapping_add(1);
             self.fetches.spawn(async move {
                 let timeout = cluster.options().request_timeout + options.max_wait;
-                let way = Way { version_max: i16::MAX, lane: Lane::Waiting, timeout };
-                let response = cluster.call(Target::Broker(broker), &request, way).await;
+                let call_options = CallOptions { version_max: i16::MAX, lane: Lane::Waiting, timeout };
+                let response = cluster.call(Target::Broker(broker), &request, call_options).await;
                 Answer { broker, asked: wanted.into_iter().collect(), names, response }
             });
         }
@@ -256,7 +256,7 @@ impl Reader {
     async fn take<T: Readable>(&mut self, answer: Answer) -> Result<Vec<T>, ClientError> {
         let response = match answer.response {
             Ok(response) => response,
-            Err(error) => return self.give_up_later(&answer.asked, error).await,
+            Err(error) => return self.tolerate_network_errors(&answer.asked, error).await,
         };
         ClientError::check(response.error_code, None, || "a fetch".to_owned())?;
         let mut records = Vec::new();
@@ -318,7 +318,7 @@ impl Reader {
                     _ => refused(Some("the offset is beyond the end of the log".to_owned())),
                 }
             }
-            code if is_between_leaders(code) => {
+            code if is_leader_change(code) => {
                 if self.is_failing_too_long() {
                     return refused(None);
                 }
@@ -332,7 +332,7 @@ impl Reader {
 
     /// Tolerates network errors for up to the request timeout, in which the broker may return or its
     /// partitions may move.
-    async fn give_up_later<T>(
+    async fn tolerate_network_errors<T>(
         &mut self,
         asked: &HashMap<Key, i64>,
         error: ClientError,

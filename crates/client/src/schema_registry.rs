@@ -68,8 +68,8 @@ impl SchemaRegistry {
             SchemaId::Number(_) => "ids",
             SchemaId::Guid(_) => "guids",
         };
-        let said = self.ask(&format!("/schemas/{kind}/{id}")).await?;
-        self.read(&said, Some(id))
+        let response_json = self.ask(&format!("/schemas/{kind}/{id}")).await?;
+        self.read(&response_json, Some(id))
     }
 
     /// Returns the latest schema of a subject.
@@ -77,8 +77,8 @@ impl SchemaRegistry {
     /// # Errors
     /// The registry does not respond, or has no such subject.
     pub async fn latest(&self, subject: &str) -> Result<RegisteredSchema, ClientError> {
-        let said = self.ask(&format!("/subjects/{}/versions/latest", encoded(subject))).await?;
-        self.read(&said, None)
+        let response_json = self.ask(&format!("/subjects/{}/versions/latest", encoded(subject))).await?;
+        self.read(&response_json, None)
     }
 
     async fn ask(&self, path: &str) -> Result<Value, ClientError> {
@@ -88,22 +88,23 @@ impl SchemaRegistry {
             address: self.url.clone(),
             reason: error.to_string(),
         })?;
-        let said: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
+        let response_json: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
         if answer.is_ok() {
-            return Ok(said);
+            return Ok(response_json);
         }
-        let reason = said.get("message").and_then(Value::as_str).unwrap_or(&answer.status);
+        let reason = response_json.get("message").and_then(Value::as_str).unwrap_or(&answer.status);
         Err(ClientError::Invalid(format!("schema registry {}{path}: {reason}", self.url)))
     }
 
-    fn read(&self, said: &Value, id: Option<SchemaId>) -> Result<RegisteredSchema, ClientError> {
-        let told = said.get("id").and_then(Value::as_i64).and_then(|id| i32::try_from(id).ok());
-        let told = told.map(SchemaId::Number);
-        let text = said.get("schema").and_then(Value::as_str);
-        let (id, text) = id.or(told).zip(text).ok_or_else(|| {
+    fn read(&self, response_json: &Value, id: Option<SchemaId>) -> Result<RegisteredSchema, ClientError> {
+        let returned_id =
+            response_json.get("id").and_then(Value::as_i64).and_then(|id| i32::try_from(id).ok());
+        let returned_id = returned_id.map(SchemaId::Number);
+        let text = response_json.get("schema").and_then(Value::as_str);
+        let (id, text) = id.or(returned_id).zip(text).ok_or_else(|| {
             ClientError::Invalid(format!("{} is not a schema registry: its response has no schema", self.url))
         })?;
-        let kind = said.get("schemaType").and_then(Value::as_str).unwrap_or("AVRO").to_owned();
+        let kind = response_json.get("schemaType").and_then(Value::as_str).unwrap_or("AVRO").to_owned();
         Ok(RegisteredSchema { id, kind, text: text.to_owned() })
     }
 }
@@ -113,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_registry_is_named_by_its_url() {
+    fn registry_is_configured_by_url() {
         let of = |text: &str| SchemaRegistry::from_properties(&Properties::parse(text).unwrap());
         for none in ["", "schema.registry.url=", "schema.registry.url= , "] {
             assert!(of(none).unwrap().is_none(), "{none}");

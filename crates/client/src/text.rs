@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quoted_name_is_one_word_and_runs_nothing() {
+    fn shell_quoting_yields_one_word_without_expansion() {
         for (word, expected) in [
             ("orders", "orders"),
             ("", "''"),

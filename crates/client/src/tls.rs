@@ -19,7 +19,7 @@ pub(super) fn tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyErr
         ));
     }
     let names = properties.get("ssl.endpoint.identification.algorithm").unwrap_or("https");
-    made_tls(TlsConfig {
+    build_tls(TlsConfig {
         keystore: keystore(properties)?,
         key_password: secret(properties, &["ssl.key.password"]),
         revocations: properties.get("ssl.crl.location").map(PathBuf::from),
@@ -30,7 +30,7 @@ pub(super) fn tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyErr
 
 /// Builds TLS settings without a client certificate. Without a truststore, the system's CAs are trusted.
 pub(super) fn client_tls(truststore: Option<Store>) -> Result<Arc<ClientTls>, PropertyError> {
-    made_tls(tls_config(truststore)?)
+    build_tls(tls_config(truststore)?)
 }
 
 fn tls_config(truststore: Option<Store>) -> Result<TlsConfig, PropertyError> {
@@ -50,7 +50,7 @@ fn tls_config(truststore: Option<Store>) -> Result<TlsConfig, PropertyError> {
     })
 }
 
-fn made_tls(settings: TlsConfig) -> Result<Arc<ClientTls>, PropertyError> {
+fn build_tls(settings: TlsConfig) -> Result<Arc<ClientTls>, PropertyError> {
     ClientTls::new(settings).map(Arc::new).map_err(|error| match error {
         TlsError::Settings { reason, .. } => PropertyError(reason),
         other => PropertyError(other.to_string()),

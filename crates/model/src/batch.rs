@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_is_written_as_it_was_read() {
+    fn header_round_trips() {
         let mut bytes: [u8; BATCH_HEADER_LEN] = std::array::from_fn(|at| at as u8 + 1);
         bytes[MAGIC_AT] = 2;
         assert_eq!(BatchHeader::parse(&bytes).unwrap().encode(), bytes);

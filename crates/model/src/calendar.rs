@@ -46,7 +46,7 @@ mod tests {
     }
 
     #[test]
-    fn only_real_dates_have_a_start() {
+    fn invalid_dates_have_no_timestamp() {
         assert_eq!(start_of_day(1970, 1, 1), Some(Millis(0)));
         assert_eq!(start_of_day(2024, 2, 29), Some(Millis(1_709_164_800_000)));
         for (year, month, day) in [(2100, 2, 29), (2026, 4, 31), (2026, 13, 1), (2026, 1, 0), (2026, -1, 1)] {

@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bytes_are_those_of_kafka() {
+    fn marker_encoding_matches_kafka() {
         assert_eq!(ControlRecordType::Commit.key(), [0, 0, 0, 1]);
         let marker = EndTxnMarker { marker: TransactionMarker::Abort, coordinator_epoch: 258 };
         assert_eq!(marker.value(), [0, 0, 0, 0, 1, 2]);

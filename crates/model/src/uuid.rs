@@ -105,14 +105,14 @@ mod tests {
     use super::Uuid;
 
     #[test]
-    fn text_is_what_kafka_prints() {
+    fn text_form_matches_kafka() {
         assert_eq!(Uuid::ZERO.to_string(), "AAAAAAAAAAAAAAAAAAAAAA");
         assert_eq!(Uuid::METADATA_TOPIC_ID.to_string(), "AAAAAAAAAAAAAAAAAAAAAQ");
         assert_eq!(Uuid::from_u128(u128::MAX).to_string(), "_____________________w");
     }
 
     #[test]
-    fn text_is_read_back() {
+    fn text_form_round_trips() {
         for value in [0, 1, 2, u128::MAX, 0x0123_4567_89ab_cdef_0011_2233_4455_6677] {
             let id = Uuid::from_u128(value);
             assert_eq!(id.to_string().parse::<Uuid>(), Ok(id));

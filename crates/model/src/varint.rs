@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bytes_are_those_of_zigzag() {
+    fn varints_use_zigzag_encoding() {
         for (value, bytes) in [
             (0, &[0x00][..]),
             (-1, &[0x01]),

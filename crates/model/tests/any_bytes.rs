@@ -69,7 +69,7 @@ proptest! {
     }
 
     #[test]
-    fn records_of_arbitrary_bytes_end(bytes in vec(any::<u8>(), 0..300), count in any::<i32>()) {
+    fn record_parsing_terminates_on_arbitrary_bytes(bytes in vec(any::<u8>(), 0..300), count in any::<i32>()) {
         let walked = Records::new(&bytes, count).map_while(Result::ok);
         // A record takes at least 7 bytes: length, attributes and five fields.
         let walked = walked.map(|record| record.headers.count()).collect::<Vec<_>>();
@@ -79,7 +79,7 @@ proptest! {
     }
 
     #[test]
-    fn batches_of_arbitrary_bytes_end(mut bytes in vec(any::<u8>(), 61..400), length in 49..120i32) {
+    fn batch_parsing_terminates_on_arbitrary_bytes(mut bytes in vec(any::<u8>(), 61..400), length in 49..120i32) {
         bytes[8..12].copy_from_slice(&length.to_be_bytes());
         bytes[16] = 2;
         for (header, batch) in Batches::new(&bytes).map_while(Result::ok) {
@@ -90,7 +90,7 @@ proptest! {
     }
 
     #[test]
-    fn a_built_batch_gives_back_its_records(
+    fn built_batch_round_trips_its_records(
         codec in codec(),
         base_offset in 0..i64::MAX / 2,
         records in vec(

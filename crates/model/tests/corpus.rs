@@ -46,7 +46,7 @@ fn read(batch: &[u8]) -> Result<(BatchHeader, Vec<u8>), String> {
 }
 
 #[test]
-fn every_broken_batch_is_refused_where_it_is_broken() {
+fn every_corrupt_batch_is_rejected_at_the_expected_stage() {
     let table: String = corpus("broken")
         .iter()
         .map(|(name, batch)| {
@@ -103,7 +103,7 @@ fn every_batch_that_kafka_writes_is_read_and_written_back() {
 }
 
 #[test]
-fn sequences_and_transaction_markers_are_kafkas() {
+fn sequences_and_transaction_markers_match_kafka() {
     let batches = corpus("kafka");
     let header = |name: &str| BatchHeader::parse(&batches[name]).unwrap();
     assert_eq!((header("idempotent").base_sequence, header("idempotent").last_sequence()), (i32::MAX - 1, 0));

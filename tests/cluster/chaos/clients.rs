@@ -11,7 +11,7 @@ use tests::tool::{Tool, end};
 use tests::wait;
 
 use super::RECOVERY_TIMEOUT;
-use crate::coordinators::transactions::history::{Found, History, Topics};
+use crate::coordinators::transactions::history::{Anomalies, History, Topics};
 
 /// A producer and its acknowledged records, as a map from offset to record number.
 pub(super) struct Ledger {
@@ -108,10 +108,10 @@ impl Transactions {
         Self { child, history }
     }
 
-    pub(super) fn close(mut self) -> Found {
+    pub(super) fn close(mut self) -> Anomalies {
         drop(self.child.stdin.take());
         let status = self.child.wait().unwrap();
         assert!(status.success(), "{status}");
-        self.history.join().unwrap().judge()
+        self.history.join().unwrap().verify_history()
     }
 }

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use tests::certificates::Certificates;
-use tests::chance::Chance;
 use tests::cluster::Cluster;
 use tests::disk::{FailingSyncs, SmallDisk};
 use tests::proxy::{Link, UNIDENTIFIED};
+use tests::rng::TestRng;
 use tests::wait;
 
 use super::{RECOVERY_TIMEOUT, SETTINGS};
@@ -76,12 +76,12 @@ impl Victims {
     }
 
     /// Injects one fault and repairs it. Returns `false` if the fault is not available on this machine.
-    pub(super) fn disturb(&mut self, fault: Fault, victim: i32, chance: &mut Chance) -> bool {
+    pub(super) fn inject_fault(&mut self, fault: Fault, victim: i32, rng: &mut TestRng) -> bool {
         let cluster = &mut self.cluster;
         match fault {
             Fault::Kill => {
                 cluster.kill(victim);
-                chance.pause(500, 4_000);
+                rng.pause(500, 4_000);
                 cluster.restart(victim);
             }
             Fault::KillAll => {
@@ -95,29 +95,29 @@ impl Victims {
             }
             Fault::Freeze => {
                 cluster.signal(victim, "STOP");
-                chance.pause(500, 5_000);
+                rng.pause(500, 5_000);
                 cluster.signal(victim, "CONT");
             }
-            Fault::Isolate | Fault::CutIn | Fault::CutOut => cut(cluster, fault, victim, chance),
+            Fault::Isolate | Fault::CutIn | Fault::CutOut => cut(cluster, fault, victim, rng),
             Fault::Slow => {
-                let slow = Link { delay_ms: 5 + chance.below(60), ..Link::default() };
+                let slow = Link { delay_ms: 5 + rng.below(60), ..Link::default() };
                 for from in cluster.ids().chain([UNIDENTIFIED]) {
                     cluster.ids().for_each(|to| cluster.set_link(from, to, slow));
                 }
-                chance.pause(500, 4_000);
+                rng.pause(500, 4_000);
                 cluster.restore_links();
             }
-            Fault::FullDisk => return self.fill_disk(chance),
+            Fault::FullDisk => return self.fill_disk(rng),
             Fault::FailSyncs => return self.fail_syncs(victim),
         }
         true
     }
 
     /// The node must reject records while its disk is full and resume once there is space.
-    fn fill_disk(&mut self, chance: &mut Chance) -> bool {
+    fn fill_disk(&mut self, rng: &mut TestRng) -> bool {
         let Some(disk) = &self.disk else { return false };
         disk.fill();
-        chance.pause(1_000, 4_000);
+        rng.pause(1_000, 4_000);
         disk.free();
         assert!(!self.cluster.has_exited(ON_SMALL_DISK), "a full disk has ended a node");
         true
@@ -135,7 +135,7 @@ impl Victims {
     }
 }
 
-fn cut(cluster: &Cluster, fault: Fault, victim: i32, chance: &mut Chance) {
+fn cut(cluster: &Cluster, fault: Fault, victim: i32, rng: &mut TestRng) {
     let cut = Link { is_cut: true, ..Link::default() };
     for other in cluster.ids().filter(|id| *id != victim) {
         if fault != Fault::CutIn {
@@ -147,6 +147,6 @@ fn cut(cluster: &Cluster, fault: Fault, victim: i32, chance: &mut Chance) {
     }
     // With TLS, the source of a connection cannot be identified.
     cluster.set_link(UNIDENTIFIED, victim, cut);
-    chance.pause(500, 5_000);
+    rng.pause(500, 5_000);
     cluster.restore_links();
 }

@@ -15,7 +15,7 @@ const YEAR_S: i64 = 365 * 24 * 3600;
 
 #[test]
 #[ignore = "tier 2: needs faketime"]
-fn a_step_back_does_not_keep_dead_members() {
+fn backward_clock_step_does_not_keep_dead_members() {
     let clocks = FakeClocks::new(1);
     let cluster = start(2_000, &[], clocks.environment());
     join_classic(cluster.address(1), "classic", 2_000);
@@ -29,7 +29,7 @@ fn a_step_back_does_not_keep_dead_members() {
 
 #[test]
 #[ignore = "tier 2: needs faketime"]
-fn a_step_forward_evicts_nobody_and_expires_nothing() {
+fn forward_clock_step_evicts_no_members_and_expires_nothing() {
     let clocks = FakeClocks::new(1);
     let frequent_checks = [
         "offsets.retention.check.interval.ms=100",
@@ -42,14 +42,14 @@ fn a_step_forward_evicts_nobody_and_expires_nothing() {
     let (address, mut client) = (cluster.address(1), cluster.connect(1));
     let heartbeat = join_classic(address, "classic", 600_000);
     join_modern(address, "lives");
-    let mut committer = Member::stranger(address, "offsets-only");
+    let mut committer = Member::non_member(address, "offsets-only");
     assert_eq!(committer.commit(TOPIC, 42), ErrorCode::None);
     let mut open = Producer::start(&cluster.bootstrap(), "open", ClientKind::New);
     open.add(TOPIC, 1);
     let mut idle = Producer::start(&cluster.bootstrap(), "idle", ClientKind::New);
     idle.write(TOPIC, 0, &["committed"]).unwrap();
     assert_eq!(idle.end(true), 0);
-    until("the transaction is complete", || idle.is_over());
+    until("the transaction is complete", || idle.is_complete());
 
     clocks.set_offset(1, YEAR_S);
     wait_for_line(&cluster, &["WARN", "system clock stepped"]);

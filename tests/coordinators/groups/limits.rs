@@ -28,7 +28,7 @@ const CONFIG: [&str; 6] = [
 #[test]
 fn groups_are_bounded_and_offsets_expire_as_with_apache_kafka() {
     let recording = Recording { path: "coordinators/groups/limits.txt", test: "groups_are_bounded" };
-    let transcript = |address| format!("# {}\n{}\n", CONFIG.join(" "), story(address).join("\n"));
+    let transcript = |address| format!("# {}\n{}\n", CONFIG.join(" "), run_scenario(address).join("\n"));
     let kafka = recording.load_or_record(|| {
         let kafka = Oracle::start(&CONFIG);
         transcript(kafka.address())
@@ -39,17 +39,17 @@ fn groups_are_bounded_and_offsets_expire_as_with_apache_kafka() {
 }
 
 /// Runs the scenario and returns one line per observation.
-fn story(address: SocketAddr) -> Vec<String> {
+fn run_scenario(address: SocketAddr) -> Vec<String> {
     for topic in ["kept", "gone"] {
         RawClient::open(address).create_topic(topic, 1);
     }
     // All groups share the one partition of the offsets topic.
     Client::new(&address.to_string()).await_group_coordinator("any");
-    let mut told = session_bounds(address);
-    told.extend(first_members_wait_for_others_up_to_the_maximum(address));
-    told.extend(offsets_of_simple_groups_expire(address));
-    told.extend(offsets_of_members_expire_where_nobody_subscribes(address));
-    told
+    let mut observations = session_bounds(address);
+    observations.extend(first_members_wait_for_others_up_to_the_maximum(address));
+    observations.extend(offsets_of_simple_groups_expire(address));
+    observations.extend(offsets_of_members_expire_where_nobody_subscribes(address));
+    observations
 }
 
 fn session_bounds(address: SocketAddr) -> Vec<String> {
@@ -61,44 +61,53 @@ fn session_bounds(address: SocketAddr) -> Vec<String> {
 fn first_members_wait_for_others_up_to_the_maximum(address: SocketAddr) -> Vec<String> {
     let joining = || std::thread::spawn(move || join(&mut RawClient::open(address), 3, "delayed", 30_000));
     let joined = [joining(), joining()].map(|joining| joining.join().expect("joined"));
-    let mut told: Vec<String> = joined
+    let mut observations: Vec<String> = joined
         .iter()
         .map(|(error, generation, members)| {
             format!("{error:?}, generation {generation}, told of {members} members")
         })
         .collect();
-    told.sort();
+    observations.sort();
     for version in [3, 9] {
         let (error, ..) = join(&mut RawClient::open(address), version, "delayed", 30_000);
-        told.push(format!("one too many, version {version}: {error:?}"));
+        observations.push(format!("one too many, version {version}: {error:?}"));
     }
-    told
+    observations
 }
 
 fn offsets_of_simple_groups_expire(address: SocketAddr) -> Vec<String> {
-    let mut told = Vec::new();
-    let mut simple = Member::stranger(address, "simple");
-    told.push(format!("{:?} {:?}", simple.commit_for("gone", 4, 1), simple.commit_for("kept", 5, -1)));
+    let mut observations = Vec::new();
+    let mut simple = Member::non_member(address, "simple");
+    observations.push(format!(
+        "{:?} {:?}",
+        simple.commit_for("gone", 4, 1),
+        simple.commit_for("kept", 5, -1)
+    ));
     until("an offset expires", || simple.committed("gone") == -1);
-    told.push(format!("kept: {}, {}", simple.committed("kept"), simple.state()));
-    let mut fleeting = Member::stranger(address, "fleeting");
-    told.push(format!("{:?}", fleeting.commit_for("gone", 4, 1)));
+    observations.push(format!("kept: {}, {}", simple.committed("kept"), simple.state()));
+    let mut fleeting = Member::non_member(address, "fleeting");
+    observations.push(format!("{:?}", fleeting.commit_for("gone", 4, 1)));
     until("the group goes with its last offset", || fleeting.state() == "Dead");
-    told.push(format!("committed: {}", fleeting.committed("gone")));
-    told
+    observations.push(format!("committed: {}", fleeting.committed("gone")));
+    observations
 }
 
 fn offsets_of_members_expire_where_nobody_subscribes(address: SocketAddr) -> Vec<String> {
-    let mut told = Vec::new();
+    let mut observations = Vec::new();
     let mut member = Member::join_subscribed(address, "active", "kept").expect("joined");
-    told.push(format!("{:?}", member.sync(b"assigned")));
-    told.push(format!("{:?} {:?}", member.commit_for("kept", 5, 1), member.commit_for("gone", 4, 1)));
+    observations.push(format!("{:?}", member.sync(b"assigned")));
+    observations.push(format!("{:?} {:?}", member.commit_for("kept", 5, 1), member.commit_for("gone", 4, 1)));
     until("the topic that nobody subscribes to expires", || member.committed("gone") == -1);
-    told.push(format!("{:?}, kept: {}, {}", member.heartbeat(), member.committed("kept"), member.state()));
-    told.push(format!("leaves: {:?}", member.leave()));
+    observations.push(format!(
+        "{:?}, kept: {}, {}",
+        member.heartbeat(),
+        member.committed("kept"),
+        member.state()
+    ));
+    observations.push(format!("leaves: {:?}", member.leave()));
     until("the group goes with what is left", || member.state() == "Dead");
-    told.push(format!("committed: {}", member.committed("kept")));
-    told
+    observations.push(format!("committed: {}", member.committed("kept")));
+    observations
 }
 
 /// Joins a group. Returns the error code, the generation and the number of members in the response.

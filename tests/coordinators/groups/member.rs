@@ -32,7 +32,7 @@ impl Member {
     }
 
     pub(super) fn join_at(address: SocketAddr, group: &str) -> Result<Self, ErrorCode> {
-        let mut member = Self::stranger(address, group);
+        let mut member = Self::non_member(address, group);
         let find = FindCoordinatorRequest { key: group.into(), ..FindCoordinatorRequest::default() };
         let found = member.client.answer(&find, 3);
         assert_eq!(found.error_code, 0, "the first answer is the right one");
@@ -45,7 +45,7 @@ impl Member {
         subscription.extend(u16::try_from(topic.len()).expect("a short name").to_be_bytes());
         subscription.extend(topic.as_bytes());
         subscription.extend((-1i32).to_be_bytes());
-        Self::stranger(address, group).joined(&subscription.into())
+        Self::non_member(address, group).joined(&subscription.into())
     }
 
     fn joined(self, metadata: &Bytes) -> Result<Self, ErrorCode> {
@@ -73,7 +73,7 @@ impl Member {
     }
 
     /// Returns a client that inspects the group without joining.
-    pub(super) fn stranger(address: SocketAddr, group: &str) -> Self {
+    pub(super) fn non_member(address: SocketAddr, group: &str) -> Self {
         Self { client: RawClient::open(address), group: group.into(), id: Str::default(), generation: -1 }
     }
 

@@ -20,7 +20,7 @@ const REJECT: i8 = 3;
 pub(super) const SOURCE: &str = "orders";
 
 #[test]
-fn what_a_share_group_rejects_goes_to_its_dead_letter_topic() {
+fn rejected_records_go_to_the_dead_letter_topic() {
     let overrides = [
         KEEPS_OLD_RECORDS,
         "errors.deadletterqueue.auto.create.topics.enable=true",
@@ -118,14 +118,14 @@ impl Member {
             acknowledge_types: vec![REJECT],
             ..AcknowledgementBatch::default()
         };
-        let said = AcknowledgePartition {
+        let acknowledgement = AcknowledgePartition {
             partition_index: self.partition,
             acknowledgement_batches: vec![batch],
             ..AcknowledgePartition::default()
         };
         let topic = AcknowledgeTopic {
             topic_id: self.topic_id,
-            partitions: vec![said],
+            partitions: vec![acknowledgement],
             ..AcknowledgeTopic::default()
         };
         let request = ShareAcknowledgeRequest {

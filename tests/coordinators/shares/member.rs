@@ -57,7 +57,7 @@ pub(super) struct Member {
 impl Member {
     /// Joins the group and waits until the topic is assigned.
     pub(super) fn join(broker: &BrokerProcess, group: &str, id: &str, topic: (&str, Uuid)) -> Self {
-        let mut member = Self::stranger(broker, group, id, topic.1);
+        let mut member = Self::non_member(broker, group, id, topic.1);
         let mut heartbeat = ShareGroupHeartbeatRequest {
             group_id: group.into(),
             member_id: id.into(),
@@ -77,7 +77,7 @@ impl Member {
     }
 
     /// Returns a client that fetches without joining the group.
-    pub(super) fn stranger(broker: &BrokerProcess, group: &str, id: &str, topic_id: Uuid) -> Self {
+    pub(super) fn non_member(broker: &BrokerProcess, group: &str, id: &str, topic_id: Uuid) -> Self {
         let request = ShareFetchRequest {
             max_wait_ms: 20_000,
             min_bytes: 1,

@@ -15,7 +15,7 @@ const ONE_HOUR: (&str, &str) = (RETRY_DELAY_MS, "3600000");
 fn replace(broker: &BrokerProcess, member: Member, topic_id: Uuid) -> Member {
     drop(member);
     until("the group is closed", || group_metric(broker, "ottla_share_group_acquired_records").is_none());
-    Member::stranger(broker, GROUP, "next", topic_id)
+    Member::non_member(broker, GROUP, "next", topic_id)
 }
 
 #[test]
@@ -29,7 +29,7 @@ fn a_released_record_is_finished_before_the_next_record_of_its_key_is_delivered(
 }
 
 #[test]
-fn a_retry_delay_outlasts_the_last_member_and_the_broker() {
+fn retry_delay_survives_an_empty_group_and_a_broker_restart() {
     let (broker, id) = broker(&[], &[ONE_HOUR, ("ottla.share.order", "key")], "xyx");
     let mut member = Member::join(&broker, GROUP, "a", (TOPIC, id));
     assert_eq!(member.fetch(&[]), [(0, 1, 1)]);
@@ -41,7 +41,7 @@ fn a_retry_delay_outlasts_the_last_member_and_the_broker() {
     assert_eq!(member.acknowledge(&[(3, 3, ACCEPT)]), Ok(()));
 
     let broker = broker.kill_and_restart();
-    let mut member = Member::stranger(&broker, GROUP, "a", id);
+    let mut member = Member::non_member(&broker, GROUP, "a", id);
     produce(&broker, TOPIC, "z");
     assert_eq!(member.fetch(&[]), [(4, 4, 1)]);
 

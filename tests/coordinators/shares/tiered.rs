@@ -10,7 +10,7 @@ use super::member::{ACCEPT, Member, REJECT, produce, topic};
 use super::{GROUP, TOPIC};
 
 #[test]
-fn records_in_remote_storage_alone_are_shared_and_go_to_the_dead_letter_topic_whole() {
+fn remote_only_records_are_delivered_and_dead_lettered_intact() {
     let store = RemoteStore::new();
     let broker =
         BrokerProcess::start(&store.settings(&["errors.deadletterqueue.auto.create.topics.enable=true"]));

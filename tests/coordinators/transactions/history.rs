@@ -17,7 +17,7 @@ pub(crate) struct Topics {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum TransactionOutcome {
     Open,
     Committed,
     Aborted,
@@ -25,15 +25,15 @@ enum Fate {
 }
 
 /// Where a record was read: topic, partition and offset.
-type Place = (String, i32, i64);
+type RecordLocation = (String, i32, i64);
 
 #[derive(Debug)]
 pub(crate) struct History {
     topics: Topics,
     /// The record count and outcome of each transaction, by name.
-    transactions: BTreeMap<String, (usize, Fate)>,
-    seen: BTreeMap<Place, String>,
-    last: BTreeMap<Place, String>,
+    transactions: BTreeMap<String, (usize, TransactionOutcome)>,
+    seen: BTreeMap<RecordLocation, String>,
+    last: BTreeMap<RecordLocation, String>,
     /// Offsets at which two different records were read.
     changed: Vec<String>,
     is_done: bool,
@@ -41,7 +41,7 @@ pub(crate) struct History {
 
 /// The result of the check. The lists hold anomalies and must be empty.
 #[derive(Debug, Default)]
-pub(crate) struct Found {
+pub(crate) struct Anomalies {
     pub(crate) committed: usize,
     pub(crate) aborted: usize,
     pub(crate) unknown: usize,
@@ -56,8 +56,8 @@ pub(crate) struct Found {
     broken: Vec<String>,
 }
 
-impl Found {
-    pub(crate) fn is_flawless(&self) -> bool {
+impl Anomalies {
+    pub(crate) fn is_clean(&self) -> bool {
         let flaws = [
             &self.lost,
             &self.aborted_read,
@@ -83,12 +83,13 @@ impl History {
         let fate = match event {
             "begin" => {
                 let (name, records) = rest.split_once(' ').unwrap();
-                self.transactions.insert(name.to_owned(), (records.parse().unwrap(), Fate::Open));
+                self.transactions
+                    .insert(name.to_owned(), (records.parse().unwrap(), TransactionOutcome::Open));
                 return false;
             }
-            "committed" => Fate::Committed,
-            "aborted" => Fate::Aborted,
-            "unknown" => Fate::Unknown,
+            "committed" => TransactionOutcome::Committed,
+            "aborted" => TransactionOutcome::Aborted,
+            "unknown" => TransactionOutcome::Unknown,
             "seen" | "last" => {
                 self.read(event == "last", rest);
                 return false;
@@ -106,17 +107,17 @@ impl History {
 
     fn read(&mut self, is_last: bool, text: &str) {
         let parts: Vec<&str> = text.splitn(4, ' ').collect();
-        let place = (parts[0].to_owned(), parts[1].parse().unwrap(), parts[2].parse().unwrap());
+        let location = (parts[0].to_owned(), parts[1].parse().unwrap(), parts[2].parse().unwrap());
         let reads = if is_last { &mut self.last } else { &mut self.seen };
-        if let Some(earlier) = reads.insert(place, parts[3].to_owned())
+        if let Some(earlier) = reads.insert(location, parts[3].to_owned())
             && earlier != parts[3]
         {
             self.changed.push(format!("{text} was {earlier}"));
         }
     }
 
-    pub(crate) fn judge(&self) -> Found {
-        let mut found = Found { records: self.last.len(), ..Found::default() };
+    pub(crate) fn verify_history(&self) -> Anomalies {
+        let mut found = Anomalies { records: self.last.len(), ..Anomalies::default() };
         if !self.is_done {
             found.broken.push("it did not come to its end".to_owned());
         }
@@ -128,21 +129,21 @@ impl History {
             let there = |topic: &String| values.iter().filter(|value| places[topic].contains(*value)).count();
             let there = there(input) + there(side);
             match fate {
-                Fate::Committed => {
+                TransactionOutcome::Committed => {
                     found.committed += 1;
                     if there == 0 {
                         found.lost.push(name.clone());
                     }
                 }
-                Fate::Aborted => {
+                TransactionOutcome::Aborted => {
                     found.aborted += 1;
                     let was_read = |value: &&String| {
                         self.seen.values().chain(self.last.values()).any(|read| read == *value)
                     };
                     found.aborted_read.extend(values.iter().filter(was_read).cloned());
                 }
-                Fate::Unknown => found.unknown += 1,
-                Fate::Open => found.broken.push(format!("{name} has not ended")),
+                TransactionOutcome::Unknown => found.unknown += 1,
+                TransactionOutcome::Open => found.broken.push(format!("{name} has not ended")),
             }
             if there != 0 && there != 2 * records {
                 found.torn.push(format!("{name}: {there} of {}", 2 * records));
@@ -156,7 +157,7 @@ impl History {
     }
 
     /// The values of each topic at the end.
-    fn values_of_last<'a>(&'a self, found: &mut Found) -> BTreeMap<String, BTreeSet<&'a String>> {
+    fn values_of_last<'a>(&'a self, found: &mut Anomalies) -> BTreeMap<String, BTreeSet<&'a String>> {
         let Topics { input, side, output } = &self.topics;
         let names = [input, side, output];
         let mut places: BTreeMap<String, BTreeSet<&String>> =
@@ -170,13 +171,17 @@ impl History {
     }
 }
 
-fn difference(a: &BTreeMap<Place, String>, b: &BTreeMap<Place, String>, what: &str) -> Vec<String> {
-    let only = a.iter().filter(|(place, value)| b.get(*place) != Some(*value));
-    only.map(|(place, value)| format!("{place:?} {value}: {what}")).collect()
+fn difference(
+    a: &BTreeMap<RecordLocation, String>,
+    b: &BTreeMap<RecordLocation, String>,
+    what: &str,
+) -> Vec<String> {
+    let only = a.iter().filter(|(location, value)| b.get(*location) != Some(*value));
+    only.map(|(location, value)| format!("{location:?} {value}: {what}")).collect()
 }
 
 /// Checks a history of one committed and one aborted transaction, after `change` has introduced an anomaly.
-fn found_in(change: impl Fn(&mut Vec<String>)) -> Found {
+fn found_in(change: impl Fn(&mut Vec<String>)) -> Anomalies {
     let topics = Topics { input: "in".into(), side: "side".into(), output: "out".into() };
     let mut lines: Vec<String> =
         ["begin 0.0 2", "committed 0.0", "begin 0.1 1", "aborted 0.1"].map(str::to_owned).into();
@@ -191,21 +196,21 @@ fn found_in(change: impl Fn(&mut Vec<String>)) -> Found {
     for line in &lines {
         history.add(line);
     }
-    history.judge()
+    history.verify_history()
 }
 
-fn without(parts: &[&str]) -> Found {
+fn without(parts: &[&str]) -> Anomalies {
     found_in(|lines| lines.retain(|line| !parts.iter().any(|part| line.contains(part))))
 }
 
 #[test]
-fn the_judge_finds_every_flaw() {
-    assert!(found_in(|_| {}).is_flawless());
+fn history_checker_detects_every_anomaly() {
+    assert!(found_in(|_| {}).is_clean());
     assert_eq!(without(&[" in 0", "side 0", "out 0"]).lost, ["0.0"]);
     assert_eq!(without(&["side 0 1"]).torn, ["0.0: 3 of 4"]);
     assert_eq!(without(&["seen in 0 1"]).unseen.len(), 1);
     assert_eq!(without(&["last out 0 1"]).carried, ["0.0 1"]);
-    assert!(!without(&["done"]).is_flawless());
+    assert!(!without(&["done"]).is_clean());
     let doubled =
         found_in(|lines| lines.extend(["seen out 0 2 0.0 1", "last out 0 2 0.0 1"].map(str::to_owned)));
     assert_eq!(doubled.doubled, ["out 0.0 1"]);

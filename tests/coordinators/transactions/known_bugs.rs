@@ -79,7 +79,7 @@ fn kip_890_a_late_end_does_not_end_the_next_transaction() {
 /// Epochs run out after 32,766 transactions. The producer continues with a new ID, and nothing is lost or
 /// duplicated.
 #[test]
-fn kafka_18660_a_producer_whose_epochs_run_out_goes_on() {
+fn kafka_18660_producer_continues_after_epoch_overflow() {
     let mut subject = Subject::start_with(&[KEEPS_OLD_RECORDS, "transaction.state.log.num.partitions=1"]);
     let (ids, topic) = ([unique("old"), unique("new")], subject.create_topic("epochs", 1, &[]));
     let bootstrap = subject.bootstrap();
@@ -150,7 +150,7 @@ fn set_epoch(bootstrap: &str, producer: &Producer, epoch: i16) {
 /// In Kafka, another request reused the buffer of a compressed batch that was awaiting the coordinator's
 /// verification.
 #[test]
-fn kafka_15653_compressed_batches_come_through_the_verification_whole() {
+fn kafka_15653_compressed_batches_pass_verification_intact() {
     const PARTITIONS: i32 = 4;
     const ROUNDS: usize = 15;
     let subject = Subject::start_with(&[KEEPS_OLD_RECORDS]);

@@ -19,7 +19,7 @@ use wire::{Marker, Wire};
 const UNVERIFIED: &str = "transaction.partition.verification.enable=false";
 
 #[test]
-fn a_reader_of_committed_records_is_woken_by_the_marker_and_leaves_out_what_was_aborted() {
+fn read_committed_fetch_wakes_on_the_marker_and_skips_aborted_records() {
     let subject = Subject::start_with(&[UNVERIFIED]);
     // The markers are much newer than the records and would otherwise roll a new segment.
     let topic = subject.create_topic("marked", 1, &["segment.ms=9223372036854775807"]);
@@ -115,7 +115,7 @@ fn offsets_of_a_transaction_wait_for_its_marker_across_kills() {
 
 #[test]
 #[ignore = "tier 2: needs java, python"]
-fn ottla_goes_on_with_transactions_that_apache_kafka_has_begun() {
+fn ottla_continues_transactions_begun_on_apache_kafka() {
     let kafka = Oracle::start(&[UNVERIFIED]);
     let written = begin(&kafka.address().to_string());
     kafka.stop();
@@ -124,12 +124,12 @@ fn ottla_goes_on_with_transactions_that_apache_kafka_has_begun() {
     ottla.stop();
     adopt(&kafka.log_dir(), &ottla.log_dir().unwrap());
     let ottla = ottla.restart();
-    go_on(&ottla.bootstrap(), &written);
+    resume_on(&ottla.bootstrap(), &written);
 }
 
 #[test]
 #[ignore = "tier 2: needs java, python"]
-fn apache_kafka_goes_on_with_transactions_that_ottla_has_begun() {
+fn apache_kafka_continues_transactions_begun_on_ottla() {
     let mut ottla = Subject::start_with(&[UNVERIFIED]);
     let written = begin(&ottla.bootstrap());
     ottla.stop();
@@ -139,7 +139,7 @@ fn apache_kafka_goes_on_with_transactions_that_ottla_has_begun() {
     kafka.stop();
     adopt(&ottla.log_dir().unwrap(), &kafka.log_dir());
     kafka.restart();
-    go_on(&kafka.address().to_string(), &written);
+    resume_on(&kafka.address().to_string(), &written);
 }
 
 const TOPIC: &str = "exchanged";
@@ -155,16 +155,16 @@ fn create(bootstrap: &str) {
 
 /// A partition's transaction state as a broker reports it.
 #[derive(Debug, PartialEq)]
-struct Known {
+struct TransactionSnapshot {
     aborted: Vec<(i64, i64)>,
     producers: Vec<(i64, i32, i32, i32, i64)>,
     last_stable_offset: i64,
     high_watermark: i64,
 }
 
-fn known(wire: &mut Wire) -> Known {
+fn known(wire: &mut Wire) -> TransactionSnapshot {
     let read = wire.fetch(1, 0, 0);
-    Known {
+    TransactionSnapshot {
         aborted: wire.all_aborted(read.last_stable_offset),
         producers: wire.describe(),
         last_stable_offset: read.last_stable_offset,
@@ -173,7 +173,7 @@ fn known(wire: &mut Wire) -> Known {
 }
 
 /// Writes interleaved transactions of three producers, leaving the third producer's last one open.
-fn begin(bootstrap: &str) -> Known {
+fn begin(bootstrap: &str) -> TransactionSnapshot {
     create_topic(bootstrap, TOPIC, 1, &CONFIGS);
     let mut wire = Wire::connect(bootstrap, TOPIC);
     let long = "x".repeat(60_000);
@@ -197,7 +197,7 @@ fn begin(bootstrap: &str) -> Known {
 }
 
 /// Checks that another broker has the same state, and ends the open transaction there.
-fn go_on(bootstrap: &str, written: &Known) {
+fn resume_on(bootstrap: &str, written: &TransactionSnapshot) {
     let mut wire = Wire::connect(bootstrap, TOPIC);
     // Waits until the partition is served.
     Client::new(bootstrap).fetch(&requests::fetch(TOPIC, 0, 0, 1));

@@ -61,7 +61,7 @@ impl Producer {
     }
 
     /// Returns whether the last transaction is complete.
-    pub(crate) fn is_over(&mut self) -> bool {
+    pub(crate) fn is_complete(&mut self) -> bool {
         let request = DescribeTransactionsRequest {
             transactional_ids: vec![(&*self.transactional_id).into()],
             ..DescribeTransactionsRequest::default()

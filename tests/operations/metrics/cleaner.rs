@@ -26,7 +26,7 @@ fn batch(numbers: Range<i64>) -> RawBatch {
 }
 
 #[test]
-fn a_damaged_segment_is_reported_and_the_rest_goes_on() {
+fn damaged_segment_is_reported_and_compaction_continues() {
     const RECORDS: i64 = 40_000;
     let mut broker = BrokerProcess::start(&["log.cleaner.backoff.ms=100"]);
     let mut client = broker.client();

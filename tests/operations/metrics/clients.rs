@@ -32,7 +32,7 @@ fn subscribe(broker: &BrokerProcess, metrics: &str) {
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn javas_clients_push_what_they_are_asked_for() {
+fn java_clients_push_the_subscribed_metrics() {
     let broker = BrokerProcess::start(&[]);
     subscribe(&broker, "org.apache.kafka.producer.");
     let bootstrap = broker.address().to_string();
@@ -88,7 +88,7 @@ fn clients_of_librdkafka_push_too() {
 }
 
 #[test]
-fn a_client_that_pushes_too_much_too_often_or_what_nobody_wants_is_told() {
+fn oversized_frequent_or_unsubscribed_pushes_are_rejected() {
     let broker = BrokerProcess::start(&["telemetry.max.bytes=1000"]);
     let configure =
         |configs: &[_]| broker.client().set_configs(ConfigResource::ClientMetrics, "all", configs);

@@ -61,7 +61,7 @@ fn has(samples: &Samples, series: &str) -> bool {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn every_series_that_a_dashboard_reads_is_there_or_explained() {
+fn every_dashboard_series_is_exported_or_explained() {
     let broker = busy_broker();
     let http = broker.metrics_address().unwrap();
     // Rates appear from the second scrape on.

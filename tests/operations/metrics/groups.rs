@@ -22,7 +22,7 @@ fn scrape(broker: &BrokerProcess) -> Samples {
 }
 
 #[test]
-fn a_group_that_lags_is_told_in_records_and_in_seconds() {
+fn group_lag_is_reported_in_records_and_seconds() {
     let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS]);
     let mut client = broker.client();
     client.create_topic(topic("orders", 1, 1));
@@ -56,7 +56,7 @@ fn a_group_that_lags_is_told_in_records_and_in_seconds() {
 }
 
 #[test]
-fn members_of_a_group_are_counted_while_they_are_there() {
+fn member_count_follows_group_membership() {
     let broker = BrokerProcess::start(&["group.initial.rebalance.delay.ms=0"]);
     broker.client().create_topic(topic("t", 1, 1));
     let member = broker.ottla(&["consume", "t", "--group", "readers", "--follow"]).spawn();
@@ -69,7 +69,7 @@ fn members_of_a_group_are_counted_while_they_are_there() {
 
 /// Member count and lag are reported as for a classic group.
 #[test]
-fn a_group_of_the_newer_protocol_is_told_by_type_and_state() {
+fn consumer_protocol_group_is_reported_by_type_and_state() {
     let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS]);
     let mut client = broker.client();
     client.create_topic(topic("orders", 1, 1));
@@ -104,7 +104,7 @@ fn a_group_of_the_newer_protocol_is_told_by_type_and_state() {
 }
 
 #[test]
-fn a_trailing_transaction_marker_is_no_lag_in_time() {
+fn trailing_transaction_marker_adds_no_time_lag() {
     let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS]);
     let mut client = broker.client();
     client.create_topic(topic("orders", 1, 1));

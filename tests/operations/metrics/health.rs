@@ -10,7 +10,7 @@ use tests::tool::Tool;
 use super::http::get;
 
 #[test]
-fn a_broker_that_serves_is_alive_and_ready_and_lists_its_endpoints() {
+fn running_broker_is_live_and_ready_and_lists_its_endpoints() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
     let live = get(http, "/livez");
@@ -24,7 +24,7 @@ fn a_broker_that_serves_is_alive_and_ready_and_lists_its_endpoints() {
 }
 
 #[test]
-fn ottla_health_ends_with_0_for_a_broker_that_is_well_and_with_1_where_there_is_none() {
+fn ottla_health_exits_0_when_healthy_and_1_without_a_broker() {
     let mut broker = BrokerProcess::start(&[]);
     let kafka = broker.address().to_string();
     let http = broker.metrics_address().unwrap().to_string();
@@ -50,7 +50,7 @@ fn ottla_health_ends_with_0_for_a_broker_that_is_well_and_with_1_where_there_is_
 }
 
 #[test]
-fn without_the_listener_there_is_none_and_health_asks_kafka() {
+fn health_uses_the_kafka_protocol_when_the_metrics_listener_is_off() {
     let broker = BrokerProcess::start(&["ottla.metrics.listener="]);
     assert_eq!(broker.metrics_address(), None);
     let listener = format!("listeners=PLAINTEXT://{}", broker.address());
@@ -59,7 +59,7 @@ fn without_the_listener_there_is_none_and_health_asks_kafka() {
 }
 
 #[test]
-fn a_taken_port_stops_the_start_only_where_it_was_asked_for() {
+fn metrics_port_in_use_fails_startup_only_if_configured_explicitly() {
     let holder = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = holder.local_addr().unwrap().to_string();
     let dir = tempfile::tempdir().unwrap();

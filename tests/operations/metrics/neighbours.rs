@@ -22,7 +22,7 @@ fn broker_with_a_group_that_lags() -> BrokerProcess {
 /// `/metrics` has the same series as `kafka_exporter`, so its dashboards work without the exporter.
 #[test]
 #[ignore = "tier 2: needs go, java, kcat"]
-fn what_kafka_exporter_finds_out_is_what_metrics_tell() {
+fn metrics_match_kafka_exporter() {
     let broker = broker_with_a_group_that_lags();
     let found = Tool::go_member("sarama_exporter").arg(broker.address().to_string()).stdout();
     let lines: BTreeSet<&str> = found.lines().collect();
@@ -30,15 +30,15 @@ fn what_kafka_exporter_finds_out_is_what_metrics_tell() {
         lines.contains("kafka_consumergroup_lag{consumergroup=\"g\",topic=\"t\",partition=\"0\"} 1"),
         "{found}"
     );
-    let told = get(broker.metrics_address().unwrap(), "/metrics").body;
-    let told: BTreeSet<&str> = told.lines().collect();
-    let other: Vec<_> = lines.difference(&told).collect();
+    let reported = get(broker.metrics_address().unwrap(), "/metrics").body;
+    let reported: BTreeSet<&str> = reported.lines().collect();
+    let other: Vec<_> = lines.difference(&reported).collect();
     assert!(other.is_empty(), "{other:?}");
 }
 
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn kminion_in_its_own_words_finds_the_same_lag() {
+fn kminion_reports_the_same_lag() {
     let broker = broker_with_a_group_that_lags();
     let samples = Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics/kminion").body);
     let labels = [("group_id", "g"), ("topic_name", "t")];
@@ -47,7 +47,7 @@ fn kminion_in_its_own_words_finds_the_same_lag() {
 
 #[test]
 #[ignore = "tier 2: needs go, java, kcat"]
-fn redpanda_console_is_answered_whatever_it_asks() {
+fn redpanda_console_requests_all_succeed() {
     let broker = broker_with_a_group_that_lags();
     let answered = Tool::go_member("franz_admin").args([&broker.address().to_string(), "t", "g"]).stdout();
     // Without an authorizer, DescribeACLs returns SECURITY_DISABLED, which the tool handles.

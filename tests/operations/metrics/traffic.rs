@@ -110,7 +110,7 @@ const CONNECTIONS: &str = "kafka_server_socket_server_metrics_connection_count";
 const PLAINTEXT: [(&str, &str); 1] = [("listener", "PLAINTEXT")];
 
 #[test]
-fn sums_over_all_topics_do_not_fall_when_a_topic_is_deleted_and_counts_of_connections_do() {
+fn topic_totals_survive_topic_deletion_and_connection_gauges_fall() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
     let mut client = broker.client();
@@ -126,7 +126,7 @@ fn sums_over_all_topics_do_not_fall_when_a_topic_is_deleted_and_counts_of_connec
 }
 
 #[test]
-fn a_consumer_that_waits_is_seen_waiting() {
+fn waiting_fetch_appears_in_metrics() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
     broker.client().create_topic(topic("t", 1, 1));
@@ -151,7 +151,7 @@ fn waiting_fetches(broker: &BrokerProcess) -> f64 {
 }
 
 /// Names and labels taken from other software, although they break Prometheus' conventions.
-const GIVEN: [&str; 24] = [
+const INHERITED_NAMES: [&str; 24] = [
     "kafka_consumergroup_current_offset_sum ",
     "kafka_consumergroup_lag_sum ",
     "kafka_controller_controllereventmanager_",
@@ -180,7 +180,7 @@ const GIVEN: [&str; 24] = [
 
 #[test]
 #[ignore = "tier 2: needs kcat, prometheus"]
-fn promtool_has_nothing_to_say_under_load_but_on_names_that_kafka_gives() {
+fn promtool_warns_only_about_names_inherited_from_kafka() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
     let mut writer = kcat(&broker, &["-P", "-t", "load", "-p", "0"]).stdin(records(20_000)).spawn();
@@ -189,9 +189,10 @@ fn promtool_has_nothing_to_say_under_load_but_on_names_that_kafka_gives() {
         let checked =
             Tool::new("promtool").args(["check", "metrics"]).stdin(get(http, "/metrics").body).run();
         assert!(matches!(checked.code, Some(0 | 3)), "not readable: {checked}");
-        let said =
+        let printed =
             checked.stdout.lines().chain(checked.stderr.lines()).filter(|line| !line.trim().is_empty());
-        let new: Vec<&str> = said.filter(|line| !GIVEN.iter().any(|name| line.starts_with(name))).collect();
+        let new: Vec<&str> =
+            printed.filter(|line| !INHERITED_NAMES.iter().any(|name| line.starts_with(name))).collect();
         assert!(new.is_empty(), "{new:?}");
     }
     writer.wait().unwrap();
@@ -199,7 +200,7 @@ fn promtool_has_nothing_to_say_under_load_but_on_names_that_kafka_gives() {
 }
 
 #[test]
-fn ten_thousand_partitions_are_told_without_opening_their_logs() {
+fn ten_thousand_partitions_are_reported_without_opening_their_logs() {
     const PARTITIONS: usize = 10_000;
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();

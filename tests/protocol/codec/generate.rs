@@ -206,7 +206,7 @@ pub(crate) fn unsigned_varint(out: &mut Vec<u8>, mut value: usize) {
 }
 
 #[test]
-fn every_message_in_every_version_comes_back_as_it_was() {
+fn every_message_round_trips_in_every_version() {
     let mut cases = 0;
     for entry in super::catalog::entries() {
         for version in entry.versions.clone() {

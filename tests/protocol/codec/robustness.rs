@@ -72,7 +72,7 @@ fn large_frames_of_the_smallest_elements_stay_within_the_budget() {
 }
 
 #[test]
-fn what_was_found_once_is_replayed() {
+fn regression_corpus_is_replayed() {
     let entries = entries();
     let mut files = 0;
     for file in fs::read_dir(corpus()).unwrap() {

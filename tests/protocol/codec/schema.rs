@@ -11,7 +11,7 @@ use definition::{DefaultValue, Definition, Field, Versions, definitions};
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn every_message_is_what_kafka_defines() {
+fn every_message_matches_the_kafka_schema() {
     let definitions = definitions();
     let mut comparison = Comparison::default();
     for entry in entries() {

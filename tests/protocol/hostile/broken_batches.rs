@@ -34,14 +34,14 @@ fn broken_batches_get_the_errors_of_apache_kafka() {
     let differ: Vec<_> = ours
         .lines()
         .zip(theirs.lines())
-        .filter(|(ours, theirs)| ours != theirs && !is_on_purpose(ours, theirs))
+        .filter(|(ours, theirs)| ours != theirs && !is_intentional(ours, theirs))
         .map(|(ours, theirs)| format!("Kafka {theirs}\nOttla {ours}"))
         .collect();
     assert!(differ.is_empty(), "\n{}", differ.join("\n"));
 }
 
 /// Returns whether we intentionally return INVALID_RECORD for a batch that Kafka fails on or would rewrite.
-fn is_on_purpose(ours: &str, theirs: &str) -> bool {
+fn is_intentional(ours: &str, theirs: &str) -> bool {
     let is_odd =
         ["offset delta", "bytes behind it", "transactional"].iter().any(|what| theirs.contains(what));
     ours.starts_with("INVALID_RECORD") && (theirs.starts_with("UNKNOWN_SERVER_ERROR") || is_odd)

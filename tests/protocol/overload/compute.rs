@@ -26,7 +26,7 @@ fn is_unanswered(client: &RawClient) -> bool {
 
 /// Each slow request is minutes of decompression, and there are more of them than the active controller's node has workers.
 #[test]
-fn slow_requests_hold_up_neither_clients_nor_the_quorum_nor_a_stop() {
+fn slow_requests_do_not_block_clients_the_quorum_or_shutdown() {
     let mut cluster = Cluster::start(3, &[KEEPS_OLD_RECORDS]);
     let busy = cluster.active_controller();
     let other = cluster.ids().find(|id| *id != busy).unwrap();

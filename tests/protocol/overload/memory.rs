@@ -45,7 +45,7 @@ fn send_unfinished(broker: &BrokerProcess, count: usize, len: usize) -> Vec<RawC
 }
 
 #[test]
-fn unfinished_requests_stay_within_the_limit_and_lose_their_memory_to_real_ones() {
+fn partial_requests_stay_within_the_limit_and_are_evicted_for_complete_ones() {
     let limits = ["socket.request.max.bytes=16777216", "queued.max.request.bytes=33554432"];
     let broker = BrokerProcess::start(&[&limits[..], &[KEEPS_OLD_RECORDS]].concat());
     broker.connect().create_topic(TOPIC, 1);

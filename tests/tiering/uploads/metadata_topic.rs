@@ -15,7 +15,7 @@ const METADATA: &str = "__remote_log_metadata";
 const TOPIC_RESOURCE: i8 = 2;
 const INVALID_CONFIG: i16 = 40;
 const POLICY_VIOLATION: i16 = 44;
-const WRONG: [(&str, &str); 6] = [
+const INVALID_CONFIGS: [(&str, &str); 6] = [
     ("retention.ms", "604800000"),
     ("retention.bytes", "1000000"),
     ("cleanup.policy", "compact"),
@@ -23,12 +23,12 @@ const WRONG: [(&str, &str); 6] = [
     ("remote.storage.enable", "true"),
     ("unclean.leader.election.enable", "true"),
 ];
-const RIGHT: [(&str, &str); 3] =
+const VALID_CONFIGS: [(&str, &str); 3] =
     [("retention.ms", "-1"), ("retention.bytes", "-1"), ("cleanup.policy", "delete")];
 
 /// Returns valid settings except for one.
 fn with<'a>(wrong: (&'a str, &'a str)) -> Vec<(&'a str, &'a str)> {
-    let mut settings: Vec<_> = RIGHT.into_iter().filter(|(name, _)| *name != wrong.0).collect();
+    let mut settings: Vec<_> = VALID_CONFIGS.into_iter().filter(|(name, _)| *name != wrong.0).collect();
     settings.push(wrong);
     settings
 }
@@ -36,7 +36,7 @@ fn with<'a>(wrong: (&'a str, &'a str)) -> Vec<(&'a str, &'a str)> {
 /// Error and message.
 type Answer = (i16, String);
 
-fn said(message: Option<protocol::Str>) -> String {
+fn message_text(message: Option<protocol::Str>) -> String {
     message.map(|message| message.to_string()).unwrap_or_default()
 }
 
@@ -47,7 +47,7 @@ fn set(client: &mut RawClient, name: &str, value: Option<&str>) -> Answer {
         None => requests::delete_config(ConfigResource::Topic, METADATA, name),
     };
     let answer = client.answer(&request, 1).responses.remove(0);
-    (answer.error_code, said(answer.error_message))
+    (answer.error_code, message_text(answer.error_message))
 }
 
 /// Replaces all settings.
@@ -65,23 +65,23 @@ fn replace(client: &mut RawClient, settings: &[(&str, &str)]) -> Answer {
     };
     let request = AlterConfigsRequest { resources: vec![resource], ..Default::default() };
     let answer = client.answer(&request, 2).responses.remove(0);
-    (answer.error_code, said(answer.error_message))
+    (answer.error_code, message_text(answer.error_message))
 }
 
 fn delete(client: &mut RawClient, topic: &str) -> Answer {
     let request = requests::delete_topic(topic);
     let answer = client.answer(&request, 5).responses.remove(0);
-    (answer.error_code, said(answer.error_message))
+    (answer.error_code, message_text(answer.error_message))
 }
 
 fn make(client: &mut RawClient, settings: &[(&str, &str)]) -> Answer {
     let request = requests::create_topics([with_configs(requests::topic(METADATA, 1, 1), settings)]);
     let answer = client.answer(&request, 7).topics.remove(0);
-    (answer.error_code, said(answer.error_message))
+    (answer.error_code, message_text(answer.error_message))
 }
 
 #[test]
-fn what_says_where_records_are_cannot_be_deleted_grown_or_made_to_forget() {
+fn remote_metadata_topic_cannot_be_deleted_expanded_or_expired() {
     let store = RemoteStore::new();
     let broker = start(&store);
     let mut producer = broker.client();
@@ -95,14 +95,14 @@ fn what_says_where_records_are_cannot_be_deleted_grown_or_made_to_forget() {
     let more = CreatePartitionsTopic { name: METADATA.into(), count: 9, ..CreatePartitionsTopic::default() };
     let request = CreatePartitionsRequest { topics: vec![more], timeout_ms: 30_000, ..Default::default() };
     let answer = client.answer(&request, 1).results.remove(0);
-    let message = said(answer.error_message);
+    let message = message_text(answer.error_message);
     assert!(answer.error_code == POLICY_VIOLATION && message.contains("more partitions"), "{message}");
     let partitions = vec![DeleteRecordsPartition { offset: -1, ..DeleteRecordsPartition::default() }];
     let topic = DeleteRecordsTopic { name: METADATA.into(), partitions, ..DeleteRecordsTopic::default() };
     let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 30_000, ..Default::default() };
     assert_eq!(client.answer(&request, 1).topics[0].partitions[0].error_code, POLICY_VIOLATION);
 
-    for (name, value) in WRONG {
+    for (name, value) in INVALID_CONFIGS {
         for (error, message) in
             [set(&mut client, name, Some(value)), replace(&mut client, &with((name, value)))]
         {
@@ -115,7 +115,7 @@ fn what_says_where_records_are_cannot_be_deleted_grown_or_made_to_forget() {
     assert_eq!(set(&mut client, "retention.ms", None).0, INVALID_CONFIG, "the default is a week");
     assert_eq!(replace(&mut client, &[]).0, INVALID_CONFIG);
     assert_eq!(set(&mut client, "segment.bytes", Some("2000000")), (0, String::new()));
-    assert_eq!(replace(&mut client, &RIGHT), (0, String::new()));
+    assert_eq!(replace(&mut client, &VALID_CONFIGS), (0, String::new()));
 
     assert_eq!(delete(&mut client, TOPIC).0, 0);
     until("nothing is left of the topic", || object_count(store.path()) == 0);
@@ -123,15 +123,15 @@ fn what_says_where_records_are_cannot_be_deleted_grown_or_made_to_forget() {
 }
 
 #[test]
-fn a_client_makes_the_topic_as_a_broker_would_or_not_at_all() {
+fn client_can_create_the_metadata_topic_only_with_valid_settings() {
     let store = RemoteStore::new();
     let broker = start(&store);
     let mut client = broker.connect();
     let request = MetadataRequest { allow_auto_topic_creation: true, ..requests::metadata(METADATA) };
     assert_eq!(client.answer(&request, 9).topics[0].error_code, 3, "it is not made for who asks for it");
     assert_eq!(make(&mut client, &[]).0, INVALID_CONFIG);
-    for wrong in WRONG {
+    for wrong in INVALID_CONFIGS {
         assert_eq!(make(&mut client, &with(wrong)).0, INVALID_CONFIG, "{wrong:?}");
     }
-    assert_eq!(make(&mut client, &RIGHT), (0, String::new()));
+    assert_eq!(make(&mut client, &VALID_CONFIGS), (0, String::new()));
 }

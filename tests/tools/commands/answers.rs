@@ -1,63 +1,68 @@
 //! All commands report success and failure in the same format.
 
-use super::Setting;
+use super::Fixture;
 
 #[test]
-fn programs_get_one_envelope_also_when_something_fails() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "a"]);
-    let (answer, code) = setting.json(&["topic", "delete", "a", "missing", "--yes"]);
+fn json_output_is_one_envelope_even_on_failure() {
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "a"]);
+    let (answer, code) = fixture.json(&["topic", "delete", "a", "missing", "--yes"]);
     assert_eq!((code, &answer["ok"]), (Some(1), &false.into()), "{answer}");
     assert_eq!(answer["items"][0]["topic"], "a", "{answer}");
     assert_eq!(answer["errors"][0]["code"], "UNKNOWN_TOPIC_OR_PARTITION", "{answer}");
     assert!(answer["errors"][0]["hint"].as_str().unwrap().contains("ottla topic list"), "{answer}");
 
-    let (answer, code) = setting.json(&["topic", "lst"]);
+    let (answer, code) = fixture.json(&["topic", "lst"]);
     assert_eq!((code, &answer["errors"][0]["code"]), (Some(2), &"USAGE".into()), "{answer}");
-    let (answer, code) = setting.json(&["topic", "list", "-b", "127.0.0.1:1"]);
+    let (answer, code) = fixture.json(&["topic", "list", "-b", "127.0.0.1:1"]);
     assert_eq!((code, &answer["errors"][0]["code"]), (Some(1), &"UNREACHABLE".into()), "{answer}");
-    let (answer, code) = setting.json(&["topic", "list"]);
+    let (answer, code) = fixture.json(&["topic", "list"]);
     assert_eq!((code, &answer["ok"]), (Some(0), &true.into()), "{answer}");
 }
 
 #[test]
-fn the_same_answer_is_a_table_csv_yaml_or_names() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "b", "a", "-n", "2"]);
+fn output_is_available_as_table_csv_yaml_or_names() {
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "b", "a", "-n", "2"]);
     assert_eq!(
-        setting.says(&["topic", "list"]),
+        fixture.stdout_of(&["topic", "list"]),
         "TOPIC  PARTITIONS  REPLICAS\na               2         1\nb               2         1\n"
     );
-    assert_eq!(setting.says(&["topics", "ls", "-o", "name", "^b"]), "b\n");
-    assert!(setting.says(&["topic", "list", "-o", "csv"]).starts_with("topic,partitions,replicas,"));
-    assert!(setting.says(&["topic", "list", "-o", "yaml"]).contains("  - \"id\":"));
+    assert_eq!(fixture.stdout_of(&["topics", "ls", "-o", "name", "^b"]), "b\n");
+    assert!(fixture.stdout_of(&["topic", "list", "-o", "csv"]).starts_with("topic,partitions,replicas,"));
+    assert!(fixture.stdout_of(&["topic", "list", "-o", "yaml"]).contains("  - \"id\":"));
 }
 
 #[test]
-fn nothing_is_destroyed_without_a_yes() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "kept"]);
-    let refused = setting.fails(&["topic", "delete", "kept"], 2);
+fn destructive_commands_require_confirmation() {
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "kept"]);
+    let refused = fixture.fails(&["topic", "delete", "kept"], 2);
     assert!(refused.stderr.contains("--yes"), "{refused}");
-    assert_eq!(setting.says(&["topic", "delete", "kept", "--dry-run"]), "would delete kept\n");
-    assert_eq!(setting.says(&["topic", "list", "-o", "name"]), "kept\n");
+    assert_eq!(fixture.stdout_of(&["topic", "delete", "kept", "--dry-run"]), "would delete kept\n");
+    assert_eq!(fixture.stdout_of(&["topic", "list", "-o", "name"]), "kept\n");
 }
 
 #[test]
 fn settings_of_a_cluster_are_read_set_and_compared() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "a", "b"]);
-    assert_eq!(setting.says(&["config", "set", "topic:a", "retention.ms=5000"]), "retention.ms is 5000\n");
-    let read = setting.says(&["config", "get", "topic:a"]);
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "a", "b"]);
+    assert_eq!(
+        fixture.stdout_of(&["config", "set", "topic:a", "retention.ms=5000"]),
+        "retention.ms is 5000\n"
+    );
+    let read = fixture.stdout_of(&["config", "get", "topic:a"]);
     // A new cluster stores its min.insync.replicas as a default for all brokers.
     let inherited = "KEY                  VALUE  SOURCE\nmin.insync.replicas  1      all-brokers\n";
     assert_eq!(read, format!("{inherited}retention.ms         5000   topic\n"));
     assert!(
-        setting.says(&["config", "diff", "topic:a", "topic:b"]).contains("retention.ms  5000   604800000")
+        fixture
+            .stdout_of(&["config", "diff", "topic:a", "topic:b"])
+            .contains("retention.ms  5000   604800000")
     );
-    setting.says(&["config", "unset", "topic:a", "retention.ms"]);
-    assert_eq!(setting.says(&["config", "get", "topic:a"]), inherited);
-    let refused = setting.fails(&["config", "get", "topic:a", "retention.mss"], 1);
+    fixture.stdout_of(&["config", "unset", "topic:a", "retention.ms"]);
+    assert_eq!(fixture.stdout_of(&["config", "get", "topic:a"]), inherited);
+    let refused = fixture.fails(&["config", "get", "topic:a", "retention.mss"], 1);
     assert!(refused.stderr.contains("did you mean retention.ms?"), "{refused}");
-    setting.fails(&["config", "set", "topic:a", "retention.ms=soon"], 1);
+    fixture.fails(&["config", "set", "topic:a", "retention.ms=soon"], 1);
 }

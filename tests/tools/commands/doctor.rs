@@ -5,7 +5,7 @@ use tests::cluster::Cluster;
 use tests::tool::{Tool, end};
 use tests::wait::until;
 
-use super::Setting;
+use super::Fixture;
 
 fn doctor(brokers: &str) -> (Vec<Value>, Option<i32>) {
     let finished = Tool::ottla(brokers, &["doctor", "-o", "json"]).run();
@@ -59,40 +59,40 @@ fn a_dead_broker_is_named_and_the_remedy_restores_writes() {
 
 #[test]
 fn min_isr_above_the_replication_factor_raises_no_alarm() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "orders", "--set", "min.insync.replicas=2"]);
-    setting.says(&["produce", "orders", "--value", "1"]);
-    assert_eq!(doctor(&setting.address()), (Vec::new(), Some(0)));
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "orders", "--set", "min.insync.replicas=2"]);
+    fixture.stdout_of(&["produce", "orders", "--value", "1"]);
+    assert_eq!(doctor(&fixture.address()), (Vec::new(), Some(0)));
 }
 
 #[test]
 fn a_group_without_members_is_a_warning() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "orders"]);
-    setting.says(&["produce", "orders", "--value", "1", "--timestamp", "3h ago"]);
-    setting.says(&["group", "seek", "billing", "--to", "start", "--topic", "orders", "--yes"]);
-    let (found, code) = await_finding(&setting.address(), "KafkaGroupAbandoned");
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "orders"]);
+    fixture.stdout_of(&["produce", "orders", "--value", "1", "--timestamp", "3h ago"]);
+    fixture.stdout_of(&["group", "seek", "billing", "--to", "start", "--topic", "orders", "--yes"]);
+    let (found, code) = await_finding(&fixture.address(), "KafkaGroupAbandoned");
     assert_eq!(found["subject"], "group billing");
     assert_eq!(found["finding"], "Group billing is 1 record and 3h behind and has no members");
     assert_eq!(code, Some(0));
-    apply_remedy(&setting.address(), &found);
-    assert_eq!(doctor(&setting.address()), (Vec::new(), Some(0)));
+    apply_remedy(&fixture.address(), &found);
+    assert_eq!(doctor(&fixture.address()), (Vec::new(), Some(0)));
 }
 
 #[test]
 fn a_group_with_members_that_commits_nothing_has_failed() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "orders", "other"]);
-    setting.says(&["produce", "orders", "--value", "1", "--timestamp", "3h ago"]);
-    setting.says(&["group", "seek", "billing", "--to", "start", "--topic", "orders", "--yes"]);
-    let member = setting.tool(&["consume", "other", "--group", "billing", "--follow"]).spawn();
-    assert_eq!(await_finding(&setting.address(), "KafkaGroupStandsStill").1, Some(1));
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "orders", "other"]);
+    fixture.stdout_of(&["produce", "orders", "--value", "1", "--timestamp", "3h ago"]);
+    fixture.stdout_of(&["group", "seek", "billing", "--to", "start", "--topic", "orders", "--yes"]);
+    let member = fixture.tool(&["consume", "other", "--group", "billing", "--follow"]).spawn();
+    assert_eq!(await_finding(&fixture.address(), "KafkaGroupStandsStill").1, Some(1));
     end(member);
 }
 
 #[test]
 fn bootstrap_servers_of_two_clusters_are_reported() {
-    let (one, other) = (Setting::new(&[]), Setting::new(&[]));
+    let (one, other) = (Fixture::new(&[]), Fixture::new(&[]));
     let (findings, code) = doctor(&format!("{},{}", one.address(), other.address()));
     assert_eq!((&findings[0]["check"], code), (&"KafkaSplitCluster".into(), Some(1)));
 }

@@ -5,7 +5,7 @@ use std::fs;
 use tests::broker_process::binary;
 use tests::tool::Tool;
 
-use super::Setting;
+use super::Fixture;
 
 /// Returns `text` with a byte order mark and CR LF, in UTF-8 and in UTF-16.
 pub(super) fn as_saved_on_windows(text: &str) -> [Vec<u8>; 2] {
@@ -15,24 +15,24 @@ pub(super) fn as_saved_on_windows(text: &str) -> [Vec<u8>; 2] {
 
 #[test]
 fn records_and_tool_input_are_read_in_the_encoding_of_their_file() {
-    let setting = Setting::new(&[]);
+    let fixture = Fixture::new(&[]);
     let (file, tool) =
-        (setting.home.path().join("input"), setting.home.path().join("kafka-delete-records.sh"));
+        (fixture.home.path().join("input"), fixture.home.path().join("kafka-delete-records.sh"));
     std::os::unix::fs::symlink(binary(), &tool).unwrap();
     let path = file.to_str().unwrap();
     for (index, topic) in ["utf-8", "utf-16"].into_iter().enumerate() {
-        setting.says(&["topic", "create", topic, "-n", "1"]);
+        fixture.stdout_of(&["topic", "create", topic, "-n", "1"]);
         fs::write(&file, &as_saved_on_windows("Süd:1\nNord:2\n")[index]).unwrap();
-        setting.says(&["produce", topic, "-K", ":", "--file", path]);
-        assert_eq!(setting.says(&["consume", topic, "-f", "%k=%s "]), "Süd=1 Nord=2 ");
+        fixture.stdout_of(&["produce", topic, "-K", ":", "--file", path]);
+        assert_eq!(fixture.stdout_of(&["consume", topic, "-f", "%k=%s "]), "Süd=1 Nord=2 ");
 
         let offsets = format!(
             "{{\"version\":1,\n\"partitions\":[{{\"topic\":\"{topic}\",\"partition\":0,\"offset\":1}}]}}\n"
         );
         fs::write(&file, &as_saved_on_windows(&offsets)[index]).unwrap();
         Tool::new(&tool)
-            .args(["--bootstrap-server", &setting.address(), "--offset-json-file", path])
+            .args(["--bootstrap-server", &fixture.address(), "--offset-json-file", path])
             .succeeds();
-        assert_eq!(setting.says(&["consume", topic]), "2\n");
+        assert_eq!(fixture.stdout_of(&["consume", topic]), "2\n");
     }
 }

@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::net::TcpListener;
 
-use super::Setting;
+use super::Fixture;
 
 const ORDER: &str = r#"{\"type\": \"record\", \"name\": \"Order\", \"fields\": [{\"name\": \"id\", \"type\": \"int\"}, {\"name\": \"note\", \"type\": [\"null\", \"string\"], \"default\": null}]}"#;
 
@@ -39,66 +39,66 @@ fn registry() -> String {
 
 #[test]
 fn records_are_written_with_a_schema_and_read_as_json_again() {
-    let setting = Setting::new(&[]);
+    let fixture = Fixture::new(&[]);
     let url = format!("schema.registry.url={}", registry());
-    setting.says(&["topic", "create", "orders"]);
+    fixture.stdout_of(&["topic", "create", "orders"]);
     let lines = "{\"id\": 1}\n{\"id\": 2, \"note\": \"two\"}\n";
     let produce = ["produce", "orders", "--value-schema", "latest", "-X", &url];
-    setting.tool(&produce).stdin(lines).succeeds();
-    setting.says(&["produce", "orders", "--value", "{\"id\": 3}", "--value-schema", "8", "-X", &url]);
-    setting.says(&["produce", "orders", "--value", "plain"]);
+    fixture.tool(&produce).stdin(lines).succeeds();
+    fixture.stdout_of(&["produce", "orders", "--value", "{\"id\": 3}", "--value-schema", "8", "-X", &url]);
+    fixture.stdout_of(&["produce", "orders", "--value", "plain"]);
     let consume = ["consume", "orders", "-X", &url];
-    let all = setting.says(&consume);
+    let all = fixture.stdout_of(&consume);
     assert_eq!(all, "{\"id\":1,\"note\":null}\n{\"id\":2,\"note\":\"two\"}\n{\"id\": 3}\nplain\n");
-    let two = setting.says(&[&consume[..], &["--filter", "value.note == \"two\"", "-f", "%v"]].concat());
+    let two = fixture.stdout_of(&[&consume[..], &["--filter", "value.note == \"two\"", "-f", "%v"]].concat());
     assert_eq!(two, "{\"id\":2,\"note\":\"two\"}");
-    assert_eq!(setting.says(&["consume", "orders", "-n", "1", "-f", "%v{hex}"]), "00000000070200");
+    assert_eq!(fixture.stdout_of(&["consume", "orders", "-n", "1", "-f", "%v{hex}"]), "00000000070200");
 
     // Without a registry setting, the command suggests one.
-    let bare = setting.tool(&["consume", "orders"]).run();
+    let bare = fixture.tool(&["consume", "orders"]).run();
     assert!(bare.stderr.contains("schema id 7: pass -X schema.registry.url="), "{bare}");
-    let wrong = setting.tool(&produce).stdin("{\"id\": \"one\"}\n").fails();
+    let wrong = fixture.tool(&produce).stdin("{\"id\": \"one\"}\n").fails();
     assert!(wrong.stderr.contains("value: id: \"one\" is not a valid int"), "{wrong}");
-    let unknown = setting.fails(&["produce", "orders", "--value", "1", "--value-schema", "9", "-X", &url], 1);
+    let unknown = fixture.fails(&["produce", "orders", "--value", "1", "--value-schema", "9", "-X", &url], 1);
     assert!(unknown.stderr.contains("/schemas/ids/9: Schema not found"), "{unknown}");
 }
 
 /// Matches Confluent's serializers with `header_schema_id_serializer`.
 #[test]
 fn the_schema_may_be_named_by_a_header() {
-    let setting = Setting::new(&[]);
+    let fixture = Fixture::new(&[]);
     let url = format!("schema.registry.url={}", registry());
-    setting.says(&["topic", "create", "orders"]);
+    fixture.stdout_of(&["topic", "create", "orders"]);
     let guid = "6f9619ff-8b86-d011-b42d-00cf4fc964ff";
-    setting.says(&["produce", "orders", "--value", "{\"id\": 1}", "--value-schema", guid, "-X", &url]);
-    assert_eq!(setting.says(&["consume", "orders", "-f", "%v{hex}"]), "0200", "the value has no id");
-    let read = setting.says(&["consume", "orders", "-o", "json"]);
+    fixture.stdout_of(&["produce", "orders", "--value", "{\"id\": 1}", "--value-schema", guid, "-X", &url]);
+    assert_eq!(fixture.stdout_of(&["consume", "orders", "-f", "%v{hex}"]), "0200", "the value has no id");
+    let read = fixture.stdout_of(&["consume", "orders", "-o", "json"]);
     let read: serde_json::Value = serde_json::from_str(&read).unwrap();
     // The byte 1, followed by the GUID.
     let header = serde_json::json!(["__value_schema_id", { "base64": "AW+WGf+LhtARtC0Az0/JZP8=" }]);
     assert_eq!(read["headers"], serde_json::json!([header]));
-    let bare = setting.tool(&["consume", "orders"]).run();
+    let bare = fixture.tool(&["consume", "orders"]).run();
     assert!(bare.stderr.contains(&format!("schema id {guid}: pass -X schema.registry.url=")), "{bare}");
     let consume = ["consume", "orders", "-X", &url];
-    assert_eq!(setting.says(&[&consume[..], &["-f", "%h%v"]].concat()), "{\"id\":1,\"note\":null}");
+    assert_eq!(fixture.stdout_of(&[&consume[..], &["-f", "%h%v"]].concat()), "{\"id\":1,\"note\":null}");
 }
 
 #[test]
-fn records_with_protobuf_schemas_stay_as_they_are_and_it_is_said_why() {
-    let setting = Setting::new(&[]);
+fn protobuf_records_are_left_undecoded_with_an_explanation() {
+    let fixture = Fixture::new(&[]);
     let url = format!("schema.registry.url={}", registry());
-    setting.says(&["topic", "create", "orders"]);
+    fixture.stdout_of(&["topic", "create", "orders"]);
     let line = r#"{"key": null, "value": {"base64": "AAAAAAYACAE="}}"#;
-    setting.tool(&["produce", "orders", "--json"]).stdin(line).succeeds();
-    let read = setting.tool(&["consume", "orders", "-X", &url, "-f", "%v{hex}"]).run();
+    fixture.tool(&["produce", "orders", "--json"]).stdin(line).succeeds();
+    let read = fixture.tool(&["consume", "orders", "-X", &url, "-f", "%v{hex}"]).run();
     assert_eq!(read.stdout, "0000000006000801");
     assert!(read.stderr.contains("schema 6 are printed undecoded: schema type PROTOBUF"), "{read}");
 }
 
 #[test]
 fn a_proxy_is_used_for_a_remote_registry_but_not_for_loopback() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "orders"]);
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "orders"]);
     let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
     let proxy_url = format!("http://{}", proxy.local_addr().unwrap());
     let first_request = std::thread::spawn(move || {
@@ -111,7 +111,7 @@ fn a_proxy_is_used_for_a_remote_registry_but_not_for_loopback() {
     for url in [&*registry(), "http://registry.invalid"] {
         let url = format!("schema.registry.url={url}");
         let produce =
-            setting.tool(&["produce", "orders", "--value", "{\"id\": 1}", "--value-schema", "7", "-X", &url]);
+            fixture.tool(&["produce", "orders", "--value", "{\"id\": 1}", "--value-schema", "7", "-X", &url]);
         produce.env("HTTP_PROXY", &proxy_url).env("NO_PROXY", "").env("no_proxy", "").succeeds();
     }
     let request = first_request.join().unwrap();

@@ -5,7 +5,7 @@ use std::net::TcpListener;
 
 use tests::tool::Tool;
 
-use super::Setting;
+use super::Fixture;
 
 const PLAIN: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config=\
                      org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=\"secret\";";
@@ -35,7 +35,7 @@ fn a_token_comes_from_a_file_or_from_the_identity_provider() {
     let dir = tempfile::tempdir().unwrap();
     let place = dir.path().display().to_string();
     Tool::python("bearer.py").args(["keys", &place]).succeeds();
-    let setting = Setting::new(&[
+    let fixture = Fixture::new(&[
         "listeners=SASL_PLAINTEXT://127.0.0.1:0",
         "sasl.enabled.mechanisms=OAUTHBEARER",
         &format!("sasl.oauthbearer.jwks.endpoint.url=file://{place}/jwks.json"),
@@ -48,7 +48,7 @@ fn a_token_comes_from_a_file_or_from_the_identity_provider() {
     let list = |login: &str| {
         let text = format!("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n{login}\n");
         std::fs::write(&file, text).unwrap();
-        setting.tool(&["topic", "create", "orders", "--config", file.to_str().unwrap()])
+        fixture.tool(&["topic", "create", "orders", "--config", file.to_str().unwrap()])
     };
     list(&format!("sasl.oauthbearer.token.endpoint.url=file://{place}/token")).succeeds();
 
@@ -78,35 +78,35 @@ fn a_token_comes_from_a_file_or_from_the_identity_provider() {
 }
 
 #[test]
-fn a_delegation_token_logs_in_until_it_is_ended() {
-    let setting = Setting::new(&[
+fn delegation_token_authenticates_until_it_is_expired() {
+    let fixture = Fixture::new(&[
         "listeners=SASL_PLAINTEXT://127.0.0.1:0",
         "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512",
         PLAIN,
         "delegation.token.secret.key=a-secret",
     ]);
-    let admin = setting.home.path().join("admin.properties");
+    let admin = fixture.home.path().join("admin.properties");
     let login =
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=admin\nsasl.password=secret\n";
     std::fs::write(&admin, login).unwrap();
     let admin = ["--config", admin.to_str().unwrap()];
-    let job = setting.home.path().join("job.properties");
+    let job = fixture.home.path().join("job.properties");
     let job = job.to_str().unwrap();
     let create = ["token", "create", "--to", job, "--renewer", "User:scheduler", "--lifetime", "2h"];
-    let said = setting.says(&[&create[..], &admin].concat());
-    assert!(said.contains("authenticates with token"), "{said}");
-    setting.says(&["topic", "create", "orders", "--config", job]);
-    let refused = setting.fails(&["token", "create", "--config", job], 1);
+    let printed = fixture.stdout_of(&[&create[..], &admin].concat());
+    assert!(printed.contains("authenticates with token"), "{printed}");
+    fixture.stdout_of(&["topic", "create", "orders", "--config", job]);
+    let refused = fixture.fails(&["token", "create", "--config", job], 1);
     assert!(refused.stderr.contains("not by a token"), "{refused}");
 
-    let (listed, _) = setting.json(&[&["token", "list"][..], &admin].concat());
+    let (listed, _) = fixture.json(&[&["token", "list"][..], &admin].concat());
     let token = &listed["items"][0];
     assert_eq!((&token["owner"], &token["renewers"][0]), (&"User:admin".into(), &"User:scheduler".into()));
     let id = token["token"].as_str().unwrap();
-    setting.says(&[&["token", "renew", id, "--for", "1h"][..], &admin].concat());
+    fixture.stdout_of(&[&["token", "renew", id, "--for", "1h"][..], &admin].concat());
     let hmac = token["hmac"].as_str().unwrap();
-    setting.says(&[&["token", "expire", hmac, "--yes"][..], &admin].concat());
-    setting.fails(&["topic", "list", "--config", job, "--timeout", "5s"], 1);
-    let unknown = setting.fails(&[&["token", "renew", id][..], &admin].concat(), 1);
+    fixture.stdout_of(&[&["token", "expire", hmac, "--yes"][..], &admin].concat());
+    fixture.fails(&["topic", "list", "--config", job, "--timeout", "5s"], 1);
+    let unknown = fixture.fails(&[&["token", "renew", id][..], &admin].concat(), 1);
     assert!(unknown.stderr.contains("ottla token list"), "{unknown}");
 }

@@ -49,7 +49,7 @@ fn run(command: &Value, typed: &str) {
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn acls_are_made_shown_and_deleted_one_by_one() {
+fn acls_are_created_listed_and_deleted_individually() {
     let (_broker, console) = start();
     let shown = console.post("/acls/preview", &json!([rule("read"), rule("describe")]));
     assert_eq!(console.get("/acls")["acls"], json!([]), "a preview changes nothing");
@@ -71,7 +71,7 @@ fn acls_are_made_shown_and_deleted_one_by_one() {
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn a_user_gets_a_password_that_nobody_is_told_and_loses_it() {
+fn user_password_is_set_never_disclosed_and_removed() {
     let (_broker, mut console) = start();
     let answer = console.post("/users", &json!({ "name": "al ice", "password": PASSWORD }));
     assert!(!answer.to_string().contains(PASSWORD), "{answer}");
@@ -93,14 +93,14 @@ fn a_user_gets_a_password_that_nobody_is_told_and_loses_it() {
     assert_eq!(console.get("/users")["users"], json!([]));
     assert_eq!(console.refused("/users/al%20ice/delete", &json!({})).0, 404);
     for wrong in [json!({ "name": "x", "password": 424_242 }), json!({ "name": "x", "password": "" })] {
-        let (status, said) = console.refused("/users", &wrong);
-        assert!(status == 400 && !said.contains("424242"), "{said}");
+        let (status, error_text) = console.refused("/users", &wrong);
+        assert!(status == 400 && !error_text.contains("424242"), "{error_text}");
     }
 }
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn quotas_are_set_and_taken_away_as_they_are_shown() {
+fn quotas_are_set_and_removed_as_displayed() {
     let (_broker, console) = start();
     let whose = json!([{ "type": "client-id", "name": "batch" }, { "type": "user", "name": null }]);
     let wanted =
@@ -111,12 +111,13 @@ fn quotas_are_set_and_taken_away_as_they_are_shown() {
     let gone = json!({ "for": whose, "limits": { "producer_byte_rate": null } });
     console.post("/quotas", &gone);
     assert_eq!(console.get("/users")["quotas"][0]["limits"], json!({ "request_percentage": 50.0 }));
-    let (status, said) = console.refused("/quotas", &json!({ "for": whose, "limits": { "bytes": 1.0 } }));
-    assert!(status == 400 && said.contains("bytes"), "{status} {said}");
+    let (status, error_text) =
+        console.refused("/quotas", &json!({ "for": whose, "limits": { "bytes": 1.0 } }));
+    assert!(status == 400 && error_text.contains("bytes"), "{status} {error_text}");
 }
 
 #[test]
-fn who_may_not_change_them_in_a_program_may_not_here() {
+fn access_changes_require_the_same_acls_as_the_api() {
     let (_broker, mut console) = start();
     let wishes = [
         ("/acls", json!([rule("read")])),
@@ -129,14 +130,14 @@ fn who_may_not_change_them_in_a_program_may_not_here() {
     ];
     let admin = console.cookie.clone();
     console.log_in("bob", "bob-secret");
-    for (path, wish) in &wishes {
-        let (status, said) = console.refused(path, wish);
-        assert_eq!(status, 403, "{path}: {said}");
+    for (path, request) in &wishes {
+        let (status, error_text) = console.refused(path, request);
+        assert_eq!(status, 403, "{path}: {error_text}");
     }
     console.cookie = admin;
-    for (path, wish) in &wishes {
+    for (path, request) in &wishes {
         // Send it as a cross-site request would arrive.
-        let answer = console.ask("POST", &format!("/api{path}"), &[], &wish.to_string());
+        let answer = console.ask("POST", &format!("/api{path}"), &[], &request.to_string());
         assert_eq!(answer.status, 403, "{path}");
     }
     assert_eq!((&console.get("/acls")["acls"], &console.get("/users")["users"]), (&json!([]), &json!([])));
@@ -144,10 +145,10 @@ fn who_may_not_change_them_in_a_program_may_not_here() {
 
 #[test]
 #[ignore = "tier 2: needs chromium, java"]
-fn people_change_access_in_the_pages_and_are_asked_before_something_goes() {
+fn browser_edits_access_and_confirms_deletions() {
     let (_broker, console) = start();
     let mut browser = Browser::start();
-    browser.shape(1400, 900, false);
+    browser.set_viewport(1400, 900, false);
     browser.open(&format!("{}/acls", console.url()));
     browser.wait_for("document.querySelector('input[name=password]')");
     browser.type_into("input[name=user]", "admin");
@@ -155,7 +156,7 @@ fn people_change_access_in_the_pages_and_are_asked_before_something_goes() {
     browser.run("document.querySelector('form button.main').click()");
 
     browser.wait_for("document.querySelector('#principal')");
-    let before = browser.complaints();
+    let before = browser.console_errors();
     assert!(before.iter().all(|one| one.contains("401")), "nobody was logged in: {before:?}");
     browser.type_into("#principal", SCRIPT);
     browser.type_into("#name", "orders");
@@ -164,13 +165,13 @@ fn people_change_access_in_the_pages_and_are_asked_before_something_goes() {
     browser.run("document.querySelector('tbody button').click()");
     browser.wait_for("document.querySelector('dialog .command')?.textContent.includes('--remove')");
     assert_eq!(console.get("/acls")["acls"].as_array().map(Vec::len), Some(3), "it was only asked");
-    browser.picture_for_people("acl-question");
+    browser.screenshot_if_requested("acl-question");
     browser.run("document.querySelector('dialog button.danger').click()");
     browser.wait_for("document.querySelectorAll('tbody tr').length === 2");
-    browser.shape(400, 800, true);
+    browser.set_viewport(400, 800, true);
     assert_eq!(browser.run("document.documentElement.scrollWidth <= innerWidth"), true);
-    browser.picture_for_people("acls-changed-narrow");
-    browser.shape(1400, 900, false);
+    browser.screenshot_if_requested("acls-changed-narrow");
+    browser.set_viewport(1400, 900, false);
 
     browser.run("document.querySelector('nav a[href=\"/users\"]').click()");
     browser.wait_for("document.querySelector('#password')");
@@ -184,7 +185,7 @@ fn people_change_access_in_the_pages_and_are_asked_before_something_goes() {
     browser.run("document.querySelector('#value').form.requestSubmit()");
     browser.wait_for("document.querySelector('main').textContent.includes('writes 1.0 MB per second')");
     assert!(!browser.run("document.documentElement.outerHTML").to_string().contains(PASSWORD));
-    browser.picture_for_people("users-changed");
+    browser.screenshot_if_requested("users-changed");
     assert_ne!(browser.run("document.title"), "run");
-    assert_eq!(browser.complaints(), Vec::<String>::new());
+    assert_eq!(browser.console_errors(), Vec::<String>::new());
 }

@@ -14,7 +14,7 @@ pub(super) const DRAWN: &str = "document.querySelector('footer #as-of')?.textCon
 
 #[test]
 #[ignore = "tier 2: needs chromium"]
-fn every_page_is_drawn_without_a_complaint_and_runs_nobodys_text() {
+fn every_page_renders_without_errors_or_script_injection() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders", "partitions": 3 }));
     for number in 0..12 {
@@ -32,7 +32,7 @@ fn every_page_is_drawn_without_a_complaint_and_runs_nobodys_text() {
     for page in PAGES.iter().map(ToString::to_string).chain(of_topic).chain(more) {
         for (size, width, height) in SIZES {
             for is_dark in [false, true] {
-                browser.shape(width, height, is_dark);
+                browser.set_viewport(width, height, is_dark);
                 browser.open(&format!("{}{page}", console.url()));
                 browser.wait_for(DRAWN);
                 let fits = browser.run("document.documentElement.scrollWidth <= innerWidth");
@@ -41,13 +41,13 @@ fn every_page_is_drawn_without_a_complaint_and_runs_nobodys_text() {
                     let name = if page == "/" { "overview" } else { page.trim_matches('/') };
                     let name = name.replace(['/', '%', '\''], "-");
                     let shade = if is_dark { "dark" } else { "light" };
-                    browser.picture(&dir.join(format!("{name}-{size}-{shade}.png")));
+                    browser.screenshot(&dir.join(format!("{name}-{size}-{shade}.png")));
                 }
             }
         }
         assert_ne!(browser.run("document.title"), "run", "{page} ran somebody's text");
         assert_eq!(browser.run("document.querySelectorAll('main script').length"), 0, "{page}");
-        assert_eq!(browser.complaints(), Vec::<String>::new(), "{page}");
+        assert_eq!(browser.console_errors(), Vec::<String>::new(), "{page}");
     }
 }
 
@@ -56,7 +56,7 @@ fn every_page_is_drawn_without_a_complaint_and_runs_nobodys_text() {
 fn a_message_is_written_in_one_page_and_seen_live_in_another() {
     let (_broker, console) = start();
     let mut browser = Browser::start();
-    browser.shape(1400, 900, false);
+    browser.set_viewport(1400, 900, false);
     browser.open(&format!("{}/topics", console.url()));
     browser.wait_for("document.querySelector('form input[required]')");
     browser.type_into("form input[required]", "orders");
@@ -81,5 +81,5 @@ fn a_message_is_written_in_one_page_and_seen_live_in_another() {
     let line = browser.run("document.querySelector('.messages li.new .value').textContent");
     assert_eq!(line, "\\x00<img src=x onerror=\"document.title='run'\">");
     assert_ne!(browser.run("document.title"), "run");
-    assert_eq!(browser.complaints(), Vec::<String>::new());
+    assert_eq!(browser.console_errors(), Vec::<String>::new());
 }

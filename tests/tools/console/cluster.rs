@@ -11,7 +11,7 @@ use super::http::Console;
 use super::{PAGES, PAGES_OF_TOPIC};
 
 #[test]
-fn pages_come_and_say_what_is_missing_while_a_broker_is_down() {
+fn pages_load_and_report_missing_data_while_a_broker_is_down() {
     let port = free_ports(1);
     // Each node has a loopback address of its own.
     let listener = format!("ottla.console.listener=127.0.0.{{id}}:{port}");
@@ -42,8 +42,10 @@ fn pages_come_and_say_what_is_missing_while_a_broker_is_down() {
     }
     wait::until("the overview names the broker", || {
         let overview = console.get("/");
-        let said = overview["findings"].to_string();
-        overview["is_well"] == false && said.contains("Broker 3 is down") && said.contains("fewer replicas")
+        let error_text = overview["findings"].to_string();
+        overview["is_well"] == false
+            && error_text.contains("Broker 3 is down")
+            && error_text.contains("fewer replicas")
     });
     wait::until("the others lead all partitions", || {
         let found = console.get("/topics/orders/messages");

@@ -33,7 +33,7 @@ fn day(now_minute: i64) -> Vec<Value> {
 
 #[test]
 #[ignore = "tier 2: needs chromium"]
-fn the_lag_of_a_day_is_a_curve_with_its_peak_its_times_and_its_gap() {
+fn daily_lag_chart_shows_peak_times_and_gap() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders" }));
     console.post("/topics/orders/messages", &json!({ "value": "1" }));
@@ -45,7 +45,7 @@ fn the_lag_of_a_day_is_a_curve_with_its_peak_its_times_and_its_gap() {
         .filter_map(|chunk| chunk.iter().max_by_key(|point| point[1].as_i64()))
         .collect();
     let mut browser = Browser::start();
-    browser.prepare_pages(&format!(
+    browser.add_init_script(&format!(
         "const ask = window.fetch;
          window.fetch = async (path, options) => {{
            const answer = await ask(path, options);
@@ -62,14 +62,14 @@ fn the_lag_of_a_day_is_a_curve_with_its_peak_its_times_and_its_gap() {
     for page in ["/groups", "/groups/billing"] {
         for (size, width, height) in SIZES {
             for is_dark in [false, true] {
-                browser.shape(width, height, is_dark);
+                browser.set_viewport(width, height, is_dark);
                 browser.open(&format!("{}{page}", console.url()));
                 browser.wait_for(DRAWN);
                 let fits = browser.run("document.documentElement.scrollWidth <= innerWidth");
                 assert_eq!(fits, true, "{page} is wider than a {size} window");
                 let name = page.trim_matches('/').replace('/', "-");
                 let shade = if is_dark { "dark" } else { "light" };
-                browser.picture_for_people(&format!("day-{name}-{size}-{shade}"));
+                browser.screenshot_if_requested(&format!("day-{name}-{size}-{shade}"));
             }
         }
     }
@@ -81,5 +81,5 @@ fn the_lag_of_a_day_is_a_curve_with_its_peak_its_times_and_its_gap() {
     // Count the segments of both curves. A single missing minute is not drawn as a gap.
     let lines = "[...document.querySelectorAll('.chart.wide path')].map((path) => path.getAttribute('d').split('M').length - 1)";
     assert_eq!(browser.run(lines), json!([2, 2]), "nothing is drawn where nothing is known");
-    assert_eq!(browser.complaints(), Vec::<String>::new());
+    assert_eq!(browser.console_errors(), Vec::<String>::new());
 }

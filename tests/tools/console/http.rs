@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 /// Far more than a page waits for a broker that is down.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub(super) struct Console {
@@ -59,8 +59,9 @@ impl Console {
     /// Sends a change that must be rejected, and returns the status and error message.
     pub(super) fn refused(&self, path: &str, body: &Value) -> (u16, String) {
         let answer = self.ask("POST", &format!("/api{path}"), &[("x-ottla-console", "1")], &body.to_string());
-        let said = answer.json()["error"].as_str().unwrap_or_else(|| panic!("{path}: {answer:?}")).to_owned();
-        (answer.status, said)
+        let error_text =
+            answer.json()["error"].as_str().unwrap_or_else(|| panic!("{path}: {answer:?}")).to_owned();
+        (answer.status, error_text)
     }
 
     pub(super) fn try_login(&self, user: &str, password: &str) -> Answer {
@@ -78,7 +79,7 @@ impl Console {
 
     pub(super) fn ask(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Answer {
         let mut stream = TcpStream::connect(self.address).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         let mut head =
             format!("{method} {path} HTTP/1.1\r\nConnection: close\r\nContent-Length: {}\r\n", body.len());
         if !headers.iter().any(|(name, _)| *name == "host") {

@@ -69,7 +69,7 @@ impl Drop for Proxy {
 
 #[test]
 #[ignore = "tier 2: needs chromium, nginx, openssl"]
-fn people_log_in_read_and_write_through_a_proxy_with_tls() {
+fn users_log_in_read_and_write_through_a_tls_proxy() {
     let broker = BrokerProcess::start(&[&[ON][..], &LOGINS].concat());
     let address = broker.console_address().expect("a console");
     let mut console = Console::at(address);
@@ -104,7 +104,7 @@ fn people_log_in_read_and_write_through_a_proxy_with_tls() {
 /// Without TLS, browsers send only the origin and not whether the request is same-site.
 #[test]
 #[ignore = "tier 2: needs nginx, openssl"]
-fn a_proxy_without_tls_leads_to_the_console_by_any_name() {
+fn plain_http_proxy_works_with_any_host_name() {
     let broker = BrokerProcess::start(&[ON]);
     let proxy = Proxy::before(broker.console_address().expect("a console"));
     let console = Console::at(proxy.plain);

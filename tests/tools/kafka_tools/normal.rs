@@ -18,15 +18,15 @@ pub(super) struct Names {
 
 /// Normalized output, as it is compared and recorded.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Seen {
+pub(super) struct NormalizedOutput {
     pub(super) code: i64,
     pub(super) out: Vec<String>,
     pub(super) err: Vec<String>,
 }
 
-pub(super) fn normal(answer: &Answer, names: &Names, rules: Rules) -> Seen {
+pub(super) fn normal(answer: &Answer, names: &Names, rules: Rules) -> NormalizedOutput {
     let lines = |text: &str| if rules.code { Vec::new() } else { lines(text, names, rules) };
-    Seen { code: answer.code, out: lines(&answer.out), err: lines(&answer.err) }
+    NormalizedOutput { code: answer.code, out: lines(&answer.out), err: lines(&answer.err) }
 }
 
 fn lines(text: &str, names: &Names, rules: Rules) -> Vec<String> {

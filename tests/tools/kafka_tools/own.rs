@@ -128,7 +128,7 @@ fn read(mut from: impl Read + Send + 'static) -> JoinHandle<String> {
 }
 
 #[test]
-fn links_that_are_installed_are_the_tools() {
+fn installed_symlinks_run_the_tools() {
     let dir = tempfile::tempdir().expect("a directory");
     let installed =
         Command::new(binary()).arg("install-kafka-tools").arg(dir.path()).output().expect("ottla");

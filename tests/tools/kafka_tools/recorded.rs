@@ -12,22 +12,25 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-use super::normal::Seen;
+use super::normal::NormalizedOutput;
 
 /// Output by case, keyed by the occurrence number and the command line.
-pub(super) type Recorded = BTreeMap<(usize, String), Seen>;
+pub(super) type Recorded = BTreeMap<(usize, String), NormalizedOutput>;
 
 pub(super) fn load(name: &str) -> Recorded {
     let text = std::fs::read_to_string(path(name)).unwrap_or_default();
     let mut recorded = Recorded::new();
-    let mut last: Option<((usize, String), Seen)> = None;
+    let mut last: Option<((usize, String), NormalizedOutput)> = None;
     // Identical command lines in a file are distinguished by their occurrence number.
     let mut times: BTreeMap<String, usize> = BTreeMap::new();
     for line in text.lines() {
         if let Some(case) = line.strip_prefix("$ ") {
             recorded.extend(last.take());
             let count = times.entry(case.to_owned()).or_default();
-            last = Some(((*count, case.to_owned()), Seen { code: 0, out: Vec::new(), err: Vec::new() }));
+            last = Some((
+                (*count, case.to_owned()),
+                NormalizedOutput { code: 0, out: Vec::new(), err: Vec::new() },
+            ));
             *count += 1;
             continue;
         }
@@ -46,7 +49,7 @@ pub(super) fn load(name: &str) -> Recorded {
 }
 
 /// Writes `answers` in the order of the file.
-pub(super) fn store<'a>(name: &str, answers: impl Iterator<Item = (&'a str, &'a Seen)>) {
+pub(super) fn store<'a>(name: &str, answers: impl Iterator<Item = (&'a str, &'a NormalizedOutput)>) {
     let mut text = String::new();
     for (case, seen) in answers {
         let gap = if text.is_empty() { "" } else { "\n" };
@@ -60,7 +63,7 @@ pub(super) fn store<'a>(name: &str, answers: impl Iterator<Item = (&'a str, &'a 
 }
 
 /// Formats one case's output for the recording.
-pub(super) fn shown(seen: &Seen) -> String {
+pub(super) fn shown(seen: &NormalizedOutput) -> String {
     let mut text = format!("exit {}\n", seen.code);
     for (mark, lines) in [("|", &seen.out), ("!", &seen.err)] {
         for line in lines {

@@ -11,7 +11,7 @@ use tests::oracle::Oracle;
 use tests::tool::Tool;
 
 use super::cases::{Case, File, Line};
-use super::normal::{Names, Seen, delegation_token, normal};
+use super::normal::{Names, NormalizedOutput, delegation_token, normal};
 use super::runner::{Answer, Runner};
 
 /// Settings shared by both sides, so that dependent results are equal. The cases' records are old and must be
@@ -177,7 +177,7 @@ impl Side {
     }
 
     /// Runs the case's command line and returns the normalized output.
-    pub(super) fn ask(&self, runner: &mut dyn Runner, case: &Case) -> Seen {
+    pub(super) fn ask(&self, runner: &mut dyn Runner, case: &Case) -> NormalizedOutput {
         let (words, stdin) = (self.filled(&case.command), &case.command.stdin);
         let answer = match case.limit_ms {
             Some(limit_ms) => runner.run_for(limit_ms, &words, stdin),
@@ -190,7 +190,7 @@ impl Side {
     }
 
     /// Runs the case with the real script and returns the normalized output.
-    pub(super) fn ask_script(&self, case: &Case) -> Seen {
+    pub(super) fn ask_script(&self, case: &Case) -> NormalizedOutput {
         let words = self.filled(&case.command);
         let tool = Tool::kafka(&words[0]).args(&words[1..]).stdin(case.command.stdin.as_str());
         let finished = tool.env("KAFKA_OPTS", "-Dkafka.log.level=OFF -Duser.timezone=UTC").run();

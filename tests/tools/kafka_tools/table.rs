@@ -40,7 +40,7 @@ serve` takes their place. `kafka-dump-log.sh --cluster-metadata-decoder` shows O
 ";
 
 #[test]
-fn the_page_of_tools_is_what_the_cases_say() {
+fn tools_page_is_up_to_date() {
     let path = tests::dir().join("tools/kafka_tools/tools.md");
     let page = page(&all_files());
     if super::is_set("UPDATE") {

@@ -7,7 +7,7 @@ use protocol::messages::produce::{
     PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
 
-use super::spread::AtLeaders as _;
+use super::fan_out::AtLeaders as _;
 use crate::{ClientError, Cluster};
 
 /// Tagged field with the log start offset in requests and the log end offset in responses. See
@@ -54,7 +54,7 @@ struct Appending {
     timeout_ms: i32,
 }
 
-impl super::spread::AtLeaders for Appending {
+impl super::fan_out::AtLeaders for Appending {
     type Item = (Copies, model::Uuid);
     type Request = ProduceRequest;
     type Answer = Appended;

@@ -4,7 +4,7 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
 
-use super::spread::{AtLeaders as _, by_topic};
+use super::fan_out::{AtLeaders as _, by_topic};
 use crate::{ClientError, Cluster};
 
 /// Selects an offset in a partition.
@@ -69,7 +69,7 @@ pub async fn list(
     wanted: &[Wanted],
     committed_only: bool,
 ) -> Result<Vec<(Wanted, Result<Listed, ClientError>)>, ClientError> {
-    let found = Question { committed_only }.ask(cluster, wanted).await;
+    let found = OffsetQuery { committed_only }.ask(cluster, wanted).await;
     Ok(wanted.iter().cloned().zip(found).collect())
 }
 
@@ -115,11 +115,11 @@ pub fn request<'a>(lookups: impl IntoIterator<Item = (&'a str, i32, i64)>) -> Li
     ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() }
 }
 
-struct Question {
+struct OffsetQuery {
     committed_only: bool,
 }
 
-impl super::spread::AtLeaders for Question {
+impl super::fan_out::AtLeaders for OffsetQuery {
     type Item = Wanted;
     type Request = ListOffsetsRequest;
     type Answer = Listed;

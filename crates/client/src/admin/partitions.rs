@@ -9,7 +9,7 @@ use protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics, OngoingTopicReassignment,
 };
 
-use super::spread::by_topic;
+use super::fan_out::by_topic;
 use super::{Answers, PartitionAnswers};
 use crate::{ClientError, Cluster};
 

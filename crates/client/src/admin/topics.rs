@@ -14,7 +14,7 @@ use protocol::messages::delete_records::{
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 
 use super::Answers;
-use super::spread::{AtLeaders as _, by_topic};
+use super::fan_out::{AtLeaders as _, by_topic};
 use crate::{ClientError, Cluster};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -206,7 +206,7 @@ struct Deletion {
     timeout_ms: i32,
 }
 
-impl super::spread::AtLeaders for Deletion {
+impl super::fan_out::AtLeaders for Deletion {
     type Item = (String, i32, i64);
     type Request = DeleteRecordsRequest;
     type Answer = i64;

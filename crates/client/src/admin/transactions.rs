@@ -12,7 +12,7 @@ use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
 
-use super::spread::AtLeaders as _;
+use super::fan_out::AtLeaders as _;
 use super::{Answers, on_all_brokers};
 use crate::{ClientError, Cluster, CoordinatorKind};
 
@@ -56,7 +56,7 @@ pub async fn producers(
     cluster: &Cluster,
     partitions: &[(String, i32)],
 ) -> Vec<Result<Vec<ProducerState>, ClientError>> {
-    Question.ask(cluster, partitions).await
+    ProducersQuery.ask(cluster, partitions).await
 }
 
 /// Aborts a hanging transaction in one partition, using the producer state that its leader reported.
@@ -89,9 +89,9 @@ pub async fn abort(
     })
 }
 
-struct Question;
+struct ProducersQuery;
 
-impl super::spread::AtLeaders for Question {
+impl super::fan_out::AtLeaders for ProducersQuery {
     type Item = (String, i32);
     type Request = DescribeProducersRequest;
     type Answer = Vec<ProducerState>;

@@ -4,8 +4,8 @@ use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use tokio::sync::OnceCell;
 use transport::peer::{PeerClient, PeerError, PeerOptions};
 
-use super::Way;
-use super::question::Question;
+use super::CallOptions;
+use super::erased_request::ErasedRequest;
 use crate::ClientError;
 use crate::ClientOptions;
 
@@ -80,28 +80,36 @@ impl Node {
                         self.address()
                     )));
                 }
-                Err(error) => return Err(ClientError::of_peer(error, self.address())),
+                Err(error) => return Err(ClientError::from_peer_error(error, self.address())),
             }
         }
         Err(failed.unwrap_or_else(|| ClientError::Invalid(format!("{} sent no response", self.address()))))
     }
 
-    /// Sends in the highest version that both sides support, that `way` allows, and that has every field that
+    /// Sends in the highest version that both sides support, that `call_options` allows, and that has every field that
     /// is set.
-    pub(super) async fn send(&self, way: Way, question: &mut dyn Question) -> Result<(), ClientError> {
-        let api = question.api();
+    pub(super) async fn send(
+        &self,
+        call_options: CallOptions,
+        erased_request: &mut dyn ErasedRequest,
+    ) -> Result<(), ClientError> {
+        let api = erased_request.api();
         let versions = self.versions().await?;
         let theirs = versions.api_keys.iter().find(|known| known.api_key == api.key);
         let theirs = theirs.map(|api| (api.min_version, api.max_version));
         let (min, max) = theirs.unwrap_or((0, -1));
-        let client = if way.lane == Lane::Quick { &self.quick } else { &self.waiting };
-        for version in (min.max(api.version_min)..=max.min(api.version_max).min(way.version_max)).rev() {
+        let client = if call_options.lane == Lane::Quick { &self.quick } else { &self.waiting };
+        for version in
+            (min.max(api.version_min)..=max.min(api.version_max).min(call_options.version_max)).rev()
+        {
             let encode =
-                |correlation_id, client_id: &str| question.encode(version, correlation_id, client_id);
-            let frame = client.exchange(way.timeout, &encode).await;
-            match frame.and_then(|frame| Ok(question.answer(frame, version)?)) {
+                |correlation_id, client_id: &str| erased_request.encode(version, correlation_id, client_id);
+            let frame = client.exchange(call_options.timeout, &encode).await;
+            match frame.and_then(|frame| Ok(erased_request.answer(frame, version)?)) {
                 Err(PeerError::Protocol(protocol::Error::NotInVersion { .. })) => {}
-                answered => return answered.map_err(|error| ClientError::of_peer(error, self.address())),
+                answered => {
+                    return answered.map_err(|error| ClientError::from_peer_error(error, self.address()));
+                }
             }
         }
         Err(ClientError::UnsupportedVersion { api: api.name, address: self.address().to_owned(), theirs })

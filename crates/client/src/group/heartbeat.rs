@@ -18,7 +18,7 @@ const INTERVAL_MAX: Duration = Duration::from_secs(3);
 
 /// The member's state according to the coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum MemberStatus {
     Stable,
     /// The member must rejoin.
     Rebalancing,
@@ -40,7 +40,7 @@ impl Drop for Heartbeat {
 
 impl Heartbeat {
     pub(super) fn start(cluster: Arc<Cluster>, membership: &Membership, options: &GroupOptions) -> Self {
-        let standing = Arc::new(AtomicU8::new(Standing::Stable as u8));
+        let standing = Arc::new(AtomicU8::new(MemberStatus::Stable as u8));
         let request = HeartbeatRequest {
             group_id: options.group.as_str().into(),
             generation_id: membership.generation_id,
@@ -58,11 +58,11 @@ impl Heartbeat {
                 let standing = match code {
                     // Keep retrying an unreachable coordinator. The session may expire meanwhile.
                     Ok(ErrorCode::None) | Err(_) => continue,
-                    Ok(ErrorCode::RebalanceInProgress) => Standing::Rebalancing,
-                    Ok(_) => Standing::Lost,
+                    Ok(ErrorCode::RebalanceInProgress) => MemberStatus::Rebalancing,
+                    Ok(_) => MemberStatus::Lost,
                 };
                 seen.store(standing as u8, Ordering::Relaxed);
-                if standing == Standing::Lost {
+                if standing == MemberStatus::Lost {
                     return;
                 }
             }
@@ -70,9 +70,9 @@ impl Heartbeat {
         Self { standing, task }
     }
 
-    pub(super) fn standing(&self) -> Standing {
+    pub(super) fn standing(&self) -> MemberStatus {
         let seen = self.standing.load(Ordering::Relaxed);
-        let all = [Standing::Stable, Standing::Rebalancing];
-        all.into_iter().find(|standing| *standing as u8 == seen).unwrap_or(Standing::Lost)
+        let all = [MemberStatus::Stable, MemberStatus::Rebalancing];
+        all.into_iter().find(|standing| *standing as u8 == seen).unwrap_or(MemberStatus::Lost)
     }
 }

@@ -19,7 +19,7 @@ use super::starts::starts;
 use super::{GroupOptions, Offsets, Subscription};
 use crate::admin::groups::{self, Committer};
 use crate::{ClientError, Cluster, Reader, Record, Topics};
-use heartbeat::{Heartbeat, News};
+use heartbeat::{Heartbeat, HeartbeatEvent};
 
 /// Backoff before retrying a commit with a stale epoch, or a failed offset lookup.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -137,11 +137,11 @@ impl ConsumerGroupMember {
         Ok(wanted.map(|topic| (topic.id, topic.name.to_string())).collect())
     }
 
-    async fn take(&mut self, news: News) -> Result<(), ClientError> {
+    async fn take(&mut self, news: HeartbeatEvent) -> Result<(), ClientError> {
         let wanted: BTreeSet<Key> = match news {
-            News::Failed(error) => return Err(error),
-            News::Lost => BTreeSet::new(),
-            News::Assigned(partitions) => {
+            HeartbeatEvent::Failed(error) => return Err(error),
+            HeartbeatEvent::Lost => BTreeSet::new(),
+            HeartbeatEvent::Assigned(partitions) => {
                 let named =
                     partitions.iter().filter_map(|(id, index)| Some((self.names.get(id)?.clone(), *index)));
                 let wanted = named.collect();

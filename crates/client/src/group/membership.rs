@@ -14,7 +14,7 @@ use protocol::records::data::consumer_protocol_subscription::ConsumerProtocolSub
 use super::assignor::{Subscriber, assign};
 use super::{GroupOptions, Subscription};
 use crate::admin::groups::Committer;
-use crate::cluster::{Lane, Target, Way};
+use crate::cluster::{CallOptions, Lane, Target};
 use crate::consumer_protocol::{with_version, without_version};
 use crate::{ClientError, Cluster, CoordinatorKind, Topics};
 
@@ -212,6 +212,6 @@ async fn send<Q: protocol::Request>(
     request: &Q,
 ) -> Result<Q::Response, ClientError> {
     let timeout = options.rebalance_timeout + cluster.options().request_timeout;
-    let way = Way { version_max: i16::MAX, lane: Lane::Waiting, timeout };
-    cluster.call(Target::Coordinator(CoordinatorKind::Group, &options.group), request, way).await
+    let call_options = CallOptions { version_max: i16::MAX, lane: Lane::Waiting, timeout };
+    cluster.call(Target::Coordinator(CoordinatorKind::Group, &options.group), request, call_options).await
 }

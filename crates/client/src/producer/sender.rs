@@ -63,7 +63,7 @@ async fn send(shared: Arc<Shared>, leader: Option<BrokerId>, mut batches: Vec<(K
             Err(error) if error.code() == Some(ErrorCode::DuplicateSequenceNumber) => {
                 shared.queues.lock().settle(&key, &batch, Ok(-1));
             }
-            Err(error) if may_pass(&error) && now < batch.opened + shared.options.delivery_timeout => {
+            Err(error) if is_transient(&error) && now < batch.opened + shared.options.delivery_timeout => {
                 shared.cluster.forget_topic(&key.0);
                 shared.queues.lock().put_back(&key, batch, now + PAUSE);
             }
@@ -89,7 +89,7 @@ async fn exchange(
     let count = batches.len();
     match try_exchange(shared, leader, batches).await {
         Ok((request, response)) => {
-            let answers = batches.iter().map(|(key, _)| match answer_of(key, &request, &response) {
+            let answers = batches.iter().map(|(key, _)| match partition_response(key, &request, &response) {
                 _ if shared.options.acks == 0 => Ok(-1),
                 Some(answer) => read(key, answer),
                 None => Err(ClientError::Invalid(format!("no response for {}-{}", key.0, key.1))),
@@ -116,7 +116,7 @@ async fn try_exchange(
 }
 
 /// Finds a partition in the response, which identifies topics by name or by ID.
-fn answer_of<'a>(
+fn partition_response<'a>(
     (name, partition): &Key,
     request: &ProduceRequest,
     response: &'a ProduceResponse,
@@ -170,7 +170,7 @@ async fn request(shared: &Shared, batches: &mut [(Key, Batch)]) -> Result<Produc
     })
 }
 
-fn may_pass(error: &ClientError) -> bool {
+fn is_transient(error: &ClientError) -> bool {
     match error {
         ClientError::Refused { code, .. } => matches!(
             code,

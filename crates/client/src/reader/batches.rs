@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn records_of_aborted_transactions_are_left_out_until_their_end() {
+    fn aborted_records_are_skipped_until_the_abort_marker() {
         let none = Compression::None;
         let parts = [
             batch(0, Some(7), none, &["lost"]),

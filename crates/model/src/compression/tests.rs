@@ -42,7 +42,7 @@ fn decompressed(codec: Compression, input: &[u8]) -> Result<Vec<u8>, Compression
 }
 
 #[test]
-fn gzip_members_and_zstd_frames_may_follow_each_other() {
+fn concatenated_gzip_members_and_zstd_frames_are_read() {
     for codec in [Compression::Gzip, Compression::Zstd] {
         let parts = [text(70_000), Vec::new(), text(10)];
         let compressed: Vec<u8> =
@@ -56,7 +56,7 @@ fn gzip_members_and_zstd_frames_may_follow_each_other() {
 }
 
 #[test]
-fn snappy_is_read_raw_framed_and_appended_to() {
+fn snappy_reads_raw_framed_and_concatenated_input() {
     let input = text(100_000);
     let raw = snap::raw::Encoder::new().compress_vec(&input).unwrap();
     assert_eq!(decompressed(Compression::Snappy, &raw).unwrap(), input);
@@ -67,7 +67,7 @@ fn snappy_is_read_raw_framed_and_appended_to() {
 }
 
 #[test]
-fn blocks_are_of_the_sizes_that_java_writes() {
+fn block_sizes_match_the_java_client() {
     let input = text(100_000);
     let mut blocks = &compress(Compression::Snappy, None, &input).unwrap()[16..];
     let mut sizes = Vec::new();
@@ -83,7 +83,7 @@ fn blocks_are_of_the_sizes_that_java_writes() {
 }
 
 #[test]
-fn a_bomb_is_stopped_at_the_limit() {
+fn decompression_bomb_stops_at_the_limit() {
     let zeros = vec![0; 32 << 20];
     for codec in [Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd] {
         let bomb = compress(codec, None, &zeros).unwrap();
@@ -96,7 +96,7 @@ fn a_bomb_is_stopped_at_the_limit() {
 }
 
 #[test]
-fn levels_are_those_of_kafkas_configurations() {
+fn compression_levels_match_kafka_configs() {
     let input = text(20_000);
     for (codec, level_min, level_max) in
         [(Compression::Gzip, 1, 9), (Compression::Lz4, 1, 17), (Compression::Zstd, -131_072, 22)]

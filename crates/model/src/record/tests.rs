@@ -9,7 +9,7 @@ fn walk(bytes: &[u8], count: i32) -> Result<Vec<Record<'_>>, RecordError> {
 }
 
 #[test]
-fn a_record_is_read_field_by_field_and_written_back() {
+fn record_round_trips_field_by_field() {
     let records = walk(WITH_HEADER, 1).unwrap();
     let record = &records[0];
     assert_eq!((record.offset_delta, record.timestamp_delta), (1, 5));
@@ -41,7 +41,7 @@ fn iteration_ends_after_an_error() {
 }
 
 #[test]
-fn every_cut_and_every_impossible_length_is_an_error() {
+fn truncated_records_and_invalid_lengths_are_errors() {
     for cut in 0..WITH_HEADER.len() {
         assert!(walk(&WITH_HEADER[..cut], 1).is_err(), "cut at {cut}");
     }
@@ -66,7 +66,7 @@ fn every_cut_and_every_impossible_length_is_an_error() {
 }
 
 #[test]
-fn headers_are_counted_and_walked_in_order() {
+fn headers_are_counted_and_iterated_in_order() {
     let mut buffer = Vec::new();
     let headers = Headers::encode(&[("a", Some("1")), ("", None), ("c", Some(""))], &mut buffer);
     assert_eq!(headers.len(), 3);

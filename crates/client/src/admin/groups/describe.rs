@@ -58,14 +58,18 @@ pub async fn describe(cluster: &Cluster, groups: &[&str]) -> Answers<GroupDescri
 async fn one(cluster: &Cluster, group: &str) -> Result<GroupDescription, ClientError> {
     let kind = CoordinatorKind::Group;
     match describe_raw(cluster, Target::Coordinator(kind, group), group).await? {
-        RawDescription::Consumer(found) => Ok(of_newer(found, cluster.coordinator(kind, group).await?)),
+        RawDescription::Consumer(found) => {
+            Ok(from_consumer_group(found, cluster.coordinator(kind, group).await?))
+        }
         // Brokers before Kafka 4.0 report a missing group as `Dead`.
         RawDescription::Classic(found) if found.group_state == "Dead" => Err(ClientError::Refused {
             code: ErrorCode::GroupIdNotFound,
             message: None,
             what: format!("group {group}"),
         }),
-        RawDescription::Classic(found) => Ok(of_classic(found, cluster.coordinator(kind, group).await?)),
+        RawDescription::Classic(found) => {
+            Ok(from_classic_group(found, cluster.coordinator(kind, group).await?))
+        }
     }
 }
 
@@ -116,7 +120,7 @@ pub fn decode_assignment(bytes: &Bytes) -> Option<ConsumerProtocolAssignment> {
     without_version(bytes).ok()
 }
 
-fn of_newer(group: newer::DescribedGroup, coordinator: BrokerId) -> GroupDescription {
+fn from_consumer_group(group: newer::DescribedGroup, coordinator: BrokerId) -> GroupDescription {
     let member = |member: newer::Member| GroupMember {
         member_id: member.member_id.to_string(),
         instance_id: member.instance_id.map(|id| id.to_string()),
@@ -143,7 +147,7 @@ fn of_newer(group: newer::DescribedGroup, coordinator: BrokerId) -> GroupDescrip
 }
 
 /// Converts a classic group. Member metadata is opaque unless the protocol type is `consumer`.
-fn of_classic(group: classic::DescribedGroup, coordinator: BrokerId) -> GroupDescription {
+fn from_classic_group(group: classic::DescribedGroup, coordinator: BrokerId) -> GroupDescription {
     let is_consumer = group.protocol_type == CONSUMER_PROTOCOL;
     let member = |member: classic::DescribedGroupMember| {
         let subscription = Some(&member.member_metadata).filter(|_| is_consumer);

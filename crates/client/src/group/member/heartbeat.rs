@@ -21,10 +21,10 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const JOINING: i32 = 0;
 const LEAVING: i32 = -1;
 /// The epoch of a static member that is leaving and is expected to return.
-const LEAVING_FOR_A_WHILE: i32 = -2;
+const LEAVING_STATIC: i32 = -2;
 
 #[derive(Debug)]
-pub(super) enum News {
+pub(super) enum HeartbeatEvent {
     /// The member's complete assignment.
     Assigned(Vec<(Uuid, i32)>),
     /// The member has lost its partitions and rejoins.
@@ -39,7 +39,7 @@ type Owned = Vec<(Uuid, Vec<i32>)>;
 pub(super) struct Heartbeat {
     member_id: Str,
     epoch: Arc<AtomicI32>,
-    news: mpsc::UnboundedReceiver<News>,
+    news: mpsc::UnboundedReceiver<HeartbeatEvent>,
     owned: watch::Sender<Owned>,
     task: JoinHandle<()>,
 }
@@ -80,14 +80,14 @@ impl Heartbeat {
         self.epoch.load(Ordering::Relaxed)
     }
 
-    pub(super) fn try_news(&mut self) -> Option<News> {
+    pub(super) fn try_news(&mut self) -> Option<HeartbeatEvent> {
         self.news.try_recv().ok()
     }
 
-    pub(super) async fn news(&mut self) -> News {
+    pub(super) async fn news(&mut self) -> HeartbeatEvent {
         match self.news.recv().await {
             Some(news) => news,
-            None => News::Failed(ClientError::Invalid("the member has left its group".to_owned())),
+            None => HeartbeatEvent::Failed(ClientError::Invalid("the member has left its group".to_owned())),
         }
     }
 
@@ -98,7 +98,7 @@ impl Heartbeat {
 
     pub(super) async fn leave(self, cluster: &Cluster, options: &GroupOptions) -> Result<(), ClientError> {
         self.task.abort();
-        let epoch = if options.instance_id.is_some() { LEAVING_FOR_A_WHILE } else { LEAVING };
+        let epoch = if options.instance_id.is_some() { LEAVING_STATIC } else { LEAVING };
         let request = request(options, &self.member_id, epoch);
         let left = cluster.send_to_coordinator(CoordinatorKind::Group, &options.group, &request).await?;
         ClientError::check(left.error_code, left.error_message.as_deref(), || {
@@ -123,7 +123,7 @@ struct Beat {
     all: ConsumerGroupHeartbeatRequest,
     epoch: Arc<AtomicI32>,
     owned: watch::Receiver<Owned>,
-    tell: mpsc::UnboundedSender<News>,
+    tell: mpsc::UnboundedSender<HeartbeatEvent>,
 }
 
 impl Beat {
@@ -192,13 +192,13 @@ impl Beat {
                     let all = topics.flat_map(|topic| {
                         topic.partitions.into_iter().map(move |partition| (topic.topic_id, partition))
                     });
-                    self.tell.send(News::Assigned(all.collect())).ok()?;
+                    self.tell.send(HeartbeatEvent::Assigned(all.collect())).ok()?;
                 }
                 Some(false)
             }
             ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId => {
                 self.epoch.store(JOINING, Ordering::Relaxed);
-                self.tell.send(News::Lost).ok()?;
+                self.tell.send(HeartbeatEvent::Lost).ok()?;
                 Some(true)
             }
             ErrorCode::CoordinatorLoadInProgress
@@ -210,7 +210,7 @@ impl Beat {
                 let refused =
                     ClientError::check(code.code(), message, || format!("group {}", self.all.group_id));
                 if let Err(error) = refused {
-                    drop(self.tell.send(News::Failed(error)));
+                    drop(self.tell.send(HeartbeatEvent::Failed(error)));
                 }
                 None
             }

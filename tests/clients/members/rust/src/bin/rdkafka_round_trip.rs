@@ -11,7 +11,7 @@ use rdkafka::topic_partition_list::Offset;
 
 const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
 const RECORDS: usize = 200;
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn main() {
     let [bootstrap, topic] = std::env::args().skip(1).collect::<Vec<_>>().try_into().expect("2 arguments");
@@ -27,7 +27,7 @@ fn main() {
             producer.send(record.timestamp(1_700_000_000_000 + number as i64)).map_err(|(error, _)| error).expect("send");
             producer.poll(Duration::ZERO);
         }
-        producer.flush(PATIENCE).expect("flush");
+        producer.flush(TIMEOUT).expect("flush");
     }
     read_back(&bootstrap, &topic);
 }
@@ -41,13 +41,13 @@ fn read_back(bootstrap: &str, topic: &str) {
     consumer.assign(&assignment).expect("assign");
     for codec in CODECS {
         for number in 0..RECORDS {
-            let message = consumer.poll(PATIENCE).expect("a record").expect("no error");
+            let message = consumer.poll(TIMEOUT).expect("a record").expect("no error");
             assert_eq!(message.key(), Some(format!("{codec}-{number}").as_bytes()));
             assert_eq!(message.payload().map_or(0, <[u8]>::len), number);
             assert_eq!(message.timestamp().to_millis(), Some(1_700_000_000_000 + number as i64));
             assert_eq!(message.headers().expect("headers").get(0).value, Some(codec.as_bytes()));
         }
     }
-    let (low, high) = consumer.fetch_watermarks(topic, 0, PATIENCE).expect("watermarks");
+    let (low, high) = consumer.fetch_watermarks(topic, 0, TIMEOUT).expect("watermarks");
     assert_eq!((low, high), (0, (CODECS.len() * RECORDS) as i64));
 }

@@ -15,12 +15,12 @@ fn serve(data_dir: &Path, overrides: &[&str]) -> Finished {
 }
 
 /// Asserts a readable message with these words, no panic, and exit code 1 or 2.
-fn assert_says(finished: &Finished, words: &[&str]) {
+fn assert_output_contains(finished: &Finished, words: &[&str]) {
     assert!(matches!(finished.code, Some(1 | 2)), "{finished}");
     assert!(!finished.stderr.contains("panicked"), "{finished}");
-    let said = finished.to_string();
+    let printed = finished.to_string();
     for word in words {
-        assert!(said.contains(word), "nothing of {word:?}: {finished}");
+        assert!(printed.contains(word), "nothing of {word:?}: {finished}");
     }
 }
 
@@ -30,14 +30,14 @@ fn a_port_in_use_is_named() {
     let port = holder.local_addr().unwrap().port().to_string();
     let dir = tempfile::tempdir().unwrap();
     let listener = format!("listeners=PLAINTEXT://127.0.0.1:{port}");
-    assert_says(&serve(dir.path(), &[&listener]), &[&port, "in use"]);
+    assert_output_contains(&serve(dir.path(), &[&listener]), &[&port, "in use"]);
 }
 
 #[test]
 fn a_data_directory_held_by_another_process_is_named() {
     let running = BrokerProcess::start(&[]);
     let second = serve(running.data_dir(), &["listeners=PLAINTEXT://127.0.0.1:0"]);
-    assert_says(&second, &[running.data_dir().to_str().unwrap()]);
+    assert_output_contains(&second, &[running.data_dir().to_str().unwrap()]);
 }
 
 #[test]
@@ -45,19 +45,22 @@ fn a_data_directory_that_cannot_be_made_is_named() {
     // Put a file in the way, because permissions do not stop root.
     let file = tempfile::NamedTempFile::new().unwrap();
     let dir = file.path().join("data");
-    assert_says(&serve(&dir, &["listeners=PLAINTEXT://127.0.0.1:0"]), &[dir.to_str().unwrap()]);
+    assert_output_contains(&serve(&dir, &["listeners=PLAINTEXT://127.0.0.1:0"]), &[dir.to_str().unwrap()]);
 }
 
 #[test]
 fn a_read_only_data_directory_is_named() {
     // /proc is read-only for root as well.
-    assert_says(&serve(Path::new("/proc/ottla"), &["listeners=PLAINTEXT://127.0.0.1:0"]), &["/proc/ottla"]);
+    assert_output_contains(
+        &serve(Path::new("/proc/ottla"), &["listeners=PLAINTEXT://127.0.0.1:0"]),
+        &["/proc/ottla"],
+    );
 }
 
 #[test]
 fn a_misspelt_key_is_refused_with_the_nearest_one() {
     let dir = tempfile::tempdir().unwrap();
-    assert_says(
+    assert_output_contains(
         &serve(dir.path(), &["log.retention.hour=1"]),
         &["log.retention.hour", "log.retention.hours"],
     );
@@ -66,7 +69,7 @@ fn a_misspelt_key_is_refused_with_the_nearest_one() {
 #[test]
 fn a_value_out_of_range_is_refused_with_its_key() {
     let dir = tempfile::tempdir().unwrap();
-    assert_says(&serve(dir.path(), &["num.partitions=many"]), &["num.partitions", "many"]);
+    assert_output_contains(&serve(dir.path(), &["num.partitions=many"]), &["num.partitions", "many"]);
 }
 
 #[test]
@@ -75,7 +78,7 @@ fn a_broken_configuration_file_is_named() {
     let file = dir.path().join("ottla.toml");
     std::fs::write(&file, "num.partitions = = 3\n").unwrap();
     let tool = Tool::new(binary()).arg("serve").arg("--config").arg(&file).arg("--data-dir").arg(dir.path());
-    assert_says(&tool.fails(), &["ottla.toml"]);
+    assert_output_contains(&tool.fails(), &["ottla.toml"]);
 }
 
 #[test]

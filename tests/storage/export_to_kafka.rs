@@ -89,26 +89,26 @@ impl Kafka {
             .env("KAFKA_OPTS", "-Dkafka.log.level=INFO");
         let kafka = Self { process: Some(server.spawn_logging(File::create(&log).unwrap())), log };
         until("Apache Kafka has started", || {
-            let said = kafka.said();
-            assert!(!said.contains("shutting down") && !said.contains("Exiting Kafka"), "{said}");
-            said.contains("Kafka Server started")
+            let printed = kafka.printed();
+            assert!(!printed.contains("shutting down") && !printed.contains("Exiting Kafka"), "{printed}");
+            printed.contains("Kafka Server started")
         });
         kafka
     }
 
-    fn said(&self) -> String {
+    fn printed(&self) -> String {
         fs::read_to_string(&self.log).unwrap()
     }
 
     fn stop(mut self) {
         self.process.take().into_iter().for_each(end);
-        let said = self.said();
+        let printed = self.printed();
         // Kafka's controller fails to register with itself until it becomes the leader.
         let is_error = |line: &&str| {
             (line.contains("] ERROR ") || line.contains("] FATAL "))
                 && !line.contains("request RequestHeader(apiKey=CONTROLLER_REGISTRATION")
         };
-        let errors: Vec<&str> = said.lines().filter(is_error).collect();
+        let errors: Vec<&str> = printed.lines().filter(is_error).collect();
         assert!(errors.is_empty(), "{errors:#?}");
     }
 }
@@ -126,7 +126,7 @@ fn export(node: &Node, log_dir: &Path, to: &[&str]) -> String {
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn apache_kafka_goes_on_with_all_that_ottla_had() {
+fn apache_kafka_resumes_from_an_exported_directory() {
     let node = Node::new();
     let log_dir = node.dir.path().join("data");
     let mut ottla = node.ottla(&log_dir);
@@ -147,7 +147,7 @@ fn apache_kafka_goes_on_with_all_that_ottla_had() {
 
 #[test]
 #[ignore = "tier 2: needs java, python"]
-fn a_directory_of_apache_kafka_is_taken_over_and_given_back_and_taken_over_again() {
+fn kafka_directory_is_adopted_exported_and_adopted_again() {
     for written_by in ["4.4.0-stopped", "4.3.1-killed"] {
         let node = Node::new();
         let log_dir = node.dir.path().join("data");

@@ -7,7 +7,7 @@ use tests::broker_process::BrokerProcess;
 use tests::tool::Tool;
 use tests::wait;
 
-const RIGHT: &str = r#"{"sub": "alice", "aud": "kafka", "iss": "https://issuer"}"#;
+const VALID_CLAIMS: &str = r#"{"sub": "alice", "aud": "kafka", "iss": "https://issuer"}"#;
 
 fn start(jwks: &str) -> BrokerProcess {
     BrokerProcess::start(&[
@@ -20,27 +20,29 @@ fn start(jwks: &str) -> BrokerProcess {
 }
 
 /// Requests metadata using a token with these claims.
-fn talk(broker: &BrokerProcess, dir: &str, claims: &str) -> Tool {
+fn request_metadata(broker: &BrokerProcess, dir: &str, claims: &str) -> Tool {
     Tool::python("bearer.py").args(["talk", &broker.address().to_string(), dir, claims])
 }
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn tokens_count_that_are_signed_and_meant_for_this_broker() {
+fn only_signed_tokens_for_this_broker_are_accepted() {
     let dir = tempfile::tempdir().expect("a directory");
     let dir = dir.path().display().to_string();
     Tool::python("bearer.py").args(["keys", &dir]).succeeds();
     let broker = start(&format!("file://{dir}/jwks.json"));
-    talk(&broker, &dir, RIGHT).succeeds();
-    for wrong in [RIGHT.replace("kafka", "other"), RIGHT.replace("\"sub\"", "\"exp\": 1, \"sub\"")] {
-        let refused = talk(&broker, &dir, &wrong).fails();
+    request_metadata(&broker, &dir, VALID_CLAIMS).succeeds();
+    for wrong in
+        [VALID_CLAIMS.replace("kafka", "other"), VALID_CLAIMS.replace("\"sub\"", "\"exp\": 1, \"sub\"")]
+    {
+        let refused = request_metadata(&broker, &dir, &wrong).fails();
         assert!(refused.stderr.contains("invalid_token"), "{refused}");
     }
 }
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn keys_come_from_the_issuer_s_server() {
+fn signing_keys_are_fetched_from_the_issuer() {
     let dir = tempfile::tempdir().expect("a directory");
     let keys = dir.path().join("jwks.json");
     let dir = dir.path().display().to_string();
@@ -59,5 +61,5 @@ fn keys_come_from_the_issuer_s_server() {
     let asked = asked.join().expect("a request");
     assert!(asked.starts_with("GET /keys HTTP/1.1\r\n"), "{asked}");
     assert!(asked.contains("Authorization: Basic bWU6aGlkZGVu\r\n"), "{asked}");
-    wait::until("the keys are known", || talk(&broker, &dir, RIGHT).run().code == Some(0));
+    wait::until("the keys are known", || request_metadata(&broker, &dir, VALID_CLAIMS).run().code == Some(0));
 }

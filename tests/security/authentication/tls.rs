@@ -27,24 +27,24 @@ pub(super) fn python(bootstrap: &str, settings: &[&str]) -> Tool {
 
 #[test]
 #[ignore = "tier 2: needs java, openssl, python"]
-fn clients_and_broker_show_each_other_certificates() {
+fn mutual_tls_authenticates_clients_and_broker() {
     let certificates = Certificates::new();
-    let (authority, alice) = (certificates.authority(), certificates.issue("alice", "/O=Test/CN=alice"));
+    let (ca_cert, alice) = (certificates.ca_cert(), certificates.issue("alice", "/O=Test/CN=alice"));
     let broker = start(
         &certificates.issue("broker", "/CN=broker"),
         &[
             "ssl.client.auth=required",
-            &format!("ssl.truststore.location={authority}"),
+            &format!("ssl.truststore.location={ca_cert}"),
             "ssl.principal.mapping.rules=RULE:^CN=(.*?),.*$/$1/L,DEFAULT",
         ],
     );
     let bootstrap = broker.address().to_string();
     let (trust, keys) =
-        (format!("ssl.truststore.location={authority}"), format!("ssl.keystore.location={alice}"));
+        (format!("ssl.truststore.location={ca_cert}"), format!("ssl.keystore.location={alice}"));
     let done = java(&bootstrap, &["security.protocol=SSL", &trust, "ssl.keystore.type=PEM", &keys]).stdout();
     assert!(done.ends_with("round 0\n"), "{done}");
     let (ca, certificate) =
-        (format!("ssl.ca.location={authority}"), format!("ssl.certificate.location={alice}"));
+        (format!("ssl.ca.location={ca_cert}"), format!("ssl.certificate.location={alice}"));
     let key = format!("ssl.key.location={alice}");
     python(&bootstrap, &["security.protocol=SSL", &ca, &certificate, &key]).succeeds();
     let refused = python(&bootstrap, &["security.protocol=SSL", &ca]).fails();
@@ -53,9 +53,9 @@ fn clients_and_broker_show_each_other_certificates() {
 
 #[test]
 #[ignore = "tier 2: needs go, java, openssl, python"]
-fn logins_go_through_tls() {
+fn sasl_works_over_tls() {
     let certificates = Certificates::new();
-    let authority = certificates.authority();
+    let ca_cert = certificates.ca_cert();
     let users = format!(
         "listener.name.sasl_ssl.plain.sasl.jaas.config={PLAIN_MODULE} required user_admin=\"admin-secret\";"
     );
@@ -64,7 +64,7 @@ fn logins_go_through_tls() {
         &["listeners=SASL_SSL://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512", &users],
     );
     let bootstrap = broker.address().to_string();
-    let (address, ca) = (format!("bootstrap.servers={bootstrap}"), format!("ssl.ca.location={authority}"));
+    let (address, ca) = (format!("bootstrap.servers={bootstrap}"), format!("ssl.ca.location={ca_cert}"));
     let admin = ["sasl.mechanism=PLAIN", "sasl.username=admin", "sasl.password=admin-secret"];
     Tool::python("secured.py")
         .args(["user", "alice", "alice-secret", &address, &ca, "security.protocol=SASL_SSL"])
@@ -73,10 +73,10 @@ fn logins_go_through_tls() {
     let alice = ["sasl.mechanism=SCRAM-SHA-512", "sasl.username=alice", "sasl.password=alice-secret"];
     python(&bootstrap, &[&["security.protocol=SASL_SSL", &ca], &alice[..]].concat()).succeeds();
     let franz = Tool::go_member("franz_login");
-    franz.args([&bootstrap, "SCRAM-SHA-512", "alice", "alice-secret", &authority]).succeeds();
+    franz.args([&bootstrap, "SCRAM-SHA-512", "alice", "alice-secret", &ca_cert]).succeeds();
     let login =
         format!("sasl.jaas.config={SCRAM_MODULE} required username=\"alice\" password=\"alice-secret\";");
-    let trust = format!("ssl.truststore.location={authority}");
+    let trust = format!("ssl.truststore.location={ca_cert}");
     let settings = ["security.protocol=SASL_SSL", &trust, "sasl.mechanism=SCRAM-SHA-512", &login];
     assert!(java(&bootstrap, &settings).stdout().ends_with("round 0\n"));
 }
@@ -84,7 +84,7 @@ fn logins_go_through_tls() {
 /// A broker loads each keystore format, and franz-go trusts the resulting certificate.
 #[test]
 #[ignore = "tier 2: needs go, java, openssl"]
-fn key_stores_have_any_format() {
+fn every_keystore_format_is_supported() {
     let certificates = Certificates::new();
     drop(certificates.issue("broker", "/CN=broker"));
     certificates.openssl("pkcs8 -topk8 -in broker.key -out locked.key -passout pass:secret");
@@ -108,13 +108,13 @@ fn key_stores_have_any_format() {
     ] {
         let broker = start(&certificates.path(store).display().to_string(), &[password]);
         let franz = Tool::go_member("franz_login");
-        franz.args([&*broker.address().to_string(), "none", "", "", &certificates.authority()]).succeeds();
+        franz.args([&*broker.address().to_string(), "none", "", "", &certificates.ca_cert()]).succeeds();
     }
 }
 
 #[test]
 #[ignore = "tier 2: needs openssl"]
-fn whoever_speaks_plain_kafka_to_tls_is_told_so() {
+fn plaintext_client_on_a_tls_listener_gets_a_clear_error() {
     let certificates = Certificates::new();
     let broker = start(&certificates.issue("broker", "/CN=broker"), &[]);
     let mut client = broker.connect();
@@ -124,24 +124,24 @@ fn whoever_speaks_plain_kafka_to_tls_is_told_so() {
 
 #[test]
 #[ignore = "tier 2: needs go, java, openssl, python"]
-fn whoever_speaks_tls_to_plain_kafka_is_told_at_once() {
+fn tls_client_on_a_plaintext_listener_fails_immediately() {
     let certificates = Certificates::new();
-    let authority = certificates.authority();
+    let ca_cert = certificates.ca_cert();
     let broker = BrokerProcess::start(&[]);
     let bootstrap = broker.address().to_string();
-    let trust = format!("ssl.truststore.location={authority}");
+    let trust = format!("ssl.truststore.location={ca_cert}");
     let refused = java(&bootstrap, &["security.protocol=SSL", &trust]).fails();
     assert!(refused.stdout.contains("SslAuthenticationException: SSL handshake failed"), "{refused}");
     let refused =
-        python(&bootstrap, &["security.protocol=SSL", &format!("ssl.ca.location={authority}")]).fails();
+        python(&bootstrap, &["security.protocol=SSL", &format!("ssl.ca.location={ca_cert}")]).fails();
     assert!(refused.stderr.contains("wrong version number"), "{refused}");
-    let refused = Tool::go_member("franz_login").args([&*bootstrap, "none", "", "", &authority]).fails();
+    let refused = Tool::go_member("franz_login").args([&*bootstrap, "none", "", "", &ca_cert]).fails();
     assert!(refused.stdout.contains("does not look like a TLS handshake"), "{refused}");
 }
 
 #[test]
 #[ignore = "tier 2: needs openssl"]
-fn a_check_of_the_configuration_says_what_certificates_there_are() {
+fn config_check_lists_the_certificates() {
     let certificates = Certificates::new();
     let check = |keystore: &str| {
         std::process::Command::new(tests::broker_process::binary())
@@ -151,8 +151,8 @@ fn a_check_of_the_configuration_says_what_certificates_there_are() {
             .expect("ottla")
     };
     let found = check(&certificates.issue("broker", "/CN=broker"));
-    let said = String::from_utf8_lossy(&found.stdout).into_owned();
-    assert!(said.starts_with("listener SSL: certificate of CN=broker, valid for "), "{found:?}");
+    let printed = String::from_utf8_lossy(&found.stdout).into_owned();
+    assert!(printed.starts_with("listener SSL: certificate of CN=broker, valid for "), "{found:?}");
     let missing = check("/nonexistent/node.pem");
     assert_eq!(missing.status.code(), Some(2), "{missing:?}");
     assert!(String::from_utf8_lossy(&missing.stderr).contains("/nonexistent/node.pem"), "{missing:?}");
@@ -160,7 +160,7 @@ fn a_check_of_the_configuration_says_what_certificates_there_are() {
 
 #[test]
 #[ignore = "tier 2: needs go, openssl"]
-fn those_who_never_finish_a_handshake_keep_nobody_out() {
+fn stalled_handshakes_do_not_block_clients() {
     let certificates = Certificates::new();
     let broker = start(&certificates.issue("broker", "/CN=broker"), &[]);
     let begin = |number: usize| {
@@ -173,16 +173,16 @@ fn those_who_never_finish_a_handshake_keep_nobody_out() {
     };
     let silent: Vec<RawClient> = (0..super::raw::SILENT).map(begin).collect();
     let franz = Tool::go_member("franz_login");
-    franz.args([&*broker.address().to_string(), "none", "", "", &certificates.authority()]).succeeds();
+    franz.args([&*broker.address().to_string(), "none", "", "", &certificates.ca_cert()]).succeeds();
     drop(silent);
 }
 
 #[test]
 #[ignore = "tier 2: needs java, openssl"]
-fn nodes_find_each_other_through_tls_and_logins() {
+fn nodes_connect_with_tls_and_sasl() {
     let certificates = Certificates::new();
     let keystore = format!("ssl.keystore.location={}", certificates.issue("node", "/CN=node"));
-    let truststore = format!("ssl.truststore.location={}", certificates.authority());
+    let truststore = format!("ssl.truststore.location={}", certificates.ca_cert());
     let login = format!(
         "listener.name.plaintext.plain.sasl.jaas.config={PLAIN_MODULE} required username=\"node\" \
          password=\"node-secret\" user_node=\"node-secret\";"
@@ -204,7 +204,7 @@ fn nodes_find_each_other_through_tls_and_logins() {
     );
     let login =
         format!("sasl.jaas.config={PLAIN_MODULE} required username=\"node\" password=\"node-secret\";");
-    let trust = format!("ssl.truststore.location={}", certificates.authority());
+    let trust = format!("ssl.truststore.location={}", certificates.ca_cert());
     let settings = ["security.protocol=SASL_SSL", &trust, "sasl.mechanism=PLAIN", &login, "acks=all"];
     // Run for longer than a replica fetcher's SASL session.
     let bootstrap = format!("bootstrap.servers={}", cluster.bootstrap());
@@ -217,7 +217,7 @@ fn nodes_find_each_other_through_tls_and_logins() {
 /// The setup from docs/security.md. SCRAM does not work between controllers.
 #[test]
 #[ignore = "tier 2: needs kcat"]
-fn controllers_log_in_at_each_other_with_plain() {
+fn controllers_authenticate_to_each_other_with_plain() {
     let login = format!(
         "listener.name.controller.plain.sasl.jaas.config={PLAIN_MODULE} required username=\"node\" \
          password=\"node-secret\" user_node=\"node-secret\";"

@@ -23,7 +23,7 @@ const SETTINGS: [&str; 7] = [
 ];
 
 /// The fields are in the order in which they must be dropped.
-pub(super) struct Site {
+pub(super) struct Deployment {
     pub(super) ledger: Ledger,
     /// By node. Empty if this process may not mount file systems.
     pub(super) disks: BTreeMap<i32, SmallDisk>,
@@ -31,7 +31,7 @@ pub(super) struct Site {
     pub(super) clocks: FakeClocks,
 }
 
-impl Site {
+impl Deployment {
     pub(super) fn start() -> Self {
         // One more clock than nodes, for the broker that is added.
         let clocks = FakeClocks::new(4);
@@ -44,9 +44,9 @@ impl Site {
         for (topic, replicas) in TOPICS.iter().zip([[1, 2, 3], [2, 3, 1], [3, 1, 2]]) {
             cluster.create_topic(assigned_topic(topic, &[&replicas]));
         }
-        let site = Self { ledger: Ledger::open(&cluster.bootstrap()), disks, cluster, clocks };
-        site.await_recovery();
-        site
+        let deployment = Self { ledger: Ledger::open(&cluster.bootstrap()), disks, cluster, clocks };
+        deployment.await_recovery();
+        deployment
     }
 
     /// Asserts that `cluster health` fails right now.

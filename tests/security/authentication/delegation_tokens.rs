@@ -6,7 +6,7 @@ use super::{PLAIN_MODULE, SCRAM_MODULE, start};
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn java_logs_in_with_a_delegation_token() {
+fn java_authenticates_with_a_delegation_token() {
     let broker = start(&["delegation.token.secret.key=a-secret"]);
     let bootstrap = broker.address().to_string();
     let dir = tempfile::tempdir().expect("a directory");

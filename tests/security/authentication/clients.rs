@@ -27,7 +27,7 @@ fn java(rounds: u32, bootstrap: &str, mechanism: &str, (user, password): (&str, 
 
 #[test]
 #[ignore = "tier 2: needs go, java, python"]
-fn clients_log_in_with_every_mechanism_and_are_told_when_they_may_not() {
+fn clients_authenticate_with_every_mechanism_and_report_failures() {
     let broker = start(&[]);
     let bootstrap = broker.address().to_string();
     python(&["user", "alice", "alice, secret="], &bootstrap, &ADMIN).succeeds();
@@ -44,9 +44,9 @@ fn clients_log_in_with_every_mechanism_and_are_told_when_they_may_not() {
     assert!(done.ends_with("round 0\n"), "{done}");
 
     let refused = java(1, &bootstrap, "SCRAM-SHA-256", ("alice", "wrong")).fails();
-    let said = "SaslAuthenticationException: Authentication failed during authentication due to invalid credentials \
+    let expected_error = "SaslAuthenticationException: Authentication failed during authentication due to invalid credentials \
                 with SASL mechanism SCRAM-SHA-256";
-    assert!(refused.stdout.trim().ends_with(said), "{refused}");
+    assert!(refused.stdout.trim().ends_with(expected_error), "{refused}");
     let wrong = ["sasl.mechanism=PLAIN", "sasl.username=eve", "sasl.password=x"];
     let refused = python(&["talk"], &bootstrap, &wrong).fails();
     assert!(refused.stderr.contains("Authentication failed: Invalid username or password"), "{refused}");
@@ -54,7 +54,7 @@ fn clients_log_in_with_every_mechanism_and_are_told_when_they_may_not() {
 
 #[test]
 #[ignore = "tier 2: needs java"]
-fn java_logs_in_again_on_the_same_connection_before_its_session_ends() {
+fn java_reauthenticates_before_its_session_expires() {
     let broker = start(&["connections.max.reauth.ms=2000"]);
     let done = java(60, &broker.address().to_string(), "PLAIN", ("bob", "bob-secret")).stdout();
     let times = done.lines().find_map(|line| line.strip_prefix("logged in again: ")).expect("a count");
@@ -64,9 +64,9 @@ fn java_logs_in_again_on_the_same_connection_before_its_session_ends() {
 /// Each of these clients has its own protocol implementation.
 #[test]
 #[ignore = "tier 2: needs go, node, openssl, python"]
-fn sarama_kafkajs_and_aiokafka_log_in_through_tls_and_say_what_is_wrong() {
+fn sarama_kafkajs_and_aiokafka_authenticate_over_tls_and_report_failures() {
     let certificates = Certificates::new();
-    let authority = certificates.authority();
+    let ca_cert = certificates.ca_cert();
     let broker = start(&[
         "listeners=SASL_SSL://127.0.0.1:0",
         &format!("ssl.keystore.location={}", certificates.issue("broker", "/CN=broker")),
@@ -75,7 +75,7 @@ fn sarama_kafkajs_and_aiokafka_log_in_through_tls_and_say_what_is_wrong() {
         ),
     ]);
     let bootstrap = broker.address().to_string();
-    let through_tls = ["security.protocol=SASL_SSL", &format!("ssl.ca.location={authority}")];
+    let through_tls = ["security.protocol=SASL_SSL", &format!("ssl.ca.location={ca_cert}")];
     python(&["user", "alice", "alice-secret"], &bootstrap, &ADMIN).args(through_tls).succeeds();
     type Client = fn() -> Tool;
     let clients: [(&str, Client, &str); 3] = [
@@ -83,15 +83,15 @@ fn sarama_kafkajs_and_aiokafka_log_in_through_tls_and_say_what_is_wrong() {
         ("kafkajs", || Tool::node("login.js"), "KafkaJSSASLAuthenticationError"),
         ("aiokafka", || Tool::python("aiokafka_login.py"), "Authentication failed"),
     ];
-    for (name, client, said) in clients {
+    for (name, client, expected_error) in clients {
         let talk = |mechanism: &str, user: &str, password: &str| {
-            client().args([&*bootstrap, mechanism, user, password, &*authority])
+            client().args([&*bootstrap, mechanism, user, password, &*ca_cert])
         };
         talk("SCRAM-SHA-512", "alice", "alice-secret").succeeds();
         talk("PLAIN", "admin", "admin-secret").succeeds();
         for mechanism in ["SCRAM-SHA-512", "PLAIN"] {
             let refused = talk(mechanism, "admin", "wrong").fails();
-            assert!(refused.to_string().contains(said), "{name} with {mechanism}: {refused}");
+            assert!(refused.to_string().contains(expected_error), "{name} with {mechanism}: {refused}");
         }
     }
 }

@@ -14,7 +14,7 @@ const PRODUCER_FENCED: i16 = 90;
 
 /// Markers for the deleted topic are skipped, the others are written, and the producer continues.
 #[test]
-fn a_transaction_ends_though_one_of_its_topics_is_deleted() {
+fn transaction_completes_when_one_of_its_topics_is_deleted() {
     let subject = Subject::start_with(&[KEEPS_OLD_RECORDS]);
     for client in [ClientKind::Old, ClientKind::New] {
         let (gone, stays) = (subject.create_topic("gone", 3, &[]), subject.create_topic("stays", 1, &[]));
@@ -40,7 +40,7 @@ fn a_transaction_ends_though_one_of_its_topics_is_deleted() {
 /// Two producers keep fencing each other. Every transaction must be atomic, and every acknowledged one must
 /// be present.
 #[test]
-fn producers_that_share_an_id_fence_each_other_and_tear_nothing() {
+fn producers_with_the_same_transactional_id_fence_each_other_atomically() {
     const TRANSACTIONS: usize = 40;
     let subject = Subject::start_with(&[KEEPS_OLD_RECORDS]);
     let (topic, id) = (subject.create_topic("shared", 1, &[]), unique("shared"));

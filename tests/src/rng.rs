@@ -7,9 +7,9 @@ use model::SeededRandom;
 
 /// The seed of the next number.
 #[derive(Clone, Debug)]
-pub struct Chance(pub u64);
+pub struct TestRng(pub u64);
 
-impl Chance {
+impl TestRng {
     pub fn below(&mut self, bound: u64) -> u64 {
         self.0 = SeededRandom::new(self.0).next_u64();
         self.0 % bound

@@ -15,7 +15,7 @@ pub(super) struct Api {
     pub(super) version_max: i16,
 }
 
-pub(super) trait Question: Send + Sync {
+pub(super) trait ErasedRequest: Send + Sync {
     fn api(&self) -> Api;
     fn encode(&self, version: i16, correlation_id: i32, client_id: &str) -> wire::Result<Bytes>;
     /// Decodes the response from `frame` and stores it.
@@ -24,18 +24,18 @@ pub(super) trait Question: Send + Sync {
     fn has_moved(&self) -> bool;
 }
 
-pub(super) struct Asked<'a, Q: Request> {
+pub(super) struct PendingRequest<'a, Q: Request> {
     request: &'a Q,
     pub(super) response: Option<Q::Response>,
 }
 
-impl<'a, Q: Request> Asked<'a, Q> {
+impl<'a, Q: Request> PendingRequest<'a, Q> {
     pub(super) fn new(request: &'a Q) -> Self {
         Self { request, response: None }
     }
 }
 
-impl<Q: Request> Question for Asked<'_, Q> {
+impl<Q: Request> ErasedRequest for PendingRequest<'_, Q> {
     fn api(&self) -> Api {
         Api {
             key: Q::API_KEY,

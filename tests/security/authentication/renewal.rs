@@ -14,7 +14,7 @@ use super::PLAIN_MODULE;
 use super::tls::{python, start};
 
 /// Returns the certificate that a broker presents, as PEM.
-fn shown(address: SocketAddr) -> String {
+fn presented_certificate(address: SocketAddr) -> String {
     let call = Tool::new("openssl").args(["s_client", "-connect", &address.to_string()]).run();
     let begin = call.stdout.find("-----BEGIN CERTIFICATE-----").expect("a certificate");
     let end = call.stdout.find("-----END CERTIFICATE-----").expect("a certificate");
@@ -27,19 +27,21 @@ fn is_in_file(path: &str, certificate: &str) -> bool {
 
 #[test]
 #[ignore = "tier 2: needs openssl"]
-fn new_certificates_count_without_a_restart_and_wrong_ones_never() {
+fn valid_certificates_reload_without_a_restart_and_invalid_ones_do_not() {
     let certificates = Certificates::new();
     let keystore = certificates.issue("broker", "/CN=broker");
     let broker = start(&keystore, &[]);
-    let first = shown(broker.address());
+    let first = presented_certificate(broker.address());
     assert!(is_in_file(&keystore, &first));
     std::fs::write(&keystore, "-----BEGIN CERTIFICATE-----\n").expect("a file");
     wait::until("the file is rejected", || {
         broker.log().iter().any(|line| line.contains("failed to reload TLS certificates"))
     });
-    assert_eq!(shown(broker.address()), first, "what is broken does not count");
+    assert_eq!(presented_certificate(broker.address()), first, "what is broken does not count");
     drop(certificates.issue("broker", "/CN=broker"));
-    wait::until("the new certificate is shown", || is_in_file(&keystore, &shown(broker.address())));
+    wait::until("the new certificate is shown", || {
+        is_in_file(&keystore, &presented_certificate(broker.address()))
+    });
 }
 
 /// Changes the keystore as `kafka-configs.sh` does. Returns the error code and message.
@@ -53,7 +55,7 @@ fn set_keystore(broker: SocketAddr, path: &str) -> (i16, String) {
 
 #[test]
 #[ignore = "tier 2: needs openssl"]
-fn another_key_store_is_checked_then_taken_at_once_and_kept_over_a_restart() {
+fn new_keystore_is_validated_applied_and_kept_after_a_restart() {
     let certificates = Certificates::new();
     let (old, new) = (certificates.issue("old", "/CN=broker"), certificates.issue("new", "/CN=broker"));
     let other = certificates.issue("other", "/CN=other");
@@ -63,37 +65,37 @@ fn another_key_store_is_checked_then_taken_at_once_and_kept_over_a_restart() {
         &format!("listeners=PLAINTEXT://127.0.0.1:0,SSL://{tls}"),
         &format!("ssl.keystore.location={old}"),
     ]);
-    for (path, said) in [(&*other, "ssl.allow.dn.changes"), ("/nowhere.pem", "/nowhere.pem")] {
+    for (path, expected_error) in [(&*other, "ssl.allow.dn.changes"), ("/nowhere.pem", "/nowhere.pem")] {
         let (code, message) = set_keystore(broker.address(), path);
-        assert!(code == 42 && message.contains(said), "{code} {message}");
+        assert!(code == 42 && message.contains(expected_error), "{code} {message}");
     }
-    assert!(is_in_file(&old, &shown(tls)), "nothing has changed");
+    assert!(is_in_file(&old, &presented_certificate(tls)), "nothing has changed");
     assert_eq!(set_keystore(broker.address(), &new), (0, String::new()));
-    wait::until("the new certificate is shown", || is_in_file(&new, &shown(tls)));
+    wait::until("the new certificate is shown", || is_in_file(&new, &presented_certificate(tls)));
     std::fs::remove_file(&old).expect("a file");
     let broker = broker.stop_and_restart();
-    assert!(is_in_file(&new, &shown(tls)), "a restart needs the old one no more");
+    assert!(is_in_file(&new, &presented_certificate(tls)), "a restart needs the old one no more");
     drop(broker);
 }
 
 #[test]
 #[ignore = "tier 2: needs openssl, python"]
-fn whose_certificate_is_revoked_does_not_get_in_any_more() {
+fn revoked_certificate_is_rejected() {
     let certificates = Certificates::new();
-    let authority = certificates.authority();
+    let ca_cert = certificates.ca_cert();
     let [alice, bob] = ["alice", "bob"].map(|name| certificates.issue(name, &format!("/CN={name}")));
     let broker = start(
         &certificates.issue("broker", "/CN=broker"),
         &[
             "ssl.client.auth=required",
-            &format!("ssl.truststore.location={authority}"),
+            &format!("ssl.truststore.location={ca_cert}"),
             &format!("ottla.ssl.crl.location={}", certificates.revoke(&[])),
         ],
     );
     let talk = |keys: &str| {
         let settings = [
             "security.protocol=SSL",
-            &format!("ssl.ca.location={authority}"),
+            &format!("ssl.ca.location={ca_cert}"),
             &format!("ssl.certificate.location={keys}"),
             &format!("ssl.key.location={keys}"),
         ];
@@ -109,7 +111,7 @@ fn whose_certificate_is_revoked_does_not_get_in_any_more() {
 
 #[test]
 #[ignore = "tier 2: needs openssl, python"]
-fn nobody_notices_new_certificates_and_sessions_that_end_under_load() {
+fn certificate_rotation_and_session_expiry_do_not_disrupt_load() {
     let certificates = Certificates::new();
     let keystore = certificates.issue("broker", "/CN=broker");
     let users = format!(
@@ -129,11 +131,13 @@ fn nobody_notices_new_certificates_and_sessions_that_end_under_load() {
         "sasl.mechanism=PLAIN",
         "sasl.username=admin",
         "sasl.password=admin-secret",
-        &format!("ssl.ca.location={}", certificates.authority()),
+        &format!("ssl.ca.location={}", certificates.ca_cert()),
     ]);
     let load = std::thread::spawn(move || load.stdout());
     drop(certificates.issue("broker", "/CN=broker"));
-    wait::until("the new certificate is shown", || is_in_file(&keystore, &shown(broker.address())));
+    wait::until("the new certificate is shown", || {
+        is_in_file(&keystore, &presented_certificate(broker.address()))
+    });
     let records: u64 = load.join().expect("no error").trim().parse().expect("a count");
     assert!(records > 0);
 }

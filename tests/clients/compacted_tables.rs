@@ -9,7 +9,7 @@ use tests::tool::Tool;
 use tests::wait::until;
 
 /// Settings that keep the cleaner running continuously.
-const BUSY: [&str; 2] = ["log.cleaner.backoff.ms=50", "log.cleaner.threads=2"];
+const CONTINUOUS_CLEANER: [&str; 2] = ["log.cleaner.backoff.ms=50", "log.cleaner.threads=2"];
 const CONFIGS: [&str; 4] = [
     "cleanup.policy=compact",
     "segment.bytes=1048576",
@@ -56,7 +56,7 @@ impl Drop for Registry {
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
 fn registries_keep_their_schemas_in_a_compacted_topic() {
-    let mut subject = Subject::start_with(&BUSY);
+    let mut subject = Subject::start_with(&CONTINUOUS_CLEANER);
     let (bootstrap, topic) = (subject.bootstrap(), unique("_schemas"));
     let mut first = Registry::start(&bootstrap, &topic);
     let mut second = Registry::start(&bootstrap, &topic);
@@ -103,10 +103,10 @@ fn table(bootstrap: &str, topic: &str) -> (BTreeMap<String, String>, usize) {
 /// read.
 #[test]
 #[ignore = "tier 2: needs kcat"]
-fn tables_that_change_all_the_time_can_be_read_at_any_time() {
+fn compacted_topics_stay_readable_under_constant_updates() {
     const WRITERS: u32 = 4;
     const CHANGES: u32 = 60_000;
-    let subject = Subject::start_with(&BUSY);
+    let subject = Subject::start_with(&CONTINUOUS_CLEANER);
     let (bootstrap, topic) = (subject.bootstrap(), subject.create_topic("changes", 2, &CONFIGS));
     // Rows are updated repeatedly, and each writer's numbers increase. An empty value is a tombstone.
     let change = |writer: u32, number: u32| {
@@ -146,9 +146,9 @@ fn tables_that_change_all_the_time_can_be_read_at_any_time() {
 /// Every key is deleted, so only the topic's active segment remains.
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
-fn a_flood_of_tombstones_goes() {
+fn compaction_removes_a_flood_of_tombstones() {
     const KEYS: u32 = 100_000;
-    let subject = Subject::start_with(&BUSY);
+    let subject = Subject::start_with(&CONTINUOUS_CLEANER);
     let (bootstrap, topic) = (subject.bootstrap(), subject.create_topic("flood", 1, &CONFIGS));
     let alter = ["--bootstrap-server", &bootstrap, "--alter", "--entity-type", "topics", "--entity-name"];
     Tool::kafka("kafka-configs")

@@ -68,7 +68,7 @@ fn delete_before(cluster: &Cluster, by: i32, offset: i64) -> (ErrorCode, i64) {
 }
 
 #[test]
-fn partitions_move_and_preferred_leaders_lead_again() {
+fn partitions_are_reassigned_and_preferred_leaders_elected() {
     let mut cluster =
         Cluster::start(3, &["broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=300"]);
     let (mut client, reader) = (cluster.client(), Reader::new(TOPIC));

@@ -34,7 +34,7 @@ fn content(cluster: &Cluster, from: i32, topic: &str) -> (Vec<u8>, i64) {
 
 /// Checks that all replicas are identical and hold every acknowledged record at its acknowledged offset,
 /// without duplicates or reordering. Returns the number of records.
-pub(super) fn judge(cluster: &Cluster, topic: &str, acknowledged: &BTreeMap<usize, usize>) -> usize {
+pub(super) fn verify_history(cluster: &Cluster, topic: &str, acknowledged: &BTreeMap<usize, usize>) -> usize {
     let mut replicas = BTreeMap::new();
     wait::within(RECOVERY_TIMEOUT, "all replicas know that all is committed", || {
         replicas = cluster.ids().map(|id| (id, content(cluster, id, topic))).collect();

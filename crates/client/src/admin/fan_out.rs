@@ -8,7 +8,7 @@ use model::BrokerId;
 use protocol::Request;
 use tokio::time::Instant;
 
-use crate::error::is_between_leaders;
+use crate::error::is_leader_change;
 use crate::{ClientError, Cluster, Topics};
 
 const PAUSE: Duration = Duration::from_millis(50);
@@ -92,7 +92,7 @@ pub(super) trait AtLeaders {
                         Err(error) => Err(error.clone()),
                     };
                     let is_elsewhere =
-                        answer.as_ref().err().and_then(ClientError::code).is_some_and(is_between_leaders);
+                        answer.as_ref().err().and_then(ClientError::code).is_some_and(is_leader_change);
                     if is_elsewhere && Self::may_repeat(&items[at]) && Instant::now() < deadline {
                         cluster.forget_topic(topic);
                         is_early = true;

@@ -5,7 +5,7 @@ use super::start;
 
 #[test]
 #[ignore = "tier 2: needs python"]
-fn the_audit_topic_says_who_did_what_and_who_was_denied_it() {
+fn audit_topic_records_allowed_and_denied_operations() {
     let broker = start(&[
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users=User:admin",

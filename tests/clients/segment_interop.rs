@@ -39,7 +39,7 @@ fn apache_kafka_serves_what_ottla_wrote() {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat, python"]
-fn dump_log_finds_every_file_of_a_closed_partition_sound() {
+fn dump_log_accepts_every_file_of_a_closed_partition() {
     let mut ottla = Subject::start_with(&[KEEPS_OLD_RECORDS]);
     let written = write(&ottla.bootstrap());
     ottla.stop();

@@ -36,7 +36,7 @@ fn is_served(client: &mut RawClient) -> bool {
 }
 
 #[test]
-fn nobody_is_served_before_the_login() {
+fn requests_are_not_served_before_authentication() {
     let broker = start(&[]);
     assert!(!is_served(&mut broker.connect()));
     let mut client = broker.connect();
@@ -59,7 +59,7 @@ fn nobody_is_served_before_the_login() {
 }
 
 #[test]
-fn old_clients_send_bare_tokens() {
+fn old_clients_send_unframed_sasl_tokens() {
     let broker = start(&[]);
     let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "PLAIN", 0), 0);
@@ -74,7 +74,7 @@ fn old_clients_send_bare_tokens() {
 }
 
 #[test]
-fn whoever_logs_in_again_stays_the_same_user() {
+fn reauthentication_cannot_change_the_principal() {
     let broker = start(&[]);
     let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
@@ -94,16 +94,16 @@ fn whoever_logs_in_again_stays_the_same_user() {
     });
     std::thread::sleep(Duration::from_millis(1100));
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
-    let (code, said) = token(&mut client, b"\0admin\0admin-secret");
+    let (code, error_text) = token(&mut client, b"\0admin\0admin-secret");
     assert_eq!(
-        (code, &*said),
+        (code, &*error_text),
         (58, "Cannot change principals during re-authentication from User.bob: User.admin")
     );
     assert!(!is_served(&mut client));
 }
 
 #[test]
-fn a_session_ends_for_whoever_does_not_log_in_again() {
+fn session_expires_without_reauthentication() {
     let broker = start(&["connections.max.reauth.ms=300"]);
     let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
@@ -113,7 +113,7 @@ fn a_session_ends_for_whoever_does_not_log_in_again() {
 }
 
 #[test]
-fn those_who_say_nothing_keep_nobody_out() {
+fn idle_unauthenticated_connections_do_not_block_clients() {
     let broker = start(&[]);
     let mut silent: Vec<RawClient> = (0..SILENT).map(|_| broker.connect()).collect();
     let mut client = broker.connect();

@@ -99,9 +99,9 @@ pub fn produce_beside_compaction(
     admin::alter_topic(broker.address(), TOPIC, "cleanup.policy", "compact")?;
     activity.wait_for_begin()?;
     let beside = paced(target, &load("beside"), Durability::PageCache)?.latency_micros(99.0);
-    activity.look()?;
+    activity.poll_activity()?;
     std::thread::sleep(POLL);
-    ensure!(activity.look()?, "the compaction ended before the load did: give it a larger log");
+    ensure!(activity.poll_activity()?, "the compaction ended before the load did: give it a larger log");
     Ok(DisturbanceReport { alone, beside })
 }
 
@@ -157,7 +157,7 @@ impl Activity {
     }
 
     /// Returns whether there was activity since the last call.
-    fn look(&mut self) -> anyhow::Result<bool> {
+    fn poll_activity(&mut self) -> anyhow::Result<bool> {
         let before = std::mem::replace(&mut self.bytes, proc_stat::read_and_written(self.pid)?);
         Ok(self.bytes.saturating_sub(before) >= ACTIVE_BYTES)
     }
@@ -166,7 +166,7 @@ impl Activity {
         let asked = clock::now();
         loop {
             let looked = clock::now();
-            if self.look()? {
+            if self.poll_activity()? {
                 return Ok(looked);
             }
             ensure!(asked.elapsed() < LIMIT, "compaction did not start");
@@ -180,7 +180,7 @@ impl Activity {
         let mut last = began;
         while last.elapsed() < QUIET {
             std::thread::sleep(POLL);
-            if self.look()? {
+            if self.poll_activity()? {
                 last = clock::now();
             }
             ensure!(began.elapsed() < LIMIT, "compaction did not finish");

@@ -35,7 +35,7 @@ fn java_producer(broker: &BrokerProcess, topic: &str, record: &str) -> Child {
 
 #[test]
 #[ignore = "tier 2: needs java, kcat, root"]
-fn a_full_disk_refuses_records_alone_and_a_deleted_topic_makes_room_also_after_a_kill() {
+fn full_disk_rejects_only_writes_and_deleting_a_topic_frees_space_even_after_a_kill() {
     let base = tempfile::Builder::new().prefix("ottla-test-").tempdir().unwrap();
     let dir = base.path().join("data");
     let disk = SmallDisk::mount(&dir).expect("mounting a small disk needs root");
@@ -69,7 +69,7 @@ fn a_full_disk_refuses_records_alone_and_a_deleted_topic_makes_room_also_after_a
 }
 
 #[test]
-fn connections_leave_descriptors_to_files() {
+fn connections_cannot_exhaust_file_descriptors() {
     let mut broker = BrokerProcess::start_with_descriptors(300, &["socket.listen.backlog.size=400"]);
     let mut connection = broker.connect();
     let others: Vec<TcpStream> =

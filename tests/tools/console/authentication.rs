@@ -10,10 +10,10 @@ use super::http::Console;
 
 #[test]
 #[ignore = "tier 2: needs curl, openssl"]
-fn the_login_goes_through_tls_where_the_listener_speaks_it() {
+fn login_uses_tls_on_a_tls_listener() {
     let certificates = Certificates::new();
     let keystore = format!("ssl.keystore.location={}", certificates.issue("broker", "/CN=broker"));
-    let truststore = format!("ssl.truststore.location={}", certificates.authority());
+    let truststore = format!("ssl.truststore.location={}", certificates.ca_cert());
     let users = "listener.name.sasl_ssl.plain.sasl.jaas.config=\
                  org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=\"admin-secret\";";
     let listener = "listeners=SASL_SSL://127.0.0.1:0";
@@ -36,7 +36,7 @@ fn the_login_goes_through_tls_where_the_listener_speaks_it() {
             "*",
             "--cacert",
         ]);
-        let tool = tool.arg(certificates.authority()).args(["-H", "X-Ottla-Console: 1"]).args(args);
+        let tool = tool.arg(certificates.ca_cert()).args(["-H", "X-Ottla-Console: 1"]).args(args);
         let tool = if body.is_empty() { tool } else { tool.args(["--data-binary", "@-"]) };
         tool.arg(format!("{url}{path}")).stdin(body).stdout()
     };
@@ -52,7 +52,7 @@ fn the_login_goes_through_tls_where_the_listener_speaks_it() {
 }
 
 #[test]
-fn users_log_in_and_have_the_rights_that_brokers_give_them() {
+fn users_log_in_and_get_their_broker_permissions() {
     let users = "listener.name.sasl_plaintext.plain.sasl.jaas.config=\
                  org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=\"admin-secret\" \
                  user_bob=\"bob-secret\";";
