@@ -6,8 +6,7 @@ mod schema;
 use std::net::IpAddr;
 use std::ops::Range;
 
-use der::{AnyRef, Decode as _, Encode as _, SliceReader};
-use x509_cert::crl::CertificateList;
+use der::{AnyRef, Decode as _, Encode as _, Reader as _, SliceReader};
 use x509_cert::time::Time;
 
 use name::distinguished_name;
@@ -66,7 +65,13 @@ impl Certificate {
 /// none.
 #[must_use]
 pub fn crl_next_update(der: &[u8]) -> Option<i64> {
-    unix_seconds(CertificateList::from_der(der).ok()?.tbs_cert_list.next_update?)
+    // The other fields stay undecoded: a strict decoder rejects long serial numbers, which rustls accepts.
+    let list: AnyRef<'_> = SliceReader::new(content(der)?).ok()?.decode().ok()?;
+    let mut fields = SliceReader::new(list.value()).ok()?;
+    let mut times =
+        std::iter::from_fn(|| fields.tlv_bytes().ok()).filter_map(|field| Time::from_der(field).ok());
+    // The first time is `thisUpdate`.
+    times.nth(1).and_then(unix_seconds)
 }
 
 /// Matches a host against a DNS name. The wildcard in `*.example.org` matches exactly one label.

@@ -38,6 +38,7 @@ enum Cause {
     PlainToTls,
     TlsToPlain,
     Handshake(std::mem::Discriminant<TlsFailure>),
+    UnreadableCertificate,
     NoRule,
 }
 
@@ -52,6 +53,7 @@ impl Cause {
             Self::PlainToTls => "the client does not use TLS",
             Self::TlsToPlain => "the client uses TLS, but the listener does not",
             Self::Handshake(_) => "TLS handshake failed",
+            Self::UnreadableCertificate => "the client certificate cannot be read",
             Self::NoRule => "no rule in ssl.principal.mapping.rules matches",
         })
     }
@@ -203,6 +205,11 @@ impl AuthenticationLog {
             "",
             &description,
         );
+    }
+
+    pub(super) fn unreadable_certificate(&self, peer: SocketAddr) {
+        let description = "connection closed: failed to read the subject of the client's certificate";
+        self.log_limited(Cause::UnreadableCertificate, &Client::new(peer), "", description);
     }
 
     pub(super) fn no_rule(&self, peer: SocketAddr, subject: &str) {

@@ -90,8 +90,8 @@ fn refusal(frame: &Bytes, client: &mut Client) -> Option<Bytes> {
     encode_response_of::<ApiVersionsRequest>(&response, version, prefix.correlation_id).ok()
 }
 
-/// Returns the principal for the client's certificate. Logs and returns `None` if no mapping rule matches its
-/// subject.
+/// Returns the principal for the client's certificate. Logs and returns `None` if its subject cannot be read or
+/// no mapping rule matches it.
 pub(super) fn principal(
     stream: &Stream,
     tls: Option<&ServerTls>,
@@ -100,7 +100,10 @@ pub(super) fn principal(
 ) -> Option<Arc<Principal>> {
     let (Stream::Tls(stream), Some(tls)) = (stream, tls) else { return Some(Principal::anonymous()) };
     let Some(certificate) = stream.peer_certificate() else { return Some(Principal::anonymous()) };
-    let subject = Certificate::parse(&certificate)?.subject;
+    let Some(Certificate { subject, .. }) = Certificate::parse(&certificate) else {
+        auth_log.unreadable_certificate(peer);
+        return None;
+    };
     let user = tls.config().principals.user(&subject);
     if user.is_none() {
         auth_log.no_rule(peer, &subject);

@@ -1,8 +1,6 @@
 //! Formats distinguished names exactly as Java does, because ACLs match them as literal text.
 
-use der::{AnyRef, Encode as _, Reader as _, SliceReader, Tag, Tagged as _};
-
-use super::schema::Attribute;
+use der::{AnyRef, Decode as _, Reader as _, SliceReader, Tag, Tagged as _};
 
 /// The attribute keywords of RFC 2253, by object identifier.
 const KEYWORDS: [(&[u8], &str); 9] = [
@@ -24,21 +22,26 @@ pub(super) fn distinguished_name(name: &[AnyRef<'_>]) -> Option<String> {
     for part in name.iter().rev() {
         let (mut set, mut attributes) = (SliceReader::new(part.value()).ok()?, Vec::new());
         while !set.is_finished() {
-            attributes.push(attribute(&set.decode().ok()?)?);
+            attributes.push(attribute(set.decode().ok()?)?);
         }
         parts.push(attributes.join("+"));
     }
     Some(parts.join(","))
 }
 
-fn attribute(&Attribute { id, value }: &Attribute<'_>) -> Option<String> {
+/// Formats an `AttributeTypeAndValue`. The value stays encoded, because `der` rejects some tags that names may
+/// have, such as UniversalString.
+fn attribute(sequence: AnyRef<'_>) -> Option<String> {
+    let mut reader = SliceReader::new(sequence.value()).ok()?;
+    let id: AnyRef<'_> = reader.decode().ok()?;
+    let value = reader.read_slice(reader.remaining_len()).ok()?;
     let keyword = KEYWORDS.iter().find(|(known, _)| *known == id.value()).map(|(_, keyword)| *keyword);
-    match (keyword, text(value)) {
+    match (keyword, AnyRef::from_der(value).ok().and_then(text)) {
         (Some(keyword), Some(text)) => Some(format!("{keyword}={}", escape(&text))),
         (keyword, _) => {
             let mut written = keyword.map_or_else(|| dotted(id.value()), str::to_owned);
             written.push_str("=#");
-            value.to_der().ok()?.iter().for_each(|byte| written.push_str(&format!("{byte:02x}")));
+            value.iter().for_each(|byte| written.push_str(&format!("{byte:02x}")));
             Some(written)
         }
     }
@@ -100,8 +103,6 @@ fn dotted(id: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use der::Decode as _;
-
     use super::*;
 
     /// DER-encoded names, each with the output of Java's `X500Principal.getName`.
@@ -127,6 +128,8 @@ mod tests {
         // The attributes of this set are not in DER order.
         ("301631143008060355040a13016230080603550403130161", "O=b+CN=a"),
         ("3000", ""),
+        // A UniversalString.
+        ("300f310d300b06035504031c0400000061", "CN=#1c0400000061"),
     ];
 
     #[test]

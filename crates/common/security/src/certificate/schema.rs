@@ -42,10 +42,3 @@ pub(super) struct Extension<'a> {
     critical: Option<bool>,
     pub(super) value: OctetStringRef<'a>,
 }
-
-/// `AttributeTypeAndValue`
-#[derive(Sequence)]
-pub(super) struct Attribute<'a> {
-    pub(super) id: AnyRef<'a>,
-    pub(super) value: AnyRef<'a>,
-}
