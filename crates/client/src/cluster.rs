@@ -236,7 +236,8 @@ impl Cluster {
         let deadline = Instant::now() + self.options.request_timeout;
         if self.prefers_forwarding && target == Target::Controller {
             self.ask_any(call_options, erased_request).await?;
-            if !erased_request.has_moved() {
+            // A controller listener cannot name the active controller, so its NOT_CONTROLLER stands.
+            if !erased_request.has_moved() || self.controller().await.is_err() {
                 return Ok(());
             }
         }
