@@ -56,6 +56,16 @@ impl Uuid {
         let id = Self(bytes);
         (id.as_u128() >= Self::RESERVED && !id.to_string().starts_with('-')).then_some(id)
     }
+
+    /// Builds a version 4 UUID, drawing from `random` until [`Self::from_random`] accepts the bits.
+    #[must_use]
+    pub fn generate(mut random: impl FnMut() -> u128) -> Self {
+        loop {
+            if let Some(id) = Self::from_random(random()) {
+                return id;
+            }
+        }
+    }
 }
 
 impl fmt::Display for Uuid {
@@ -126,5 +136,7 @@ mod tests {
     fn random_ids_avoid_reserved_values_and_a_leading_dash() {
         assert_eq!(Uuid::from_random(0xf8_u128 << 120), None, "prints with a leading dash");
         assert!(Uuid::from_random(0x12_u128 << 120).is_some());
+        let mut draws = [0xf8_u128 << 120, 0x12 << 120].into_iter();
+        assert_eq!(Some(Uuid::generate(|| draws.next().unwrap())), Uuid::from_random(0x12 << 120));
     }
 }

@@ -194,9 +194,5 @@ impl LeaderPass<'_> {
 }
 
 pub(super) fn random_id() -> Uuid {
-    loop {
-        if let Some(id) = Uuid::from_random(rand::random()) {
-            return id;
-        }
-    }
+    Uuid::generate(rand::random)
 }

@@ -167,13 +167,7 @@ fn check_formatted(
 
 /// Generates an ID as Kafka does: 22 base64 characters that do not start with a dash.
 pub(super) fn random_id() -> Uuid {
-    loop {
-        if let Some(id) = Uuid::from_random(rand::random())
-            && !id.to_string().starts_with('-')
-        {
-            return id;
-        }
-    }
+    Uuid::generate(rand::random)
 }
 
 #[derive(Debug)]

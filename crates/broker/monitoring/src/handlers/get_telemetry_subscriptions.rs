@@ -40,12 +40,7 @@ pub(super) fn handle(
 }
 
 fn new_id() -> Uuid {
-    loop {
-        // Not every number is a valid id.
-        if let Some(id) = Uuid::from_random(rand::random()) {
-            return id;
-        }
-    }
+    Uuid::generate(rand::random)
 }
 
 /// Returns the client attributes that subscriptions are matched against.

@@ -87,9 +87,5 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
 }
 
 fn random_id() -> model::Uuid {
-    loop {
-        if let Some(id) = model::Uuid::from_random(rand::random()) {
-            return id;
-        }
-    }
+    model::Uuid::generate(rand::random)
 }

@@ -56,7 +56,7 @@ impl Heartbeat {
         options: &GroupOptions,
         topics: impl Iterator<Item = &'a String>,
     ) -> Self {
-        let member_id: Str = Uuid::from_random(rand::random()).unwrap_or_default().to_string().into();
+        let member_id: Str = Uuid::generate(rand::random).to_string().into();
         let epoch = Arc::new(AtomicI32::new(JOINING));
         let (tell, news) = mpsc::unbounded_channel();
         let (owned, seen) = watch::channel(Owned::new());

@@ -205,11 +205,7 @@ fn reject_duplicate_ids(dirs: &[Arc<LogDir>]) -> Result<(), LogManagerError> {
 }
 
 fn new_id(random: &mut dyn Random) -> Uuid {
-    loop {
-        if let Some(id) = Uuid::from_random(random.next_u128()) {
-            return id;
-        }
-    }
+    Uuid::generate(|| random.next_u128())
 }
 
 impl LogDir {

@@ -4,9 +4,5 @@ use model::Uuid;
 
 /// Returns a random UUID in Kafka's text format. `rng` supplies random bits.
 pub(in crate::group) fn new_member_id(rng: &mut dyn FnMut() -> u128) -> String {
-    loop {
-        if let Some(id) = Uuid::from_random(rng()) {
-            return id.to_string();
-        }
-    }
+    Uuid::generate(rng).to_string()
 }
