@@ -14,7 +14,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use tempfile::TempDir;
-use testkit::client::DEADLINE;
+use testkit::wait::DEADLINE;
 use testkit::{Client, RawClient};
 
 use crate::broker_process::binary;

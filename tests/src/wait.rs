@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use testkit::client::DEADLINE;
+use testkit::wait::DEADLINE;
 use testkit::wait::poll;
 
 /// Polls until a condition holds. Allows two minutes, far more than a loaded machine needs.

@@ -12,8 +12,8 @@ use protocol::messages::alter_replica_log_dirs::{
 use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
 use protocol::messages::produce::ProduceRequest;
-use testkit::client::DEADLINE;
 use testkit::requests::{self, ConfigResource, topic};
+use testkit::wait::DEADLINE;
 use testkit::{RawBatch, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::tool::Tool;

@@ -90,7 +90,8 @@ fn metrics_port_in_use_fails_startup_only_if_configured_explicitly() {
     let lines = BufReader::new(broker.stdout.take().unwrap()).lines().map_while(Result::ok);
     let (mut warned, mut ready) = (false, None);
     for line in lines {
-        warned |= line.contains("no metrics: localhost:9644") && line.contains("ottla.metrics.listener");
+        warned |= line.contains("metrics disabled: cannot listen on localhost:9644")
+            && line.contains("ottla.metrics.listener");
         if line.contains("\"kafka\"") {
             ready = Some(line);
             break;

@@ -7,8 +7,8 @@ use protocol::messages::describe_quorum::{
     ResponsePartitionData,
 };
 use protocol::messages::metadata::{MetadataRequest, MetadataResponsePartition};
-use testkit::client::DEADLINE;
 use testkit::requests::{self, CREATE_TOPICS_VERSION, METADATA_VERSION};
+use testkit::wait::DEADLINE;
 use testkit::wait::poll;
 use testkit::{Outcome, RawClient};
 

@@ -2,14 +2,13 @@
 //!
 //! Use it to set up and verify state. Use [`RawClient`] where a single response, or the broker that sends it, is under test.
 //!
-//! Every method panics on an error that is not retriable, and after [`DEADLINE`] with the last error.
+//! Every method panics on an error that is not retriable, and after [`DEADLINE`](crate::wait::DEADLINE) with the last error.
 
 mod routing;
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use model::{ErrorCode, Uuid};
 use protocol::messages::create_topics::CreatableTopic;
@@ -21,9 +20,6 @@ use routing::{Retry, check, resolve};
 
 use crate::requests::{self, ConfigResource, LATEST};
 use crate::{RawBatch, RawClient};
-
-/// Time after which an operation stops retrying. Far more than a loaded machine needs.
-pub const DEADLINE: Duration = Duration::from_secs(120);
 
 /// A version of ListOffsets that has leader epochs, and that Apache Kafka 3 also supports.
 const PROBE_VERSION: i16 = 5;

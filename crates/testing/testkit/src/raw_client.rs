@@ -11,7 +11,7 @@ use protocol::messages::fetch::{FetchRequest, PartitionData};
 use protocol::messages::produce::ProduceRequest;
 use protocol::{ApiKey, Decoder, Encoder, Message, Request, RequestHeader, ResponseHeader, Str};
 
-use crate::client::DEADLINE;
+use crate::wait::DEADLINE;
 use crate::{Client, requests};
 
 /// The outcome of a request.

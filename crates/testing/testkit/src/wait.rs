@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+/// Time after which an operation stops retrying. Far more than a loaded machine needs.
+pub const DEADLINE: Duration = Duration::from_secs(120);
 const PAUSE_MIN: Duration = Duration::from_millis(1);
 const PAUSE_MAX: Duration = Duration::from_millis(25);
 

@@ -10,7 +10,8 @@ use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::metadata::MetadataResponse;
 use protocol::messages::offset_fetch::OffsetFetchRequest;
 
-use super::{Client, DEADLINE};
+use super::Client;
+use crate::wait::DEADLINE;
 use crate::wait::poll;
 use crate::{Outcome, RawClient, requests};
 
