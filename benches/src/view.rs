@@ -120,7 +120,7 @@ pub fn wait_until(
         match View::of(address, topics) {
             Ok(view) if is_wished(&view) => return Ok(view),
             Ok(_) => {
-                ensure!(clock::now() < deadline, "{topics:?} did not reach the expected state on {address}")
+                ensure!(clock::now() < deadline, "{topics:?} did not reach the expected state on {address}");
             }
             Err(error) => ensure!(clock::now() < deadline, "{address}: {error:#}"),
         }

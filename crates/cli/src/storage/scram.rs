@@ -36,7 +36,7 @@ fn parse(requested: &str) -> Result<UserScramCredentialRecord, String> {
             "salt" => salt = Some(bytes()?),
             "saltedpassword" => salted_password = Some(bytes()?),
             "iterations" => {
-                iterations = value.parse().map_err(|_| "iterations is not a number".to_owned())?
+                iterations = value.parse().map_err(|_| "iterations is not a number".to_owned())?;
             }
             _ => {
                 return Err(format!(

@@ -65,7 +65,7 @@ impl LoginModule {
                 Some(Token::Punctuation(';')) => break,
                 Some(Token::Word(key)) => match (tokens.next(), tokens.next()) {
                     (Some(Token::Punctuation('=')), Some(Token::Word(value))) => {
-                        drop(options.insert(key, value))
+                        drop(options.insert(key, value));
                     }
                     _ => return Err(JaasError::Value(key)),
                 },

@@ -52,7 +52,7 @@ pub(crate) fn load_snapshot(
         match ProducerState::decode(&read_file(location, &path)?) {
             Ok(producers) => return Ok((*offset, producers)),
             Err(error) => {
-                tracing::warn!(path = %path.display(), %error, "failed to load a producer snapshot; falling back to an older one")
+                tracing::warn!(path = %path.display(), %error, "failed to load a producer snapshot; falling back to an older one");
             }
         }
     }

@@ -311,7 +311,8 @@ async fn elect(session: &Session, args: &ElectArgs) -> Result<Outcome, Failure> 
     for (partition, elected) in elected {
         match elected {
             Ok(()) => {
-                outcome.done(&format!("elected the leader of {partition}"), json!({ "partition": partition }))
+                outcome
+                    .done(&format!("elected the leader of {partition}"), json!({ "partition": partition }));
             }
             Err(error) => outcome.fail(error),
         }

@@ -33,7 +33,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
     })?;
     let done = wait(act(&options, &admin, console));
     caught(done, |error| {
-        console.print_line(format!("Error while executing topic command : {}", error.message()))
+        console.print_line(format!("Error while executing topic command : {}", error.message()));
     })
 }
 

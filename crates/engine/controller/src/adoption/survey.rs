@@ -74,10 +74,10 @@ pub(super) fn read_all(
         for entry in translation.batch(header, batch)? {
             match entry.meaning {
                 EntryPayloadKind::Records(records) => {
-                    drop(image.apply(&records, entry.offset).map_err(invalid)?)
+                    drop(image.apply(&records, entry.offset).map_err(invalid)?);
                 }
                 EntryPayloadKind::Voters(voters) if ids_in_log.is_none() => {
-                    ids_in_log = Some((entry.offset, voters))
+                    ids_in_log = Some((entry.offset, voters));
                 }
                 EntryPayloadKind::Voters(_) | EntryPayloadKind::Nothing => {}
             }
@@ -130,7 +130,7 @@ pub(super) fn snapshot(
         for entry in translation.batch(header, batch)? {
             match entry.meaning {
                 EntryPayloadKind::Records(records) => {
-                    drop(image.apply(&records, end_offset).map_err(invalid)?)
+                    drop(image.apply(&records, end_offset).map_err(invalid)?);
                 }
                 EntryPayloadKind::Voters(of_snapshot) => voters = of_snapshot,
                 EntryPayloadKind::Nothing => {}

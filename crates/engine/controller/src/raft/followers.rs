@@ -103,10 +103,10 @@ impl RaftNode {
         }
         match self.raft.change_membership(ChangeMembers::RemoveNodes(gone.clone()), true).await {
             Ok(_) => {
-                tracing::info!(controllers = ?gone, "removed inactive observers from the metadata quorum")
+                tracing::info!(controllers = ?gone, "removed inactive observers from the metadata quorum");
             }
             Err(error) => {
-                tracing::debug!(%error, "failed to remove inactive observers from the metadata quorum")
+                tracing::debug!(%error, "failed to remove inactive observers from the metadata quorum");
             }
         }
     }

@@ -75,7 +75,7 @@ impl RaftNode {
                     tracing::warn!("rejected by another controller: {reason}");
                 }
                 Round::Missing(missing) if is_notice => {
-                    self.log_missing_controllers(is_initialized, &missing)
+                    self.log_missing_controllers(is_initialized, &missing);
                 }
                 Round::Exists if is_notice => self.log_missing_controllers(true, &[]),
                 Round::Exists | Round::Refused(_) | Round::Missing(_) => {}

@@ -91,7 +91,7 @@ impl Shared {
             match thread.spawn(move || shared.settle_all()) {
                 Ok(started) => queue.thread = Some(started),
                 Err(error) => {
-                    tracing::warn!(%error, "failed to start the background sync thread; flushes sync each log's files instead of the journal")
+                    tracing::warn!(%error, "failed to start the background sync thread; flushes sync each log's files instead of the journal");
                 }
             }
         }

@@ -50,7 +50,7 @@ impl Recovery {
                 }
                 // A full disk must not prevent the log from being served.
                 Err(error) if error.fault().is_transient() => {
-                    tracing::warn!(%error, "failed to write a producer snapshot; recovery will use an older one")
+                    tracing::warn!(%error, "failed to write a producer snapshot; recovery will use an older one");
                 }
                 Err(error) => return Err(error),
             }

@@ -55,7 +55,7 @@ impl World {
         for (from, asker, number, answer) in answers {
             match asker {
                 StateAsker::Leader => {
-                    self.send(process_id, from, Message::ShareStateAnswer { number, answer })
+                    self.send(process_id, from, Message::ShareStateAnswer { number, answer });
                 }
                 StateAsker::Group => {
                     let delay = self.rng.between(1, 5);

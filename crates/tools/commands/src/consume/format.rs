@@ -140,7 +140,7 @@ fn write_bytes(bytes: Option<&Bytes>, encoding: Encoding, out: &mut Vec<u8>) {
         }
         Encoding::Plain => out.extend_from_slice(bytes),
         Encoding::Hex => {
-            bytes.iter().for_each(|byte| out.extend_from_slice(format!("{byte:02x}").as_bytes()))
+            bytes.iter().for_each(|byte| out.extend_from_slice(format!("{byte:02x}").as_bytes()));
         }
         Encoding::Base64 => out.extend_from_slice(STANDARD.encode(bytes).as_bytes()),
     }

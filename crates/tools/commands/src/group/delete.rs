@@ -116,7 +116,7 @@ pub(super) async fn members(session: &Session, args: &RemoveMemberArgs) -> Resul
     for (member, removed) in removed {
         match removed {
             Ok(()) => {
-                outcome.done(&format!("removed {member}"), json!({ "member": member, "removed": true }))
+                outcome.done(&format!("removed {member}"), json!({ "member": member, "removed": true }));
             }
             Err(error) => outcome.fail(error),
         }

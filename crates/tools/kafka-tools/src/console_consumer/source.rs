@@ -99,8 +99,8 @@ impl Source {
     pub(super) fn mark_unprocessed(&mut self, records: &[Record]) {
         match &mut self.kind {
             Kind::Partition(_) => {}
-            Kind::Classic(group) => records.iter().for_each(|record| group.mark_unprocessed(record)),
-            Kind::Modern(member) => member.mark_unprocessed(records),
+            Kind::Classic(group) => records.iter().for_each(|record| group.give_back(record)),
+            Kind::Modern(member) => member.give_back(records),
         }
     }
 

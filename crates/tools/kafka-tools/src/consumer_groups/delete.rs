@@ -76,7 +76,7 @@ pub(super) async fn offsets(
 fn print_outcome(code: ErrorCode, group: &str, console: &mut Console) {
     match code {
         ErrorCode::None => {
-            console.print_line(format!("Request succeeded for deleting offsets from group {group}."))
+            console.print_line(format!("Request succeeded for deleting offsets from group {group}."));
         }
         ErrorCode::InvalidGroupId
         | ErrorCode::GroupIdNotFound

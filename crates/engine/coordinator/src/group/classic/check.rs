@@ -14,7 +14,7 @@ impl ClassicGroup {
         self.check_state();
         match &self.leader {
             Some(leader) => {
-                assert!(self.members.contains_key(leader), "{id}: leader {leader} is not a member")
+                assert!(self.members.contains_key(leader), "{id}: leader {leader} is not a member");
             }
             None => assert!(self.members.is_empty(), "{id} has members and no leader"),
         }
