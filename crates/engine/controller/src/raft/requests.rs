@@ -118,9 +118,10 @@ impl RaftNode {
         if *request.cluster_id != *own {
             let (from, other) = (request.from_id, &request.cluster_id);
             let message = format!(
-                "controller {from} belongs to cluster {other}, and this one to {own}: either its \
-                 controller.quorum.voters or controller.quorum.bootstrap.servers points at another cluster, or it was \
-                 formatted with the wrong cluster id; in that case reformat it with --cluster-id {own}"
+                "controller {from} belongs to cluster {other}, and this one to {own}: either the \
+                 controller.quorum.voters or controller.quorum.bootstrap.servers of one of them points at another \
+                 cluster, or the newer node was formatted with the wrong cluster id; in that case reformat only that \
+                 node, with the id of the running cluster"
             );
             tracing::warn!("{message}");
             return Err(Refused(ErrorCode::InconsistentClusterId, message));
