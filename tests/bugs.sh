@@ -21,15 +21,15 @@ found=0 missed=()
 declare -A sound
 for name in "${names[@]}"; do
   read -r crate tests < <(sed -n '1s/^Found by: //p' "$bugs/$name.patch")
-  run=(cargo test --quiet --locked -p "$crate" --lib)
-  [ "$crate" != tests ] || run=(cargo test --quiet --locked -p ottla --test all)
+  run=(cargo test --quiet --locked -p "$crate" --lib) options=()
+  [ "$crate" != tests ] || run=(cargo test --quiet --locked -p ottla --test all) options=(-- --include-ignored)
   if [ -z "${sound[$crate $tests]:-}" ]; then
-    "${run[@]}" "$tests" >"$copy/log" 2>&1 || { cat "$copy/log"; echo "$crate $tests fails without a bug"; exit 1; }
+    "${run[@]}" "$tests" "${options[@]}" >"$copy/log" 2>&1 || { cat "$copy/log"; echo "$crate $tests fails without a bug"; exit 1; }
     sound[$crate $tests]=yes
   fi
   git apply "$bugs/$name.patch"
   "${run[@]}" --no-run >"$copy/log" 2>&1 || { cat "$copy/log"; echo "$name does not compile"; exit 1; }
-  if timeout 600 "${run[@]}" "$tests" >"$copy/log" 2>&1; then
+  if timeout 600 "${run[@]}" "$tests" "${options[@]}" >"$copy/log" 2>&1; then
     missed+=("$name"); echo "MISSED $name by $crate $tests"
   else
     found=$((found + 1)); echo "found  $name by $crate: $(grep -m1 -o '^    [a-z_0-9:]*$' "$copy/log" || echo '    its tests do not end')"

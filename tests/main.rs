@@ -31,6 +31,7 @@ mod operations {
 mod protocol {
     mod codec;
     mod hostile;
+    mod leadership;
     mod network;
     mod overload;
     mod quotas;

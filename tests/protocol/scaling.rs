@@ -46,6 +46,7 @@ const STALL_CASES: usize = 4;
 const STALL_SIZE_FACTOR: usize = 5;
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn ten_times_the_entries_cost_about_ten_times_the_work() {
     let entries =
         std::env::var("OTTLA_SCALING_ENTRIES").map_or(ENTRIES_DEFAULT, |text| text.parse().unwrap());
