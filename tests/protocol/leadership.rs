@@ -11,7 +11,7 @@ const PARTITIONS: i32 = 2000;
 #[test]
 fn a_partition_is_led_as_soon_as_metadata_names_its_leader() {
     let broker = BrokerProcess::start(&[]);
-    let (mut creator, mut observer) = (RawClient::open(broker.address), RawClient::open(broker.address));
+    let (mut creator, mut observer) = (RawClient::open(broker.address()), RawClient::open(broker.address()));
     for name in ["a", "b", "c", "d", "e"] {
         let create = requests::create_topics([requests::topic(name, PARTITIONS, 1)]);
         std::thread::scope(|scope| {
