@@ -1,8 +1,8 @@
 // Requests to the console's own server.
 
 export class Failure extends Error {
-  constructor(said, status) {
-    super(said);
+  constructor(message, status) {
+    super(message);
     this.status = status;
   }
 }
@@ -11,7 +11,7 @@ export function get(path) {
   return send(path, { method: 'GET' });
 }
 
-// What changes something carries a header that pages of other sites cannot send.
+// Requests that change state carry a header that pages of other sites cannot send (CSRF protection).
 export function post(path, body) {
   const headers = { 'content-type': 'application/json', 'x-ottla-console': '1' };
   return send(path, { method: 'POST', headers, body: JSON.stringify(body) });

@@ -1,4 +1,4 @@
-// Draws the page that the address names, and keeps it fresh.
+// Routes the URL to a page, renders it and refreshes it periodically.
 
 import { Failure, get, post } from '/assets/api.js';
 import { el, text } from '/assets/dom.js';
@@ -14,7 +14,7 @@ import { shareGroups } from '/assets/pages/share.js';
 import { topic, topicConfigs, topicGroups, topics } from '/assets/pages/topics.js';
 import { transactions } from '/assets/pages/transactions.js';
 
-// A page: title(place), api(place) where its JSON is, every: seconds between looks, draw(data, place).
+// A page has title(route), api(route) (the path of its JSON), every (refresh interval in seconds) and draw(data, route).
 const PAGES = [
   ['', overview],
   ['topics', topics],
@@ -46,114 +46,114 @@ const main = document.getElementById('main');
 const nav = document.getElementById('nav');
 const menu = document.getElementById('menu');
 
-// Changes with every visit of a page, so that late answers for another one are dropped.
+// Incremented on every navigation, so that late responses for an earlier page are dropped.
 let visit = 0;
 let timer = 0;
-let place = null;
-let drawn = '';
+let route = null;
+let renderedJson = '';
 
-function found(path) {
+function matchRoute(path) {
   const parts = path.split('/').filter(Boolean).map(decodeURIComponent);
   for (const [pattern, page] of PAGES) {
-    const wanted = pattern.split('/').filter(Boolean);
-    if (wanted.length === parts.length && wanted.every((part, index) => part === '*' || part === parts[index])) return { page, parts };
+    const segments = pattern.split('/').filter(Boolean);
+    if (segments.length === parts.length && segments.every((part, index) => part === '*' || part === parts[index])) return { page, parts };
   }
   return null;
 }
 
 async function show() {
-  place?.leave?.();
+  route?.leave?.();
   clearTimeout(timer);
-  const mine = ++visit;
-  const match = found(location.pathname);
+  const visitId = ++visit;
+  const match = matchRoute(location.pathname);
   markNavigation();
   if (!match) {
     main.replaceChildren(el('h1', null, 'Not found'), notice('warning', 'There is no such page.'));
     return;
   }
-  place = { ...match, query: new URLSearchParams(location.search), keep: {}, leave: null, go, reload: () => look(visit, true) };
-  const title = match.page.title(place);
+  route = { ...match, query: new URLSearchParams(location.search), keep: {}, leave: null, go, reload: () => refresh(visit, true) };
+  const title = match.page.title(route);
   document.title = `${title} · Ottla`;
   main.replaceChildren(el('h1', null, text(title)), el('p', { class: 'quiet', role: 'status' }, 'Loading…'));
-  await look(mine, true);
-  if (mine === visit) main.focus({ preventScroll: true });
+  await refresh(visitId, true);
+  if (visitId === visit) main.focus({ preventScroll: true });
 }
 
-async function look(mine, isFirst) {
+async function refresh(visitId, isFirst) {
   clearTimeout(timer);
-  const { page } = place;
-  const path = page.api(place);
+  const { page } = route;
+  const path = page.api(route);
   let data;
   try {
     data = await get(path);
   } catch (failure) {
-    if (mine !== visit) return;
+    if (visitId !== visit) return;
     if (failure.status === 401) return logIn();
-    if (isFirst) main.replaceChildren(...head(), notice('bad', text(failure.message)), again());
-    else stale(failure);
-    if (page.every) timer = setTimeout(() => look(mine, isFirst), page.every * 1000);
+    if (isFirst) main.replaceChildren(...head(), notice('bad', text(failure.message)), retryButton());
+    else showStaleNotice(failure);
+    if (page.every) timer = setTimeout(() => refresh(visitId, isFirst), page.every * 1000);
     return;
   }
-  if (mine !== visit) return;
+  if (visitId !== visit) return;
   const now = JSON.stringify(data);
-  if (isFirst || now !== drawn && !isBusy()) {
-    drawn = now;
+  if (isFirst || now !== renderedJson && !isBusy()) {
+    renderedJson = now;
     draw(data, path);
   }
   document.getElementById('as-of')?.replaceChildren(`As of ${clock(Date.now())}`);
   document.getElementById('stale')?.remove();
-  if (page.every) timer = setTimeout(() => (document.hidden ? wait(mine) : look(mine, false)), page.every * 1000);
+  if (page.every) timer = setTimeout(() => (document.hidden ? refreshWhenVisible(visitId) : refresh(visitId, false)), page.every * 1000);
 }
 
-// Nobody looks: the brokers are not asked.
-function wait(mine) {
-  document.addEventListener('visibilitychange', () => mine === visit && look(mine, false), { once: true });
+// Pauses polling while the tab is hidden.
+function refreshWhenVisible(visitId) {
+  document.addEventListener('visibilitychange', () => visitId === visit && refresh(visitId, false), { once: true });
 }
 
 function head() {
-  return [el('h1', null, text(place.page.title(place))), place.page.tabs?.(place)].filter(Boolean);
+  return [el('h1', null, text(route.page.title(route))), route.page.tabs?.(route)].filter(Boolean);
 }
 
 function draw(data, path) {
-  const focused = focus();
-  main.replaceChildren(...[...head(), !place.page.tellsGaps && gaps(data.missing), ...[place.page.draw(data, place)].flat().filter(Boolean), foot(data.command, path)].filter(Boolean));
-  focused();
+  const restoreFocus = saveFocus();
+  main.replaceChildren(...[...head(), !route.page.tellsGaps && gaps(data.missing), ...[route.page.draw(data, route)].flat().filter(Boolean), footer(data.command, path)].filter(Boolean));
+  restoreFocus();
 }
 
-function stale(failure) {
+function showStaleNotice(failure) {
   if (document.getElementById('stale')) return;
-  const said = notice('bad', el('strong', null, 'This page is out of date. '), text(failure.message), ' Retrying automatically.');
-  said.id = 'stale';
-  main.querySelector('h1')?.after(said);
+  const feedback = notice('bad', el('strong', null, 'This page is out of date. '), text(failure.message), ' Retrying automatically.');
+  feedback.id = 'stale';
+  main.querySelector('h1')?.after(feedback);
 }
 
-function again() {
-  return el('button', { type: 'button', onclick: () => look(visit, true) }, 'Try again');
+function retryButton() {
+  return el('button', { type: 'button', onclick: () => refresh(visit, true) }, 'Try again');
 }
 
-// The same for a terminal and for programs.
-function foot(command, path) {
+// Shows the equivalent command and a link to the page's JSON.
+function footer(command, path) {
   return el('footer', null,
     command && terminal(command),
     el('p', { class: 'quiet' }, el('span', { id: 'as-of' }), ' · ', el('a', { href: '/api' + path, 'data-plain': true }, 'This page as JSON')));
 }
 
-// Somebody is typing, or marking text: the page stays as it is for now.
+// Returns whether the user is typing or selecting text, which a refresh would disrupt.
 function isBusy() {
   const active = document.activeElement;
-  const types = main.contains(active) && active.matches('input:not([type=checkbox]), textarea, select');
-  const marks = getSelection();
-  return types || !marks.isCollapsed && main.contains(marks.anchorNode);
+  const isTyping = main.contains(active) && active.matches('input:not([type=checkbox]), textarea, select');
+  const selection = getSelection();
+  return isTyping || !selection.isCollapsed && main.contains(selection.anchorNode);
 }
 
-// The keyboard stays where it was when a page is drawn anew.
-function focus() {
-  const able = () => [...main.querySelectorAll('a, button, summary, input, select')];
-  const index = able().indexOf(document.activeElement);
-  const said = document.activeElement?.textContent;
+// Returns a function that restores the keyboard focus after the page is rendered again.
+function saveFocus() {
+  const focusable = () => [...main.querySelectorAll('a, button, summary, input, select')];
+  const index = focusable().indexOf(document.activeElement);
+  const label = document.activeElement?.textContent;
   return () => {
-    const same = index >= 0 && able()[index];
-    if (same && same.textContent === said) same.focus({ preventScroll: true });
+    const candidate = index >= 0 && focusable()[index];
+    if (candidate && candidate.textContent === label) candidate.focus({ preventScroll: true });
   };
 }
 
@@ -175,30 +175,30 @@ function markNavigation() {
 function logIn() {
   const user = el('input', { name: 'user', autocomplete: 'username', required: true });
   const password = el('input', { name: 'password', type: 'password', autocomplete: 'current-password', required: true });
-  const said = el('div');
+  const feedback = el('div');
   const submit = async (event) => {
     event.preventDefault();
-    said.replaceChildren(el('p', { class: 'quiet', role: 'status' }, 'Logging in…'));
+    feedback.replaceChildren(el('p', { class: 'quiet', role: 'status' }, 'Logging in…'));
     try {
       await post('/login', { user: user.value, password: password.value });
-      await who();
+      await showSession();
       show();
     } catch (failure) {
-      said.replaceChildren(notice('bad', text(failure.message)));
+      feedback.replaceChildren(notice('bad', text(failure.message)));
       password.select();
     }
   };
   document.title = 'Log in · Ottla';
   main.replaceChildren(el('h1', null, 'Log in'), el('form', { class: 'narrow', onsubmit: submit },
     el('p', null, 'Use the same SASL user name and password as your Kafka clients. The ACLs of that user decide what you can see and do here.'),
-    field('User', user), field('Password', password), said, el('button', { class: 'main' }, 'Log in')));
+    field('User', user), field('Password', password), feedback, el('button', { class: 'main' }, 'Log in')));
   user.focus();
 }
 
-async function who() {
+async function showSession() {
   const session = await get('/session').catch((failure) => (failure instanceof Failure ? null : Promise.reject(failure)));
-  const out = async () => { await post('/logout', {}); location.assign('/'); };
-  document.getElementById('who').replaceChildren(...(session?.user ? [text(session.user), ' ', el('button', { type: 'button', onclick: out }, 'Log out')].flat() : []));
+  const logOut = async () => { await post('/logout', {}); location.assign('/'); };
+  document.getElementById('who').replaceChildren(...(session?.user ? [text(session.user), ' ', el('button', { type: 'button', onclick: logOut }, 'Log out')].flat() : []));
 }
 
 nav.append(...NAVIGATION.flatMap(([title, entries]) => [
@@ -218,5 +218,5 @@ document.addEventListener('click', (event) => {
 });
 
 addEventListener('popstate', show);
-who();
+showSession();
 show();

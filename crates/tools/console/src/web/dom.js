@@ -1,4 +1,4 @@
-// Elements. Text that users wrote reaches the page through here alone, as text nodes: nothing parses it.
+// DOM helpers. User-supplied text reaches the page only through this module, as text nodes, so it is never parsed as HTML.
 
 const SVG = 'http://www.w3.org/2000/svg';
 
@@ -22,16 +22,16 @@ function fill(node, attributes, children) {
   return node;
 }
 
-// What does not show, or turns the direction of what follows: it would make one text look like another.
-const UNSEEN = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]/u;
-const UNSEEN_ALL = new RegExp(`(${UNSEEN.source})`, 'u');
+// Invisible and bidirectional control characters, which could make one string look like another.
+const INVISIBLE = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]/u;
+const INVISIBLE_CAPTURE = new RegExp(`(${INVISIBLE.source})`, 'u');
 
-// Somebody's text, with signs that do not show written out. Line ends and tabs stay where the place shows them.
+// Returns user-supplied text with invisible characters escaped. Newlines and tabs are kept.
 export function text(value) {
   const string = String(value);
-  if (!UNSEEN.test(string)) return string;
-  return string.split(UNSEEN_ALL).filter((part) => part !== '').map((part) => {
-    if (part.length > 1 || !UNSEEN.test(part)) return part;
+  if (!INVISIBLE.test(string)) return string;
+  return string.split(INVISIBLE_CAPTURE).filter((part) => part !== '').map((part) => {
+    if (part.length > 1 || !INVISIBLE.test(part)) return part;
     const code = part.codePointAt(0).toString(16).toUpperCase();
     return el('span', { class: 'unseen', title: `U+${code.padStart(4, '0')}` }, code.length > 2 ? `\\u${code.padStart(4, '0')}` : `\\x${code.padStart(2, '0')}`);
   });
@@ -41,7 +41,7 @@ export function link(path, ...children) {
   return el('a', { href: path }, ...children);
 }
 
-// An address from parts that may have any signs in them.
+// Builds a URL path from segments that may contain any characters.
 export function address(...parts) {
   return '/' + parts.map((part) => encodeURIComponent(part)).join('/');
 }

@@ -1,4 +1,4 @@
-// Numbers, sizes and times as people read them.
+// Human-readable numbers, sizes and times.
 
 export function count(value) {
   return value === null || value === undefined ? '–' : value.toLocaleString('en');
@@ -20,7 +20,7 @@ export function size(bytes) {
   return `${bytes >= 10 || unit === 0 ? Math.round(bytes) : bytes.toFixed(1)} ${UNITS[unit]}`;
 }
 
-// The largest unit, and the next where it says something.
+// Formats with the largest unit, and adds the next one if it is significant.
 export function duration(ms) {
   if (ms === null || ms === undefined) return '–';
   if (ms < 1000) return ms === 0 ? '0 s' : '< 1 s';
@@ -34,21 +34,21 @@ export function duration(ms) {
   return rest && whole < 10 ? `${whole} ${unit} ${rest} ${next[1]}` : `${whole} ${unit}`;
 }
 
-const two = (value) => String(value).padStart(2, '0');
+const twoDigits = (value) => String(value).padStart(2, '0');
 
 export function clock(ms) {
   const date = new Date(ms);
-  return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
+  return `${twoDigits(date.getHours())}:${twoDigits(date.getMinutes())}:${twoDigits(date.getSeconds())}`;
 }
 
-// Local time, in an order that sorts. Kafka has −1 where there is none.
+// Formats as sortable local time. Kafka uses −1 for a missing timestamp.
 export function time(ms) {
   if (ms === null || ms === undefined || ms < 0) return 'no time';
   const date = new Date(ms);
-  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clock(ms)}.${String(date.getMilliseconds()).padStart(3, '0')}`;
+  return `${date.getFullYear()}-${twoDigits(date.getMonth() + 1)}-${twoDigits(date.getDate())} ${clock(ms)}.${String(date.getMilliseconds()).padStart(3, '0')}`;
 }
 
-// 0,1,2,5 as 0–2, 5
+// Formats 0,1,2,5 as "0–2, 5".
 export function ranges(numbers) {
   const sorted = [...numbers].sort((a, b) => a - b);
   const runs = [];

@@ -1,56 +1,56 @@
-// What several pages have: tables, marks, tabs, settings.
+// Components that several pages share: tables, status badges, tabs and configuration lists.
 
 import { address, el, link, text } from '/assets/dom.js';
 import { count } from '/assets/format.js';
 
 const ROWS_SHOWN = 200;
 
-// A state with a sign and a word, so that it does not rest on colour.
-const SIGNS = { good: '✓', warning: '!', bad: '✕', idle: '○' };
+// A status has an icon and a label, so that it does not depend on colour alone.
+const ICONS = { good: '✓', warning: '!', bad: '✕', idle: '○' };
 
 export function mark(kind, word) {
-  return el('span', { class: `mark ${kind}` }, el('span', { 'aria-hidden': 'true' }, SIGNS[kind]), ' ', word);
+  return el('span', { class: `mark ${kind}` }, el('span', { 'aria-hidden': 'true' }, ICONS[kind]), ' ', word);
 }
 
 export function notice(kind, ...children) {
   return el('div', { class: `notice ${kind}`, role: kind === 'bad' ? 'alert' : 'status' }, ...children);
 }
 
-// What other brokers know is shown; this says what is not.
+// Lists the data that is missing from a partial response.
 export function gaps(list) {
   if (!list?.length) return null;
   return notice('warning', el('strong', null, 'Some data is unavailable. '), 'This page shows the rest.',
     el('ul', null, list.map((gap) => el('li', null, text(gap.what), gap.why && [': ', text(gap.why)]))));
 }
 
-export function empty(...said) {
-  return el('p', { class: 'empty' }, ...said);
+export function empty(...children) {
+  return el('p', { class: 'empty' }, ...children);
 }
 
-// columns: { label, cell(row), by(row) to sort, number: true }. `keep` outlives a refresh: order, search and length.
+// columns: { label, cell(row), by(row) to sort, number: true }. `keep` preserves sort order, search and length across refreshes.
 export function table(keep, name, columns, rows, options = {}) {
   const state = (keep[name] ??= { by: null, down: false, search: '', all: false });
-  const holder = el('div', { class: 'tabled' });
-  const draw = () => holder.replaceChildren(...drawn());
-  const drawn = () => {
+  const container = el('div', { class: 'tabled' });
+  const draw = () => container.replaceChildren(...content());
+  const content = () => {
     let shown = rows;
-    const wanted = state.search.trim().toLowerCase();
-    if (wanted) shown = shown.filter((row) => options.search(row).toLowerCase().includes(wanted));
+    const needle = state.search.trim().toLowerCase();
+    if (needle) shown = shown.filter((row) => options.search(row).toLowerCase().includes(needle));
     if (state.by !== null) shown = sorted(shown, columns[state.by].by, state.down);
     const matches = shown.length;
     if (!state.all) shown = shown.slice(0, ROWS_SHOWN);
     return [
-      matches ? grid(columns, shown, state, draw, options.caption) : empty(wanted ? `No match for “${wanted}”.` : options.none ?? 'There is nothing here.'),
+      matches ? grid(columns, shown, state, draw, options.caption) : empty(needle ? `No match for “${needle}”.` : options.none ?? 'There is nothing here.'),
       matches > shown.length && el('button', { type: 'button', onclick: () => { state.all = true; draw(); } }, `Show all ${count(matches)}`),
     ].filter(Boolean);
   };
   draw();
-  if (!options.search || rows.length < 8 && !state.search) return holder;
+  if (!options.search || rows.length < 8 && !state.search) return container;
   const field = el('input', {
     type: 'search', value: state.search, placeholder: options.hint ?? 'Search', 'aria-label': options.hint ?? 'Search',
     oninput: (event) => { state.search = event.target.value; draw(); },
   });
-  return el('div', null, el('div', { class: 'search' }, field), holder);
+  return el('div', null, el('div', { class: 'search' }, field), container);
 }
 
 function sorted(rows, by, down) {
@@ -59,14 +59,14 @@ function sorted(rows, by, down) {
   return down ? result.reverse() : result;
 }
 
-// The roles are said again, as a narrow window shows rows as cards, and browsers then forget that it is a table.
+// The ARIA roles are explicit because narrow windows style rows as cards, and browsers then drop the table semantics.
 function grid(columns, rows, state, draw, caption) {
   const head = columns.map((column, index) => {
-    const isBy = state.by === index;
-    const sort = () => { state.down = isBy ? !state.down : Boolean(column.number); state.by = index; draw(); };
-    const order = isBy ? (state.down ? 'descending' : 'ascending') : null;
+    const isSortColumn = state.by === index;
+    const sort = () => { state.down = isSortColumn ? !state.down : Boolean(column.number); state.by = index; draw(); };
+    const order = isSortColumn ? (state.down ? 'descending' : 'ascending') : null;
     const label = column.by
-      ? el('button', { type: 'button', class: 'sort', onclick: sort }, column.label, el('span', { 'aria-hidden': 'true' }, isBy ? (state.down ? ' ↓' : ' ↑') : ''))
+      ? el('button', { type: 'button', class: 'sort', onclick: sort }, column.label, el('span', { 'aria-hidden': 'true' }, isSortColumn ? (state.down ? ' ↓' : ' ↑') : ''))
       : column.label;
     return el('th', { scope: 'col', role: 'columnheader', class: column.number && 'number', 'aria-sort': order }, label);
   });
@@ -101,10 +101,10 @@ export function topicTabs(topic, current) {
   return tabs(path(...current), list);
 }
 
-// Settings with where each value comes from; those that somebody has set are shown first, the others on demand.
+// Lists configuration values with their sources. Defaults are hidden until requested.
 export function configs(keep, list) {
   const state = (keep.configs ??= { defaults: false });
-  const holder = el('div');
+  const container = el('div');
   const value = (config) => (config.is_secret ? el('span', { class: 'quiet' }, 'hidden') : config.value === null || config.value === '' ? el('span', { class: 'quiet' }, 'empty') : el('code', null, text(config.value)));
   const columns = [
     { label: 'Key', by: (config) => config.name, cell: (config) => el('div', null, el('code', null, config.name), config.about && el('details', { class: 'about' }, el('summary', null, 'Description'), text(config.about))) },
@@ -113,29 +113,29 @@ export function configs(keep, list) {
   ];
   const draw = () => {
     const shown = state.defaults ? list : list.filter((config) => !config.is_default);
-    holder.replaceChildren(table(keep, 'configs-table', columns, shown, { search: (config) => config.name, hint: 'Search keys', none: 'All keys have their default values.' }));
+    container.replaceChildren(table(keep, 'configs-table', columns, shown, { search: (config) => config.name, hint: 'Search keys', none: 'All keys have their default values.' }));
   };
   draw();
   const box = el('input', { type: 'checkbox', checked: state.defaults, onchange: (event) => { state.defaults = event.target.checked; draw(); } });
-  return el('section', null, el('label', { class: 'check' }, box, ` Show defaults (${list.filter((config) => config.is_default).length})`), holder);
+  return el('section', null, el('label', { class: 'check' }, box, ` Show defaults (${list.filter((config) => config.is_default).length})`), container);
 }
 
 export function field(label, input, hint) {
   return el('label', { class: 'field' }, el('span', null, label), input, hint && el('small', null, hint));
 }
 
-// A line for a terminal, with a button that copies it.
+// Shows a shell command with a copy button.
 export function terminal(command) {
   const line = el('code', { class: 'command' }, command);
-  return el('div', { class: 'terminal' }, line, el('button', { type: 'button', onclick: (event) => copied(event.target, command, line) }, 'Copy command'));
+  return el('div', { class: 'terminal' }, line, el('button', { type: 'button', onclick: (event) => copyCommand(event.target, command, line) }, 'Copy command'));
 }
 
-async function copied(button, command, line) {
+async function copyCommand(button, command, line) {
   try {
     await navigator.clipboard.writeText(command);
     button.textContent = 'Copied';
   } catch {
-    // Browsers keep the clipboard from pages without TLS: the line is marked instead.
+    // Browsers deny clipboard access to pages without TLS, so select the text instead.
     getSelection().selectAllChildren(line);
     button.textContent = 'Press Ctrl+C';
   }

@@ -1,6 +1,6 @@
-// Who may do what, who has a password, who may use how much.
+// ACLs, SCRAM users and quotas.
 
-import { remover } from '/assets/change.js';
+import { deleteButton } from '/assets/change.js';
 import { address, el, text } from '/assets/dom.js';
 import { count, size } from '/assets/format.js';
 import { empty, mark, table } from '/assets/parts.js';
@@ -10,18 +10,18 @@ import { password, quota } from '/assets/pages/limits.js';
 export const acls = {
   title: () => 'ACLs',
   api: () => '/acls',
-  draw(data, place) {
-    const { keep } = place;
+  draw(data, route) {
+    const { keep } = route;
     if (!data.is_on) return empty('ACLs are disabled: anyone who can connect has full access. ', el('code', null, 'authorizer.class.name'), ' enables them.');
-    const gone = { label: '', number: true, cell: (row) => remover(['Delete this ACL? ', told(row)], '/acls/delete', [row], place) };
+    const deleteColumn = { label: '', number: true, cell: (row) => deleteButton(['Delete this ACL? ', describeAcl(row)], '/acls/delete', [row], route) };
     return [
-      table(keep, 'acls', [...ACLS, gone], data.acls, { search: (row) => `${row.principal} ${row.name} ${row.operation}`, hint: 'Search users, names and operations', none: 'There are no ACLs.' }),
-      (keep.allow ??= allow(data, place)),
+      table(keep, 'acls', [...ACLS, deleteColumn], data.acls, { search: (row) => `${row.principal} ${row.name} ${row.operation}`, hint: 'Search users, names and operations', none: 'There are no ACLs.' }),
+      (keep.allow ??= allow(data, route)),
     ];
   },
 };
 
-const told = (row) => el('strong', null, text(row.principal), ` ${row.may ? 'may' : 'may not'} ${row.operation === 'everything' ? 'do everything' : row.operation}: ${row.kind} `, text(row.name), row.is_prefix && '…');
+const describeAcl = (row) => el('strong', null, text(row.principal), ` ${row.may ? 'may' : 'may not'} ${row.operation === 'everything' ? 'do everything' : row.operation}: ${row.kind} `, text(row.name), row.is_prefix && '…');
 
 const ACLS = [
   { label: 'Principal', by: (row) => row.principal, cell: (row) => text(row.principal) },
@@ -35,31 +35,31 @@ const ACLS = [
 export const users = {
   title: () => 'Users and quotas',
   api: () => '/users',
-  draw: (data, place) => [
+  draw: (data, route) => [
     el('h2', null, 'SCRAM users'),
-    data.users && table(place.keep, 'users', [...USERS, userGone(place)], data.users, { search: (row) => row.name, hint: 'Search users', none: 'There are no SCRAM users. Users defined in a JAAS configuration or by certificates are not listed here.' }),
-    (place.keep.password ??= password(place)),
+    data.users && table(route.keep, 'users', [...USERS, deleteUserColumn(route)], data.users, { search: (row) => row.name, hint: 'Search users', none: 'There are no SCRAM users. Users defined in a JAAS configuration or by certificates are not listed here.' }),
+    (route.keep.password ??= password(route)),
     el('h2', null, 'Quotas'),
-    data.quotas && table(place.keep, 'quotas', [...QUOTAS, quotaGone(place)], data.quotas, { none: 'No quotas are set.' }),
-    (place.keep.quota ??= quota(place)),
+    data.quotas && table(route.keep, 'quotas', [...QUOTAS, deleteQuotaColumn(route)], data.quotas, { none: 'No quotas are set.' }),
+    (route.keep.quota ??= quota(route)),
   ],
 };
 
-const userGone = (place) => ({
+const deleteUserColumn = (route) => ({
   label: '', number: true,
-  cell: (row) => remover(['Delete the passwords of ', el('strong', null, text(row.name)), '? Open connections stay authenticated. The ACLs and quotas of this user are kept.'],
-    address('users', row.name, 'delete'), {}, place),
+  cell: (row) => deleteButton(['Delete the passwords of ', el('strong', null, text(row.name)), '? Open connections stay authenticated. The ACLs and quotas of this user are kept.'],
+    address('users', row.name, 'delete'), {}, route),
 });
 
-const quotaGone = (place) => ({
+const deleteQuotaColumn = (route) => ({
   label: '', number: true,
   cell(row) {
     const limits = Object.fromEntries(Object.keys(row.limits).map((name) => [name, null]));
-    return remover(['Delete all limits for ', whose(row), '?'], '/quotas', { for: row.for, limits }, place);
+    return deleteButton(['Delete all limits for ', describeEntity(row), '?'], '/quotas', { for: row.for, limits }, route);
   },
 });
 
-const whose = (row) => row.for.map((part, index) => [index > 0 && ', ', part.type, ' ', part.name === null ? '(default)' : el('strong', null, text(part.name))]);
+const describeEntity = (row) => row.for.map((part, index) => [index > 0 && ', ', part.type, ' ', part.name === null ? '(default)' : el('strong', null, text(part.name))]);
 
 const USERS = [
   { label: 'User', by: (row) => row.name, cell: (row) => text(row.name) },
@@ -67,7 +67,7 @@ const USERS = [
 ];
 
 const QUOTAS = [
-  { label: 'Applies to', cell: whose },
+  { label: 'Applies to', cell: describeEntity },
   { label: 'Limits', cell: (row) => el('ul', { class: 'plain' }, Object.entries(row.limits).map(([name, value]) => el('li', null, limit(name, value)))) },
 ];
 

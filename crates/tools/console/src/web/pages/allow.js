@@ -1,4 +1,4 @@
-// New ACLs: what a program that writes or reads needs, or one by hand.
+// The form that creates ACLs: presets for producers and consumers, or a custom ACL.
 
 import { el, text } from '/assets/dom.js';
 import { change } from '/assets/change.js';
@@ -10,7 +10,7 @@ const KINDS = [['write', 'write to a topic'], ['read', 'read a topic with a cons
 const options = (pairs) => pairs.map(([value, label]) => el('option', { value }, label));
 const words = (list) => options(list.map((word) => [word, word]));
 
-export function allow(data, place) {
+export function allow(data, route) {
   const user = el('input', { id: 'principal', required: true, placeholder: 'alice', autocomplete: 'off' });
   const what = el('select', { id: 'what' }, options(KINDS));
   const may = el('select', null, options([['yes', 'allow'], ['no', 'deny']]));
@@ -47,11 +47,11 @@ export function allow(data, place) {
     return [rule('write'), rule('describe'), rule('create')];
   };
   return change({
-    title: 'Create ACLs', label: 'Create', path: '/acls', wish: rules, open: data.acls.length === 0,
+    title: 'Create ACLs', label: 'Create', path: '/acls', request: rules, open: data.acls.length === 0,
     fields: [field('User', user, '* for all users'), field('Purpose', what), fields.may, fields.operation, fields.kind, fields.name, fields.group, fields.host,
       el('label', { class: 'check' }, prefix, ' treat the name as a prefix')],
     done() {
-      place.reload();
+      route.reload();
       return ['Created: ', plural(rules().length, 'ACL'), ' for ', text(user.value), '.'];
     },
   });

@@ -1,4 +1,4 @@
-// The machines: brokers, their disks, the controllers.
+// Brokers, their log directories and the controller quorum.
 
 import { address, el, link, text } from '/assets/dom.js';
 import { count, duration, size } from '/assets/format.js';
@@ -23,8 +23,8 @@ const BROKERS = [
 ];
 
 export const broker = {
-  title: (place) => `Broker ${place.parts[1]}`,
-  api: (place) => address('brokers', place.parts[1]),
+  title: (route) => `Broker ${route.parts[1]}`,
+  api: (route) => address('brokers', route.parts[1]),
   draw: (data, { keep }) => configs(keep, data.configs),
 };
 
@@ -34,11 +34,11 @@ export const logDirs = {
   every: 15,
   draw: (data, { keep }) => data.log_dirs.map((dir, index) => el('section', null,
     el('h2', null, `Broker ${dir.broker} `, el('code', null, text(dir.path))),
-    dir.error ? notice('bad', `Offline: ${dir.error}`) : room(dir),
+    dir.error ? notice('bad', `Offline: ${dir.error}`) : diskSpace(dir),
     table(keep, `logs-${index}`, LOGS, dir.largest, { none: 'It is empty.', caption: dir.partitions > dir.largest.length ? `The largest of ${dir.partitions} logs` : null }))),
 };
 
-function room(dir) {
+function diskSpace(dir) {
   if (dir.total === null || dir.usable === null) return el('p', null, `${size(dir.bytes)} of logs`);
   const used = dir.total - dir.usable;
   return el('p', { class: 'room' }, el('progress', { max: dir.total, value: used, 'aria-label': 'Disk used' }),

@@ -1,4 +1,4 @@
-// How far behind groups are, now and over the last day.
+// Consumer groups and their lag, now and over the last day.
 
 import { curve, spark } from '/assets/chart.js';
 import { address, el, text } from '/assets/dom.js';
@@ -34,7 +34,7 @@ function state(name) {
   return mark('warning', name.replace(/([a-z])([A-Z])/g, '$1 $2').toLowerCase());
 }
 
-// Where the curves come from, and why there may be none.
+// Explains where the lag history comes from, or why there is none.
 function since(ms) {
   return el('p', { class: 'quiet' }, ms
     ? `History since ${time(ms).slice(0, 16)}: sampled once a minute from the first visit to this page, and kept for a day in the memory of this broker. Sampling stops after a day without visits.`
@@ -42,11 +42,11 @@ function since(ms) {
 }
 
 export const group = {
-  title: (place) => place.parts[1],
-  api: (place) => address('groups', place.parts[1]),
+  title: (route) => route.parts[1],
+  api: (route) => address('groups', route.parts[1]),
   every: 5,
-  draw(data, place) {
-    const { keep } = place;
+  draw(data, route) {
+    const { keep } = route;
     return [
       el('p', { class: 'summary' }, state(data.state), ' · ', data.lag === 0 ? 'up to date' : [behind(data)], ' · ', `${data.kind} group, coordinated by broker ${data.coordinator}`),
       el('div', { class: 'curves' },
@@ -57,7 +57,7 @@ export const group = {
       table(keep, 'positions', POSITIONS, data.positions, { search: (row) => row.topic, hint: 'Search topics', none: 'The group has committed no offsets.' }),
       el('h2', null, 'Members'),
       data.members?.length ? table(keep, 'members', MEMBERS, data.members) : empty('The group has no members.'),
-      (keep.reset ??= reset(data, place)),
+      (keep.reset ??= reset(data, route)),
     ];
   },
 };

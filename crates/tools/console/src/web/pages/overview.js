@@ -1,4 +1,4 @@
-// Whether all is well, and what is not.
+// Cluster health and current problems.
 
 import { el, link, text } from '/assets/dom.js';
 import { count, size } from '/assets/format.js';

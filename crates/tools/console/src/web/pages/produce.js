@@ -1,20 +1,20 @@
-// Writes one message.
+// The form that produces one message.
 
 import { post } from '/assets/api.js';
 import { address, el, link, text } from '/assets/dom.js';
 import { field, notice, topicTabs } from '/assets/parts.js';
 
 export const produce = {
-  title: (place) => place.parts[1],
-  tabs: (place) => topicTabs(place.parts[1], ['produce']),
-  api: (place) => address(...place.parts),
+  title: (route) => route.parts[1],
+  tabs: (route) => topicTabs(route.parts[1], ['produce']),
+  api: (route) => address(...route.parts),
   draw(data) {
     const key = el('input', { id: 'key', placeholder: 'no key' });
     const value = el('textarea', { id: 'value', rows: 8, spellcheck: 'false' });
     const isNull = el('input', { type: 'checkbox', onchange: () => { value.disabled = isNull.checked; } });
     const headers = el('textarea', { rows: 2, spellcheck: 'false', placeholder: 'name: value' });
     const partition = el('select', null, el('option', { value: '' }, 'Chosen by key'), data.partition_list.map((row) => el('option', { value: row.partition }, row.partition)));
-    const said = el('div', { id: 'said' });
+    const feedback = el('div', { id: 'said' });
     const submit = async (event) => {
       event.preventDefault();
       const record = {
@@ -26,10 +26,10 @@ export const produce = {
       try {
         const written = await post(address('topics', data.name, 'messages'), record);
         const path = address('topics', data.name, 'messages');
-        said.replaceChildren(notice('good', `Written to partition ${written.partition} at offset ${written.offset}. `,
+        feedback.replaceChildren(notice('good', `Written to partition ${written.partition} at offset ${written.offset}. `,
           link(`${path}/${written.partition}/${written.offset}`, 'View it'), ' · ', link(path, 'All messages')));
       } catch (failure) {
-        said.replaceChildren(notice('bad', text(failure.message)));
+        feedback.replaceChildren(notice('bad', text(failure.message)));
       }
     };
     return el('form', { class: 'narrow', onsubmit: submit },
@@ -38,7 +38,7 @@ export const produce = {
       el('label', { class: 'check' }, isNull, ' null instead of a value: in a compacted topic this deletes the key'),
       field('Headers', headers, 'One per line.'),
       field('Partition', partition),
-      el('button', { class: 'main' }, 'Write message'), said);
+      el('button', { class: 'main' }, 'Write message'), feedback);
   },
 };
 

@@ -1,4 +1,4 @@
-// Other offsets for a group: shows what would change, then does exactly that.
+// Resets a group's offsets: previews the changes, then applies exactly those.
 
 import { post } from '/assets/api.js';
 import { address, el, text } from '/assets/dom.js';
@@ -7,34 +7,34 @@ import { field, notice, table, terminal } from '/assets/parts.js';
 
 const KINDS = [['earliest', 'To the beginning'], ['latest', 'To the end'], ['time', 'To a time'], ['offset', 'To an offset'], ['shift', 'By a number of records']];
 
-export function reset(data, place) {
+export function reset(data, route) {
   const topics = [...new Set(data.positions.map((position) => position.topic))];
   const topic = el('select', null, el('option', { value: '' }, 'All topics of the group'), topics.map((name) => el('option', { value: name }, name)));
   const kind = el('select', null, KINDS.map(([value, label]) => el('option', { value }, label)));
   const number = el('input', { type: 'number' });
   const date = el('input', { type: 'datetime-local', step: 1 });
-  const numbered = field('Number', number);
-  const dated = field('Time', date);
-  const adapt = () => { numbered.hidden = !['offset', 'shift'].includes(kind.value); dated.hidden = kind.value !== 'time'; };
-  kind.addEventListener('change', adapt);
-  adapt();
+  const numberField = field('Number', number);
+  const dateField = field('Time', date);
+  const toggleFields = () => { numberField.hidden = !['offset', 'shift'].includes(kind.value); dateField.hidden = kind.value !== 'time'; };
+  kind.addEventListener('change', toggleFields);
+  toggleFields();
   const result = el('div', { 'aria-live': 'polite' });
   const preview = async (event) => {
     event.preventDefault();
-    const wish = { topic: topic.value === '' ? null : topic.value, to: kind.value };
-    if (!numbered.hidden) wish.value = Number(number.value);
-    if (!dated.hidden) wish.value = new Date(date.value).getTime();
-    await shown(result, () => post(address('groups', data.id, 'reset', 'preview'), wish), (plan) => drawn(plan, data.id, result, place));
+    const request = { topic: topic.value === '' ? null : topic.value, to: kind.value };
+    if (!numberField.hidden) request.value = Number(number.value);
+    if (!dateField.hidden) request.value = new Date(date.value).getTime();
+    await showResult(result, () => post(address('groups', data.id, 'reset', 'preview'), request), (plan) => renderPlan(plan, data.id, result, route));
   };
   return el('details', { class: 'panel' }, el('summary', null, 'Reset offsets'),
-    el('form', { class: 'row', onsubmit: preview }, field('Topic', topic), field('Reset', kind), numbered, dated, el('button', { class: 'main' }, 'Show what would change')), result);
+    el('form', { class: 'row', onsubmit: preview }, field('Topic', topic), field('Reset', kind), numberField, dateField, el('button', { class: 'main' }, 'Show what would change')), result);
 }
 
-async function shown(holder, ask, draw) {
+async function showResult(container, load, draw) {
   try {
-    holder.replaceChildren(...[draw(await ask())].flat().filter(Boolean));
+    container.replaceChildren(...[draw(await load())].flat().filter(Boolean));
   } catch (failure) {
-    holder.replaceChildren(notice('bad', text(failure.message)));
+    container.replaceChildren(notice('bad', text(failure.message)));
   }
 }
 
@@ -53,10 +53,10 @@ function difference(step) {
   return by < 0 ? `reads ${plural(-by, 'record')} again` : `skips ${plural(by, 'record')}`;
 }
 
-function drawn(plan, id, result, place) {
+function renderPlan(plan, id, result, route) {
   const changes = plan.steps.filter((step) => step.from !== step.to);
-  const apply = () => shown(result, () => post(address('groups', id, 'reset'), changes), (done) => {
-    place.reload();
+  const apply = () => showResult(result, () => post(address('groups', id, 'reset'), changes), (done) => {
+    route.reload();
     return done.done
       ? notice('good', `${plural(changes.length, 'offset')} changed.`)
       : notice('bad', 'Some offsets were not changed: ', done.missing.map((gap) => [text(gap.what), ': ', text(gap.why), '. ']));

@@ -1,4 +1,4 @@
-// Share groups: records are handed out one by one, to whoever is free.
+// Share groups, which deliver each record to any available member.
 
 import { el, text } from '/assets/dom.js';
 import { count, plural } from '/assets/format.js';

@@ -1,4 +1,4 @@
-// Topics with who reads them, and what there is to know of one.
+// The list of topics with their consumer groups, and the details of one topic.
 
 import { post } from '/assets/api.js';
 import { address, el, text } from '/assets/dom.js';
@@ -9,15 +9,15 @@ export const topics = {
   title: () => 'Topics',
   api: () => '/topics',
   every: 10,
-  draw(data, place) {
-    const { keep } = place;
+  draw(data, route) {
+    const { keep } = route;
     const internal = data.topics.filter((topic) => topic.is_internal);
     const shown = keep.internal ? data.topics : data.topics.filter((topic) => !topic.is_internal);
-    const box = el('input', { type: 'checkbox', checked: keep.internal, onchange: (event) => { keep.internal = event.target.checked; place.reload(); } });
+    const box = el('input', { type: 'checkbox', checked: keep.internal, onchange: (event) => { keep.internal = event.target.checked; route.reload(); } });
     return [
       table(keep, 'topics', COLUMNS, shown, { search: (topic) => topic.name, hint: 'Search topics', none: 'There are no topics yet.' }),
       internal.length > 0 && el('label', { class: 'check' }, box, ` Show ${plural(internal.length, 'internal topic')}`),
-      (keep.create ??= create(place, shown.length === 0)),
+      (keep.create ??= create(route, shown.length === 0)),
     ];
   },
 };
@@ -51,31 +51,31 @@ export function behind({ lag, behind_ms }) {
   return el('span', null, `${count(lag)} behind`, behind_ms !== null && el('span', { class: 'quiet' }, `, ${duration(behind_ms)}`));
 }
 
-function create(place, isFirst) {
+function create(route, isFirst) {
   const name = el('input', { required: true, maxlength: 249, pattern: '[a-zA-Z0-9._\\-]+', title: 'letters, digits, dots, underscores and dashes' });
   const partitions = el('input', { type: 'number', min: 1, max: 10000, placeholder: 'default' });
-  const said = el('div');
+  const feedback = el('div');
   const submit = async (event) => {
     event.preventDefault();
     try {
       await post('/topics', { name: name.value, partitions: partitions.value === '' ? null : Number(partitions.value) });
-      place.go(address('topics', name.value, 'produce'));
+      route.go(address('topics', name.value, 'produce'));
     } catch (failure) {
-      said.replaceChildren(notice('bad', text(failure.message)));
+      feedback.replaceChildren(notice('bad', text(failure.message)));
     }
   };
   return el('details', { class: 'panel', open: isFirst }, el('summary', null, 'Create a topic'),
-    el('form', { class: 'row', onsubmit: submit }, field('Name', name), field('Partitions', partitions), el('button', { class: 'main' }, 'Create')), said);
+    el('form', { class: 'row', onsubmit: submit }, field('Name', name), field('Partitions', partitions), el('button', { class: 'main' }, 'Create')), feedback);
 }
 
 const named = (tab) => ({
-  title: (place) => place.parts[1],
-  tabs: (place) => topicTabs(place.parts[1], tab),
+  title: (route) => route.parts[1],
+  tabs: (route) => topicTabs(route.parts[1], tab),
 });
 
 export const topic = {
   ...named([]),
-  api: (place) => address('topics', place.parts[1]),
+  api: (route) => address('topics', route.parts[1]),
   every: 10,
   draw: (data, { keep }) => [
     el('p', { class: 'quiet' }, `Id ${data.id}`),
@@ -95,7 +95,7 @@ const PARTITIONS = [
 
 export const topicGroups = {
   ...named(['groups']),
-  api: (place) => address('topics', place.parts[1], 'groups'),
+  api: (route) => address('topics', route.parts[1], 'groups'),
   every: 10,
   draw(data, { keep }) {
     if (!data.groups.length) return empty('No group has read this topic. Consumers without a group leave no trace.');
@@ -111,6 +111,6 @@ export const topicGroups = {
 
 export const topicConfigs = {
   ...named(['configs']),
-  api: (place) => address('topics', place.parts[1], 'configs'),
+  api: (route) => address('topics', route.parts[1], 'configs'),
   draw: (data, { keep }) => configs(keep, data.configs),
 };

@@ -1,4 +1,4 @@
-// Transactions that are open now.
+// Open transactions.
 
 import { el, text } from '/assets/dom.js';
 import { duration } from '/assets/format.js';
