@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Proves the tests: puts a known bug back, one after the other, and expects that the layer which is there for it finds it.
+# Checks the tests themselves: reintroduces known bugs one at a time, and expects the responsible test layer to catch each.
 #
 #   tests/bugs.sh [NAME...]      all of tests/bugs, or these
 #
-# The first line of a patch names the crate and the tests that must find the bug, as `cargo test` filters them. They run first
-# without any bug, and then in a copy of what is committed that has it; a bug that does not compile proves nothing.
+# The first line of a patch names the crate and the `cargo test` filters that must catch the bug. The tests run first without
+# any bug, and then in a patched copy of the committed tree. A patch that does not compile proves nothing.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$PWD/target}

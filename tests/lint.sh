@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints and type checks of what is not Rust.
+# Lints and type-checks the code that is not Rust.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 bin=${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin

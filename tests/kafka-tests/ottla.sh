@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Ottla as the broker under test: `ottla.sh start DIR SERVER_PROPERTIES_FILE` runs one node in the foreground until SIGTERM.
 #
-# The file is given to Ottla as it is. What Kafka's `kafka-storage format` would be told stands in DIR/format.properties, and
-# goes to `ottla storage format`, but for the features that Ottla does not have. Where the file asks for remote storage, which is a
-# Java class of the test's there, Ottla gets a folder: the one that the test has for that class, or one beside the nodes'.
+# Ottla receives the file unchanged. DIR/format.properties holds the arguments for `kafka-storage format`, which are passed to
+# `ottla storage format`, except for features that Ottla lacks. If the file enables remote storage (a Java class of the test), Ottla
+# uses a directory instead: the one that the test configured for that class, or one next to the nodes' directories.
 #
 # OTTLA_BINARY: the program; default release/ottla in the target directory.
 set -euo pipefail
@@ -35,7 +35,7 @@ if [ "$(property remote.log.storage.system.enable "$file")" = true ]; then
   prefix=$(property remote.log.metadata.manager.impl.prefix "$file")remote.log.metadata.topic
   partitions=$(property "$prefix.num.partitions" "$file")
   export KAFKA_RLMM_CONFIG_REMOTE_LOG_METADATA_TOPIC_NUM_PARTITIONS=${partitions:-50}
-  # A disk lets go of what is in remote storage seven sessions later, and the tests wait for five seconds.
+  # Local copies of tiered segments are deleted after seven session timeouts, and the tests wait only five seconds.
   export KAFKA_BROKER_SESSION_TIMEOUT_MS=500 KAFKA_BROKER_HEARTBEAT_INTERVAL_MS=100
 fi
 "$binary" storage format --config "$file" "${format[@]}"

@@ -1,6 +1,6 @@
 """Writes conformance.md from the results of run.sh, the baseline and the reasons.
 
-Prints the tests that neither pass nor have a reason; ends with 1 if there are any.
+Prints the tests that neither pass nor have a reason, and exits with 1 if there are any.
 """
 import collections
 import os
@@ -17,9 +17,9 @@ TITLES = {
     "clients": "Clients (`kafka-clients-integration-tests`)",
     "storage": "Tiered storage and logs (`kafka-storage`)",
 }
-# Of a test without a result.
+# The status of a test without a result.
 NOT_RUN = "a test run: there is no result yet"
-# What a failure says that stands for a reason.
+# Failure messages that serve as a reason.
 TELLING = {
     "PLAIN has no users": "security: TLS, SASL, ACLs",
     "(Kerberos) is not supported": "security: TLS, SASL, ACLs",
@@ -34,7 +34,7 @@ def rows(path):
 
 
 def plain(test):
-    """A test's name without the word for where its controllers are, which may differ between two runs."""
+    """Returns a test's name without its controller mode, which may differ between runs."""
     name = re.sub(r"(Isolated|Combined),?", "", test).replace("  ", " ").strip()
     # Some are listed twice, once with their parameters.
     return re.sub(r"^(\w+) \1\(TestInfo\)$", r"\1", name)
@@ -62,7 +62,7 @@ class Reasons:
 
 
 def earlier():
-    """What the page says of each class: its tests that do not pass, with the reason; "*" stands for all."""
+    """Returns the failing tests that the page lists for each class, with their reasons. "*" means all."""
     text = PAGE.read_text()
     found = {name: {} for name in re.findall(r"^\| ([\w.]+) \| \d", text, re.MULTILINE)}
     for section in text.split("\n### ")[1:]:
@@ -75,7 +75,7 @@ def earlier():
 
 
 def judge(row, got, reasons, before):
-    """Whether the test passed; and the reason where it does not. A class that was not run again is as it was `before`."""
+    """Returns whether the test passed, and the reason if not. A class that was not rerun keeps its result from `before`."""
     _, name, test, baseline, _, java = (row + [""] * 6)[:6]
     skipped = reasons.of(name, plain(test), "skip")
     if skipped:

@@ -1,10 +1,10 @@
-"""Holds the conversations of crates/engine/coordinator/testdata with a real broker, and shows where it answers otherwise.
+"""Replays the scripts in crates/engine/coordinator/testdata against a real broker, and shows where its responses differ.
 
     conversations.py PORT SCRIPT.txt ...
 
 The broker needs group.initial.rebalance.delay.ms=1000: that stands for the delay of 0 in scripts, whose commands take no
-time. Time passes for real, and what the log holds is not seen. Scripts that restart, fail, or need other settings are
-held up to that point. Standard library only.
+time. Waits take real time, and the log is not checked. Scripts that restart, fail, or need other settings are
+replayed up to that point. Standard library only.
 """
 import re
 import select
@@ -167,7 +167,7 @@ class Script:
         return next(name for name, real in self.ids.items() if real == member_id)
 
     def run(self):
-        """Pairs of a command and what came of it; None: held no longer."""
+        """Returns pairs of a command and its result. None means that the request is no longer pending."""
         for line in self.lines:
             if line.startswith((" ", "#")) or not line:
                 continue
@@ -210,7 +210,7 @@ class Script:
         group = self.prefix + group if group else ""
         member_id = self.real(options.get("id", client["id"]))
         generation = int(options.get("generation", client["generation"]))
-        # A connection that waits is not read: another one is made.
+        # The broker does not read from a connection with a pending request, so open another.
         pool = self.connections.setdefault(who, [])
         free = [c for c in pool if not c.waiting]
         if not free:
@@ -235,7 +235,7 @@ class Script:
 
         def protocol(name):
             name, _, metadata = name.partition(":")
-            # Kafka cannot take what is no subscription: the text of scripts is its user data.
+            # Kafka only accepts a valid subscription, so the script's text goes into its user data.
             raw = Out(False).put("hi", 0, 0).blob((metadata or "m").encode()).data
             if topics:
                 subscription = Out(False).put("h", 3)
@@ -491,7 +491,7 @@ class Script:
 
 
 def prepare(port):
-    """The topics that scripts commit to, and the coordinator's own."""
+    """The topics that the scripts commit to, and the coordinator's internal topic."""
     connection = Connection(port, "prepare")
     out = Out(False)
     out.array("tuvxs", lambda name: out.string(name).put("ihii", 4, 1, 0, 0)).put("ib", 10000, 0)
@@ -511,7 +511,7 @@ def prepare(port):
 
 
 def expected(lines):
-    """What each command is to lead to, as far as clients see it."""
+    """Returns the expected result of each command, as far as clients can observe it."""
     at = None
     for line in lines:
         if line.startswith("    "):
@@ -528,7 +528,7 @@ def expected(lines):
 
 
 def visible(line):
-    """Without what old versions do not say."""
+    """Removes the fields that old versions lack."""
     line = re.sub(r"(SyncGroup:) \S+ \S+ (\".*\")$", r"\1 \2", line)
     line = re.sub(r"(JoinGroup: generation \d+) \S+", r"\1", line)
     return re.sub(r"(#\w+)\(\w+\)", r"\1", line)

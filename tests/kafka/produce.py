@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Sends the corpus of produced batches to a broker, byte by byte as the files are, and prints what it answers.
+"""Sends the corpus of produced batches to a broker, exactly as stored, and prints its responses.
 
     produce.py PORT CORPUS_DIR [CASE...]
 
 A case is the file CORPUS_DIR/<rules>/<case>.bin; <rules> names the topic that it is sent to, see TOPICS. A line of the
-answer is: rules/case, error code, which records are wrong; with VERBOSE set also the messages. With broker.sh the
-broker is Apache Kafka, and the answers are what the tests of `storage` compare with. Standard library only.
+output is: rules/case, error code, invalid records; with VERBOSE set also the messages. With broker.sh the
+broker is Apache Kafka, whose responses the tests of `storage` compare with. Standard library only.
 """
 import os
 import pathlib

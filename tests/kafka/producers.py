@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Replays conversations of producers with one partition, and prints them with the broker's answers.
+"""Replays conversations of producers with one partition, and prints them with the broker's responses.
 
     producers.py PORT FILE
 
-FILE is crates/engine/storage/testdata/producers.txt, which says how a line reads. With broker.sh the broker is Apache Kafka;
-it needs transaction.partition.verification.enable=false, and topics that are not there yet.
+FILE is crates/engine/storage/testdata/producers.txt, which describes the line format. With broker.sh the broker is Apache Kafka;
+it needs transaction.partition.verification.enable=false, and the topics must not exist yet.
 """
 import struct
 import sys

@@ -32,7 +32,7 @@ class Connection:
         self.socket.settimeout(30)
 
     def call(self, api_key, version, body, is_flexible=False):
-        """The response behind its correlation id."""
+        """Returns the response body after the correlation ID."""
         frame = struct.pack(">hhi", api_key, version, 1) + string("corpus") + b"\0" * is_flexible + body
         self.socket.sendall(struct.pack(">i", len(frame)) + frame)
         length = struct.unpack(">i", self.read(4))[0]
@@ -57,7 +57,7 @@ class Connection:
             raise RuntimeError(f"topic {name} cannot be created: {code} {reader.string()}")
 
     def produce(self, topic, version, records, partition=0, transactional_id=None):
-        """Error code, base offset, message, (index, message) of wrong records."""
+        """Returns the error code, base offset, message, and (index, message) of each invalid record."""
         body = string(transactional_id) + struct.pack(">hii", 1, 10_000, 1) + string(topic)
         body += struct.pack(">iii", 1, partition, len(records)) + records
         reader = self.call(PRODUCE, version, body)
@@ -69,7 +69,7 @@ class Connection:
         return code, offset, reader.string(), errors
 
     def end_transaction(self, topic, partition, producer_id, epoch, is_commit, coordinator_epoch):
-        """Error code. The marker is written as of a transaction version before 2."""
+        """Returns the error code. Writes the marker as transaction versions before 2 do."""
         body = struct.pack(">bqh?b", 2, producer_id, epoch, is_commit, 2)
         body += struct.pack(">b", len(topic) + 1) + topic.encode() + struct.pack(">bib", 2, partition, 0)
         body += struct.pack(">ibb", coordinator_epoch, 0, 0)

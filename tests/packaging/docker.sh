@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The container images and docker/compose.yaml, with Debian's docker.io and docker-compose and a daemon of its own.
+# Tests the container images and docker/compose.yaml, with Debian's docker.io and docker-compose and a private daemon.
 # Prints SKIPPED and exits with 77 if no daemon can run: without root, or if the kernel does not allow it.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -43,7 +43,7 @@ docker info > /dev/null 2>&1 || skip "the docker daemon does not answer here"
 docker/pack.sh "$program" "$work/image"
 docker build -q -f docker/Dockerfile --target local -t "$OTTLA_IMAGE" "$work/image"
 
-# Free ports: the brokers tell them to clients, so they must be the same inside and outside.
+# The brokers advertise these free ports, so they must be the same inside and outside the container.
 read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 single < <(python3 -c '
 import socket
 sockets = [socket.socket() for _ in range(4)]
@@ -51,9 +51,9 @@ for each in sockets: each.bind(("127.0.0.1", 0))
 print(*(each.getsockname()[1] for each in sockets))')
 export OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3
 
-# until WHAT COMMAND…: tries again and again; far longer than a slow machine takes.
+# until WHAT COMMAND…: retries COMMAND, with a timeout that is generous even for a slow machine.
 until_so() { what=$1; shift; for _ in $(seq 600); do "$@" > /dev/null 2>&1 && return; sleep 0.2; done; echo "never: $what" >&2; return 1; }
-# numbers BROKERS TOPIC COUNT: by number, not to the end, which a new leader does not know at first.
+# numbers BROKERS TOPIC COUNT: reads COUNT records rather than to the end offset, which a new leader does not know at first.
 numbers() { timeout 120 kcat -b "$1" -C -q -c "$3" -t "$2" -o beginning -X topic.metadata.refresh.interval.ms=1000 | sort -n | paste -sd ' '; }
 healthy() { until_so "$1 is healthy" sh -c "[ \"\$(docker inspect -f '{{.State.Health.Status}}' ottla-test_${1}_1)\" = healthy ]"; }
 produce() { seq "$3" "$4" | kcat -b "$1" -P -t "$2" -X acks=all -X message.timeout.ms=60000; }
@@ -87,7 +87,7 @@ docker rm -f single > /dev/null
 
 echo "the image with a shell, by Testcontainers"
 docker/pack-shell.sh "$work/image"
-# Its modules read a version of Confluent's platform from the tag.
+# Testcontainers modules parse the tag as a Confluent Platform version.
 shell=$OTTLA_IMAGE:8.0.0
 docker build -q -f docker/Dockerfile --target local-shell -t "$shell" "$work/image"
 TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_HOST_OVERRIDE=localhost "$python" - "$shell" <<'EOF'
@@ -104,8 +104,8 @@ for container in (KafkaContainer(sys.argv[1]), KafkaContainer(sys.argv[1]).with_
         assert found.stdout == b"from outside\n", found
 EOF
 
-# by_script FILE LINE: what the modules for Java, Rust and Node do. The container waits for a script, which is written when the
-# published port is known. Here it appears whole, so that it never runs half written.
+# by_script FILE LINE: imitates the Java, Rust and Node modules. The container waits for a script, which is written once the
+# published port is known. Here it is created atomically, so that it never runs half written.
 by_script() {
   docker run -d --name module -p 127.0.0.1::9092 -e CLUSTER_ID=4L6g3nShT-eMCtK--X86sw -e KAFKA_NODE_ID=1 -e KAFKA_PROCESS_ROLES=broker,controller \
     -e KAFKA_LISTENERS=PLAINTEXT://:9092,BROKER://:9093,CONTROLLER://:9094,TC-0://kafka:19092 \

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The Debian package and the tarball of docker/packaging: made, installed, started as the unit says, and taken away again.
+# Builds and installs the Debian package and the tarball of docker/packaging, starts them as the unit specifies, and removes them.
 # Prints SKIPPED and exits with 77 without root, without dpkg, or if Ottla is already installed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -28,11 +28,11 @@ finish() {
 trap finish EXIT
 chmod 711 "$work"
 
-# until_so WHAT COMMAND…: tries again and again; far longer than a slow machine takes.
+# until_so WHAT COMMAND…: retries COMMAND, with a timeout that is generous even for a slow machine.
 until_so() { what=$1; shift; for _ in $(seq 600); do "$@" > /dev/null 2>&1 && return; sleep 0.1; done; echo "never: $what" >&2; return 1; }
 expect() { [ "$2" = "$3" ] || { printf '%s\n  expected %s\n  found    %s\n' "$1" "$2" "$3" >&2; exit 1; }; }
 
-# In the place of systemd: what a unit with Type=notify tells it.
+# Stands in for systemd, and receives the notifications of a Type=notify unit.
 python3 -c '
 import os, socket, sys
 told = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -44,7 +44,7 @@ until_so "somebody listens" test -S "$work/notify"
 port=$(python3 -c 'import socket; each = socket.socket(); each.bind(("127.0.0.1", 0)); print(each.getsockname()[1])')
 export OTTLA_BROKERS=localhost:$port
 
-# start UNIT: its own command, user and directories, on free ports.
+# start UNIT: uses the unit's command, user and directories, on free ports.
 start() {
   local command
   read -ra command < <(sed -n 's/^ExecStart=//p' "$1")
@@ -62,7 +62,7 @@ stop() {
   broker=''
   until_so "systemd is told that the broker stops" grep -x STOPPING=1 "$work/told"
 }
-# Some releases of systemd-analyze need more than a container has: then nothing is said about the unit itself.
+# Some releases of systemd-analyze cannot run in a container, and then report nothing about the unit.
 verify() {
   command -v systemd-analyze > /dev/null || { echo "SKIPPED: verifying $1 needs systemd-analyze"; return 0; }
   expect "what systemd finds wrong with $1" '' "$(systemd-analyze verify --man=no "$1" 2>&1 | grep -F "$(basename "$1")" || true)"
@@ -103,7 +103,7 @@ tests/packaging/systemd.sh "$work"/out/ottla_*.deb || [ $? = 77 ]
 echo "the tarball, as docs/install.md says"
 tar -C "$work" -xzf "$work"/out/ottla-*.tar.gz
 tests/packaging/notices.sh "$work"/ottla-*/
-# The lines from the page itself, without what needs systemd as the init.
+# Runs the commands from the manual, except those that need systemd as init.
 sed -n '/^## Tarball/,/^## /s/^    //p' docs/install.md | grep -vE '^(tar|cd|systemctl) ' > "$work/steps"
 [ -s "$work/steps" ] || { echo "docs/install.md has no steps for the tarball" >&2; exit 1; }
 (cd "$work"/ottla-*/ && bash -eu "$work/steps")

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# A Debian package of Ottla under a real systemd: tests/packaging/systemd.sh PACKAGE
+# Tests Ottla's Debian package under a real systemd: tests/packaging/systemd.sh PACKAGE
 #
-# systemd runs in a container with the files of this system; what it writes is gone afterwards. Prints SKIPPED and exits with 77 if it cannot run.
+# systemd runs in a container over this system's files, and its writes are discarded. Prints SKIPPED and exits with 77 if it cannot run.
 set -euo pipefail
 [ $# = 1 ] || { echo "usage: tests/packaging/systemd.sh PACKAGE" >&2; exit 2; }
 skip() { echo "SKIPPED: $1"; exit 77; }
@@ -23,10 +23,10 @@ mount -t tmpfs none "$work"
 mkdir "$work/written" "$work/overlay" "$root"
 mount -t overlay overlay -o "lowerdir=/,upperdir=$work/written,workdir=$work/overlay" "$root" 2> /dev/null ||
   skip "no file system can be laid over this one"
-# Nobody knows what this system has in its root: ours lies in a directory whose name is not taken.
+# The host's root directory may contain anything, so our files go in a directory with an unused name.
 own=$(mktemp -d "$root/ottla-test.XXXXXX") inside=/${own##*/}
 cp "$1" "$own/ottla.deb"
-# Images of containers have it, to forbid that packages start services.
+# Container images use this file to stop packages from starting services.
 rm -f "$root/usr/sbin/policy-rc.d"
 
 cat > "$own/check" << 'END'

@@ -8,7 +8,7 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.SecurityDisabledException;
 import org.apache.kafka.common.quota.ClientQuotaFilter;
 
-/** What kafka-ui asks a cluster when it shows its pages: brokers, topics, a topic, groups, ACLs. Prints what it would show. */
+/** Sends the requests behind kafka-ui's pages (brokers, topics, one topic, groups, ACLs), and prints what it would show. */
 public class Console {
     public static void main(String[] args) throws Exception {
         String topic = args[1], group = args[2];
@@ -37,7 +37,7 @@ public class Console {
             try {
                 admin.describeAcls(AclBindingFilter.ANY).values().get();
             } catch (ExecutionException refused) {
-                // This is how it knows that there is nothing to show.
+                // This error tells kafka-ui that there is nothing to show.
                 check("ACLs", refused.getCause() instanceof SecurityDisabledException);
             }
         }

@@ -1,8 +1,7 @@
-// What a consumer of Apache Kafka's Java client does besides reading on: static membership, pattern subscription, seeking,
-// pausing, committing without waiting. Consuming BOOTSTRAP PREFIX
+// Tests Java consumer features: static membership, pattern subscription, seeking, pausing and asynchronous commits.
+// Usage: Consuming BOOTSTRAP PREFIX
 //
-// PREFIX begins the names of its topics and groups. Prints the name of each part that went well; ends with an exception
-// otherwise.
+// PREFIX is the prefix of its topic and group names. Prints the name of each part that passes, and throws on a failure.
 
 import java.time.Duration;
 import java.util.Collection;
@@ -37,7 +36,7 @@ public class Consuming {
     private static Admin admin;
 
     public static void main(String[] arguments) throws Exception {
-        // Its errors are expected ones, and go to the standard output.
+        // The client's errors are expected, and would go to standard output.
         System.setProperty("org.apache.logging.log4j.level", "OFF");
         bootstrap = arguments[0];
         prefix = arguments[1];
@@ -60,7 +59,7 @@ public class Consuming {
         int generation = two.groupMetadata().generationId();
         int changed = changes.get();
         Set<TopicPartition> owned = one.assignment();
-        // A static member that closes does not leave.
+        // A static member does not leave the group when it closes.
         one.close();
 
         Member again = member(group, "one", topic, new AtomicInteger());
@@ -136,7 +135,7 @@ public class Consuming {
         String topic = filled("pause");
         TopicPartition zero = new TopicPartition(topic, 0);
         Properties settings = settings(prefix + "-pause");
-        // So that the partition that is read has something left at every poll.
+        // Leaves records in the consumed partition at every poll.
         settings.put("max.poll.records", "1");
         Member member = new Member(settings);
         member.subscribe(List.of(topic), new ConsumerRebalanceListener() {
@@ -178,7 +177,7 @@ public class Consuming {
         until("all are called back", () -> poll(member) && succeeded.get() == RECORDS);
         OffsetAndMetadata last = new OffsetAndMetadata(RECORDS, "commit " + RECORDS);
         check(last.equals(member.committed(Set.of(zero)).get(zero)), "the last one counts");
-        // What was asked for before the member leaves arrives as well.
+        // A commit that is sent before the member leaves must also take effect.
         member.commitAsync(Map.of(zero, new OffsetAndMetadata(3)), null);
         member.close();
         var committed = admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get();
@@ -186,14 +185,14 @@ public class Consuming {
         System.out.println("asynchronous commits");
     }
 
-    /** A name for what is easier to read than the type. */
+    /** An alias for a long generic type. */
     private static final class Member extends KafkaConsumer<byte[], byte[]> {
         Member(Properties settings) {
             super(settings);
         }
     }
 
-    /** Counts what is taken and given. */
+    /** Counts revoked and assigned partitions. */
     private record Count(AtomicInteger changes) implements ConsumerRebalanceListener {
         @Override
         public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
@@ -234,7 +233,7 @@ public class Consuming {
         return topic;
     }
 
-    /** A topic of two partitions with some records each, of rising timestamps. */
+    /** Creates a topic with two partitions, each with a few records of increasing timestamps. */
     private static String filled(String name) throws Exception {
         String topic = topic(name, 2);
         Map<String, Object> settings = Map.of(
@@ -255,7 +254,7 @@ public class Consuming {
         return 1_700_000_000_000L + 1000 * number;
     }
 
-    /** "PARTITION OFFSET" of this many records, or of more if they come along. */
+    /** Returns "PARTITION OFFSET" for at least this many records. */
     private static TreeSet<String> readAll(Member member, int count) {
         TreeSet<String> read = new TreeSet<>();
         until("reads " + count + " records", () -> {

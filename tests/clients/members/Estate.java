@@ -1,9 +1,9 @@
-// All that a cluster has, to see whether it is there after it has changed hands. Estate BOOTSTRAP make|show|go-on
+// Creates every kind of cluster state, to check that it survives a migration. Usage: Estate BOOTSTRAP make|show|go-on
 //
-//   make    topics of every codec, a compacted one, transactions that were committed, aborted and left open, groups of both
-//           protocols with offsets, an ACL, a user, a quota, settings
-//   show    says what there is, in lines that are the same whoever has it
-//   go-on   groups read on, the producer of the open transaction comes again, new records and topics; says "went on"
+//   make    creates topics of every codec, a compacted topic, committed, aborted and open transactions, groups of both
+//           protocols with offsets, an ACL, a user, a quota and configuration
+//   show    prints the state in a form that does not depend on the broker implementation
+//   go-on   resumes the groups, restarts the open transaction's producer, adds records and topics, and prints "went on"
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -65,7 +65,7 @@ public class Estate {
                 default -> goOn();
             }
             System.out.flush();
-            // Without closing: the open transaction stays open.
+            // Exits without closing the producer, so that the transaction stays open.
             Runtime.getRuntime().halt(0);
         } catch (Throwable error) {
             error.printStackTrace();
@@ -200,7 +200,7 @@ public class Estate {
                 }
                 System.out.println(isolation + " " + partition + " up to " + end);
             }
-            // What is compacted away meanwhile makes no difference.
+            // The result does not depend on how far compaction has progressed.
             if (topic.equals("compacted")) {
                 System.out.println(newest);
             } else {
@@ -244,7 +244,7 @@ public class Estate {
         System.out.println("went on");
     }
 
-    /// Reads until so many records have come, and no more.
+    /// Reads exactly the given number of records.
     private static int readOn(KafkaConsumer<String, String> consumer, int count) {
         int read = 0;
         long end = System.currentTimeMillis() + 60_000;

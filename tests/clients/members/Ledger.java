@@ -1,7 +1,7 @@
-// What ledger.py does, with Apache Kafka's Java client. Ledger BOOTSTRAP TOPIC KEY=VALUE...
+// The equivalent of ledger.py for the Java client. Usage: Ledger BOOTSTRAP TOPIC KEY=VALUE...
 //
-// Produces to partition 0 until its input ends, while brokers come and go, and prints "OFFSET NUMBER" for each
-// acknowledgement, at once.
+// Produces to partition 0 until its input ends, while brokers restart. Prints "OFFSET NUMBER" as soon as each record is
+// acknowledged.
 
 import java.io.IOException;
 import java.util.Properties;
@@ -37,7 +37,7 @@ public class Ledger {
             for (int number = 0; !isEnough; number++) {
                 int sent = number;
                 room.acquire();
-                // The number stands at both ends, so that a torn record shows.
+                // The number is at both ends of the value, so that a torn record is detected.
                 String value = sent + ":" + "x".repeat(sent % 300) + ":" + sent;
                 producer.send(new ProducerRecord<>(arguments[1], 0, null, value), (place, error) -> {
                     room.release();

@@ -1,9 +1,9 @@
-// A member of a group with Apache Kafka's Java client. Member ASSIGNOR BOOTSTRAP GROUP TOPIC
+// A consumer group member that uses the Java client. Usage: Member ASSIGNOR BOOTSTRAP GROUP TOPIC
 //
-// ASSIGNOR is that of the classic protocol, or "consumer" for the protocol of KIP-848, where the broker assigns.
+// ASSIGNOR is a classic-protocol assignor, or "consumer" for the KIP-848 protocol with server-side assignment.
 //
-// Prints "assigned PARTITION..." whenever what it owns changes and "read PARTITION OFFSET" for each record that it processed.
-// Commits after each batch, when partitions are taken from it, and when it leaves (SIGTERM).
+// Prints "assigned PARTITION..." whenever its assignment changes, and "read PARTITION OFFSET" for each processed record.
+// Commits after each batch, when partitions are revoked, and when it leaves (SIGTERM).
 
 import java.time.Duration;
 import java.util.Collection;
@@ -49,7 +49,7 @@ public class Member {
         System.out.println("assigned " + owned);
     }
 
-    // If it fails, what was read goes with the next commit.
+    // If the commit fails, the next one includes these offsets.
     private static void commit() {
         try {
             consumer.commitSync(Duration.ofSeconds(10));
@@ -96,7 +96,7 @@ public class Member {
                     commit();
                 }
             } catch (WakeupException e) {
-                // Asked to leave: what was read is committed below.
+                // Shutdown was requested. The offsets are committed below.
             } catch (KafkaException e) {
                 System.err.println(e);
             }

@@ -1,7 +1,7 @@
-// A producer that outlives the cluster behind its address. Rebootstrapping HOST:PORT
+// A producer that keeps running while the cluster at its address is replaced. Usage: Rebootstrapping HOST:PORT
 //
-// Sends a record and prints "first"; after a line on its standard input sends another one and prints "second". Its log
-// goes to standard output too.
+// Sends a record and prints "first". After a line on standard input, sends another and prints "second". Also logs to
+// standard output.
 
 import java.util.Map;
 
@@ -12,8 +12,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public class Rebootstrapping {
     public static void main(String[] arguments) throws Exception {
         System.setErr(System.out); // before anything is logged
-        // The other cluster has not heard of this producer's sequence. While it waits before it connects again, a client that
-        // knows no other broker begins again by itself.
+        // The new cluster does not know this producer's sequence numbers. During the reconnect backoff, a client that knows no
+        // other broker would rebootstrap on its own.
         Map<String, Object> config = Map.of(
             "bootstrap.servers", arguments[0], "enable.idempotence", false, "reconnect.backoff.ms", 0, "reconnect.backoff.max.ms", 0);
         try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {

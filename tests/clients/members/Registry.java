@@ -1,12 +1,12 @@
-// Keeps a map in a compacted topic of one partition, as schema registries do. Registry BOOTSTRAP TOPIC
+// Keeps a map in a compacted single-partition topic, as schema registries do. Usage: Registry BOOTSTRAP TOPIC
 //
-// It creates the topic if need be, refuses one that is not compacted, and has read all of it when it prints "ready". Then each
-// line of its input is a command, answered by a line:
+// Creates the topic if needed, rejects one that is not compacted, and prints "ready" once it has read the whole topic. Then it
+// reads one command per input line, and prints one line in response:
 //
-//   put KEY VALUE    "ok" when the own reader has come by the record: what is asked next sees it
+//   put KEY VALUE    "ok" once its own consumer has read the record, so the next command sees it
 //   delete KEY       likewise
 //   get KEY          the value, or "none"
-//   count            how many keys there are
+//   count            the number of keys
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -55,7 +55,7 @@ public class Registry {
             Thread reader = new Thread(() -> read(bootstrap, topic));
             reader.setDaemon(true);
             reader.start();
-            // Who has read this has read all that was there before.
+            // A barrier: once this record is read, all earlier ones have been read too.
             write(producer, topic, "{\"keytype\":\"NOOP\"}", null);
             System.out.println("ready");
             var input = new BufferedReader(new InputStreamReader(System.in));

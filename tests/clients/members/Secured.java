@@ -1,8 +1,7 @@
-// A client with settings of its own. Secured ROUNDS KEY=VALUE...
+// A Java client with the given configuration. Usage: Secured ROUNDS KEY=VALUE...
 //
-// Creates the topic "secured" if need be, then sends a record a tenth of a second after the other, so many ROUNDS, and reads
-// the last one back. Prints how often the producer has logged in again on its connection; or what Kafka's client says is
-// wrong, and ends with code 1.
+// Creates the topic "secured" if needed, sends ROUNDS records 100 ms apart, and reads the last one back. Prints how often the
+// producer re-authenticated on its connection. On failure, prints the client's error and exits with 1.
 
 import java.time.Duration;
 import java.util.HashMap;

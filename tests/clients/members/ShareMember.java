@@ -1,6 +1,6 @@
-// A member of a share group with Apache Kafka's Java client. ShareMember BOOTSTRAP GROUP TOPIC
+// A share group member that uses the Java client. Usage: ShareMember BOOTSTRAP GROUP TOPIC
 //
-// Prints "got PARTITION OFFSET DELIVERIES" for each record that it is given, and "done PARTITION OFFSET" when the broker has taken its
+// Prints "got PARTITION OFFSET DELIVERIES" for each delivered record, and "done PARTITION OFFSET" once the broker has accepted its
 // acknowledgement. Leaves on SIGTERM.
 
 import java.time.Duration;
@@ -56,7 +56,7 @@ public class ShareMember {
                 });
                 consumer.commitSync();
             } catch (WakeupException e) {
-                // Asked to leave.
+                // Shutdown was requested.
             } catch (KafkaException | IllegalStateException e) {
                 System.err.println(e);
             }

@@ -1,7 +1,7 @@
-// What a Java transactional producer does. Transacting BOOTSTRAP PREFIX
+// Tests the Java transactional producer. Usage: Transacting BOOTSTRAP PREFIX
 //
-// Prints the name of each part that went as it should, for each level of transaction.version. The broker is to look for
-// transactions that take too long every 100 ms.
+// Prints the name of each part that passes, for each level of transaction.version. The broker must check for timed-out
+// transactions every 100 ms.
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -205,7 +205,7 @@ public class Transacting {
         return new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
     }
 
-    /** All records of both partitions, when there are as many as expected, and a little later. */
+    /** Returns the records of both partitions. Polls a little longer after the expected number has arrived. */
     private static List<String> read(String topic, String isolation, int expected) {
         List<String> found = new ArrayList<>();
         try (var consumer = consumer(isolation, null)) {

@@ -1,16 +1,16 @@
-// Transactions of Apache Kafka's Java client, while their broker may be killed. Transactions BOOTSTRAP INPUT SIDE OUTPUT
-// PRODUCERS TRANSACTIONS
+// Runs transactions with the Java client while the broker may be killed.
+// Usage: Transactions BOOTSTRAP INPUT SIDE OUTPUT PRODUCERS TRANSACTIONS
 //
-// PRODUCERS transactional producers run TRANSACTIONS transactions each (0: until the standard input ends), of one to five
-// records; every record goes to INPUT and to SIDE. Two members of a group carry what is committed in INPUT over to OUTPUT, record by record, their offsets
-// within the transaction. A reader of committed records reads along. What happens is printed, one event a line:
+// PRODUCERS producers each run TRANSACTIONS transactions (0: until standard input ends) of one to five records. Every record goes
+// to both INPUT and SIDE. Two group members copy the committed records from INPUT to OUTPUT, and commit their offsets in the same
+// transaction. A read_committed consumer runs concurrently. Prints one event per line:
 //
-//   begin TRANSACTION RECORDS     before its first record is sent
-//   committed TRANSACTION         the client said so; likewise "aborted"; "unknown" if it could not say
-//   seen TOPIC PARTITION OFFSET VALUE    by the reader that reads along
-//   last TOPIC PARTITION OFFSET VALUE    at the end, by a reader that begins anew
+//   begin TRANSACTION RECORDS     before the first record is sent
+//   committed TRANSACTION         the outcome that the client reported; or "aborted", or "unknown"
+//   seen TOPIC PARTITION OFFSET VALUE    read by the concurrent consumer
+//   last TOPIC PARTITION OFFSET VALUE    read at the end by a new consumer
 //
-// A value is TRANSACTION and the number of the record in it: "2.17 3". Ends with "done".
+// A value is TRANSACTION and the record's number within it: "2.17 3". The last line is "done".
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -68,7 +68,7 @@ public class Transactions {
             thread.join();
         }
         print("written");
-        // What is committed is known now; it will arrive.
+        // The set of committed records is now final, and they will all arrive.
         long end = System.currentTimeMillis() + PATIENCE_MS;
         long quietSince = System.currentTimeMillis();
         int seen = -1;

@@ -1,7 +1,7 @@
-// Kafka Streams: counts words. WordCount STORE BOOTSTRAP APPLICATION INPUT OUTPUT STATE_DIR [GUARANTEE] [NAME=VALUE ...], STORE being
-// memory or rocksdb, GUARANTEE exactly_once_v2: then every word that comes in comes out, with its count. The rest are settings.
+// Counts words with Kafka Streams. Usage: WordCount STORE BOOTSTRAP APPLICATION INPUT OUTPUT STATE_DIR [GUARANTEE] [NAME=VALUE ...]
+// STORE is memory or rocksdb. With GUARANTEE exactly_once_v2, every input word is emitted with its count. NAME=VALUE is configuration.
 //
-// The topology has a repartition topic and a store with a changelog. Runs until SIGTERM; prints "running" each time it is.
+// The topology has a repartition topic and a store with a changelog. Runs until SIGTERM, and prints "running" whenever it enters that state.
 
 import java.util.Arrays;
 import java.util.Properties;

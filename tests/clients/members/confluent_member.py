@@ -1,9 +1,9 @@
 """A member of a group with confluent-kafka. confluent_member.py STRATEGY BOOTSTRAP GROUP TOPIC
 
-STRATEGY is that of the classic protocol, or "consumer" for the protocol of KIP-848, where the broker assigns.
+STRATEGY is a classic-protocol assignor, or "consumer" for the KIP-848 protocol with server-side assignment.
 
-Prints "assigned PARTITION..." whenever what it owns changes and "read PARTITION OFFSET" for each record that it processed.
-Commits after each record batch, when partitions are taken from it, and when it leaves (SIGTERM).
+Prints "assigned PARTITION..." whenever its assignment changes, and "read PARTITION OFFSET" for each processed record.
+Commits after each record batch, when partitions are revoked, and when it leaves (SIGTERM).
 """
 
 import signal
@@ -16,7 +16,7 @@ strategy, bootstrap, group, topic = sys.argv[1:]
 is_leaving = False
 owned: set[int] = set()
 uncommitted: dict[int, int] = {}
-"""The offset behind what was read, by partition."""
+"""The next offset to read, by partition."""
 
 
 def leave(*_):
@@ -34,7 +34,7 @@ def assigned(_, partitions):
 
 
 def commit():
-    """If it fails, as it may while the group changes or the broker is away, what was read goes with the next commit."""
+    """Commits offsets. If that fails, during a rebalance or a broker outage, the next commit includes them."""
     if uncommitted:
         try:
             offsets = [TopicPartition(topic, partition, offset) for partition, offset in uncommitted.items()]
@@ -46,7 +46,7 @@ def commit():
 
 
 def revoked(_, partitions):
-    """Whoever gets them reads on from what is committed."""
+    """The next owner of the partitions resumes from the committed offsets."""
     for _ in range(50):
         commit()
         if not any(p.partition in uncommitted for p in partitions):

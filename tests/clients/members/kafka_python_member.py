@@ -28,7 +28,7 @@ consumer = KafkaConsumer(
     bootstrap_servers=bootstrap, group_id=group, enable_auto_commit=False, auto_offset_reset="earliest",
     session_timeout_ms=6000, heartbeat_interval_ms=500, reconnect_backoff_max_ms=500)
 consumer.subscribe([topic], listener=Listener())
-# Or it assigns nothing at first, and joins again when it hears of the topic. It never ends such a join if a poll times out meanwhile.
+# Otherwise it first gets no partitions, and rejoins once it discovers the topic. That join never completes if a poll times out during it.
 consumer.partitions_for_topic(topic)
 while not is_leaving:
     batches = consumer.poll(timeout_ms=200, max_records=20)

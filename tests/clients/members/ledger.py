@@ -1,4 +1,4 @@
-"""Produces to partition 0 until its input ends, while brokers come and go, and says of each acknowledged record where it is.
+"""Produces to partition 0 until its input ends, while brokers restart, and prints the offset of each acknowledged record.
 
 ledger.py BOOTSTRAP TOPIC KEY=VALUE...      prints "OFFSET NUMBER" for each acknowledgement, at once
 
@@ -34,7 +34,7 @@ def delivered(number):
 
 while not select.select([sys.stdin], [], [], 0)[0]:
     if outstanding < 500:
-        # The number stands at both ends, so that a torn record shows.
+        # The number is at both ends of the value, so that a torn record is detected.
         producer.produce(topic, f"{number}:{'x' * (number % 300)}:{number}", partition=0, on_delivery=delivered(number))
         number += 1
         outstanding += 1

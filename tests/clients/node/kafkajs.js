@@ -1,7 +1,7 @@
 // kafkajs: the JavaScript client with a wire codec of its own. kafkajs.js BOOTSTRAP TOPIC
 //
-// Creates TOPIC, produces to it with every codec that kafkajs has and asks for offsets. It reads only as a member of
-// a group, so that what it wrote is read back by another client.
+// Creates TOPIC, produces to it with every codec that kafkajs supports, and lists offsets. kafkajs can only consume as a group
+// member, so another client reads the records back.
 const assert = require('node:assert/strict')
 const { CompressionCodecs, CompressionTypes, Kafka, logLevel } = require('kafkajs')
 CompressionCodecs[CompressionTypes.Snappy] = require('kafkajs-snappy')

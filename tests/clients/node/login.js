@@ -1,4 +1,4 @@
-// kafkajs with a login. login.js HOST:PORT MECHANISM USER PASSWORD [CA]      (does what members/go/franz_login does)
+// Authenticates with kafkajs, like members/go/franz_login. Usage: login.js HOST:PORT MECHANISM USER PASSWORD [CA]
 const fs = require('node:fs')
 const { Kafka, logLevel } = require('kafkajs')
 

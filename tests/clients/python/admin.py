@@ -1,4 +1,4 @@
-"""What the tests of other clients need done first.
+"""Sets up data for the tests of other clients.
 
 admin.py BOOTSTRAP produce TOPIC VALUE TIMESTAMP         one record to partition 0
 admin.py BOOTSTRAP commit GROUP TOPIC COUNT              commits offsets 1 to COUNT of partition 0, one after the other

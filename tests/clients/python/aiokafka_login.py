@@ -1,4 +1,4 @@
-"""aiokafka with a login. aiokafka_login.py HOST:PORT MECHANISM USER PASSWORD [CA]      (does what members/go/franz_login does)"""
+"""Authenticates with aiokafka, like members/go/franz_login. Usage: aiokafka_login.py HOST:PORT MECHANISM USER PASSWORD [CA]"""
 
 import asyncio
 import ssl
@@ -29,7 +29,7 @@ async def main():
         assert record.value == b"hello", record
 
 
-# Why a login fails is in the log alone, which goes to stderr.
+# The cause of an authentication failure appears only in the log, which goes to stderr.
 try:
     asyncio.run(main())
 except KafkaError as error:

@@ -1,9 +1,9 @@
 """confluent-kafka with signed tokens (OAUTHBEARER), and an issuer of its own.
 
 bearer.py keys DIR                      a key pair (key.pem) and the JWKS of its public half (jwks.json)
-bearer.py token DIR CLAIMS              prints a token of these claims, for clients of others
-bearer.py talk BOOTSTRAP DIR CLAIMS     asks for metadata with a token of these claims (JSON); "exp" is in an hour unless they say it.
-                                        Prints what librdkafka says is wrong, with code 1
+bearer.py token DIR CLAIMS              prints a token with these claims, for other clients
+bearer.py talk BOOTSTRAP DIR CLAIMS     requests metadata using a token with these claims (JSON); "exp" defaults to an hour from now.
+                                        On failure, prints librdkafka's error and exits with 1
 """
 
 import base64

@@ -1,7 +1,7 @@
-"""Everything that a cluster can hold: `cluster.py write BOOTSTRAP` fills one, `cluster.py read BOOTSTRAP` prints it, and
-`cluster.py go-on BOOTSTRAP` has the clients that filled it do more.
+"""Covers every kind of cluster state: `cluster.py write BOOTSTRAP` fills one, `cluster.py read BOOTSTRAP` prints it, and
+`cluster.py go-on BOOTSTRAP` resumes the clients that filled it.
 
-tests/storage/adoption has directories that Apache Kafka has written so. GROUP_PROTOCOL=classic makes all groups use that protocol, as Kafka 3.9 requires.
+tests/storage/adoption has directories that Apache Kafka wrote this way. GROUP_PROTOCOL=classic makes all groups use that protocol, as Kafka 3.9 requires.
 """
 
 import os
@@ -33,12 +33,12 @@ from confluent_kafka.admin import (
 )
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
-# Whoever reads it may come years later.
+# The data may be read years later, so it must not expire.
 KEPT = {"retention.ms": "-1"}
 COMPACTED = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "segment.ms": "100"}
 TOPICS = {f"codec-{codec}": (2, KEPT) for codec in CODECS} | {"compacted": (1, COMPACTED), "transacted": (1, KEPT)}
 PARTITIONS = [TopicPartition(name, index) for name, (count, _) in TOPICS.items() for index in range(count)]
-# By the protocol of their members.
+# Groups by their members' protocol.
 GROUPS = {"classic": "readers", "consumer": "newer-readers"}
 READ_SO_FAR = TopicPartition("codec-lz4", 1)
 
@@ -117,7 +117,7 @@ def write_users(admin: AdminClient) -> None:
 
 
 def read_on(bootstrap: str, protocol: str, group: str, count: int) -> list[int]:
-    """As a member of the group, so many records of one partition; commits, and says their offsets."""
+    """Consumes records from one partition as a group member, commits, and reports their offsets."""
     reader = Consumer(
         {
             "bootstrap.servers": bootstrap,
@@ -153,7 +153,7 @@ def text(message: Message) -> str:
 
 
 def first_offset(reader: Consumer, partition: TopicPartition) -> int:
-    """Asks again while leaders move, as they do for a while when a cluster has started."""
+    """Retries while leadership moves, as it does shortly after a cluster starts."""
     for _ in range(60):
         try:
             return cast(tuple[int, int], reader.get_watermark_offsets(partition, 60))[0]
@@ -197,7 +197,7 @@ def read(bootstrap: str) -> None:
         print(f"{partition.topic}-{partition.partition}")
         found = records(bootstrap, partition)
         if partition.topic == "compacted":
-            # How much of it is still there is up to the cleaner.
+            # The number of remaining records depends on the cleaner.
             found = sorted({record.split()[1]: record for record in found}.values())
         for record in found:
             print(f"  {record}")
@@ -227,7 +227,7 @@ def go_on(bootstrap: str) -> None:
         producer.begin_transaction()
         producer.produce("transacted", f"{name} goes on", partition=0)
         producer.commit_transaction(60)
-    # At which offsets depends on when the transaction that was left open was aborted.
+    # The offsets depend on when the open transaction was aborted.
     print(*(record.split(" ", 1)[1] for record in records(bootstrap, TopicPartition("transacted", 0))), sep="\n")
     admin = AdminClient({"bootstrap.servers": bootstrap})
     for created in admin.create_topics([NewTopic("new", 2, 1)]).values():

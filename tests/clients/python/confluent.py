@@ -1,6 +1,6 @@
-"""confluent-kafka, which is librdkafka (bundled in the wheel) with a Python face. confluent.py BOOTSTRAP SCENARIO TOPIC
+"""confluent-kafka, the Python binding of librdkafka (bundled in the wheel). confluent.py BOOTSTRAP SCENARIO TOPIC
 
-Each scenario is a function below; an assertion that fails is what the calling test shows.
+Each scenario is a function below; the calling test reports any failed assertion.
 """
 
 import sys

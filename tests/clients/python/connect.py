@@ -23,7 +23,7 @@ def call(method, path, body=None):
 
 
 def eventually(what, attempt):
-    """Until `attempt` gives something. The caller's time limit ends a wait in vain."""
+    """Retries until `attempt` returns a value. Relies on the caller's timeout."""
     while True:
         try:
             if result := attempt():

@@ -1,4 +1,4 @@
-"""Reads the records of __CruiseControlMetrics until each of the three classes was there, and prints one line for each: class, type,
+"""Reads the records of __CruiseControlMetrics until it has seen all three metric classes, and prints one line for each: class, type,
 broker, topic, partition, value."""
 import struct
 import sys

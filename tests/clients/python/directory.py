@@ -1,6 +1,6 @@
 """A small data directory: `directory.py write BOOTSTRAP` fills it, `directory.py read BOOTSTRAP` prints what it holds.
 
-tests/storage/formats has directories that were written so, one with each format that a release had.
+tests/storage/formats has directories written this way, one for each released format.
 """
 
 import sys
@@ -9,7 +9,7 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
-# Whoever reads it may come years later.
+# The data may be read years later, so it must not expire.
 KEPT = {"retention.ms": "-1"}
 COMPACTED = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "segment.ms": "100"}
 TOPICS = {"plain": (2, KEPT), "compacted": (1, COMPACTED), "transacted": (1, KEPT)}
@@ -89,7 +89,7 @@ def read(bootstrap: str) -> None:
     for partition in PARTITIONS:
         found = records(bootstrap, partition)
         if partition.topic == "compacted":
-            # How much of it is still there is up to the cleaner.
+            # The number of remaining records depends on the cleaner.
             found = sorted({record.split()[1]: record for record in found}.values())
         print(f"{partition.topic}-{partition.partition}: {', '.join(found)}")
     reader = consumer(bootstrap)

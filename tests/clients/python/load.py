@@ -1,4 +1,4 @@
-"""Produces and reads without a pause, with new connections all the while. Ends with code 1 at the first error that librdkafka tells of.
+"""Produces and consumes continuously, while opening new connections. Exits with 1 at the first error that librdkafka reports.
 
 load.py SECONDS KEY=VALUE...      prints how many records came back, each once and in order
 """

@@ -1,8 +1,8 @@
-"""confluent-kafka (librdkafka) with settings of its own.
+"""confluent-kafka (librdkafka) with the given configuration.
 
 secured.py user NAME PASSWORD KEY=VALUE...   gives a user both SCRAM passwords
-secured.py talk KEY=VALUE...                 sends a record and reads it back; or prints what librdkafka says is wrong, with code 1
-secured.py read TOPIC TEXT... KEY=VALUE...   prints the records of partition 0, until each TEXT was in one of them
+secured.py talk KEY=VALUE...                 sends a record and reads it back; on failure, prints librdkafka's error and exits with 1
+secured.py read TOPIC TEXT... KEY=VALUE...   prints the records of partition 0, until each TEXT has appeared
 """
 
 import sys

@@ -1,8 +1,8 @@
-"""Produces COUNT records to partition 0 while the broker comes and goes, and says of each acknowledged one where it is.
+"""Produces COUNT records to partition 0 while the broker restarts, and prints the offset of each acknowledged record.
 
 steady.py BOOTSTRAP TOPIC COUNT KEY=VALUE...      prints "OFFSET NUMBER" for each acknowledgement, at once
 
-Beside the client's settings there is pause.ms, which it waits between two records.
+In addition to the client's configuration, pause.ms sets the delay between records.
 """
 
 import sys
@@ -27,7 +27,7 @@ def delivered(number):
 
 
 for number in range(int(count)):
-    # The number stands at both ends, so that a torn record shows.
+    # The number is at both ends of the value, so that a torn record is detected.
     producer.produce(topic, f"{number}:{'x' * (number % 300)}:{number}", partition=0, on_delivery=delivered(number))
     outstanding += 1
     if pause_s:

@@ -1,4 +1,4 @@
-"""A producer of librdkafka that stays for a while: it pushes its metrics by itself (KIP-714)."""
+"""A librdkafka producer that runs long enough to push its metrics (KIP-714)."""
 import sys
 import time
 

@@ -1,6 +1,6 @@
-"""Clients that stay while the brokers behind them are replaced: through_a_change.py BOOTSTRAP REPLICAS DIR.
+"""Clients that keep running while their brokers are replaced: through_a_change.py BOOTSTRAP REPLICAS DIR.
 
-They begin a transaction, a sequence of an idempotent producer and a group, make DIR/ready, wait for DIR/changed, and go on. Prints what
+They start a transaction, an idempotent producer and a group, create DIR/ready, wait for DIR/changed, and continue. Prints what
 can be read at the end.
 """
 

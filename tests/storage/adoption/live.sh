@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Replaces Apache Kafka by Ottla, on the same directories and configuration, under clients that stay. On demand.
+# Replaces Apache Kafka with Ottla on the same directories and configuration, while clients keep running. Run on demand.
 #
 #   live.sh one|three|apart [VERSION]
 #
-#   one     a node with Kafka's own config/server.properties, but for its ports and directory
-#   three   brokers and controllers in three nodes; the first is killed a while before the others are stopped
-#   apart   a controller, and a broker
+#   one     one node with Kafka's own config/server.properties, except for its ports and directory
+#   three   three combined nodes; the first is killed a while before the others are stopped
+#   apart   a controller and a separate broker
 #
 # Needs what tests/install.sh installs, and target/debug/ottla or OTTLA_BIN. Uses ports from 19400 on.
 set -euo pipefail

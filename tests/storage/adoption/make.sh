@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Has Apache Kafka write a directory with something of everything in it, ends Kafka, and packs the directory.
+# Has Apache Kafka write a data directory with every kind of state, stops Kafka, and archives the directory.
 #
 #   make.sh VERSION stopped|killed FILE.tar.gz
 #
-# `tests/storage/adoption` has those of
-#   make.sh 4.4.0 stopped tests/storage/adoption/kafka-4.4.0-stopped.tar.gz     its quorum stands in controller.quorum.voters
-#   make.sh 4.3.1 killed tests/storage/adoption/kafka-4.3.1-killed.tar.gz       its quorum stands in the log (STANDALONE=1)
+# The archives in `tests/storage/adoption` were made with:
+#   make.sh 4.4.0 stopped tests/storage/adoption/kafka-4.4.0-stopped.tar.gz     voters in controller.quorum.voters
+#   make.sh 4.3.1 killed tests/storage/adoption/kafka-4.3.1-killed.tar.gz       voters in the metadata log (STANDALONE=1)
 #   make.sh 3.9.1 stopped tests/storage/adoption/kafka-3.9.1-stopped.tar.gz     also has topic settings that 4.0 no longer accepts
-# and held.txt, which is what clients read from Kafka before it ended: the same each time.
+# held.txt holds what clients read from Kafka before it stopped, which is the same for all of them.
 #
 # Needs what tests/install.sh installs. Takes half a minute; uses the ports 19300 and 19301.
 set -euo pipefail

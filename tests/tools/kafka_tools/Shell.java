@@ -24,13 +24,13 @@ import org.apache.kafka.common.utils.internals.Exit;
  * Runs the command-line tools of Apache Kafka one after another in one JVM, each as if it were alone: its standard
  * streams are captured, and an exit ends its thread instead of the process.
  *
- * Each line of the input is one call as JSON (main class, arguments, standard input, limit in milliseconds), each line
- * of the output its exit code and what it wrote. Exit code -1 says that it did not end within the limit.
+ * Each input line is one call as JSON (main class, arguments, standard input, timeout in milliseconds). Each output line
+ * has the call's exit code and output. Exit code -1 means that it timed out.
  */
 public class Shell {
     public record Call(String main, String[] args, String stdin, long limitMs) { }
 
-    /** What unwinds a tool that called exit; by then its output is no longer looked at. */
+    /** Thrown to unwind a tool that called exit. Any later output is ignored. */
     @SuppressWarnings("serial")
     private static final class Exited extends Error { }
 
@@ -57,7 +57,7 @@ public class Shell {
         List<Runnable> hooks = new ArrayList<>();
         ThreadGroup group = new ThreadGroup(call.main());
         Exit.Procedure exit = (status, message) -> {
-            // A thread that an earlier tool left behind does not end this one.
+            // A thread left over from an earlier tool must not end this one.
             if (group.parentOf(Thread.currentThread().getThreadGroup())) {
                 code.complete(status);
                 awaitQuietly(isOver);
@@ -97,7 +97,7 @@ public class Shell {
         return answer;
     }
 
-    /** Ends as a JVM does: 0 at the end of main, 1 and a stack trace where main throws. */
+    /** Exits as a JVM does: with 0 when main returns, or with 1 and a stack trace when it throws. */
     private static void callMain(Call call, CompletableFuture<Integer> code) {
         try {
             if (call.main().startsWith("@")) {
@@ -125,7 +125,7 @@ public class Shell {
         }
     }
 
-    /** What the JVM would run at its end: some tools hand it their hooks themselves. */
+    /** The JVM's shutdown hooks, which some tools register directly. */
     @SuppressWarnings("unchecked")
     private static Map<Thread, Thread> shutdownHooks() throws Exception {
         Field hooks = Class.forName("java.lang.ApplicationShutdownHooks").getDeclaredField("hooks");
@@ -133,7 +133,7 @@ public class Shell {
         return (Map<Thread, Thread>) hooks.get(null);
     }
 
-    /** In threads of their own and with a limit, as they may wait for a tool that does not end. */
+    /** Runs the hooks in separate threads with a timeout, because they may wait for a tool that never exits. */
     private static void runHooks(List<Runnable> hooks) throws InterruptedException {
         List<Thread> threads = new ArrayList<>();
         synchronized (hooks) {

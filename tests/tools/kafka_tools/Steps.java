@@ -26,9 +26,9 @@ import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.state.Stores;
 
-/** What a case needs before its command line: records, committed offsets, members, transactions. */
+/** Sets up what a test case needs before its command runs: records, committed offsets, members and transactions. */
 class Steps {
-    /** The time of the first record; one millisecond more for each that follows. Not near the present, which is replaced. */
+    /** Timestamp of the first record; each later one adds 1 ms. Far from the current time, which is masked in the output. */
     private static long nextTimestamp = 1_000_000_000_000L;
 
     private static final List<Member> MEMBERS = new ArrayList<>();
@@ -155,7 +155,7 @@ class Steps {
         producer.close();
     }
 
-    /** APPLICATION INPUT OUTPUT: counts by value, as a streams group; waits until it has done so with what is there. */
+    /** APPLICATION INPUT OUTPUT: counts by value as a streams group, and waits until the existing records are processed. */
     private static void streams(String bootstrap, List<String> args) throws Exception {
         var strings = Serdes.String();
         var store = Materialized.<String, Long>as(Stores.inMemoryKeyValueStore("store")).withKeySerde(strings)
@@ -177,7 +177,7 @@ class Steps {
         }
     }
 
-    /** Forgets what the cases of one file left behind. */
+    /** Cleans up after the cases of one file. */
     private static void reset() throws InterruptedException {
         APPLICATIONS.values().forEach(KafkaStreams::close);
         APPLICATIONS.clear();

@@ -1,5 +1,5 @@
-// What Redpanda Console and kminion ask when they show a cluster, with the library that both use. Prints each request that was answered
-// without an error.
+// Sends the requests that Redpanda Console and kminion use to show a cluster, with the library that both use. Prints each request
+// that succeeded.
 package main
 
 import (
@@ -62,7 +62,7 @@ func main() {
 	}
 }
 
-// The first error code of a response, at whichever level it is.
+// Returns the first error code in a response, at any nesting level.
 func errorCode(response kmsg.Response) int16 {
 	switch response := response.(type) {
 	case *kmsg.MetadataResponse:

@@ -1,6 +1,6 @@
-// franz-go with a login. franz_login HOST:PORT MECHANISM USER PASSWORD [CA]
+// Authenticates with franz-go. Usage: franz_login HOST:PORT MECHANISM USER PASSWORD [CA]
 //
-// Sends a record to the topic "secured" and reads it back; with the file CA over TLS. Fails with what franz-go says is wrong.
+// Sends a record to the topic "secured" and reads it back, over TLS if a CA file is given. Fails with franz-go's error.
 package main
 
 import (

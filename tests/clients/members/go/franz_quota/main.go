@@ -1,7 +1,7 @@
-// A producer and a consumer with less of a quota than they want, with franz-go. franz_quota BOOTSTRAP TOPIC
+// A franz-go producer and consumer that exceed their quotas. Usage: franz_quota BOOTSTRAP TOPIC
 //
-// Writes 600,000 bytes to an empty topic and reads them. Prints "produced" and "consumed", and behind each how often the client was
-// told to wait meanwhile.
+// Writes 600,000 bytes to an empty topic and reads them. Prints "produced" and "consumed", each followed by the number of times
+// that the client was throttled.
 package main
 
 import (

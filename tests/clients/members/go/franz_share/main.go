@@ -1,8 +1,7 @@
 // A member of a share group (KIP-932) with franz-go. franz_share BOOTSTRAP GROUP TOPIC
 //
-// Prints "read PARTITION OFFSET" for each record that it was given, and says what became of it: of ten offsets it gives back the
-// one that ends in 3 the first time, refuses the one that ends in 7, and accepts the others. Leaves on SIGTERM, when all that it
-// said has arrived.
+// Prints "read PARTITION OFFSET" for each delivered record and acknowledges it: offsets that end in 3 are released on their first
+// delivery, those that end in 7 are rejected, and the others are accepted. On SIGTERM, flushes its acknowledgements and leaves.
 package main
 
 import (

@@ -1,7 +1,7 @@
 // Transactions with franz-go. franz_transact BOOTSTRAP GROUP INPUT OUTPUT
 //
-// Moves what is in INPUT to OUTPUT, a transaction for each poll of at most 7 records, every third one aborted: then its records
-// come again. Ends when 100 records have been moved, and prints how many transactions it took.
+// Copies INPUT to OUTPUT with one transaction per poll of at most 7 records. Every third transaction is aborted, and its records
+// are read again. Exits after copying 100 records, and prints the number of transactions.
 package main
 
 import (
@@ -39,7 +39,7 @@ func main() {
 		fetches.EachRecord(func(record *kgo.Record) {
 			session.Produce(limit, &kgo.Record{Value: record.Value}, func(_ *kgo.Record, err error) { check(err) })
 		})
-		// So that what is aborted was written.
+		// Ensures that the aborted records reach the log.
 		check(session.Client().Flush(limit))
 		isCommitted, err := session.End(limit, kgo.TransactionEndTry(transactions%3 != 0))
 		check(err)

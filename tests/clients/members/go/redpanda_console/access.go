@@ -28,7 +28,7 @@ func (c *console) groups() {
 	member.Close()
 	c.await("the group is empty", func() bool { return c.state("billing") == "Empty" })
 
-	// To the beginning, to an offset, and to a partition that there is not.
+	// Resets to the beginning, to an offset, and for a partition that does not exist.
 	c.move("billing", map[int32]int64{0: 0, 2: 1, 9: 0})
 	c.showGroups()
 	c.forget("billing", "orders", 0)
@@ -49,7 +49,7 @@ func (c *console) state(group string) string {
 	return must(c.admin.DescribeGroups(c.ctx, group))[group].State
 }
 
-// Lags are told by the offsets of all groups and the ends of their topics.
+// Lag is computed from the offsets of all groups and the end offsets of their topics.
 func (c *console) showGroups() {
 	listed := must(c.admin.ListGroups(c.ctx))
 	say("groups: %v", listed.Groups())
@@ -74,7 +74,7 @@ func (c *console) showGroups() {
 
 func (c *console) move(group string, offsets map[int32]int64) {
 	topic := kmsg.NewOffsetCommitRequestTopic()
-	// By the id since version 10 of the API.
+	// Uses the topic ID from API version 10 on.
 	topic.Topic, topic.TopicID = "orders", must(c.admin.Metadata(c.ctx, "orders")).Topics["orders"].ID
 	for index, offset := range offsets {
 		partition := kmsg.NewOffsetCommitRequestTopicPartition()

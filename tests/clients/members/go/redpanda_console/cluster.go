@@ -14,7 +14,7 @@ func (c *console) overview() {
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "RPConsole", "3"
 	versions := kversion.FromApiVersionsResponse(must(request.RequestWith(c.ctx, c.client)))
 	say("Apache Kafka %s", versions.VersionGuess())
-	// Without one of these it hides a page.
+	// Console hides a page if one of these APIs is missing.
 	for _, needed := range []kmsg.Request{
 		&kmsg.DescribeConfigsRequest{}, &kmsg.DescribeGroupsRequest{}, &kmsg.ListGroupsRequest{}, &kmsg.DeleteRecordsRequest{},
 		&kmsg.OffsetCommitRequest{}, &kmsg.DeleteGroupsRequest{}, &kmsg.OffsetDeleteRequest{}, &kmsg.ListPartitionReassignmentsRequest{},
@@ -33,7 +33,7 @@ func (c *console) overview() {
 	c.brokerSettings(metadata.Brokers[0].NodeID)
 }
 
-// Of the hundreds that it shows, those that do not depend on the machine.
+// Console shows hundreds of keys. These do not depend on the machine.
 func (c *console) brokerSettings(broker int32) {
 	shown := []string{
 		"authorizer.class.name", "auto.create.topics.enable", "compression.type", "delete.topic.enable", "leader.replication.throttled.rate",
@@ -81,7 +81,7 @@ func sayConfigs(configs []kmsg.DescribeConfigsResponseResourceConfig, isShown fu
 	}
 }
 
-// With the throttles that it sets before, and takes away afterwards.
+// Includes the throttles that Console sets before a reassignment and removes afterwards.
 func (c *console) reassignments() {
 	c.create("moved", 0, [][]int32{{1, 2}}, nil)
 	throttle := []change{{"leader.replication.throttled.rate", set, "50000000"}, {"follower.replication.throttled.rate", set, "50000000"}}
@@ -109,7 +109,7 @@ func (c *console) replicas(topic string) []int32 {
 	return must(c.admin.Metadata(c.ctx, topic)).Topics[topic].Partitions[0].Replicas
 }
 
-// Partition 0. No replicas: what is under way is to be given up.
+// Reassigns partition 0. No replicas means: cancel the reassignment in progress.
 func (c *console) reassign(topic string, replicas []int32) {
 	partition := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
 	partition.Replicas = replicas

@@ -1,9 +1,9 @@
-// A walk through the pages of Redpanda Console: what it asks for each, with the library that it is made with, and a change or two on most.
+// Sends the requests behind each page of Redpanda Console, with the library that it uses, and makes a change or two on most pages.
 //
 //	redpanda_console BOOTSTRAP
 //
-// The cluster has three brokers, an authorizer, and no topics. What Console would show is printed, but for what no two clusters have in common:
-// ids, addresses, times. So the same comes of every cluster that works.
+// Needs a cluster with three brokers, an authorizer and no topics. Prints what Console would show, except for IDs, addresses and
+// times, so every working cluster gives the same output.
 package main
 
 import (
@@ -28,7 +28,7 @@ type console struct {
 func main() {
 	ctx, stop := context.WithTimeout(context.Background(), 100*time.Second)
 	defer stop()
-	// As Console sets its client up.
+	// The same client options as Console's.
 	client := must(kgo.NewClient(
 		kgo.SeedBrokers(strings.Split(os.Args[1], ",")...), kgo.ClientID("redpanda-console"), kgo.FetchMaxBytes(5_000_000),
 		kgo.MaxConcurrentFetches(12), kgo.KeepControlRecords(), kgo.MetadataMinAge(10*time.Millisecond)))
@@ -66,7 +66,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// What a broker says of one item.
+// Formats the broker's result for one item.
 func told(code int16, message *string) string {
 	if code == 0 {
 		return "ok"
@@ -77,7 +77,7 @@ func told(code int16, message *string) string {
 	return kerr.TypedErrorForCode(code).Message + ": " + *message
 }
 
-// The same of an error that kadm has made of it.
+// Does the same for an error from kadm.
 func name(err error) string {
 	var known *kerr.Error
 	if errors.As(err, &known) {
@@ -89,7 +89,7 @@ func name(err error) string {
 	return "ok"
 }
 
-// Text that may be missing.
+// Formats a nullable string.
 func text(value *string) string {
 	if value == nil {
 		return "null"
@@ -97,8 +97,8 @@ func text(value *string) string {
 	return *value
 }
 
-// Brokers learn a little later what the controller has decided. Any of them answers, so that all have to: one that does not know it yet is
-// asked sooner or later.
+// Brokers apply the controller's decisions with a delay. Any broker may serve a request, so repeat it until all of them agree: a
+// lagging broker is reached sooner or later.
 func (c *console) await(what string, isSo func() bool) {
 	for inARow := 0; inARow < 20; {
 		if isSo() {

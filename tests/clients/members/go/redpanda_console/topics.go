@@ -25,7 +25,7 @@ type change struct {
 	value string
 }
 
-// Records of this time do not depend on when they are written.
+// A fixed timestamp keeps the records independent of when they are written.
 var epoch = time.UnixMilli(1_700_000_000_000)
 
 func (c *console) topics() {
@@ -57,7 +57,7 @@ func (c *console) topics() {
 	}
 }
 
-// Where `replicas` are given, they say how many partitions there are.
+// If `replicas` is given, it determines the number of partitions.
 func (c *console) create(topic string, partitions int32, replicas [][]int32, configs map[string]string) {
 	wanted := kmsg.NewCreateTopicsRequestTopic()
 	wanted.Topic, wanted.NumPartitions, wanted.ReplicationFactor = topic, partitions, -1
@@ -137,7 +137,7 @@ func (c *console) settings() {
 	}
 	sayConfigs(c.describe(topic, "orders").Configs, changed)
 
-	// All that is not named has its default again.
+	// Keys that are not listed revert to their defaults.
 	resource := kmsg.NewAlterConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = topic, "orders"
 	config := kmsg.NewAlterConfigsRequestResourceConfig()
@@ -172,7 +172,7 @@ func (c *console) alter(kind kmsg.ConfigResourceType, resource string, changes .
 	say("alter %s %s: %s", answer.ResourceType, answer.ResourceName, told(answer.ErrorCode, answer.ErrorMessage))
 }
 
-// Each record by a client of its own, as Console does it.
+// Uses a new client for each record, as Console does.
 func (c *console) messages() {
 	records := []*kgo.Record{
 		{Partition: 0, Key: []byte("a"), Value: []byte("one"), Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("7")}}},
@@ -223,7 +223,7 @@ func (c *console) produce(records []*kgo.Record, more ...kgo.Opt) {
 		must(0, client.BeginTransaction())
 	}
 	results := client.ProduceSync(c.ctx, records...)
-	// They come in any order.
+	// The results arrive in any order.
 	slices.SortFunc(results, func(a, b kgo.ProduceResult) int {
 		return cmp.Or(cmp.Compare(a.Record.Partition, b.Record.Partition), cmp.Compare(a.Record.Offset, b.Record.Offset))
 	})
@@ -235,7 +235,7 @@ func (c *console) produce(records []*kgo.Record, more ...kgo.Opt) {
 	}
 }
 
-// Prints so many records of each partition, markers of transactions included.
+// Prints the given number of records from each partition, including transaction markers.
 func (c *console) read(from map[int32]int64, count int) {
 	places := map[int32]kgo.Offset{}
 	for partition, offset := range from {

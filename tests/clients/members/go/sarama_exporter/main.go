@@ -1,5 +1,5 @@
-// What kafka_exporter and Burrow ask a cluster, with the library that both use, printed as kafka_exporter names it:
-// metadata, the first and the next offset of each partition, and for each group of each broker its members and committed offsets.
+// Sends the requests of kafka_exporter and Burrow, with the library that both use, and prints the results under kafka_exporter's names:
+// metadata, each partition's start and end offsets, and the members and committed offsets of each broker's groups.
 package main
 
 import (

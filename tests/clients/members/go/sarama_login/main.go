@@ -1,4 +1,4 @@
-// sarama with a login. sarama_login HOST:PORT MECHANISM USER PASSWORD [CA]      (does what franz_login does)
+// Authenticates with sarama, like franz_login. Usage: sarama_login HOST:PORT MECHANISM USER PASSWORD [CA]
 package main
 
 import (
@@ -14,7 +14,7 @@ import (
 
 const topic = "secured"
 
-// sarama brings no SCRAM: its users take this library.
+// sarama has no SCRAM implementation; its users use this library.
 type scramClient struct{ *scram.ClientConversation }
 
 func (client *scramClient) Begin(user, password, authorizationID string) error {

@@ -27,8 +27,8 @@ import scala.collection.Seq;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Ours, in front of Kafka's class of the same name: below the tests that start brokers themselves, one after the other. The controller
- * and the brokers are processes of their own.
+ * Shadows Kafka's class of the same name, the base of tests that start brokers one by one. The controller and the brokers run in
+ * separate processes.
  */
 public abstract class QuorumTestHarness implements Logging {
     private static final int CONTROLLER_ID = 1000;

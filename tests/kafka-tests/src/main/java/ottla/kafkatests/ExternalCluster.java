@@ -35,19 +35,19 @@ import org.apache.kafka.common.test.api.TestKitDefaults;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.server.common.Feature;
 
-/** Brokers and controllers in processes of their own, described by Kafka's TestKitNodes. */
+/** Brokers and controllers in separate processes, described by Kafka's TestKitNodes. */
 public final class ExternalCluster implements AutoCloseable {
-    /** The file beside server.properties with what Kafka takes when it formats its folders. */
+    /** The file next to server.properties that holds the arguments for formatting storage. */
     static final String FORMAT_FILE = "format.properties";
     static final String CLUSTER_ID = "cluster.id";
     public static final String RELEASE = "release.version";
     public static final String FEATURES = "features";
     static final String INITIAL_VOTERS = "initial.voters";
     static final String SCRAM = "scram";
-    /** Where a node with remote storage is to tell over HTTP what it has read there. */
+    /** The key for the port on which a node reports its remote storage reads over HTTP. */
     static final String METRICS_PORT = "metrics.port";
     static final String METRICS = "metrics";
-    /** Followed by the name of a Java system property of the test process, for a broker in Java. */
+    /** Prefix for passing a system property of the test process to a Java broker. */
     static final String JAVA = "java.property.";
 
     private static final AtomicInteger STARTED = new AtomicInteger();
@@ -89,7 +89,7 @@ public final class ExternalCluster implements AutoCloseable {
         return Path.of(System.getProperty("java.io.tmpdir"));
     }
 
-    /** Only for a description of the nodes and their settings: nothing starts here. */
+    /** Only describes the nodes and their configuration; starts nothing. */
     public ExternalCluster(TestKitNodes nodes, Map<String, Object> config, boolean standalone,
                            Map<Integer, Uuid> initialVoters, boolean deleteOnClose) {
         this.nodes = nodes;
@@ -118,7 +118,7 @@ public final class ExternalCluster implements AutoCloseable {
         record(config);
     }
 
-    /** An empty cluster, whose nodes are put in one by one. */
+    /** Creates an empty cluster, to which nodes are added one by one. */
     public ExternalCluster(Path base) {
         this.nodes = null;
         this.clusterId = Uuid.randomUuid().toString();
@@ -126,7 +126,7 @@ public final class ExternalCluster implements AutoCloseable {
         this.deleteOnClose = true;
     }
 
-    /** A node with settings that are complete but for its ports. */
+    /** Adds a node whose configuration is complete except for its ports. */
     public void put(int id, boolean controller, Map<String, String> settings, Map<String, String> format) {
         Node node = new Node();
         node.id = id;
@@ -225,7 +225,7 @@ public final class ExternalCluster implements AutoCloseable {
         return all;
     }
 
-    /** A process cannot tell us which port it got for 0, so it is told one. */
+    /** Replaces port 0 with a free port, because a process cannot report which one it bound. */
     private static String withPorts(Node node, String listeners) {
         List<String> fixed = new ArrayList<>();
         for (String listener : listeners.split(",")) {
@@ -279,7 +279,7 @@ public final class ExternalCluster implements AutoCloseable {
                 .collect(Collectors.joining(","));
     }
 
-    /** One line for each setting that the test itself made: what a broker must understand. */
+    /** Records one line for each key that the test itself set, which a broker must therefore support. */
     private void record(Map<String, Object> config) {
         String file = System.getProperty("ottla.test.properties.log");
         if (file == null) return;
@@ -302,7 +302,7 @@ public final class ExternalCluster implements AutoCloseable {
         }
     }
 
-    /** The test jar that holds a class named in a setting: the broker must be able to load it, so it must be in Java. */
+    /** Finds the test jar of a class named in the configuration. Only a Java broker can load it. */
     private static String testJar(String value) {
         for (String name : value.split("[,;]")) {
             if (!name.trim().matches("[a-z]\\w*(\\.\\w+)+(\\$\\w+)*")) continue;
@@ -342,7 +342,7 @@ public final class ExternalCluster implements AutoCloseable {
         return byId.get(id).handle != null;
     }
 
-    /** The port of a listener, 0 where the node has none of that name. */
+    /** Returns the port of a listener, or 0 if the node has no such listener. */
     public int port(int id, String listener) {
         return byId.get(id).ports.getOrDefault(listener.toUpperCase(Locale.ROOT), 0);
     }
@@ -355,12 +355,12 @@ public final class ExternalCluster implements AutoCloseable {
         return addresses(controllerIds(), nodes.controllerListenerName().value());
     }
 
-    /** Of all brokers, at the listeners that take our questions. */
+    /** Returns the addresses of all brokers, at the listeners that the harness can use. */
     String addresses() {
         return brokerIds().stream().map(id -> "localhost:" + port(id, usableListener(byId.get(id).properties))).collect(Collectors.joining(","));
     }
 
-    /** Where the test wants LocalTieredStorage to have its files. */
+    /** Returns the directory that the test configured for LocalTieredStorage. */
     File remoteDir() {
         Map<String, Object> settings = config(brokerIds().iterator().next()).originals();
         Object dir = settings.get(settings.get("remote.log.storage.manager.impl.prefix") + "dir");
@@ -423,7 +423,7 @@ public final class ExternalCluster implements AutoCloseable {
         if (handle != null && handle.isAlive()) handle.stop(STOP_MS);
     }
 
-    /** Until every one of these brokers answers and names all the brokers that should be alive. */
+    /** Waits until each of these brokers responds and lists all the brokers that should be alive. */
     private void waitReady(Set<Integer> ids) {
         long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(READY_MS);
         Set<Integer> missing = new TreeSet<>(ids);
@@ -457,8 +457,8 @@ public final class ExternalCluster implements AutoCloseable {
     }
 
     /**
-     * Where a broker's listeners all want credentials that we lack, it gets one more, for our questions only. Its user may do
-     * anything, which no client of the test sees.
+     * Adds a listener for the harness if all others need credentials that it lacks. Its principal is a super user, which the test's
+     * own clients never see.
      */
     private static void addOwnListener(Map<String, String> all) {
         for (String key : List.of("listeners", "advertised.listeners")) {
@@ -495,7 +495,7 @@ public final class ExternalCluster implements AutoCloseable {
         return names;
     }
 
-    /** A listener that takes our questions, best the inter-broker one, whose user may do anything. */
+    /** Returns a listener that the harness can use, preferably the inter-broker one, whose principal is a super user. */
     private static String usableListener(Map<?, ?> properties) {
         Map<String, SecurityProtocol> protocols = protocols(properties);
         for (String name : brokerListeners(properties)) {
@@ -510,7 +510,7 @@ public final class ExternalCluster implements AutoCloseable {
         return null;
     }
 
-    /** A connection to this very broker; null where none of its listeners takes credentials that we have. */
+    /** Connects to this specific broker. Returns null if no listener accepts the harness's credentials. */
     Wire wire(int id) throws IOException {
         Node node = byId.get(id);
         String name = usableListener(node.properties);
@@ -521,12 +521,12 @@ public final class ExternalCluster implements AutoCloseable {
         return new Wire(port(id, name), protocols(node.properties).get(name), JaasUtils.KAFKA_PLAIN_ADMIN, JaasUtils.KAFKA_PLAIN_ADMIN_PASSWORD);
     }
 
-    /** What this broker itself answers about these topics, or about all (null). */
+    /** Returns this broker's own metadata for these topics, or for all if null. */
     public MetadataResponse metadata(int id, List<String> topics) {
         return ask(id, wire -> wire.metadata(topics));
     }
 
-    /** The same to a controller, by way of its own listener. */
+    /** Sends a request to a controller through its own listener. */
     <T> T askController(int id, Question<T> question) throws IOException {
         Node node = byId.get(id);
         String name = node.properties.getProperty("controller.listener.names").split(",")[0].trim();
@@ -549,13 +549,13 @@ public final class ExternalCluster implements AutoCloseable {
         }
     }
 
-    /** How far a node is in the metadata log, as the quorum's leader tells; -1: the end of the log. */
+    /** Returns a node's metadata log offset as reported by the quorum leader, or the log end offset for -1. */
     long metadataOffset(int id) {
         int any = aliveBrokerIds().stream().findFirst().orElseThrow(() -> new NeedsInProcess("metadata offset without a broker"));
         return ask(any, wire -> wire.metadataOffset(id));
     }
 
-    /** The settings of a node, with those that were changed while it runs. */
+    /** Returns a node's configuration, including dynamic changes. */
     public KafkaConfig currentConfig(int id) {
         KafkaConfig atStart = config(id);
         if (!isAlive(id) || !byId.get(id).broker) return atStart;
@@ -583,7 +583,7 @@ public final class ExternalCluster implements AutoCloseable {
         }
     }
 
-    /** Ends the brokers first and the controllers after them, all of a kind at once. */
+    /** Stops all brokers in parallel, and then all controllers. */
     @Override
     public void close() {
         try {

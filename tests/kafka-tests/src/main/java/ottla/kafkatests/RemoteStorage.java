@@ -46,11 +46,11 @@ import org.apache.kafka.server.log.remote.storage.RemotePartitionDeleteMetadata;
 import org.apache.kafka.server.log.remote.storage.RemotePartitionDeleteState;
 
 /**
- * What the brokers of a cluster have in remote storage, seen from outside. Kafka's tests ask LocalTieredStorage, a plug-in within each
- * broker. In its place
- * - the topic __remote_log_metadata says which broker has copied or deleted which segment,
- * - the files of the store are read, whatever their folders are called,
- * - each broker tells at its HTTP port how often it has read there.
+ * Observes a cluster's remote storage from outside. Kafka's tests query LocalTieredStorage, a plug-in inside each broker. This class
+ * uses instead:
+ * - the topic __remote_log_metadata, for which broker copied or deleted which segment,
+ * - the files in remote storage, whatever their directory layout,
+ * - each broker's HTTP port, for its number of remote reads.
  */
 final class RemoteStorage implements AutoCloseable {
     private static final String TOPIC = "__remote_log_metadata";
@@ -99,14 +99,14 @@ final class RemoteStorage implements AutoCloseable {
         }
     }
 
-    /** None before a broker has made the topic. */
+    /** Empty until a broker has created the topic. */
     private static List<TopicPartition> partitions(KafkaConsumer<byte[], byte[]> consumer) {
         List<TopicPartition> partitions = new ArrayList<>();
         try {
             List<PartitionInfo> found = consumer.partitionsFor(TOPIC, Duration.ofSeconds(1));
             if (found != null) found.forEach(info -> partitions.add(new TopicPartition(TOPIC, info.partition())));
         } catch (TimeoutException e) {
-            // asked again
+            // Retried.
         }
         return partitions;
     }
@@ -121,7 +121,7 @@ final class RemoteStorage implements AutoCloseable {
             if (update.state() == RemoteLogSegmentState.COPY_SEGMENT_FINISHED && copied.add(id)) tell(EventType.COPY_SEGMENT, update.brokerId(), id);
             if (update.state() == RemoteLogSegmentState.DELETE_SEGMENT_FINISHED && copied.remove(id)) tell(EventType.DELETE_SEGMENT, update.brokerId(), id);
         } else if (((RemotePartitionDeleteMetadata) record).state() == RemotePartitionDeleteState.DELETE_PARTITION_FINISHED) {
-            // With a topic its segments go at once. Which broker sees to that is its own affair: it counts for the one that copied.
+            // Deleting a topic deletes all its segments. Any broker may do that, so attribute it to the one that copied the segment.
             for (Uuid id : Set.copyOf(copied)) {
                 RemoteLogSegmentMetadata segment = known.get(id);
                 if (segment.topicIdPartition().equals(record.topicIdPartition()) && copied.remove(id)) {
@@ -216,12 +216,12 @@ final class RemoteStorage implements AutoCloseable {
         }
     }
 
-    /** For so long a broker may have in memory what it has read, and not read it again. */
+    /** How long a broker may serve remote data from its cache without reading it again. */
     private static final long KEPT_MS = 15_000;
 
     /**
-     * The reads of a broker. It does not say of which partition they were: of the only one that the test reads, and asks for. Indexes
-     * are not counted.
+     * Counts a broker's remote reads, excluding indexes. The broker does not report the partition, so all reads are attributed to the
+     * only partition that the test reads.
      */
     private final class History {
         private final int broker;
@@ -240,7 +240,7 @@ final class RemoteStorage implements AutoCloseable {
             return List.copyOf(events);
         }
 
-        /** Asked for before the test reads, and counts from there on. */
+        /** Requested before the test reads, and counts from that point. */
         Optional<LocalTieredStorageEvent> latestEvent(EventType type, TopicPartition partition) {
             if (type == EventType.FETCH_SEGMENT) ExternalCluster.pause(KEPT_MS);
             return getEvents(type, partition).stream().max(Comparator.naturalOrder());

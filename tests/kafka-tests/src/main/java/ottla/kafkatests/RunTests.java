@@ -83,7 +83,7 @@ public final class RunTests implements TestExecutionListener {
         Runtime.getRuntime().exit(0);
     }
 
-    /** Leaves out the methods that reasons.tsv names with the kind `skip`: they need what the broker does not have. */
+    /** Excludes the methods that reasons.tsv marks as `skip`, which need features that the broker lacks. */
     private static FilterResult unlessSkipped(TestDescriptor test) {
         if (!(test.getSource().orElse(null) instanceof MethodSource)) return FilterResult.included("no method");
         MethodSource method = (MethodSource) test.getSource().get();
@@ -92,7 +92,7 @@ public final class RunTests implements TestExecutionListener {
         return FilterResult.includedIf(!skipped);
     }
 
-    /** The fields of a file of the harness; none where the property that names it is not set. */
+    /** Reads the fields of a harness file. Returns none if the property that names the file is not set. */
     private static List<String[]> linesOf(String property) {
         String file = System.getProperty(property);
         if (file == null) return List.of();
@@ -146,7 +146,7 @@ public final class RunTests implements TestExecutionListener {
         }
     }
 
-    /** From the list of tests that look inside the broker by ways that the stand-ins cannot see. */
+    /** Checks the list of tests that access broker internals in ways that the stand-ins cannot detect. */
     private String insideReason(TestIdentifier test) {
         for (String[] parts : linesOf("ottla.test.inside")) {
             if (parts.length == 3 && className(test).equals(parts[0]) && name(test).matches(parts[1])) return parts[2];
@@ -165,7 +165,7 @@ public final class RunTests implements TestExecutionListener {
         return null;
     }
 
-    /** A cluster that never came up was still meant to. */
+    /** A cluster that failed to start still counts. */
     private static boolean mentionsShim(Throwable problem) {
         for (Throwable t = problem; t != null; t = t.getCause()) {
             for (StackTraceElement element : t.getStackTrace()) {
@@ -199,7 +199,7 @@ public final class RunTests implements TestExecutionListener {
         return method + " " + display.replaceAll("@[0-9a-f]{5,}", "@").replaceFirst("^\\Q" + method + "\\E\\([\\w, ]*\\)\\.", "");
     }
 
-    /** What Kafka's name for a cluster says beyond its defaults. */
+    /** Returns the non-default parts of Kafka's display name for a cluster. */
     private static String clusterTags(String display) {
         String tags = display.replaceFirst(".*?\\] Type=Raft-", " ")
                 .replaceAll(",? ?(MetadataVersion=4.4-IV0|BrokerSecurityProtocol=PLAINTEXT|ControllerSecurityProtocol=PLAINTEXT"

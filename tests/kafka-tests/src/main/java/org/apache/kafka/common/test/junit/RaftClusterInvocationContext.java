@@ -41,7 +41,7 @@ import org.junit.jupiter.api.extension.TestTemplateInvocationContext;
 import ottla.kafkatests.ExternalCluster;
 
 /**
- * Ours, in front of Kafka's class of the same name: one invocation of a @ClusterTest, with a cluster of
+ * Shadows Kafka's class of the same name: one invocation of a @ClusterTest, with a cluster of
  * processes. A test that can run with combined and with separate controllers runs in one of the two ways
  * only, unless OTTLA_TEST_TYPES is "both" (or CO_KRAFT, to prefer the other).
  */
@@ -279,7 +279,7 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
             return authorizers;
         }
 
-        // ---- waiting, with nothing but clients
+        // ---- waiting, using only clients
 
         @Override
         public void waitForReadyBrokers() throws InterruptedException {
@@ -337,7 +337,7 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
             ensureConsistentMetadata();
         }
 
-        /** Every replica of the metadata log has what the leader of the quorum has now. */
+        /** Waits until every replica of the metadata log has reached the quorum leader's current end offset. */
         @Override
         public void ensureConsistentMetadata() throws InterruptedException {
             try (Admin admin = admin()) {
