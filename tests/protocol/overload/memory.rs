@@ -95,8 +95,12 @@ fn unread_responses_stay_within_the_budget_and_their_connections_are_closed() {
     let requests = encode_request(&all_topics, 7, 1, "deaf").unwrap().repeat(200);
     let mut deaf: Vec<_> = (0..16).map(|_| broker.connect()).collect();
     deaf.iter_mut().for_each(|client| client.send(&requests).unwrap());
-    until("a connection that does not read is closed", || metric(&broker, EVICTED) > 0);
-    assert_eq!(broker.connect().answer(&all_topics, 7).topics[0].partitions.len(), 5000);
+    // A connection is closed only for a request that waits. The deaf ones may all stall in the same round, and then none of them does.
+    until("a connection that does not read is closed", || {
+        let has_evicted = metric(&broker, EVICTED) > 0;
+        assert_eq!(broker.connect().answer(&all_topics, 7).topics[0].partitions.len(), 5000);
+        has_evicted
+    });
     assert!(metric(&broker, PEAK) <= 16 * MIB);
 }
 
