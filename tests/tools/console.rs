@@ -161,7 +161,7 @@ fn offset_reset_applies_only_the_previewed_plan() {
     assert_eq!(console.get(path)["lag"], 5);
     let again =
         console.ask("POST", &format!("/api{path}/reset"), &[("x-ottla-console", "1")], &steps.to_string());
-    assert!(again.status == 409 && again.body.contains("moved"), "{again:?}");
+    assert!(again.status == 409 && again.body.contains("has changed since the preview"), "{again:?}");
 }
 
 #[test]

@@ -67,7 +67,7 @@ fn every_dashboard_series_is_exported_or_explained() {
     // Rates appear from the second scrape on.
     drop(get(http, "/metrics"));
     let page = std::fs::read_to_string(tests::dir().join("../docs/metrics.md")).unwrap();
-    let (_, absent) = page.split_once("## What dashboards ask for in vain").expect("the heading");
+    let (_, absent) = page.split_once("## Dashboard queries without data").expect("the heading");
     let (absent, _) = absent.split_once("\n## ").unwrap();
     let mut scrapes: BTreeMap<String, Samples> = BTreeMap::new();
     let (mut missing, mut explained, mut there) = (Vec::new(), BTreeSet::new(), BTreeSet::new());

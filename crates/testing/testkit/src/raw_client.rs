@@ -11,8 +11,8 @@ use protocol::messages::fetch::{FetchRequest, PartitionData};
 use protocol::messages::produce::ProduceRequest;
 use protocol::{ApiKey, Decoder, Encoder, Message, Request, RequestHeader, ResponseHeader, Str};
 
+use crate::requests;
 use crate::wait::DEADLINE;
-use crate::{Client, requests};
 
 /// The outcome of a request.
 #[derive(Debug)]
@@ -94,13 +94,6 @@ impl RawClient {
             Outcome::Answer(response) => response,
             other => panic!("{}: {other:?}", Q::NAME),
         }
-    }
-
-    /// Shorthand for [`Client::create_topic`] with one replica. Uses a connection of its own to the same broker.
-    #[expect(clippy::expect_used, reason = "fails the calling test")]
-    pub fn create_topic(&mut self, name: &str, partitions: i32) {
-        let address = self.stream.peer_addr().expect("an open connection");
-        Client::new(&address.to_string()).create_topic(requests::topic(name, partitions, 1));
     }
 
     /// Sends a produce request for one partition, once, and returns the base offset.

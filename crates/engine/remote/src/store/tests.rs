@@ -134,7 +134,7 @@ async fn a_store_of_another_cluster_is_left_alone() {
     let (segment, bytes) = thousands(1, 1, 1_000);
     let error = other.copy(&partition(), &segment, files(&bytes)).await.unwrap_err();
     assert!(
-        error.to_string().contains("belongs to cluster `cluster`, and this is cluster `other`"),
+        error.to_string().contains("belongs to cluster `cluster`, but this is cluster `other`"),
         "{error}"
     );
     assert_eq!(first.topics().await.unwrap(), []);
