@@ -169,11 +169,11 @@ impl Client {
     }
 }
 
-impl crate::RawClient {
+impl RawClient {
     /// Shorthand for [`Client::create_topic`] with one replica. Uses a connection of its own to the same broker.
     #[expect(clippy::expect_used, reason = "fails the calling test")]
     pub fn create_topic(&mut self, name: &str, partitions: i32) {
         let address = self.stream().peer_addr().expect("an open connection");
-        Client::new(&address.to_string()).create_topic(crate::requests::topic(name, partitions, 1));
+        Client::new(&address.to_string()).create_topic(requests::topic(name, partitions, 1));
     }
 }
