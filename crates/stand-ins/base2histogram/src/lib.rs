@@ -10,7 +10,7 @@ use std::marker::PhantomData;
 const SUB_BITS: u32 = 2;
 const BUCKETS: usize = (64 - SUB_BITS as usize + 1) << SUB_BITS;
 
-/// Counts of values by magnitude. The type parameter is there because openraft names it; it means nothing.
+/// Counts of values by magnitude. The type parameter is unused, but openraft names it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Histogram<T = ()> {
     /// Grows to the highest bucket seen.

@@ -1,17 +1,17 @@
-//! Options, results, lists and sets in openraft's log lines; see README.md for why this crate exists.
+//! Formats options, results, lists and sets for openraft's log lines; see README.md for why this crate exists.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
 
-/// How many items are shown of a list.
+/// Number of items that a list shows by default.
 const ITEMS_SHOWN: usize = 5;
 
-/// What `display` of an [`Option`] gives.
+/// Displays an [`Option`].
 #[derive(Clone, Copy, Debug)]
 pub struct DisplayOption<'a, T>(&'a Option<T>);
 
 pub trait DisplayOptionExt<T> {
-    /// The value, or `None`.
+    /// Shows the value, or `None`.
     fn display(&self) -> DisplayOption<'_, T>;
 }
 
@@ -30,12 +30,12 @@ impl<T: Display> Display for DisplayOption<'_, T> {
     }
 }
 
-/// What `display` of a [`Result`] gives.
+/// Displays a [`Result`].
 #[derive(Clone, Copy, Debug)]
 pub struct DisplayResult<'a, T, E>(&'a Result<T, E>);
 
 pub trait DisplayResultExt<T, E> {
-    /// `Ok(…)` or `Err(…)`.
+    /// Shows `Ok(…)` or `Err(…)`.
     fn display(&self) -> DisplayResult<'_, T, E>;
 }
 
@@ -54,7 +54,7 @@ impl<T: Display, E: Display> Display for DisplayResult<'_, T, E> {
     }
 }
 
-/// What `display` of a slice or a set gives.
+/// Displays a slice or a set.
 #[derive(Clone, Copy, Debug)]
 pub struct DisplayItems<I> {
     items: I,
@@ -63,11 +63,11 @@ pub struct DisplayItems<I> {
 }
 
 pub trait DisplaySliceExt<T> {
-    /// The first and the last, `[1,2,3,4,..,9]`.
+    /// Shows the first items and the last: `[1,2,3,4,..,9]`.
     fn display(&self) -> DisplayItems<std::slice::Iter<'_, T>> {
         self.display_n(ITEMS_SHOWN)
     }
-    /// At most `shown` of them.
+    /// Shows at most `shown` items.
     fn display_n(&self, shown: usize) -> DisplayItems<std::slice::Iter<'_, T>>;
 }
 
@@ -78,11 +78,11 @@ impl<T: Display> DisplaySliceExt<T> for [T] {
 }
 
 pub trait DisplayBTreeSetExt<T> {
-    /// The first and the last, `{1,2,3,4,..,9}`.
+    /// Shows the first items and the last: `{1,2,3,4,..,9}`.
     fn display(&self) -> DisplayItems<std::collections::btree_set::Iter<'_, T>> {
         self.display_n(ITEMS_SHOWN)
     }
-    /// At most `shown` of them.
+    /// Shows at most `shown` items.
     fn display_n(&self, shown: usize) -> DisplayItems<std::collections::btree_set::Iter<'_, T>>;
 }
 
