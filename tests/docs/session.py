@@ -5,7 +5,6 @@ import os
 import re
 import shlex
 import signal
-import socket
 import subprocess
 import termios
 import time
@@ -13,6 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tests.docs.pages import Block
+from tests.docs.ports import free_ports
 
 TIMEOUT_S = 120
 READY = "Kafka Server started"
@@ -102,7 +102,8 @@ class Session:
 
     def __init__(self, binary: Path, directory: Path) -> None:
         self.directory = directory
-        self.ports: dict[str, socket.socket] = {}
+        self.ports: dict[str, int] = {}
+        self.free_ports = free_ports()
         self.terminals: list[Terminal] = []
         self.blocks_run: set[str] = set()
         self.scripts = 0
@@ -125,17 +126,12 @@ class Session:
             terminal.kill()
             terminal.keyboard.close()
         self.terminals.clear()
-        for reservation in self.ports.values():
-            reservation.close()
 
     def address(self, documented: str) -> str:
         """Returns the loopback address that stands for one in the manual."""
         if documented not in self.ports:
-            # A bound socket that does not listen reserves the port, and still lets a broker bind it.
-            reservation = self.ports[documented] = socket.socket()
-            reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            reservation.bind(("127.0.0.1", 0))
-        return f"localhost:{self.ports[documented].getsockname()[1]}"
+            self.ports[documented] = next(self.free_ports)
+        return f"localhost:{self.ports[documented]}"
 
     def localize(self, text: str, host: str = "localhost") -> str:
         """Replaces the addresses and system directories in `text`, as it would be typed on `host`."""
