@@ -39,7 +39,7 @@ pub(super) fn force_infinite_retention(config: &mut LogConfig) {
 }
 
 /// # Errors
-/// A setting would delete records, or would have no effect: see [`force_infinite_retention`].
+/// A setting would delete records, or would have no effect: see `force_infinite_retention`.
 pub fn check_settings(settings: &TopicConfig<'_>) -> Result<(), ApiError> {
     let has_no = |key: &str| settings.value(key) == Value::Boolean(false);
     for (key, wanted, is_so) in [
