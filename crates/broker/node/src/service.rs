@@ -109,7 +109,7 @@ impl Tasks {
 pub struct ServiceRegistry(OnceLock<Weak<[Arc<dyn Service>]>>);
 
 impl ServiceRegistry {
-    pub fn set(&self, services: &Arc<[Arc<dyn Service>]>) {
+    pub(crate) fn set(&self, services: &Arc<[Arc<dyn Service>]>) {
         assert!(self.0.set(Arc::downgrade(services)).is_ok(), "services are attached once");
     }
 
