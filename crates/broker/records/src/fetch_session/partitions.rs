@@ -239,8 +239,10 @@ impl SessionPartition {
             || outcome.has_diverging_epoch
             || outcome.has_preferred_replica;
         self.log_start_offset = outcome.log_start_offset;
-        // After an error, the partition is sent again as soon as it recovers.
-        self.high_watermark = if outcome.error.is_error() { Offset::NONE } else { outcome.high_watermark };
+        // A reader ignores the offsets that come with an error or a diverging epoch, so the partition is sent
+        // again as soon as it recovers.
+        let is_ignored = outcome.error.is_error() || outcome.has_diverging_epoch;
+        self.high_watermark = if is_ignored { Offset::NONE } else { outcome.high_watermark };
         has_changed
     }
 }

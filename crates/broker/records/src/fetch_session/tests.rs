@@ -71,6 +71,17 @@ fn scan(context: &FetchContext, outcome: impl Fn(i32) -> FetchOutcome) -> Vec<(i
 }
 
 #[test]
+fn offsets_are_sent_again_after_a_diverging_epoch() {
+    let cache = cache_of(10);
+    let diverging = |_| FetchOutcome { has_diverging_epoch: true, ..idle(0) };
+    assert_eq!(scan(&open(&cache, 1), diverging), [(0, true)]);
+
+    let after_truncation = next(&cache, 1, &[]);
+    after_truncation.session.lock().partitions.mark(0);
+    assert_eq!(scan(&after_truncation, |_| idle(0)), [(0, true)]);
+}
+
+#[test]
 fn partitions_are_scanned_when_notified_and_returned_when_changed() {
     let cache = cache_of(10);
     let first = open(&cache, 3);
