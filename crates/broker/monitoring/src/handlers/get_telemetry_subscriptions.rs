@@ -24,7 +24,11 @@ pub(super) fn handle(
     request: GetTelemetrySubscriptionsRequest,
 ) -> GetTelemetrySubscriptionsResponse {
     let telemetry = &context.node.live.telemetry;
-    let id = if request.client_instance_id.is_zero() { new_id() } else { request.client_instance_id };
+    let id = if request.client_instance_id.is_zero() {
+        Uuid::generate(rand::random)
+    } else {
+        request.client_instance_id
+    };
     match telemetry.subscribe(id, caller(context), clock::monotonic()) {
         Ok(subscribed) => GetTelemetrySubscriptionsResponse {
             client_instance_id: subscribed.client_instance_id,
@@ -37,10 +41,6 @@ pub(super) fn handle(
         },
         Err(error) => GetTelemetrySubscriptionsResponse { error_code: error.code(), ..Default::default() },
     }
-}
-
-fn new_id() -> Uuid {
-    Uuid::generate(rand::random)
 }
 
 /// Returns the client attributes that subscriptions are matched against.

@@ -72,9 +72,9 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
     BrokerRegistration {
         id: BrokerId(config.node_id()),
         incarnation_id: if log_manager.is_restored() {
-            restored_incarnation_id(random_id())
+            restored_incarnation_id(model::Uuid::generate(rand::random))
         } else {
-            random_id()
+            model::Uuid::generate(rand::random)
         },
         endpoints: listeners.iter().map(|bound| bound.endpoint.clone()).collect(),
         features: metadata::supported_features(config.feature_levels()),
@@ -84,8 +84,4 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
         // The broker shares the controller's metadata, so it need not catch up first.
         is_fenced: false,
     }
-}
-
-fn random_id() -> model::Uuid {
-    model::Uuid::generate(rand::random)
 }
