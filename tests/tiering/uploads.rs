@@ -139,7 +139,7 @@ fn empty_directory_replacing_the_store_loses_no_records() {
     until("readers are told", || fetch_error(&broker) == KAFKA_STORAGE_ERROR);
     assert_eq!(read(&mut client, local, 200), expected(local, 200), "what is on the disk is read");
     assert_eq!(offset(&mut client, EARLIEST_LOCAL), local, "nothing leaves the disk");
-    assert_eq!(files_below(store), Vec::<PathBuf>::new(), "and nothing is put where nobody will look for it");
+    assert_eq!(files_below(store), Vec::<PathBuf>::new(), "nothing is uploaded to this store");
 
     fs::remove_dir(store).unwrap();
     fs::rename(&aside, store).unwrap();

@@ -1,4 +1,4 @@
-//! Which topics there are, and which brokers have their partitions.
+//! The cluster's topics, and the brokers that host their partitions.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -32,12 +32,12 @@ pub(crate) struct Partition {
 }
 
 impl Topology {
-    /// Of all topics that the user may see.
+    /// Fetches the topology of all topics that the user may see.
     pub(crate) async fn of_all(user: &User) -> Result<Self, Failure> {
         Ok(Self::new(user.cluster.metadata(Topics::All).await?))
     }
 
-    /// Of one topic, which must exist. It is not created by being looked at.
+    /// Fetches the topology of one existing topic. The request never auto-creates it.
     pub(crate) async fn of(user: &User, topic: &str) -> Result<Self, Failure> {
         let metadata = user.cluster.metadata(Topics::Named(&[topic])).await?;
         for topic in &metadata.topics {

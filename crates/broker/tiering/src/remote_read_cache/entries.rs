@@ -378,7 +378,7 @@ mod tests {
         let (mut entries, now) = (CacheEntries::default(), Instant::now());
         (0..ENTRIES_MAX as i64).for_each(|reader| assert!(entries.expect(cache_key(reader), now)));
         assert!(!entries.expect(cache_key(-1), now));
-        assert!(entries.full_until.is_some_and(|until| until > now), "nobody looks for a place again");
+        assert!(entries.full_until.is_some_and(|until| until > now), "the cache stays marked as full");
         entries.forget(&cache_key(0));
         assert!(entries.expect(cache_key(-1), now));
         assert!(!entries.expect(cache_key(-2), now));
