@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::path::PathBuf;
 use std::time::Duration;
 
-use security::token::TokenRules;
 use security::{LoginModule, Mechanism};
 
 use super::error::Problem;
 use super::listener_config::{ListenerConfig, ResolvedValue};
+use super::oauth::TokenConfig;
 use super::{Config, Secret, keys};
 
 /// Size limit of SASL frames unless `sasl.server.max.receive.size` is set. Kafka's default lets any
@@ -38,23 +37,6 @@ pub struct SaslMechanism {
     pub mechanism: Mechanism,
     /// Time after which the client must re-authenticate. `None` means never.
     pub session_max: Option<Duration>,
-}
-
-/// Validation settings for OAUTHBEARER tokens.
-#[derive(Clone, Debug)]
-pub struct TokenConfig {
-    /// Location of the signing keys.
-    pub jwks: JwksLocation,
-    /// Refresh interval for keys that are fetched from a server.
-    pub refresh: Duration,
-    pub rules: TokenRules,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum JwksLocation {
-    File(PathBuf),
-    /// `http://` or `https://`
-    Url(String),
 }
 
 /// Passwords by user.
@@ -120,55 +102,6 @@ impl SaslConfig {
             failure_delay: Duration::from_millis(delay_ms.unsigned_abs().into()),
             message_bytes_max: if is_set { bytes_max } else { MESSAGE_BYTES_MAX },
         })
-    }
-}
-
-impl TokenConfig {
-    fn new(own: ListenerConfig<'_>) -> Result<Self, Problem> {
-        let find = |key: &'static str| own.find_for_mechanism(Mechanism::OAuthBearer.name(), key);
-        let missing = |key: &str, allow: &str| {
-            Problem::with_remedy(
-                format!("OAUTHBEARER needs {key}: otherwise tokens issued for other services are accepted"),
-                format!("set {key}, or {allow} = true if that is what you want"),
-            )
-        };
-        let url = find(keys::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL)?;
-        let jwks = url.text().and_then(|url| match url.strip_prefix("file://") {
-            Some(path) => Some(JwksLocation::File(path.into())),
-            None if url.starts_with("http://") || url.starts_with("https://") => {
-                Some(JwksLocation::Url(url.to_owned()))
-            }
-            None => None,
-        });
-        let jwks = jwks.ok_or_else(|| {
-            Problem::with_remedy(
-                format!("{}: OAUTHBEARER needs a JWKS to verify token signatures", url.source_label),
-                "set sasl.oauthbearer.jwks.endpoint.url to the issuer's JWKS: https://…, or file:///path/of/jwks.json",
-            )
-        })?;
-        let refresh_ms = find(keys::SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS)?.number();
-        let audiences = find(keys::SASL_OAUTHBEARER_EXPECTED_AUDIENCE)?.list().to_vec();
-        if audiences.is_empty() && !find(keys::SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE)?.is_true() {
-            return Err(missing(
-                keys::SASL_OAUTHBEARER_EXPECTED_AUDIENCE,
-                keys::SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE,
-            ));
-        }
-        let issuer = find(keys::SASL_OAUTHBEARER_EXPECTED_ISSUER)?;
-        let issuer = issuer.text().filter(|text| !text.is_empty()).map(str::to_owned);
-        if issuer.is_none() && !find(keys::SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER)?.is_true() {
-            return Err(missing(
-                keys::SASL_OAUTHBEARER_EXPECTED_ISSUER,
-                keys::SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER,
-            ));
-        }
-        let rules = TokenRules {
-            audiences,
-            issuer,
-            user_claim: find(keys::SASL_OAUTHBEARER_SUB_CLAIM_NAME)?.text().unwrap_or("sub").to_owned(),
-            clock_skew_s: find(keys::SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS)?.number(),
-        };
-        Ok(Self { jwks, refresh: Duration::from_millis(refresh_ms.unsigned_abs()), rules })
     }
 }
 
@@ -337,21 +270,6 @@ mod tests {
         assert_eq!(ms, [Some(5), Some(7)]);
         assert_eq!((sasl.users.password("a"), sasl.users.password("b")), (Some("b"), None));
         assert_eq!(sasl.message_bytes_max, 16 << 10);
-    }
-
-    #[test]
-    fn cve_2026_110985_and_110952_tokens_need_keys_an_audience_and_an_issuer() {
-        let mut pairs = vec!["sasl.enabled.mechanisms=OAUTHBEARER"];
-        for (expected, next) in [
-            ("needs a JWKS", "sasl.oauthbearer.jwks.endpoint.url=file:///keys"),
-            ("needs sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.audience=kafka"),
-            ("needs sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.issuer=https://issuer"),
-        ] {
-            let error = sasl(&pairs).unwrap_err();
-            assert!(error.contains(expected), "{error}");
-            pairs.push(next);
-        }
-        assert!(sasl(&pairs).is_ok());
     }
 
     #[test]
