@@ -104,6 +104,20 @@ fn throttled_producer_gets_its_response_and_is_then_muted() {
 }
 
 #[test]
+fn pipelined_requests_stop_at_the_one_that_exceeds_the_quota() {
+    let subject = Subject::start();
+    let mut admin = connect(&subject, "admin");
+    admin.create_topic("t", 1);
+    set(&mut admin, ("client-id", Some("greedy")), "producer_byte_rate", Some(1.0));
+    // The first request alone exceeds the quota for hours.
+    let pipeline = (0..20).map(|id| encode_request(&produce(1000, -1), PRODUCE, id, "greedy").unwrap());
+    let mut greedy = connect(&subject, "greedy");
+    greedy.send(&pipeline.collect::<Vec<_>>().concat()).unwrap();
+    greedy.receive().unwrap().unwrap();
+    assert_eq!(admin.produce(&produce(1, -1)), Ok(1));
+}
+
+#[test]
 fn throttled_consumer_gets_no_records_until_its_quota_allows() {
     let subject = Subject::start();
     let mut admin = connect(&subject, "admin");

@@ -66,7 +66,7 @@ pub async fn settle(mut reply: Reply) -> Option<Response> {
         match reply {
             Reply::Now(response) => return Some(response),
             Reply::Deferred(deferred) => reply = deferred.await,
-            Reply::Overlapping(response) | Reply::Exclusive(response) => return response.await,
+            Reply::Overlapping { response, .. } | Reply::Exclusive(response) => return response.await,
             Reply::Nothing { .. } | Reply::Close(_) | Reply::CloseQuietly(_) => return None,
         }
     }

@@ -11,7 +11,7 @@
 //! small request, the send costs more than everything else.
 //!
 //! A client that exceeds its quota gets its response at once, and its connection is then muted for a while
-//! (KIP-219).
+//! (KIP-219). The mute begins with the end of stage 1, so that requests queued behind that one do not start.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -67,7 +67,11 @@ pub enum Reply {
     Deferred(ReplyFuture),
     /// The second stage of a produce request: later requests may start meanwhile. The frame no longer counts against the memory budget, so
     /// the future should not keep a slice of a large one.
-    Overlapping(ResponseFuture),
+    Overlapping {
+        response: ResponseFuture,
+        /// The throttle time that stage 1 has incurred, during which no request starts.
+        muted_for: Duration,
+    },
     /// The second stage of any other request. The next request starts after it, as clients expect.
     Exclusive(ResponseFuture),
     /// The request has no response (produce with acks=0). The next request is not read for `muted_for`.
@@ -85,7 +89,7 @@ impl fmt::Debug for Reply {
         f.write_str(match self {
             Self::Now(_) => "Now",
             Self::Deferred(_) => "Deferred",
-            Self::Overlapping(_) => "Overlapping",
+            Self::Overlapping { .. } => "Overlapping",
             Self::Exclusive(_) => "Exclusive",
             Self::Nothing { .. } => "Nothing",
             Self::Close(_) => "Close",
@@ -392,10 +396,14 @@ impl Connection<'_> {
                 if let Some(stamp) = &mut response.stamp {
                     stamp.answered_at_once(now, self.in_flight.is_empty());
                 }
+                self.mute(response.muted_for);
                 self.in_flight.push_back(InFlight::Ready(Some(response)));
             }
             Reply::Deferred(future) => self.deferred = Some(future),
-            Reply::Overlapping(future) => self.in_flight.push_back(InFlight::Waiting(future, now)),
+            Reply::Overlapping { response, muted_for } => {
+                self.mute(muted_for);
+                self.in_flight.push_back(InFlight::Waiting(response, now));
+            }
             Reply::Exclusive(future) => {
                 self.in_flight.push_back(InFlight::Waiting(future, now));
                 self.exclusive = true;

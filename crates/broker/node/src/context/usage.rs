@@ -4,8 +4,8 @@
 
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -36,6 +36,10 @@ pub struct Usage {
     worked: AtomicU64,
     /// Start of the current poll, in nanoseconds since the request was received; 0 between polls.
     poll_start: AtomicU64,
+    /// The part of the thread time that is already recorded in the quota, in nanoseconds.
+    charged: AtomicU64,
+    /// The throttle time for a produce request's bytes, once they are recorded in the quota.
+    produce_throttle: OnceLock<Duration>,
     /// Whether any request time quota is set.
     is_timed: bool,
 }
@@ -55,9 +59,15 @@ impl Usage {
             _ => quotas.is_any_set(&[QuotaKind::Request]) && !INTER_BROKER_APIS.contains(&api_key),
         };
         counts.then(|| {
-            let is_timed = quotas.is_any_set(&[QuotaKind::Request]);
-            let (worked, poll_start) = (AtomicU64::new(0), AtomicU64::new(1));
-            Arc::new(Self { request_len, received, worked, poll_start, is_timed })
+            Arc::new(Self {
+                request_len,
+                received,
+                worked: AtomicU64::new(0),
+                poll_start: AtomicU64::new(1),
+                charged: AtomicU64::new(0),
+                produce_throttle: OnceLock::new(),
+                is_timed: quotas.is_any_set(&[QuotaKind::Request]),
+            })
         })
     }
 
@@ -68,7 +78,9 @@ impl Usage {
         }
         self.end_poll();
         match reply {
-            Reply::Overlapping(response) => Reply::Overlapping(self.timed(response)),
+            Reply::Overlapping { response, muted_for } => {
+                Reply::Overlapping { response: self.timed(response), muted_for }
+            }
             Reply::Exclusive(response) => Reply::Exclusive(self.timed(response)),
             other => other,
         }
@@ -104,8 +116,10 @@ impl Usage {
         }
     }
 
-    fn worked(&self) -> Duration {
-        Duration::from_nanos(self.worked.load(Ordering::Relaxed) + self.current_poll())
+    /// Returns the thread time spent since the last call.
+    fn take_uncharged_work(&self) -> Duration {
+        let worked = self.worked.load(Ordering::Relaxed) + self.current_poll();
+        Duration::from_nanos(worked.saturating_sub(self.charged.fetch_max(worked, Ordering::Relaxed)))
     }
 }
 
@@ -141,7 +155,7 @@ impl RequestContext {
         let Some(usage) = &self.usage else { return Duration::ZERO };
         let quotas = &self.node.live.client_quotas;
         let (kind, wait) = match self.api_key {
-            ApiKey::Produce => (QuotaKind::Produce, quotas.produced(self.client(), usage.request_len)),
+            ApiKey::Produce => (QuotaKind::Produce, self.charge_produced(usage)),
             ApiKey::ShareFetch => (QuotaKind::Fetch, quotas.fetched(self.client(), response_len)),
             _ => (QuotaKind::Request, Duration::ZERO),
         };
@@ -152,8 +166,14 @@ impl RequestContext {
     /// Kafka.
     pub fn charge_unanswered(&self) -> Duration {
         let Some(usage) = &self.usage else { return Duration::ZERO };
-        let wait = self.node.live.client_quotas.produced(self.client(), usage.request_len);
-        self.longer(QuotaKind::Produce, wait, Duration::ZERO)
+        self.longer(QuotaKind::Produce, self.charge_produced(usage), Duration::ZERO)
+    }
+
+    /// Records the usage of a produce request's first stage, and returns the throttle time. If this waited for the response, the client could
+    /// start a full pipeline of requests beyond its quota. [`Self::charge`] later records only the rest.
+    pub fn charge_appended(&self) -> Duration {
+        let Some(usage) = &self.usage else { return Duration::ZERO };
+        self.charge_produced(usage).max(self.charge_work())
     }
 
     /// Like [`Self::charge`], for a consumer's fetch that found `bytes` of records. The flag is true if the
@@ -168,10 +188,15 @@ impl RequestContext {
         (self.longer(QuotaKind::Fetch, wait, self.charge_work()), comes_later)
     }
 
+    fn charge_produced(&self, usage: &Usage) -> Duration {
+        let quotas = &self.node.live.client_quotas;
+        *usage.produce_throttle.get_or_init(|| quotas.produced(self.client(), usage.request_len))
+    }
+
     fn charge_work(&self) -> Duration {
         match &self.usage {
             Some(usage) if usage.is_timed => {
-                self.node.live.client_quotas.worked(self.client(), usage.worked())
+                self.node.live.client_quotas.worked(self.client(), usage.take_uncharged_work())
             }
             _ => Duration::ZERO,
         }

@@ -118,11 +118,12 @@ async fn first_stage(
     context.client_id = context.client_id.as_str().into();
     response.responses.iter_mut().for_each(|topic| topic.name = topic.name.as_str().into());
     let resources = (entries > INLINE_ENTRIES_MAX).then(|| Arc::clone(&context.resources));
+    let muted_for = context.charge_appended();
     let response = Box::pin(wait(context, response, pending, Instant::now() + timeout));
-    let Some(resources) = resources else { return Reply::Overlapping(response) };
+    let Some(resources) = resources else { return Reply::Overlapping { response, muted_for } };
     // It must not wait for response memory: the responses queued behind it may be what holds that.
     let job = resources.offload(JobOptions { lane: Lane::Heavy, needs_response_memory: false }, response);
-    Reply::Overlapping(Box::pin(async move { job.await.flatten() }))
+    Reply::Overlapping { response: Box::pin(async move { job.await.flatten() }), muted_for }
 }
 
 /// Stage 2: waits until the appended records are committed.

@@ -4,6 +4,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use coordinator::runtime::Submitted;
 use coordinator::share::{SharePartitionKey, ShareResponse};
@@ -49,7 +50,7 @@ pub(super) fn handle<Q: StateApi>(context: Context, input: Decoder) -> protocol:
         .map(|(id, partitions)| (id, partitions.into_iter().map(|requested| submit(id, requested)).collect()))
         .collect();
     let timeout_ms = coordinator.write_timeout_ms();
-    Ok(Reply::Overlapping(Box::pin(async move {
+    let response = Box::pin(async move {
         let results = join_all(submitted.into_iter().map(|(topic_id, partitions)| async move {
             let results = partitions.into_iter().map(|(index, submitted)| async move {
                 Q::Result::of(index, answer::<Q>(submitted, timeout_ms).await)
@@ -57,7 +58,8 @@ pub(super) fn handle<Q: StateApi>(context: Context, input: Decoder) -> protocol:
             (topic_id, join_all(results).await)
         }));
         context.encode(&Q::response(results.await), Vec::new())
-    })))
+    });
+    Ok(Reply::Overlapping { response, muted_for: Duration::ZERO })
 }
 
 async fn answer<Q: StateApi>(

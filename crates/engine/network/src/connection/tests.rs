@@ -54,6 +54,10 @@ async fn serve_with<const N: usize>(replies: [Reply; N]) -> (TcpStream, impl Fut
     (client, ended)
 }
 
+fn overlapping(response: impl Future<Output = Option<Response>> + Send + 'static) -> Reply {
+    Reply::Overlapping { response: Box::pin(response), muted_for: Duration::ZERO }
+}
+
 fn frame(byte: u8) -> Vec<u8> {
     [&[0, 0, 0, 8][..], &[byte; 8]].concat()
 }
@@ -72,7 +76,7 @@ async fn a_muted_client_is_answered_at_once_and_noticed_when_it_leaves() {
 #[tokio::test]
 async fn responses_that_are_ready_together_arrive_in_order_and_none_is_kept() {
     let answer = |text: &'static [u8]| Response::from_bytes(Bytes::from_static(text));
-    let later = |text| Reply::Overlapping(Box::pin(async move { Some(answer(text)) }));
+    let later = |text| overlapping(async move { Some(answer(text)) });
     let replies = [later(b"one "), later(b"two "), Reply::Now(answer(b"three ")), later(b"four")];
     let (mut client, ended) = serve_with(replies).await;
     client.write_all(&[frame(1), frame(2), frame(3), frame(4)].concat()).await.unwrap();
@@ -94,6 +98,30 @@ async fn requests_of_a_muted_client_are_read_after_it_disconnects() {
     let read: Vec<u8> = ended.await.iter().map(|frame| frame[0]).collect();
     assert_eq!(read, [1, 2, 3]);
     assert!(began.elapsed() >= 2 * muted_for);
+}
+
+#[tokio::test]
+async fn no_request_starts_behind_a_throttled_one_whose_response_is_pending() {
+    let answer = || Response::from_bytes(Bytes::from_static(b"answer"));
+    let muted_for = Duration::from_millis(50);
+    let throttled = [
+        Reply::Overlapping { response: Box::pin(async move { Some(answer()) }), muted_for },
+        Reply::Now(Response { muted_for, ..answer() }),
+    ];
+    for throttled in throttled {
+        // The first response, and with it the second, is held back until the third request starts.
+        let (start, started) = tokio::sync::oneshot::channel();
+        let first = overlapping(async move { started.await.ok().map(|()| answer()) });
+        let third = Reply::Deferred(Box::pin(async move {
+            start.send(()).unwrap();
+            Reply::Now(answer())
+        }));
+        let (mut client, _ended) = serve_with([first, throttled, third]).await;
+        let began = Instant::now();
+        client.write_all(&[frame(1), frame(2), frame(3)].concat()).await.unwrap();
+        client.read_exact(&mut [0; 6]).await.unwrap();
+        assert!(began.elapsed() >= muted_for);
+    }
 }
 
 #[tokio::test]
@@ -140,7 +168,7 @@ async fn a_deferred_request_holds_back_later_requests_but_not_earlier_responses(
     let answer = |text| Response::from_bytes(Bytes::from_static(text));
     let (finish, finished) = tokio::sync::oneshot::channel::<Reply>();
     let (mut client, ended) = serve_with([
-        Reply::Overlapping(Box::pin(async move { Some(answer(b"one")) })),
+        overlapping(async move { Some(answer(b"one")) }),
         Reply::Deferred(Box::pin(async move { finished.await.unwrap() })),
         Reply::Now(answer(b"three")),
     ])
