@@ -118,11 +118,19 @@ static=$!
 run manual
 run kafka
 run packages
-run containers
 wait $static || touch "$logs/failed"
 cat "$logs/static"
+# The container tests mostly wait, too.
+run containers > "$logs/beside" 2>&1 &
+beside=$!
 run tier2
+wait $beside || touch "$logs/failed"
+cat "$logs/beside"
 
+# CI systems often keep only the end of a log.
+for name in "${all_steps[@]}"; do
+  ! grep -qs 'FAILED$' "$logs/$name.result" || { printf '\n== the end of the failed step %s\n' "$name"; tail -n 60 "$logs/$name.log"; }
+done
 printf '\n== summary\n'
 for name in "${all_steps[@]}"; do [ ! -e "$logs/$name.result" ] || cat "$logs/$name.result"; done
 [ ! -e "$logs/failed" ]
