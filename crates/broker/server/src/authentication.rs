@@ -12,6 +12,7 @@
 mod auth_log;
 mod credentials;
 mod encrypted;
+mod exchange;
 mod renewal;
 mod serving;
 mod tokens;
@@ -33,16 +34,17 @@ use network::response::Response;
 use network::unauthenticated::UnauthenticatedGuard;
 use node::clock;
 use node::live_configs::LiveConfigs;
+use parking_lot::Mutex;
 use protocol::header::{encode_response_of, read_request_of};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ApiKey, RequestPrefix};
-use security::sasl::{Exchange, Step};
 use security::{Mechanism, Principal, Refused};
 use tokio::time::Instant;
 
 use auth_log::{AuthenticationLog, Client};
+use exchange::{Progress, ServerExchange};
 use tokens::Tokens;
 
 pub(crate) const HANDSHAKE_VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -69,6 +71,15 @@ pub(crate) struct SaslState {
 /// Wraps a listener's service, and withholds requests from it until the client has authenticated.
 struct SaslService<S> {
     inner: S,
+    /// Shared with the future of the current SASL step. Both run in the connection's task, so the lock is
+    /// never contended.
+    authentication: Arc<Mutex<Authentication>>,
+    /// Whether `inner` has received the principal, which re-authentication cannot change.
+    is_identified: bool,
+}
+
+/// The authentication state of one connection.
+struct Authentication {
     sasl_state: Arc<SaslState>,
     client: Client,
     running: Option<SaslExchange>,
@@ -81,7 +92,8 @@ struct SaslService<S> {
 
 /// A SASL exchange in progress.
 struct SaslExchange {
-    exchange: Exchange,
+    mechanism: Mechanism,
+    exchange: ServerExchange,
     /// Whether tokens arrive in SaslAuthenticate requests rather than as bare frames.
     is_wrapped: bool,
 }
@@ -101,18 +113,36 @@ enum TokenFraming {
 
 impl<S: Identified> SaslService<S> {
     fn new(inner: S, sasl_state: Arc<SaslState>, peer: SocketAddr, newcomer: UnauthenticatedGuard) -> Self {
-        let client = Client::new(peer);
-        Self {
-            inner,
+        let authentication = Authentication {
             sasl_state,
-            client,
+            client: Client::new(peer),
             running: None,
             session: None,
             reauthenticated_at: None,
             newcomer: Some(newcomer),
-        }
+        };
+        Self { inner, authentication: Arc::new(Mutex::new(authentication)), is_identified: false }
     }
 
+    fn token(&self, mut running: SaslExchange, frame: Bytes) -> Reply {
+        let authentication = self.authentication.lock();
+        let (token, framing) = match token_in(&running, frame) {
+            Ok(found) => found,
+            Err(reason) => {
+                tracing::debug!(peer = %authentication.client.peer, reason, "authentication abandoned");
+                return authentication.refuse(None);
+            }
+        };
+        let sasl_state = Arc::clone(&authentication.sasl_state);
+        let authentication = Arc::clone(&self.authentication);
+        Reply::Deferred(Box::pin(async move {
+            let outcome = running.exchange.step(token, &sasl_state).await;
+            authentication.lock().conclude_step(running, framing, outcome)
+        }))
+    }
+}
+
+impl Authentication {
     fn handshake(&mut self, frame: Bytes, prefix: RequestPrefix) -> Reply {
         let version = prefix.api_version;
         if !HANDSHAKE_VERSIONS.contains(&version) {
@@ -136,34 +166,30 @@ impl<S: Identified> SaslService<S> {
         };
         let response =
             encode_response_of::<SaslHandshakeRequest>(&response, version, prefix.correlation_id).ok();
-        let Some(mechanism) = chosen else {
+        let Some(&mechanism) = chosen else {
             self.sasl_state.auth_log.mechanism(&self.client, &request.mechanism, &possible);
             return self.refuse(response);
         };
-        self.running = Some(SaslExchange { exchange: Exchange::new(*mechanism), is_wrapped: version > 0 });
+        let exchange = ServerExchange::new(mechanism);
+        self.running = Some(SaslExchange { mechanism, exchange, is_wrapped: version > 0 });
         answer(response)
     }
 
-    fn token(&mut self, mut running: SaslExchange, frame: Bytes) -> Reply {
-        let (token, framing) = match token_in(&running, frame) {
-            Ok(found) => found,
-            Err(reason) => {
-                tracing::debug!(peer = %self.client.peer, reason, "authentication abandoned");
-                return self.refuse(None);
-            }
-        };
-        let mechanism = running.exchange.mechanism();
-        let nonce = format!("{:032x}", rand::random::<u128>());
-        match running.exchange.step(&token, &nonce, &*self.sasl_state) {
-            Ok(Step::Challenge(text)) => {
+    fn conclude_step(
+        &mut self,
+        running: SaslExchange,
+        framing: TokenFraming,
+        outcome: Result<Progress, Refused>,
+    ) -> Reply {
+        let mechanism = running.mechanism;
+        match outcome {
+            Ok(Progress::Challenge(token)) => {
                 self.running = Some(running);
-                answer(framing.success(text, Duration::ZERO))
+                answer(framing.success(token, Duration::ZERO))
             }
-            Ok(Step::Done { user, answer: text, ends_s, by_delegation_token }) => {
-                let principal =
-                    Principal { token_authenticated: by_delegation_token, ..Principal::user(&user) };
+            Ok(Progress::Done { principal, answer: token, ends_s }) => {
                 match self.begin_session(principal, mechanism, ends_s) {
-                    Ok(lasts) => answer(framing.success(text, lasts)),
+                    Ok(lasts) => answer(framing.success(token, lasts)),
                     Err(told) => self.refuse(framing.failure(&told)),
                 }
             }
@@ -198,7 +224,6 @@ impl<S: Identified> SaslService<S> {
         let rest_s = ends_s.map(|ends_s| ends_s.saturating_sub(clock::now().0 / 1000));
         let rest = rest_s.map(|rest_s| Duration::from_secs(u64::try_from(rest_s).unwrap_or(0).max(1)));
         let lasts = [lasts, rest].into_iter().flatten().min();
-        self.inner.identify(&principal);
         if self.newcomer.take().is_some() {
             let how = if principal.token_authenticated { "delegation token" } else { mechanism.name() };
             self.sasl_state.auth_log.record_success(self.client.peer, &principal, how);
@@ -235,34 +260,46 @@ impl<S: Identified> SaslService<S> {
 
 impl<S: Identified> Service for SaslService<S> {
     fn frame_lens(&self) -> FrameLens {
-        let max = self.sasl_state.sasl.message_bytes_max;
-        match (&self.running, &self.session) {
-            (Some(SaslExchange { is_wrapped: false, .. }), _) => FrameLens { min: 1, max },
+        let authentication = self.authentication.lock();
+        let sasl = &authentication.sasl_state.sasl;
+        match (&authentication.running, &authentication.session) {
+            (Some(SaslExchange { mechanism, is_wrapped, .. }), _) => {
+                let max = sasl.token_bytes_max(*mechanism);
+                if *is_wrapped { FrameLens::up_to(max) } else { FrameLens { min: 1, max } }
+            }
             (None, Some(_)) => self.inner.frame_lens(),
-            _ => FrameLens::up_to(max),
+            (None, None) => FrameLens::up_to(sasl.message_bytes_max),
         }
     }
 
     fn call(&mut self, frame: Bytes) -> Reply {
-        if let Some(running) = self.running.take() {
+        let mut authentication = self.authentication.lock();
+        if let Some(running) = authentication.running.take() {
+            drop(authentication);
             return self.token(running, frame);
         }
         let Some(prefix) = RequestPrefix::peek(&frame) else {
             return Reply::Close("frame too short for a request header".to_owned());
         };
         let api = ApiKey::from_code(prefix.api_key);
-        if api == Some(ApiKey::SaslHandshake) && self.may_authenticate() {
-            return self.handshake(frame, prefix);
+        if api == Some(ApiKey::SaslHandshake) && authentication.may_authenticate() {
+            return authentication.handshake(frame, prefix);
         }
-        match &self.session {
+        let Authentication { sasl_state, client, session, .. } = &mut *authentication;
+        match session {
             Some(session) if session.ends.is_some_and(|ends| ends < Instant::now()) => {
-                self.sasl_state.auth_log.session_expired(&self.client, &session.principal);
+                sasl_state.auth_log.session_expired(client, &session.principal);
                 Reply::CloseQuietly("the SASL session expired without re-authentication".to_owned())
             }
-            Some(_) => self.inner.call(frame),
+            Some(session) => {
+                if !std::mem::replace(&mut self.is_identified, true) {
+                    self.inner.identify(&session.principal);
+                }
+                self.inner.call(frame)
+            }
             None if api == Some(ApiKey::ApiVersions) => {
                 if let Ok(request) = read_request_of::<ApiVersionsRequest>(frame.clone()) {
-                    self.client.set_software(&request);
+                    client.set_software(&request);
                 }
                 // Do not throttle: all unauthenticated clients share one quota.
                 match self.inner.call(frame) {
@@ -271,7 +308,7 @@ impl<S: Identified> Service for SaslService<S> {
                 }
             }
             None => {
-                self.sasl_state.auth_log.unauthenticated_request(&self.client, api, &self.sasl_state.sasl);
+                sasl_state.auth_log.unauthenticated_request(client, api, &sasl_state.sasl);
                 Reply::CloseQuietly("the client did not authenticate".to_owned())
             }
         }
@@ -308,9 +345,9 @@ fn token_in(running: &SaslExchange, frame: Bytes) -> Result<(Bytes, TokenFraming
 }
 
 impl TokenFraming {
-    fn success(self, token: String, session_lasts: Duration) -> Option<Bytes> {
+    fn success(self, token: Bytes, session_lasts: Duration) -> Option<Bytes> {
         self.wrap(SaslAuthenticateResponse {
-            auth_bytes: token.into(),
+            auth_bytes: token,
             session_lifetime_ms: i64::try_from(session_lasts.as_millis()).unwrap_or(i64::MAX),
             ..SaslAuthenticateResponse::default()
         })

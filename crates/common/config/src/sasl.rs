@@ -14,6 +14,9 @@ use super::{Config, Secret, keys};
 /// Size limit of SASL frames unless `sasl.server.max.receive.size` is set. Kafka's default lets any
 /// unauthenticated client use half a megabyte.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;
+/// The same limit for tokens that list the user's groups. Active Directory allows 64 KiB, and base64 adds a
+/// third.
+const GROUPS_TOKEN_BYTES_MAX: usize = 96 << 10;
 
 const TOKEN_HANDLER: &str =
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
@@ -30,6 +33,8 @@ pub struct SaslConfig {
     pub failure_delay: Duration,
     /// Maximum frame size before authentication, in bytes.
     pub message_bytes_max: usize,
+    /// Like `message_bytes_max`, during an exchange whose tokens list the user's groups.
+    groups_token_bytes_max: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,7 +106,17 @@ impl SaslConfig {
             tokens,
             failure_delay: Duration::from_millis(delay_ms.unsigned_abs().into()),
             message_bytes_max: if is_set { bytes_max } else { MESSAGE_BYTES_MAX },
+            groups_token_bytes_max: if is_set { bytes_max } else { GROUPS_TOKEN_BYTES_MAX },
         })
+    }
+
+    /// Returns the maximum frame size during an exchange with this mechanism, in bytes.
+    #[must_use]
+    pub fn token_bytes_max(&self, mechanism: Mechanism) -> usize {
+        match mechanism {
+            Mechanism::Plain | Mechanism::Scram(_) => self.message_bytes_max,
+            Mechanism::OAuthBearer => self.groups_token_bytes_max,
+        }
     }
 }
 
@@ -270,6 +285,16 @@ mod tests {
         assert_eq!(ms, [Some(5), Some(7)]);
         assert_eq!((sasl.users.password("a"), sasl.users.password("b")), (Some("b"), None));
         assert_eq!(sasl.message_bytes_max, 16 << 10);
+    }
+
+    #[test]
+    fn tokens_with_groups_may_be_larger_unless_a_limit_is_set() {
+        let limits = |pairs: &[&str]| {
+            let sasl = sasl(&[&["sasl.enabled.mechanisms=SCRAM-SHA-512"], pairs].concat()).unwrap();
+            [Mechanism::Plain, Mechanism::OAuthBearer].map(|mechanism| sasl.token_bytes_max(mechanism))
+        };
+        assert_eq!(limits(&[]), [16 << 10, 96 << 10]);
+        assert_eq!(limits(&["sasl.server.max.receive.size=2000"]), [2000, 2000]);
     }
 
     #[test]
