@@ -50,7 +50,7 @@ pub(super) fn read(variables: &[(String, String)]) -> Read {
             continue;
         };
         if NOT_SETTINGS.contains(&variable.as_str()) {
-            if is_jvm_variable(variable) {
+            if is_jvm_variable(variable) && !value.contains("-Djava.security.") {
                 advice.push(format!("{variable} is ignored: Ottla does not use a JVM"));
             }
             continue;

@@ -11,6 +11,8 @@ mod dynamic;
 mod environment;
 mod error;
 mod file;
+mod jaas_file;
+mod java_properties;
 pub mod key;
 pub mod keys;
 mod listener_config;
@@ -47,6 +49,8 @@ pub use describe::{
 pub use duration::parse_duration_ms;
 pub use dynamic::{DynamicBrokerConfigs, broker_synonyms, broker_value};
 pub use error::{ConfigErrors, Problem, expected_value};
+pub use jaas_file::{JAAS_FILE_PROPERTY, client_login_module};
+pub use java_properties::JavaProperties;
 pub use key::ConfigKey;
 pub use listener_config::ListenerConfig;
 pub use listeners::{Listener, SecurityProtocol};
@@ -94,6 +98,9 @@ pub struct Config {
     values: BTreeMap<&'static str, SetValue>,
     /// Values set for undeclared keys: per-listener and plugin settings.
     extra: BTreeMap<String, (String, Origin)>,
+    java_properties: JavaProperties,
+    /// The JAAS file, if one is named. An error matters only to a listener that needs the file.
+    jaas_file: Option<Result<jaas_file::LoadedFile, Problem>>,
     warnings: Vec<String>,
     advice: Vec<String>,
 }
@@ -154,6 +161,8 @@ impl Config {
         }
         providers::resolve(&mut settings, &sources.environment, &mut problems);
         let mut config = Self::from_settings(settings, &mut problems);
+        config.java_properties = JavaProperties::of_server(&sources.environment);
+        config.jaas_file = jaas_file::load(&config.java_properties);
         config.warnings.append(&mut from_environment.warnings);
         config.advice.append(&mut from_environment.advice);
         config.advice.extend(empty_file);
@@ -178,6 +187,8 @@ impl Config {
         let mut config = Self {
             values: BTreeMap::new(),
             extra: BTreeMap::new(),
+            java_properties: JavaProperties::default(),
+            jaas_file: None,
             warnings: Vec::new(),
             advice: Vec::new(),
         };
@@ -246,6 +257,13 @@ impl Config {
     #[must_use]
     pub fn extra(&self, name: &str) -> Option<&str> {
         self.extra.get(name).map(|(value, _)| value.as_str())
+    }
+
+    /// Returns a Java system property, such as `java.security.krb5.conf`, that a `-D` option in `KAFKA_OPTS`
+    /// or a similar variable sets.
+    #[must_use]
+    pub fn java_property(&self, name: &str) -> Option<&str> {
+        self.java_properties.get(name)
     }
 
     /// Returns the names of all undeclared settings.

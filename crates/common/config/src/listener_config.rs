@@ -32,6 +32,10 @@ impl<'a> ListenerConfig<'a> {
         self.config
     }
 
+    pub(super) fn listener(&self) -> &'a str {
+        self.listener
+    }
+
     /// Returns `listener.name.<listener>.<key>`.
     #[must_use]
     pub fn name_of(&self, key: &str) -> String {

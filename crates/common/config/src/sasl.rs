@@ -9,7 +9,7 @@ use security::{LoginModule, Mechanism};
 use super::error::Problem;
 use super::listener_config::{ListenerConfig, ResolvedValue};
 use super::oauth::TokenConfig;
-use super::{Config, Secret, keys};
+use super::{Config, Secret, jaas_file, keys};
 
 /// Size limit of SASL frames unless `sasl.server.max.receive.size` is set. Kafka's default lets any
 /// unauthenticated client use half a megabyte.
@@ -155,6 +155,9 @@ pub(super) fn login_module(
 ) -> Result<Option<LoginModule>, Problem> {
     let key = format!("{}.{}", mechanism.name().to_lowercase(), keys::SASL_JAAS_CONFIG);
     let Some(found) = own.find_only_for_mechanism(mechanism.name(), keys::SASL_JAAS_CONFIG)? else {
+        if let Some(module) = jaas_file::server_login_module(own, mechanism.name())? {
+            return Ok(Some(module));
+        }
         // SCRAM credentials are stored in the cluster metadata.
         return if mechanism == Mechanism::Plain { Err(no_users(own, &key)) } else { Ok(None) };
     };

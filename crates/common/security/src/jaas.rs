@@ -1,9 +1,13 @@
 //! Parses JAAS configuration as used by Kafka: `module required key="value" …;`.
 
+mod file;
+mod tokens;
+
 use std::collections::BTreeMap;
 use std::fmt;
-use std::iter::Peekable;
-use std::str::Chars;
+
+pub use file::{JaasFile, JaasFileError, JaasSection, expand};
+use tokens::{Token, Tokens, quote};
 
 const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
@@ -20,27 +24,30 @@ pub struct LoginModule {
     options: BTreeMap<String, String>,
 }
 
-/// A JAAS syntax error. It never includes an option's value.
+/// A JAAS syntax error. It never includes text from the input: with a misplaced quote or space, part of a
+/// password is read as an option's name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JaasError {
     #[error("the login module is missing")]
     Empty,
     #[error("expected `required` after the login module")]
     Flag,
-    #[error("option {0} has no value: write {0}=\"…\"")]
-    Value(String),
+    #[error("an option has no value: write name=\"value\", with quotes")]
+    Value,
     #[error("a quote is not closed")]
     Quote,
-    #[error("it does not end with a semicolon")]
+    #[error("the login module does not end with a semicolon")]
     End,
     #[error("it names more than one login module")]
     Several,
-}
-
-#[derive(Debug, PartialEq, Eq)]
-enum Token {
-    Word(String),
-    Punctuation(char),
+    #[error("expected a section, such as `KafkaServer {{`; comments start with //")]
+    SectionStart,
+    #[error("expected a login module, or `}};` to end the section")]
+    SectionEnd,
+    #[error("an earlier section has the same name")]
+    DuplicateSection,
+    #[error("${{…}} names a Java system property that is not set: add -Dname=value to KAFKA_OPTS")]
+    Property,
 }
 
 impl LoginModule {
@@ -49,30 +56,53 @@ impl LoginModule {
     /// # Errors
     /// The text is not exactly one module with its options.
     pub fn parse(text: &str) -> Result<Self, JaasError> {
-        let mut tokens = tokens(text)?.into_iter();
-        let Some(Token::Word(class)) = tokens.next() else { return Err(JaasError::Empty) };
+        let mut tokens = Tokens::new(text);
+        let Some(Token::Word(class)) = tokens.read()? else { return Err(JaasError::Empty) };
+        let module = Self::read(class, &mut tokens, &Ok)?;
+        if tokens.read()?.is_some() { Err(JaasError::Several) } else { Ok(module) }
+    }
+
+    /// Reads the flag, the options and the semicolon that follow `class`. Values pass through `expand`.
+    fn read(
+        class: String,
+        tokens: &mut Tokens<'_>,
+        expand: &dyn Fn(String) -> Result<String, JaasError>,
+    ) -> Result<Self, JaasError> {
         let is_flag = |word: &str| {
             ["required", "requisite", "sufficient", "optional"]
                 .iter()
                 .any(|flag| flag.eq_ignore_ascii_case(word))
         };
-        if !matches!(tokens.next(), Some(Token::Word(word)) if is_flag(&word)) {
+        if !matches!(tokens.read()?, Some(Token::Word(word)) if is_flag(&word)) {
             return Err(JaasError::Flag);
         }
         let mut options = BTreeMap::new();
         loop {
-            match tokens.next() {
-                Some(Token::Punctuation(';')) => break,
-                Some(Token::Word(key)) => match (tokens.next(), tokens.next()) {
-                    (Some(Token::Punctuation('=')), Some(Token::Word(value))) => {
-                        drop(options.insert(key, value));
-                    }
-                    _ => return Err(JaasError::Value(key)),
-                },
+            let name = match tokens.read()? {
+                Some(Token::Punctuation(';')) => return Ok(Self { class, options }),
+                Some(Token::Word(name)) => name,
                 _ => return Err(JaasError::End),
+            };
+            if tokens.read()? != Some(Token::Punctuation('=')) {
+                return Err(JaasError::Value);
             }
+            let Some(Token::Word(value)) = tokens.read()? else { return Err(JaasError::Value) };
+            options.insert(name, expand(value)?);
         }
-        if tokens.next().is_some() { Err(JaasError::Several) } else { Ok(Self { class, options }) }
+    }
+
+    /// Creates the module of PLAIN or of SCRAM, with these options.
+    #[must_use]
+    pub fn for_passwords(is_scram: bool, options: impl IntoIterator<Item = (String, String)>) -> Self {
+        let class = if is_scram { SCRAM_MODULE } else { PLAIN_MODULE };
+        Self { class: class.to_owned(), options: options.into_iter().collect() }
+    }
+
+    /// Formats the module as a value of `sasl.jaas.config`. The result includes the passwords.
+    #[must_use]
+    pub fn to_config_value(&self) -> String {
+        let options = self.options.iter().map(|(name, value)| format!("{}={}", quote(name), quote(value)));
+        format!("{} required {};", quote(&self.class), options.collect::<Vec<_>>().join(" "))
     }
 
     #[must_use]
@@ -131,67 +161,6 @@ impl fmt::Debug for LoginModule {
     }
 }
 
-fn tokens(text: &str) -> Result<Vec<Token>, JaasError> {
-    let mut tokens = Vec::new();
-    let mut rest = text.chars().peekable();
-    while let Some(&next) = rest.peek() {
-        match next {
-            '"' | '\'' => tokens.push(Token::Word(quoted(&mut rest)?)),
-            '/' => skip_comment(&mut rest),
-            _ if next.is_whitespace() => drop(rest.next()),
-            _ if is_of_word(next) => {
-                let mut word = String::new();
-                while let Some(next) = rest.next_if(|next| is_of_word(*next)) {
-                    word.push(next);
-                }
-                tokens.push(Token::Word(word));
-            }
-            _ => {
-                rest.next();
-                tokens.push(Token::Punctuation(next));
-            }
-        }
-    }
-    Ok(tokens)
-}
-
-fn is_of_word(sign: char) -> bool {
-    sign.is_alphanumeric() || "._-$".contains(sign)
-}
-
-fn quoted(rest: &mut Peekable<Chars<'_>>) -> Result<String, JaasError> {
-    let quote = rest.next();
-    let mut text = String::new();
-    loop {
-        match rest.next() {
-            None | Some('\n') => return Err(JaasError::Quote),
-            end if end == quote => return Ok(text),
-            Some('\\') => match rest.next() {
-                None => return Err(JaasError::Quote),
-                Some('n') => text.push('\n'),
-                Some('t') => text.push('\t'),
-                Some('r') => text.push('\r'),
-                Some(other) => text.push(other),
-            },
-            Some(other) => text.push(other),
-        }
-    }
-}
-
-/// Skips a `//` comment, a `/* … */` comment or a lone slash.
-fn skip_comment(rest: &mut Peekable<Chars<'_>>) {
-    rest.next();
-    if rest.next_if_eq(&'/').is_some() {
-        rest.by_ref().take_while(|sign| *sign != '\n').for_each(drop);
-    } else if rest.next_if_eq(&'*').is_some() {
-        while let Some(sign) = rest.next() {
-            if sign == '*' && rest.next_if_eq(&'/').is_some() {
-                return;
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -212,11 +181,18 @@ mod tests {
     }
 
     #[test]
+    fn escapes_are_those_of_java() {
+        let module = LoginModule::parse(r#"a.B required "x y"="\101\477\b\q\\\"\n";"#).unwrap();
+        assert_eq!(module.option("x y"), Some("A'7\x08q\\\"\n"));
+        assert_eq!(LoginModule::parse(&module.to_config_value()), Ok(module));
+    }
+
+    #[test]
     fn errors_do_not_reveal_the_password() {
         for (text, error) in [
             ("", JaasError::Empty),
             ("a.B username=\"x\";", JaasError::Flag),
-            ("a.B required username=;", JaasError::Value("username".to_owned())),
+            ("a.B required username=;", JaasError::Value),
             ("a.B required username=\"x;", JaasError::Quote),
             ("a.B required username=\"x\"", JaasError::End),
             ("a.B required; a.C required;", JaasError::Several),
