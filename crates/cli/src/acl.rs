@@ -137,7 +137,8 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
     }
     if !decision.is_allowed {
         let remedy = question.remedy(&decision.rule);
-        report_text.push_str(&format!("kafka-acls.sh --bootstrap-server {} {remedy}\n", args.bootstrap));
+        let bootstrap = model::shell::option("--bootstrap-server", &args.bootstrap);
+        report_text.push_str(&format!("kafka-acls.sh {bootstrap} {remedy}\n"));
     }
     Ok((decision.is_allowed, report_text))
 }

@@ -1,5 +1,7 @@
 //! Formats numbers, sizes, durations and shell words for messages.
 
+pub use model::shell::quote as shell_quote;
+
 /// Formats a number with thousands separators: `12,345`.
 #[must_use]
 pub fn count(number: u64) -> String {
@@ -51,33 +53,6 @@ pub fn span(seconds: u64) -> String {
     }
 }
 
-/// Quotes `word` as one shell word. Control characters are escaped, because a pasted line feed would run the command.
-#[must_use]
-pub fn shell_quote(word: &str) -> String {
-    let is_plain = |character: char| character.is_ascii_alphanumeric() || "._-:/,=@%+".contains(character);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    if !word.chars().any(char::is_control) {
-        return format!("'{}'", word.replace('\'', r"'\''"));
-    }
-    let mut text = String::from("$'");
-    for character in word.chars() {
-        match character {
-            '\'' | '\\' => text.extend(['\\', character]),
-            character if character.is_control() => {
-                let mut buffer = [0; 4];
-                character
-                    .encode_utf8(&mut buffer)
-                    .bytes()
-                    .for_each(|byte| text.push_str(&format!("\\x{byte:02x}")));
-            }
-            character => text.push(character),
-        }
-    }
-    text + "'"
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -88,19 +63,5 @@ mod tests {
         assert_eq!([size(1_023), size(1_536), size(5 << 30)], ["1023 B", "1.5 KiB", "5.0 GiB"]);
         assert_eq!([plural(1, "topic"), plural(0, "topic")], ["1 topic", "0 topics"]);
         assert_eq!([span(59), span(200), span(7_500), span(273_600)], ["59s", "3m20s", "2h5m", "3d4h"]);
-    }
-
-    #[test]
-    fn shell_quoting_yields_one_word_without_expansion() {
-        for (word, expected) in [
-            ("orders", "orders"),
-            ("", "''"),
-            ("a b;$(id)", "'a b;$(id)'"),
-            ("it's", r"'it'\''s'"),
-            ("x\nrm -rf ~\n'", r"$'x\x0arm -rf ~\x0a\''"),
-            ("\u{9b}1m", r"$'\xc2\x9b1m'"),
-        ] {
-            assert_eq!(shell_quote(word), expected);
-        }
     }
 }

@@ -13,6 +13,7 @@ mod hash;
 pub mod ids;
 pub mod record;
 mod seeded_random;
+pub mod shell;
 pub mod uuid;
 mod varint;
 

@@ -103,6 +103,7 @@ fn banner(info: &ReadyInfo) -> String {
         info.started_in_ms
     ));
     let bootstrap = info.advertised.first().or(info.addresses.first()).map_or("", String::as_str);
+    let bootstrap = model::shell::quote(bootstrap);
     let brokers =
         if bootstrap == DEFAULT_ADDRESS { String::new() } else { format!(" --brokers {bootstrap}") };
     text.push_str(&format!(

@@ -216,8 +216,8 @@ async fn copy(
         for ((topic, index), offset) in copier.open_transactions().await {
             let line = format!(
                 "{topic}-{index}: a transaction has been open since offset {offset}. The next run copies its commit \
-                 or abort marker; if it never ends, run ottla txn abort {topic}{} after the last run",
-                import.args.common.same_cluster()
+                 or abort marker; if it never ends, run {} after the last run",
+                model::shell::with_operand("ottla txn abort", &topic, &import.args.common.same_cluster())
             );
             let item =
                 json!({ "kind": "open_transaction", "name": &**topic, "partition": index, "offset": offset });

@@ -1,6 +1,6 @@
 //! Builds the shell command that is equivalent to a page.
 
-use client::text::shell_quote;
+use model::shell;
 
 /// A command line that is safe to paste into a shell, whatever names users have chosen.
 #[derive(Debug)]
@@ -11,13 +11,13 @@ impl Command {
     /// file.
     pub(crate) fn new(tool: &str, bootstrap: &str, needs_login: bool) -> Self {
         let login = if needs_login { " --command-config client.properties" } else { "" };
-        Self(format!("{tool} --bootstrap-server {}{login}", shell_quote(bootstrap)))
+        Self(format!("{tool} --bootstrap-server {}{login}", shell::quote(bootstrap)))
     }
 
     /// Starts an `ottla` command, for tasks that Kafka's tools handle less well.
     pub(crate) fn ottla(verb: &str, bootstrap: &str, needs_login: bool) -> Self {
         let login = if needs_login { " --config client.properties" } else { "" };
-        Self(format!("ottla {verb} --brokers {}{login}", shell_quote(bootstrap)))
+        Self(format!("ottla {verb} --brokers {}{login}", shell::quote(bootstrap)))
     }
 
     /// Appends trusted text without quoting.
@@ -30,14 +30,12 @@ impl Command {
     /// Appends an untrusted positional argument, which is never parsed as an option even if it starts with a
     /// dash.
     pub(crate) fn argument(self, value: &str) -> Self {
-        let separator = if value.starts_with('-') { "-- " } else { "" };
-        self.with(&format!("{separator}{}", shell_quote(value)))
+        Self(shell::with_operand(&self.0, value, ""))
     }
 
     /// Appends an option with an untrusted value.
-    pub(crate) fn option(mut self, name: &str, value: &str) -> Self {
-        self.0.push_str(&format!(" {name} {}", shell_quote(value)));
-        self
+    pub(crate) fn option(self, name: &str, value: &str) -> Self {
+        self.with(&shell::option(name, value))
     }
 }
 
@@ -58,5 +56,7 @@ mod tests {
             .option("--topic", "a b");
         let expected = "kafka-topics.sh --bootstrap-server localhost:9092 --command-config client.properties --describe --topic 'a b'";
         assert_eq!(String::from(command), expected);
+        let command = Command::ottla("x", "[::1]:9092", false).option("--group", "--all").argument("-a;b");
+        assert_eq!(String::from(command), "ottla x --brokers '[::1]:9092' --group=--all -- '-a;b'");
     }
 }

@@ -1,5 +1,6 @@
 //! A check, and a finding that it produces.
 
+use model::shell;
 use serde::{Deserialize, Serialize};
 
 /// How urgent a finding is. Sorts the most urgent first.
@@ -81,9 +82,18 @@ impl Finding {
     }
 
     /// Fills a placeholder of the remedy's command, such as `TOPIC`. The value is quoted for a shell.
+    /// Fill a name that a client chose last, because it may contain another placeholder.
     #[must_use]
     pub fn with(mut self, placeholder: &str, value: impl std::fmt::Display) -> Self {
-        self.remedy = self.remedy.replace(placeholder, &client::text::shell_quote(&value.to_string()));
+        let value = value.to_string();
+        let fill = |part: &str| match part.split_once(&format!(" {placeholder}")) {
+            Some((command, options)) if part.starts_with("ottla ") => {
+                shell::with_operand(command, &value, options)
+            }
+            _ => part.replace(placeholder, &shell::quote(&value)),
+        };
+        // Commands are enclosed in backticks.
+        self.remedy = self.remedy.split('`').map(fill).collect::<Vec<_>>().join("`");
         self
     }
 }

@@ -120,7 +120,7 @@ impl AuthenticationLog {
 
     pub(super) fn refused(&self, client: &Client, mechanism: Mechanism, refused: &Refused) {
         let user = sanitize(refused.user.as_deref().unwrap_or_default());
-        let remedy = self.remedy(mechanism, refused.why, &user);
+        let remedy = self.remedy(mechanism, refused.why, refused.user.as_deref().unwrap_or_default());
         let description = format!("authentication failed: {}{remedy}", refused.why);
         self.log_limited(
             Cause::Refused(refused.why),
@@ -133,8 +133,9 @@ impl AuthenticationLog {
     fn remedy(&self, mechanism: Mechanism, why: Refusal, user: &str) -> String {
         match (mechanism, why) {
             (Mechanism::Scram(_), Refusal::UnknownUser | Refusal::OtherMechanism) => format!(
-                "; to set a password, run kafka-configs.sh --alter --entity-type users --entity-name {user} \
-                 --add-config '{mechanism}=[password=…]'"
+                "; to set a password, run kafka-configs.sh --alter --entity-type users {} \
+                 --add-config '{mechanism}=[password=…]'",
+                model::shell::logged_option("--entity-name", user)
             ),
             (Mechanism::Plain, Refusal::UnknownUser) => format!(
                 "; users are defined in listener.name.{}.plain.sasl.jaas.config",

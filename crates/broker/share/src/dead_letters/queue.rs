@@ -42,11 +42,13 @@ pub enum Misconfiguration {
     )]
     WrongPrefix { topic: String, prefix: String },
     #[error(
-        "topic {0} does not exist; run `ottla topic create {0} --set errors.deadletterqueue.group.enable=true`"
+        "topic {0} does not exist; run `{command}`",
+        command = model::shell::with_operand("ottla topic create", .0, " --set errors.deadletterqueue.group.enable=true")
     )]
     TopicMissing(String),
     #[error(
-        "topic {0} does not accept dead letters; run `ottla config set topic:{0} errors.deadletterqueue.group.enable=true`"
+        "topic {0} does not accept dead letters; run `ottla config set topic:{word} errors.deadletterqueue.group.enable=true`",
+        word = model::shell::quote(.0)
     )]
     TopicNotEnabled(String),
 }

@@ -1,11 +1,8 @@
 //! Suggests the command that would allow a denied operation.
 
-use std::fmt::Write as _;
+use model::shell::logged_option;
 
 use super::{AccessRequest, Acl, PatternType, ResourceType, Rule};
-
-/// Names come from clients, so they are truncated to this many characters.
-const NAME_MAX: usize = 256;
 
 impl AccessRequest<'_> {
     /// Returns the `kafka-acls.sh` arguments, without connection options, that remove the denying ACL or add
@@ -16,17 +13,17 @@ impl AccessRequest<'_> {
             return removal(denying);
         }
         let operation = self.operation.title();
-        let principal = word(&self.principal.to_string());
+        let principal = logged_option("--allow-principal", &self.principal.to_string());
         let resource = resource(self.resource_type, self.resource_name);
-        format!("--add --allow-principal {principal} --operation {operation} {resource}")
+        format!("--add {principal} --operation {operation} {resource}")
     }
 }
 
 fn removal(acl: &Acl) -> String {
     let mut line = format!(
-        "--remove --deny-principal {} --deny-host {} --operation {} {}",
-        word(&acl.principal.to_string()),
-        word(acl.host.as_str()),
+        "--remove {} {} --operation {} {}",
+        logged_option("--deny-principal", &acl.principal.to_string()),
+        logged_option("--deny-host", acl.host.as_str()),
         acl.operation.title(),
         resource(acl.resource_type, &acl.resource_name)
     );
@@ -45,28 +42,7 @@ fn resource(kind: ResourceType, name: &str) -> String {
         ResourceType::DelegationToken => "--delegation-token",
         ResourceType::User => "--user-principal",
     };
-    format!("{option} {}", word(name))
-}
-
-/// Quotes `text` as one shell word. Control characters are escaped, so that it cannot forge log lines.
-fn word(text: &str) -> String {
-    let is_plain = |char: char| char.is_ascii_alphanumeric() || "._:=,@%+/-".contains(char);
-    if !text.is_empty() && text.len() <= NAME_MAX && text.chars().all(is_plain) {
-        return text.to_owned();
-    }
-    let mut quoted = String::from("'");
-    for char in text.chars().take(NAME_MAX) {
-        match char {
-            '\'' => quoted.push_str(r"'\''"),
-            char if char.is_control() => {
-                // Writing to a `String` cannot fail.
-                let _ = write!(quoted, "{}", char.escape_debug());
-            }
-            char => quoted.push(char),
-        }
-    }
-    quoted.push('\'');
-    quoted
+    logged_option(option, name)
 }
 
 #[cfg(test)]
@@ -87,7 +63,7 @@ mod tests {
         };
         assert_eq!(
             question.remedy(&Rule::NoneMatches),
-            r"--add --allow-principal 'User:it'\''s\nme' --operation DescribeConfigs --topic orders"
+            r#"--add --allow-principal "$(printf 'User:it\047s\012me')" --operation DescribeConfigs --topic orders"#
         );
         let denying = Acl {
             resource_type: ResourceType::Group,

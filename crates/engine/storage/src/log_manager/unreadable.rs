@@ -157,7 +157,7 @@ impl LogManager {
             let user = platform::process::user_id();
             return format!(
                 "make the broker's user the owner of its files: `chown -R {user} {}`",
-                dir.display()
+                model::shell::quote(&dir.to_string_lossy())
             );
         }
         format!(

@@ -130,12 +130,11 @@ pub(super) async fn report_missing_users(import: &Import<'_>, outcome: &mut Outc
             }
             let mechanism =
                 ScramMechanism::from_id(credential.mechanism).map_or("SCRAM", ScramMechanism::name);
+            let options = format!(" --mechanism {mechanism}{}", import.args.common.same_cluster());
+            let command = model::shell::with_operand("ottla user create", &there.user, &options);
             let line = format!(
-                "user {} has no password for {mechanism} in the target cluster: ottla user create {} --mechanism \
-                 {mechanism}{}",
-                there.user,
-                there.user,
-                import.args.common.same_cluster()
+                "user {} has no password for {mechanism} in the target cluster: {command}",
+                there.user
             );
             let item =
                 json!({ "kind": "user", "name": &*there.user, "mechanism": mechanism, "copied": false });

@@ -267,9 +267,10 @@ fn compare_settings(
             "could reject, change or lose new records under this cluster's defaults; to match the old cluster",
         )
     };
-    let (name, settings) = (&source.name, assignments(&needed).join(" "));
+    let settings: Vec<String> = assignments(&needed).iter().map(|it| model::shell::quote(it)).collect();
+    let (name, word, settings) = (&source.name, model::shell::quote(&source.name), settings.join(" "));
     let cluster = import.args.common.same_cluster();
-    Err(Failure::new(code, format!("topic {name} {risk}: ottla config set topic:{name} {settings}{cluster}")))
+    Err(Failure::new(code, format!("topic {name} {risk}: ottla config set topic:{word} {settings}{cluster}")))
 }
 
 /// Returns whether the target rejects one of the topic's settings as unknown or invalid.

@@ -172,4 +172,10 @@ fn node_reports_reveal_local_findings_wrong_addresses_and_clock_skew() {
 fn a_name_in_a_remedy_is_one_shell_word() {
     let finding = checks::GROUP_ABANDONED.finding("group", "").with("GROUP", "a; rm b");
     assert!(finding.remedy.contains("ottla group delete 'a; rm b'"), "{}", finding.remedy);
+    let finding = checks::GROUP_BEHIND.finding("group", "").with("GROUP", "--all");
+    assert!(
+        finding.remedy.contains("`ottla group lag --partitions --sample 10s -- --all`"),
+        "{}",
+        finding.remedy
+    );
 }
