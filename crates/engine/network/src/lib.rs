@@ -10,6 +10,7 @@ pub mod compute;
 pub mod connection;
 pub mod counters;
 pub mod creation_rates;
+pub mod eviction_queue;
 pub mod file_work;
 pub mod limits;
 pub mod listener;

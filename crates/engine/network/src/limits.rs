@@ -4,6 +4,7 @@
 //! listener always gets a slot: the longest-idle connection of another listener is closed to make room.
 
 mod eviction;
+mod handshakes;
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -18,10 +19,13 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::creation_rates::CreationRates;
+use super::eviction_queue::EvictionQueue;
 use super::memory::{Account, MemoryBudget};
 
 /// Interval between scans for idle and stalled connections.
 const REAP_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval at which a listener that waits for a slot checks for unauthenticated connections to close.
+const ADMISSION_RETRY: Duration = Duration::from_millis(100);
 /// A connection is closed if a partly received frame makes no progress for this long.
 const FRAME_STALL: Duration = Duration::from_secs(30);
 /// A connection is closed if the peer reads nothing of a response for this long.
@@ -62,7 +66,11 @@ pub struct ConnectionRegistry {
     pub creation_rates: CreationRates,
     budget: Arc<MemoryBudget>,
     evictions: AtomicU64,
+    /// The unauthenticated connections of each listener.
+    unauthenticated: Mutex<HashMap<Arc<str>, ListenerQueue>>,
 }
+
+type ListenerQueue = (Share, Arc<EvictionQueue>);
 
 #[derive(Debug, Default)]
 struct Inner {
@@ -128,8 +136,10 @@ pub struct Gate {
 
 enum Admission {
     Open(ConnectionSlot),
-    /// A connection limit is reached.
+    /// A limit that all listeners share is reached.
     Full,
+    /// The limit of the listener is reached.
+    ListenerFull,
     /// The limit for the client's address is reached.
     Refused,
 }
@@ -144,6 +154,7 @@ impl ConnectionRegistry {
             creation_rates: CreationRates::default(),
             budget,
             evictions: AtomicU64::new(0),
+            unauthenticated: Mutex::default(),
         })
     }
 
@@ -196,11 +207,16 @@ impl Gate {
             // From here on, a freed slot wakes every waiting listener, so that a listener without clients
             // cannot consume a wake-up that another one needs.
             freed.as_mut().enable();
-            match self.enter(ip.to_canonical()) {
-                Admission::Open(slot) => return Some(slot),
-                Admission::Refused => return None,
-                Admission::Full => freed.await,
+            // A flooded listener makes room among its own connections.
+            if !(self.would_displace() && self.evict_own_flood()) {
+                match self.enter(ip.to_canonical()) {
+                    Admission::Open(slot) => return Some(slot),
+                    Admission::Refused => return None,
+                    Admission::Full => self.evict_unauthenticated(),
+                    Admission::ListenerFull => _ = self.evict_own_flood(),
+                }
             }
+            _ = tokio::time::timeout(ADMISSION_RETRY, freed).await;
         }
     }
 
@@ -227,7 +243,10 @@ impl Gate {
                 inner.active_count() >= limits.sockets_max && inner.common == 0
             }
         };
-        if is_full || inner.per_listener.get(&self.listener).is_some_and(|used| *used >= listener_max) {
+        if inner.per_listener.get(&self.listener).is_some_and(|used| *used >= listener_max) {
+            return Admission::ListenerFull;
+        }
+        if is_full {
             return Admission::Full;
         }
         if inner.per_ip.get(&ip).copied().unwrap_or(0) >= ip_max {

@@ -1,64 +1,40 @@
 //! Limits the number and the lifetime of unauthenticated connections.
 //!
-//! At the limit, the oldest is closed. A client that authenticates promptly therefore gets in, however many
-//! others connect and stay silent.
+//! Each listener has its own [`EvictionQueue`] of them. A client that authenticates promptly therefore gets
+//! in, however many others connect and stay silent.
 
-use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use tokio_util::sync::CancellationToken;
+use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// All unauthenticated connections of a node.
-#[derive(Debug)]
-pub struct UnauthenticatedConnections {
-    max: usize,
-    waiting: Mutex<Waiting>,
-}
-
-#[derive(Debug, Default)]
-struct Waiting {
-    /// Keyed by arrival order.
-    leave: BTreeMap<u64, CancellationToken>,
-    next: u64,
-}
+use crate::eviction_queue::{EvictionQueue, QueueEntry};
 
 /// Held until the client authenticates or disconnects.
 #[derive(Debug)]
 pub struct UnauthenticatedGuard {
-    all: Arc<UnauthenticatedConnections>,
-    number: u64,
-    settled: CancellationToken,
+    _settled: DropGuard,
+    _entry: QueueEntry,
 }
 
 /// Bounds the lifetime of an unauthenticated connection.
 #[derive(Debug)]
 pub struct AuthenticationDeadline {
-    leave: CancellationToken,
+    evicted: CancellationToken,
     settled: CancellationToken,
 }
 
-impl UnauthenticatedConnections {
-    #[must_use]
-    pub fn new(max: usize) -> Arc<Self> {
-        Arc::new(Self { max, waiting: Mutex::default() })
-    }
-
-    pub fn admit(self: &Arc<Self>) -> (UnauthenticatedGuard, AuthenticationDeadline) {
-        let (leave, settled) = (CancellationToken::new(), CancellationToken::new());
-        let mut waiting = self.waiting.lock();
-        if waiting.leave.len() >= self.max
-            && let Some((_, oldest)) = waiting.leave.pop_first()
-        {
-            oldest.cancel();
-        }
-        let number = waiting.next;
-        waiting.next += 1;
-        waiting.leave.insert(number, leave.clone());
-        let newcomer = UnauthenticatedGuard { all: Arc::clone(self), number, settled: settled.clone() };
-        (newcomer, AuthenticationDeadline { leave, settled })
-    }
+pub(crate) fn admit(
+    queue: &Arc<EvictionQueue>,
+    peer: IpAddr,
+) -> (UnauthenticatedGuard, AuthenticationDeadline) {
+    let (evicted, settled) = (CancellationToken::new(), CancellationToken::new());
+    let guard = UnauthenticatedGuard {
+        _settled: settled.clone().drop_guard(),
+        _entry: queue.admit(peer, evicted.clone()),
+    };
+    (guard, AuthenticationDeadline { evicted, settled })
 }
 
 impl AuthenticationDeadline {
@@ -66,33 +42,30 @@ impl AuthenticationDeadline {
     /// room.
     pub async fn expired(self, max: Duration) {
         tokio::select! {
+            biased;
             () = self.settled.cancelled() => std::future::pending().await,
-            () = self.leave.cancelled() => {}
+            () = self.evicted.cancelled() => {}
             () = tokio::time::sleep(max) => {}
         }
     }
 }
 
-impl Drop for UnauthenticatedGuard {
-    fn drop(&mut self) {
-        self.settled.cancel();
-        self.all.waiting.lock().leave.remove(&self.number);
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::net::Ipv4Addr;
+
     use futures_util::FutureExt as _;
 
     use super::*;
 
     const MAX: Duration = Duration::from_secs(30);
+    const PEER: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
     #[tokio::test(start_paused = true)]
     async fn oldest_connection_is_closed_at_the_limit() {
-        let unauthenticated = UnauthenticatedConnections::new(2);
+        let queue = EvictionQueue::new(2);
         let [(first, of_first), (_second, of_second), (_third, of_third)] =
-            [(); 3].map(|()| unauthenticated.admit());
+            [(); 3].map(|()| admit(&queue, PEER));
         assert!(of_first.expired(MAX).now_or_never().is_some());
         let mut of_second = Box::pin(of_second.expired(MAX));
         assert!(of_second.as_mut().now_or_never().is_none());
@@ -103,10 +76,10 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn authenticated_connection_does_not_expire() {
-        let unauthenticated = UnauthenticatedConnections::new(1);
-        let (newcomer, welcome) = unauthenticated.admit();
-        drop(newcomer);
-        let (_other, _) = unauthenticated.admit();
-        assert!(tokio::time::timeout(2 * MAX, welcome.expired(MAX)).await.is_err());
+        let queue = EvictionQueue::new(1);
+        let (guard, deadline) = admit(&queue, PEER);
+        drop(guard);
+        let (_other, _) = admit(&queue, PEER);
+        assert!(tokio::time::timeout(2 * MAX, deadline.expired(MAX)).await.is_err());
     }
 }

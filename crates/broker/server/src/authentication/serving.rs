@@ -10,7 +10,7 @@ use network::connection;
 use network::limits::ConnectionSlot;
 use network::stream::Stream;
 use network::tls::{ClientTls, ServerTls};
-use network::unauthenticated::{UnauthenticatedConnections, UnauthenticatedGuard};
+use network::unauthenticated::UnauthenticatedGuard;
 use node::counters::NodeCounters;
 use node::live_configs::LiveConfigs;
 use parking_lot::Mutex;
@@ -22,8 +22,6 @@ use super::auth_log::AuthenticationLog;
 use super::tokens::Tokens;
 use super::{Identified, SaslService, SaslState, encrypted};
 
-/// Limit on connections that have not authenticated yet.
-const UNAUTHENTICATED_MAX: usize = 1024;
 /// Timeout for the TLS handshake and SASL together, counted from the accept.
 const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -33,7 +31,6 @@ pub(crate) struct Authenticator {
     config: Arc<Config>,
     pub(super) live: Arc<LiveConfigs>,
     metrics: Arc<NodeCounters>,
-    unauthenticated: Arc<UnauthenticatedConnections>,
     pub(super) tokens: Arc<Mutex<Vec<Arc<Tokens>>>>,
 }
 
@@ -43,18 +40,11 @@ pub(crate) struct ListenerSecurity {
     tls: Option<Arc<ServerTls>>,
     sasl_state: Option<Arc<SaslState>>,
     auth_log: Arc<AuthenticationLog>,
-    unauthenticated: Arc<UnauthenticatedConnections>,
 }
 
 impl Authenticator {
     pub(crate) fn new(config: Arc<Config>, live: Arc<LiveConfigs>, metrics: Arc<NodeCounters>) -> Self {
-        Self {
-            config,
-            live,
-            metrics,
-            unauthenticated: UnauthenticatedConnections::new(UNAUTHENTICATED_MAX),
-            tokens: Arc::default(),
-        }
+        Self { config, live, metrics, tokens: Arc::default() }
     }
 
     /// Builds the gate of the listener `name`.
@@ -93,7 +83,7 @@ impl Authenticator {
         } else {
             None
         };
-        Ok(ListenerSecurity { tls, sasl_state, auth_log, unauthenticated: Arc::clone(&self.unauthenticated) })
+        Ok(ListenerSecurity { tls, sasl_state, auth_log })
     }
 
     /// Builds the listener's TLS state, preferring dynamic settings. If those are unusable, the static ones
@@ -163,7 +153,7 @@ pub(crate) async fn serve(
     shutdown: CancellationToken,
     service: impl Identified,
 ) {
-    let (newcomer, welcome) = gate.unauthenticated.admit();
+    let (newcomer, welcome) = slot.begin_authentication();
     let entered = async {
         let stream = match &gate.tls {
             None => Stream::Plain(socket),
