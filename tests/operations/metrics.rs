@@ -9,4 +9,5 @@ pub(crate) mod http;
 mod neighbours;
 mod prometheus;
 pub(crate) mod samples;
+mod secured;
 pub(crate) mod traffic;

@@ -271,7 +271,7 @@ fn ready_addresses(line: &str) -> Option<(SocketAddr, Option<SocketAddr>, Option
     let ready: serde_json::Value = serde_json::from_str(line).ok()?;
     let address = ready.get("kafka")?.as_str()?.parse().ok()?;
     let url = ready.get("metrics").and_then(|url| url.as_str());
-    let metrics = url.and_then(|url| url.strip_prefix("http://")?.strip_suffix("/metrics")?.parse().ok());
+    let metrics = url.and_then(|url| url.split_once("://")?.1.strip_suffix("/metrics")?.parse().ok());
     let url = ready.get("console").and_then(|url| url.as_str());
     let console =
         url.and_then(|url| url.strip_prefix("http://")?.replace("localhost", "127.0.0.1").parse().ok());

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::process::ExitCode;
 
 use super::{ConfigArgs, EXIT_USAGE, report};
-use config::{Config, TlsConfig};
+use config::{Config, MetricsAccess, TlsConfig};
 use logging::output::{answer, complain};
 use node::clock;
 use transport::tls::{Material, ServerTls};
@@ -40,8 +40,10 @@ pub(super) fn run(args: ConfigArgs) -> ExitCode {
 /// A line for each listener that speaks TLS: what its files have in them.
 pub(super) fn certificates(config: &Config) -> Result<String, String> {
     let mut found = String::new();
-    for listener in config.listeners().into_iter().filter(|listener| listener.protocol.has_tls()) {
-        let name = &*listener.name;
+    let listeners = config.listeners().into_iter().filter(|listener| listener.protocol.has_tls());
+    let metrics = MetricsAccess::new(config).ok().filter(|access| !access.shares_tls()).and_then(|it| it.tls);
+    for name in listeners.map(|listener| listener.name).chain(metrics.map(|tls| tls.listener)) {
+        let name = &*name;
         let settings = TlsConfig::of_server(config, name).map_err(|problem| problem.to_string())?;
         let trusted = Material::load(&settings).map_err(|error| error.to_string())?.trusted;
         let tls = ServerTls::new(settings).map_err(|error| error.to_string())?;

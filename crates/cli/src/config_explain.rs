@@ -60,8 +60,11 @@ fn section(scope: &str, key: &ConfigKey, config: Option<&Config>) -> String {
         Effect::NotYet => line("effect", "not yet: accepted and reported"),
     }
     if let Some(config) = config {
-        let value =
-            if key.is_sensitive() { "[hidden]".to_owned() } else { config.value(key.name).to_string() };
+        let value = if key.is_sensitive() {
+            "[hidden]".to_owned()
+        } else {
+            config::redact_urls(&config.value(key.name).to_string())
+        };
         line("value", &format!("{value} ({})", config.origin(key.name)));
     }
     text

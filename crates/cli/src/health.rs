@@ -5,8 +5,8 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use config::Config;
 use config::listeners::host_and_port;
+use config::{Config, redact_urls};
 use logging::output::answer;
 use protocol::header::end_frame;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
@@ -41,11 +41,11 @@ pub(super) fn run(args: HealthArgs) -> ExitCode {
     };
     match checked {
         Ok(message) => {
-            answer(&format!("{message}\n"));
+            answer(&format!("{}\n", redact_urls(&message)));
             ExitCode::SUCCESS
         }
         Err(message) => {
-            answer(&format!("not healthy: {message}\n"));
+            answer(&format!("not healthy: {}\n", redact_urls(&message)));
             ExitCode::from(EXIT_FAILED)
         }
     }
@@ -53,13 +53,13 @@ pub(super) fn run(args: HealthArgs) -> ExitCode {
 
 /// Requests `/readyz`, or the path in `url` if it has one.
 fn is_ready(url: &str, timeout: Duration) -> Result<String, String> {
-    let rest = url.strip_prefix("http://").unwrap_or(url);
-    if rest.contains("://") {
-        return Err(format!("{url}: only http:// is supported"));
+    let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
+    if !["http", "https"].contains(&scheme) {
+        return Err(format!("{url}: expected http:// or https://"));
     }
     let url = match rest.split_once('/') {
-        Some((_, path)) if !path.is_empty() => format!("http://{rest}"),
-        _ => format!("http://{}/readyz", rest.trim_end_matches('/')),
+        Some((_, path)) if !path.is_empty() => format!("{scheme}://{rest}"),
+        _ => format!("{scheme}://{}/readyz", rest.trim_end_matches('/')),
     };
     let address = WebAddress::parse(&url).ok_or_else(|| format!("{url}: invalid URL"))?;
     let response = probe(&address, timeout).map_err(|error| format!("{url}: {error}"))?;

@@ -89,7 +89,8 @@ fn client_credentials(
 ) -> Result<ClientCredentials, PropertyError> {
     let (url, user) = without_user(url);
     let of_url = user.as_ref().and_then(|user| user.0.split_once(':'));
-    let endpoint = WebAddress::parse(&url).ok_or_else(|| {
+    let (endpoint, url) = (WebAddress::parse(&url), config::redact_urls(&url));
+    let endpoint = endpoint.ok_or_else(|| {
         PropertyError(format!("{ENDPOINT} = {url}: expected file:///path or https://host/path"))
     })?;
     let find = |keys: &[&str], option: &str| {

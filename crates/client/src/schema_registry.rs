@@ -46,7 +46,8 @@ impl SchemaRegistry {
         // Multiple URLs are instances of the same registry, so the first is enough.
         let Some(url) = urls.find(|url| !url.is_empty()) else { return Ok(None) };
         let (url, of_url) = without_user(url);
-        let address = WebAddress::parse(&url)
+        let (address, url) = (WebAddress::parse(&url), config::redact_urls(&url));
+        let address = address
             .ok_or_else(|| PropertyError(format!("{URL} = {url}: expected http://HOST:PORT or https://…")))?;
         let authority = properties.get("schema.registry.ssl.truststore.location").map(|path| Store::File {
             path: path.into(),

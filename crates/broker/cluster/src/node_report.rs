@@ -56,7 +56,12 @@ impl LogMaintenance {
             let message = format!("Controller {id} started without some committed metadata entries ({lost})");
             checks::METADATA_LOST.finding("controllers", message)
         });
-        mismatch.into_iter().chain(lost).collect()
+        let open = self.node.config.unauthenticated_controller_listeners();
+        let open = open.iter().filter(|listener| !listener.is_loopback()).map(|listener| {
+            let message = format!("Controller {id} accepts connections on {listener} without authentication");
+            checks::CONTROLLER_OPEN.finding("controllers", message)
+        });
+        mismatch.into_iter().chain(lost).chain(open).collect()
     }
 
     fn descriptor_finding(&self) -> Option<Finding> {

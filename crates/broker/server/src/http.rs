@@ -3,24 +3,32 @@
 //! It opens before log recovery, so that `/livez` and `/readyz` respond from the start.
 
 pub(crate) mod accept;
+mod access;
 mod health;
+mod occupancy;
 mod routes;
 
 use std::io;
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::{Arc, OnceLock};
 
+use axum::Extension;
 use config::listeners::host_and_port;
-use config::{Config, Origin, keys};
+use config::{Config, MetricsAccess, Origin, keys};
 use monitoring::{Monitoring, Scraper};
 use network::listener;
 use network::task;
 use node::Node;
 use platform::port_holder;
+use storage::fs::serving::run_blocking;
 use tokio::net::TcpListener;
 
+use accept::Service;
+pub(crate) use access::Access;
+use access::Encrypted;
+
 /// Length of the kernel's accept queue.
-const BACKLOG: i32 = 64;
+const BACKLOG: i32 = 1024;
 
 /// The running HTTP listener.
 #[derive(Debug)]
@@ -35,6 +43,7 @@ pub(crate) struct HttpState {
     /// Set once the broker is serving.
     monitoring: OnceLock<Arc<Monitoring>>,
     scraper: Scraper,
+    access: Access,
 }
 
 impl HttpState {
@@ -58,28 +67,43 @@ impl HttpServer {
     ///
     /// # Errors
     /// An explicitly configured address cannot be bound.
-    pub async fn start(config: &Config) -> Result<Option<Self>, HttpBindError> {
+    pub(crate) async fn start(config: &Config, access: Access) -> Result<Option<Self>, HttpBindError> {
         let key = keys::OTTLA_METRICS_LISTENER;
         let Some((socket, address)) = listen(config, key, "metrics", config.metrics_listener()).await? else {
             return Ok(None);
         };
-        let state = Arc::new(HttpState::default());
-        let router = routes::router(Arc::clone(&state));
-        task::spawn(accept::accept_loop(socket, move |_| router.clone().into()));
+        let state = Arc::new(HttpState { access, ..HttpState::default() });
+        let (plain, shared) = (routes::router(Arc::clone(&state)), Arc::clone(&state));
+        let encrypted = plain.clone().layer(Extension(Encrypted));
+        task::spawn(accept::accept_loop(socket, move |_| Service {
+            plain: plain.clone(),
+            encrypted: shared.access.tls().map(|tls| (tls, encrypted.clone())),
+        }));
         Ok(Some(Self { address, state }))
     }
 
-    /// Returns the bound address.
+    /// Returns the URL to scrape.
     #[must_use]
-    pub fn address(&self) -> SocketAddr {
-        self.address
+    pub fn metrics_url(&self) -> String {
+        let scheme = if self.state.access.requires_tls() { "https" } else { "http" };
+        format!("{scheme}://{}/metrics", self.address)
     }
 
     /// Attaches the started broker, whose metrics and health are reported from now on.
     pub fn serving(&self, monitoring: &Arc<Monitoring>) {
+        self.state.access.follow_renewals(&monitoring.node.live);
         let is_first = self.state.monitoring.set(Arc::clone(monitoring)).is_ok();
         assert!(is_first, "one broker for one listener");
     }
+}
+
+/// Loads the TLS and authentication settings of the metrics listener.
+///
+/// # Errors
+/// The settings are invalid, or the certificate is unusable.
+pub(crate) fn load_access(config: &Config) -> Result<Access, String> {
+    let settings = MetricsAccess::new(config).map_err(|problem| problem.to_string())?;
+    run_blocking(|| Access::new(settings)).map_err(|error| error.to_string())
 }
 
 /// Binds the address configured by `key`. If a default address is unavailable, this only logs a warning, so

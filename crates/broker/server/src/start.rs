@@ -41,7 +41,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::banner::{ReadyInfo, announce_ready};
 use crate::console::{BoundListener, ConsoleListener};
-use crate::http::{HttpBindError, HttpServer};
+use crate::http::{HttpBindError, HttpServer, load_access};
 use components::{NodeComponents, open};
 use joining::join;
 use listening::{BoundSocket, accept_brokers, accept_controllers, bind_all};
@@ -107,7 +107,9 @@ async fn serve(config: Config, control: &Handle, embedding: Option<&Embedding>) 
     let started = Instant::now();
     let config = Arc::new(config);
     let listeners = bind_all(&config).await?;
-    let (http, console) = tokio::try_join!(HttpServer::start(&config), ConsoleListener::open(&config))?;
+    let access = load_access(&config).map_err(StartError::Failed)?;
+    let (http, console) =
+        tokio::try_join!(HttpServer::start(&config, access), ConsoleListener::open(&config))?;
     let stop = match embedding {
         Some(embedding) => Either::Left(embedding.stop.cancelled()),
         None => Either::Right(stop_signal()?),
@@ -210,7 +212,7 @@ fn ready_info(
             .iter()
             .map(|bound| host_and_port(&bound.endpoint.host, bound.endpoint.port))
             .collect(),
-        metrics: http.map(|http| format!("http://{}/metrics", http.address())),
+        metrics: http.map(HttpServer::metrics_url),
         console: console.map(ConsoleListener::url),
         data_dir: components.log_manager.dirs().first().map(|dir| dir.path().to_owned()).unwrap_or_default(),
         cluster_id: components.log_manager.cluster_id().to_owned(),

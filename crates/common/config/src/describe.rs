@@ -11,7 +11,7 @@ use metadata::ConfigImage;
 use super::dynamic::{DynamicBrokerConfigs, broker_synonyms, broker_value};
 use super::key::{ConfigKey, Update};
 use super::topic_config::TopicConfig;
-use super::{Config, Value, keys};
+use super::{Config, Value, keys, redact_urls};
 
 /// The source of a value, with its protocol code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -156,7 +156,7 @@ fn undeclared_entry(name: &str, layers: &[(ConfigSource, Option<&str>)]) -> Desc
     let key = listener_key(name);
     let is_sensitive = key.is_none_or(ConfigKey::is_sensitive);
     let synonym = |(source, value): &(ConfigSource, Option<&str>)| {
-        let value = (*value)?.to_owned();
+        let value = redact_urls((*value)?);
         Some(Synonym { name: name.to_owned(), value: Some(value).filter(|_| !is_sensitive), source: *source })
     };
     let synonyms: Vec<Synonym> = layers.iter().filter_map(synonym).collect();
@@ -201,10 +201,15 @@ fn by_name(keys: impl Iterator<Item = &'static ConfigKey>) -> impl Iterator<Item
     keys.into_iter()
 }
 
-fn broker_entry(key: &ConfigKey, value: Option<String>, synonyms: Vec<Synonym>) -> DescribedConfig {
+fn broker_entry(key: &ConfigKey, value: Option<String>, mut synonyms: Vec<Synonym>) -> DescribedConfig {
+    // Topics are described by the thousand, so values without a URL are not copied.
+    let redact = |text: String| if text.contains("://") { redact_urls(&text) } else { text };
+    for synonym in &mut synonyms {
+        synonym.value = synonym.value.take().map(redact);
+    }
     DescribedConfig {
         name: key.name.to_owned(),
-        value,
+        value: value.map(redact),
         source: synonyms.first().map_or(ConfigSource::Default, |first| first.source),
         is_read_only: key.update == Update::ReadOnly,
         is_sensitive: key.is_sensitive(),

@@ -5,6 +5,7 @@ use std::fmt;
 use super::key::{ConfigKey, Kind, Valid};
 use super::origin::Setting;
 use super::text::suspicious_value;
+use super::url_secrets::redact_urls;
 use super::value::InvalidValue;
 
 /// All problems of a configuration.
@@ -80,9 +81,9 @@ pub fn expected_value(key: &ConfigKey) -> String {
 
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.what)?;
+        f.write_str(&redact_urls(&self.what))?;
         match &self.remedy {
-            Some(remedy) => write!(f, "\n    {remedy}"),
+            Some(remedy) => write!(f, "\n    {}", redact_urls(remedy)),
             None => Ok(()),
         }
     }

@@ -10,6 +10,7 @@ mod duration;
 mod dynamic;
 mod environment;
 mod error;
+mod exposure;
 mod file;
 mod jaas_file;
 mod java_properties;
@@ -17,6 +18,7 @@ pub mod key;
 pub mod keys;
 mod listener_config;
 pub mod listeners;
+mod metrics_access;
 mod nearest;
 mod oauth;
 mod origin;
@@ -31,6 +33,7 @@ mod text;
 mod tls;
 mod topic_config;
 mod typed_key;
+mod url_secrets;
 mod validate;
 mod value;
 mod value_rules;
@@ -54,6 +57,7 @@ pub use java_properties::JavaProperties;
 pub use key::ConfigKey;
 pub use listener_config::ListenerConfig;
 pub use listeners::{Listener, SecurityProtocol};
+pub use metrics_access::MetricsAccess;
 pub use nearest::nearest;
 pub use oauth::{JwksLocation, TokenConfig};
 pub use origin::{Origin, Setting};
@@ -64,6 +68,7 @@ pub use text::{decode_text, read_text};
 pub use tls::{ClientAuth, Store, TlsConfig, TlsVersion};
 pub use topic_config::{TopicConfig, topic_log_config};
 pub use typed_key::{GroupKey, Integer, Key, TopicKey, scope};
+pub use url_secrets::redact_urls;
 pub use validate::{
     LOG_LEVELS, default_value, is_list, validate, validate_broker_config, validate_broker_configs,
     validate_group_configs, validate_log_level, validate_tiered_before, validate_topic_config,
@@ -124,6 +129,7 @@ impl Config {
             return Err(ConfigErrors { problems, warnings: config.warnings });
         }
         config.advice.extend(rules::advice(&config));
+        config.advice.extend(exposure::advice(&config));
         Ok(config)
     }
 

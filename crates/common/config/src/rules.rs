@@ -23,6 +23,7 @@ pub(super) fn check(config: &Config) -> Vec<Problem> {
     check_listeners(config, &mut problems);
     bootstrap_servers_are_addresses(config, &mut problems);
     metrics_listener_is_an_address(config, &mut problems);
+    problems.extend(super::MetricsAccess::new(config).err());
     check_console_exposure(config, &mut problems);
     check_fetch_wait(config, &mut problems);
     let nothing_dynamic = DynamicBrokerConfigs::default();
@@ -102,7 +103,7 @@ fn plain(violation_text: &str) -> &str {
 
 /// Formats `key = value (origin)` for a problem message.
 fn named(config: &Config, key: &'static str) -> String {
-    format!("{key} = {} ({})", config.value(key), config.origin(key))
+    format!("{key} = {} ({})", crate::redact_urls(&config.value(key).to_string()), config.origin(key))
 }
 
 fn node_id_matches_broker_id(config: &Config, problems: &mut Vec<Problem>) {
@@ -200,8 +201,7 @@ fn check_console_exposure(config: &Config, problems: &mut Vec<Problem>) {
         }
         return;
     };
-    let is_loopback =
-        host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
+    let is_loopback = super::exposure::is_loopback(&host);
     let has_logins = config.console_broker_listener().is_some_and(|listener| listener.protocol.has_sasl());
     if config.has_role(BROKER) && !is_loopback && !has_logins {
         problems.push(Problem::with_remedy(

@@ -33,7 +33,7 @@ impl InvalidValue {
         match &self.shown {
             None => format!("Configuration '{}' {}", key.name, self.reason),
             Some(shown) => {
-                let shown = if key.is_sensitive() { "[hidden]" } else { shown };
+                let shown = if key.is_sensitive() { "[hidden]" } else { &crate::redact_urls(shown) };
                 format!("Invalid value {shown} for configuration {}: {}", key.name, self.reason)
             }
         }

@@ -119,11 +119,12 @@ fn boolean(name: &'static str, value: &str) -> Result<bool, AddressError> {
 }
 
 fn endpoint(value: &str) -> Result<String, AddressError> {
-    let bad = || AddressError::Endpoint(value.to_owned());
-    let url = Url::parse(value).map_err(|_| bad())?;
-    if !url.username().is_empty() || url.password().is_some() {
+    // Checked before parsing, because errors show the endpoint. A query could only be a signature or a token.
+    if value.contains(['@', '?']) {
         return Err(AddressError::Credentials);
     }
+    let bad = || AddressError::Endpoint(value.to_owned());
+    let url = Url::parse(value).map_err(|_| bad())?;
     let is_server = matches!(url.scheme(), "http" | "https") && url.has_host();
     if is_server { Ok(value.trim_end_matches('/').to_owned()) } else { Err(bad()) }
 }
@@ -178,7 +179,12 @@ mod tests {
         ] {
             assert!(refused(text).contains(says), "{text}: {}", refused(text));
         }
-        for text in ["s3://key:geheim@logs", "s3://logs?endpoint=https://key:geheim@host"] {
+        for text in [
+            "s3://key:geheim@logs",
+            "s3://logs?endpoint=https://key:geheim@host",
+            "s3://logs?endpoint=key:geheim@host",
+            "s3://logs?endpoint=https://host?sig=geheim",
+        ] {
             assert!(!refused(text).contains("geheim"), "{}", refused(text));
         }
     }

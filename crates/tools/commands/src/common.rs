@@ -95,9 +95,9 @@ impl Common {
             None => Properties::default(),
         };
         for setting in &self.properties {
-            let (key, value) = setting
-                .split_once('=')
-                .ok_or_else(|| Failure::usage(format!("-X {setting}: expected KEY=VALUE")))?;
+            let (key, value) = setting.split_once('=').ok_or_else(|| {
+                Failure::usage(format!("-X {}: expected KEY=VALUE", ::config::redact_urls(setting)))
+            })?;
             given.set(key.trim(), value);
         }
         if self.brokers.is_none() {
@@ -117,7 +117,7 @@ impl Common {
         let config = self.config.as_ref().map(|path| path.display().to_string());
         let options = [("--brokers", &self.brokers), ("--config", &config), ("--profile", &self.profile)];
         let given = options.iter().filter_map(|(option, value)| Some((option, value.as_ref()?)));
-        given.map(|(option, value)| format!(" {option} {value}")).collect()
+        given.map(|(option, value)| format!(" {}", model::shell::option(option, value))).collect()
     }
 
     fn options(&self) -> Result<ClientOptions, Failure> {

@@ -187,9 +187,11 @@ async fn alter(session: &Session, resource: &Resource, changes: Vec<KeyChange>) 
     }
     let mut outcome = Outcome::default();
     for (key, _, value) in changes {
-        let is_secret =
-            ["password", "jaas.config", "secret", "keystore.key"].iter().any(|word| key.contains(word));
-        let value = value.map(|value| if is_secret { "(hidden)".to_owned() } else { value });
+        let is_secret = ["password", "jaas.config", "secret", "keystore.key", "bearer.token"]
+            .iter()
+            .any(|word| key.contains(word));
+        let value =
+            value.map(|value| if is_secret { "(hidden)".to_owned() } else { ::config::redact_urls(&value) });
         let verb = if is_dry_run { "would be" } else { "is" };
         let line = match &value {
             Some(value) => format!("{key} {verb} {value}"),

@@ -53,6 +53,8 @@ checks! {
             "0m",
             "{{ $labels.instance }} started without {{ $value }} committed metadata entries"
         );
+    CONTROLLER_OPEN = "KafkaControllerUnauthenticated", Warning, Controllers,
+        "Use SASL_SSL on the controller listener, or SSL with ssl.client.auth=required. Until then, let only the cluster's nodes reach its port.";
     SPLIT_CLUSTER = "KafkaSplitCluster", Critical, Controllers,
         "Correct the bootstrap list. If these nodes were meant to form one cluster, keep the one with your data and add the others to it with empty disks.";
 

@@ -1,4 +1,4 @@
-//! Accepts connections for the HTTP listeners, with a small connection limit and timeouts.
+//! Accepts connections for the HTTP listeners, with connection limits and timeouts.
 
 use std::io;
 use std::net::IpAddr;
@@ -8,7 +8,9 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use axum::Router;
+use futures_util::TryFutureExt as _;
 use hyper::server::conn::http1;
+use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use network::task;
@@ -18,8 +20,12 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{Sleep, sleep, timeout};
 
-/// Limit on concurrent connections, sized for scrapers and probes. Further ones wait in the accept queue.
-const CONNECTIONS_MAX: usize = 64;
+use super::occupancy::{Occupancy, Occupant};
+
+/// Limit on evicted connections that have not closed their sockets yet.
+const CLOSING_MAX: usize = 8;
+/// Size limit for a request's headers.
+const HEAD_BYTES_MAX: usize = 128 << 10;
 /// Timeout for receiving a request's headers, including on a keep-alive connection.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// A peer that reads nothing of a response for this long is disconnected.
@@ -39,24 +45,22 @@ pub(crate) struct Service {
     pub(crate) encrypted: Option<(Arc<ServerTls>, Router)>,
 }
 
-impl From<Router> for Service {
-    fn from(plain: Router) -> Self {
-        Self { plain, encrypted: None }
-    }
-}
-
 /// Accepts connections for as long as the process runs. `service` is called for each one.
 pub(crate) async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) -> Service) {
-    let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let occupancy = Occupancy::new(platform::limits::descriptors().unwrap_or(u64::MAX));
+    let slots = Arc::new(Semaphore::new(occupancy.connections_max + CLOSING_MAX));
     loop {
         let Ok(slot) = Arc::clone(&slots).acquire_owned().await else { return };
         match listener.accept().await {
             Ok((socket, peer)) => {
                 let service = service(peer.ip());
+                let occupant = occupancy.admit(peer.ip());
                 task::spawn(async move {
-                    enter(socket, service).await;
+                    occupant.evicted.run_until_cancelled(enter(socket, service, &occupant)).await;
                     drop(slot);
                 });
+                // Let the connection read its request before a flood of later ones can evict it.
+                tokio::task::yield_now().await;
             }
             Err(error) => {
                 tracing::warn!(%error, "failed to accept an HTTP connection");
@@ -66,8 +70,8 @@ pub(crate) async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) 
     }
 }
 
-async fn enter(socket: TcpStream, service: Service) {
-    let Some((tls, router)) = service.encrypted else { return serve(socket, service.plain).await };
+async fn enter(socket: TcpStream, service: Service, occupant: &Arc<Occupant>) {
+    let Some((tls, router)) = service.encrypted else { return serve(socket, service.plain, occupant).await };
     let shaken = timeout(HEAD_TIMEOUT, async {
         let mut first = [0];
         if socket.peek(&mut first).await? > 0 && first != [HANDSHAKE_RECORD] {
@@ -76,8 +80,8 @@ async fn enter(socket: TcpStream, service: Service) {
         TlsStream::accept(socket, tls.current()).await.map(Ok)
     });
     match shaken.await {
-        Ok(Ok(Ok(stream))) => serve(stream, router).await,
-        Ok(Ok(Err(socket))) => serve(socket, service.plain).await,
+        Ok(Ok(Ok(stream))) => serve(stream, router, occupant).await,
+        Ok(Ok(Err(socket))) => serve(socket, service.plain, occupant).await,
         // This is routine: browsers disconnect on an unknown certificate, and reconnect once the user trusts
         // it.
         Ok(Err(error)) => tracing::debug!(%error, "TLS handshake failed on an HTTP connection"),
@@ -85,12 +89,19 @@ async fn enter(socket: TcpStream, service: Service) {
     }
 }
 
-async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: Router) {
-    let connection =
-        http1::Builder::new().timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).serve_connection(
-            TokioIo::new(WriteTimeoutStream { stream, stall: None }),
-            TowerToHyperService::new(router),
-        );
+async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: Router, occupant: &Arc<Occupant>) {
+    let router = TowerToHyperService::new(router);
+    let service = service_fn(|request: hyper::Request<hyper::body::Incoming>| {
+        occupant.begin_request();
+        let occupant = Arc::clone(occupant);
+        router.call(request).map_ok(|response| response.map(|body| occupant.watch(body)))
+    });
+    let stream = TokioIo::new(WriteTimeoutStream { stream, stall: None, occupant: Arc::clone(occupant) });
+    let connection = http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(HEAD_TIMEOUT)
+        .max_buf_size(HEAD_BYTES_MAX)
+        .serve_connection(stream, service);
     if let Err(error) = connection.await {
         tracing::debug!(%error, "HTTP connection ended");
     }
@@ -102,6 +113,7 @@ struct WriteTimeoutStream<S> {
     stream: S,
     /// Timer that runs while writes are blocked.
     stall: Option<Pin<Box<Sleep>>>,
+    occupant: Arc<Occupant>,
 }
 
 impl<S: Unpin> WriteTimeoutStream<S> {
@@ -140,7 +152,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeoutStream<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.poll(context, S::poll_flush)
+        self.poll(context, S::poll_flush).map_ok(|()| self.occupant.flushed())
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -162,10 +174,55 @@ mod tests {
         Router::new().route("/", get(|| async { "x".repeat(ANSWER_LEN) }))
     }
 
+    const REQUEST: &[u8] = b"GET / HTTP/1.1\r\nHost: x\r\n\r\n";
+
+    fn occupant(occupancy: &Occupancy) -> Arc<Occupant> {
+        occupancy.admit(std::net::Ipv4Addr::LOCALHOST.into())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn idle_connections_evict_a_connection_only_between_its_requests() {
+        let occupancy = Occupancy::new(0);
+        let flood = || (0..occupancy.connections_max).map(|_| occupant(&occupancy)).collect::<Vec<_>>();
+        let ((mut client, server), scraper) = (duplex(1000), occupant(&occupancy));
+        let evicted = scraper.evicted.clone();
+        tokio::spawn(async move { serve(server, router(), &scraper).await });
+        client.write_all(REQUEST).await.unwrap();
+        let mut answer = vec![client.read_u8().await.unwrap()];
+        drop(flood());
+        assert!(!evicted.is_cancelled());
+        while !answer.ends_with("x".repeat(ANSWER_LEN).as_bytes()) {
+            assert!(client.read_buf(&mut answer).await.unwrap() > 0);
+        }
+        sleep(Duration::from_secs(1)).await;
+        drop(flood());
+        assert!(evicted.is_cancelled());
+    }
+
+    #[tokio::test]
+    async fn idle_and_slow_connections_do_not_keep_a_request_out() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let plain = router().route("/slow", get(std::future::pending::<()>));
+        tokio::spawn(accept_loop(listener, move |_| Service { plain: plain.clone(), encrypted: None }));
+        let mut others = Vec::new();
+        for sent in ["", "GET / HTT", "GET /slow HTTP/1.1\r\nHost: x\r\n\r\n"].repeat(100) {
+            let mut other = TcpStream::connect(address).await.unwrap();
+            other.write_all(sent.as_bytes()).await.unwrap();
+            others.push(other);
+        }
+        let mut probe = TcpStream::connect(address).await.unwrap();
+        probe.write_all(REQUEST).await.unwrap();
+        let mut status = [0; 12];
+        // The slow requests never end, so only eviction can make room.
+        timeout(2 * WRITE_STALL, probe.read_exact(&mut status)).await.unwrap().unwrap();
+        assert_eq!(&status, b"HTTP/1.1 200");
+    }
+
     #[tokio::test(start_paused = true)]
     async fn slow_reader_receives_the_whole_response() {
         let (mut client, server) = duplex(1000);
-        tokio::spawn(serve(server, router()));
+        tokio::spawn(async { serve(server, router(), &occupant(&Occupancy::new(0))).await });
         client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await.unwrap();
         let (started, mut answer) = (Instant::now(), Vec::new());
         while client.read_buf(&mut answer).await.unwrap() > 0 {
@@ -180,7 +237,7 @@ mod tests {
         let (mut client, server) = duplex(1000);
         client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
         let started = Instant::now();
-        serve(server, router()).await;
+        serve(server, router(), &occupant(&Occupancy::new(0))).await;
         assert_eq!(started.elapsed().as_secs(), WRITE_STALL.as_secs());
     }
 }

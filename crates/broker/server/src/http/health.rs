@@ -1,20 +1,27 @@
 //! Readiness checks of the broker.
 
+use std::path::Path;
+
 use node::Node;
 
+/// Names a log directory, with its path only if the caller may see it.
+fn directory(path: &Path, shows_paths: bool) -> String {
+    if shows_paths { format!("log directory {}", path.display()) } else { "a log directory".to_owned() }
+}
+
 /// Returns the problems that need attention but do not stop the broker from serving.
-pub(super) fn warnings(node: Option<&Node>) -> Vec<String> {
+pub(super) fn warnings(node: Option<&Node>, shows_paths: bool) -> Vec<String> {
     let dirs = node.map(|broker| broker.log_manager.dirs()).unwrap_or_default();
     let refusing = dirs.iter().filter(|dir| dir.refuses_records() && !dir.is_offline());
     refusing
         .map(|dir| {
-            format!("log directory {} rejects writes: its disk is full or read-only", dir.path().display())
+            format!("{} rejects writes: its disk is full or read-only", directory(dir.path(), shows_paths))
         })
         .collect()
 }
 
 /// Returns the reasons why the broker is not ready, or nothing if it is.
-pub(super) fn reasons(node: Option<&Node>) -> Vec<String> {
+pub(super) fn reasons(node: Option<&Node>, shows_paths: bool) -> Vec<String> {
     let Some(node) = node else { return vec!["the broker is starting".to_owned()] };
     let mut reasons = Vec::new();
     if node.shutdown.is_cancelled() {
@@ -29,7 +36,13 @@ pub(super) fn reasons(node: Option<&Node>) -> Vec<String> {
         reasons.push("the broker is fenced".to_owned());
     }
     for dir in node.log_manager.dirs().iter().filter(|dir| dir.is_offline()) {
-        reasons.push(format!("log directory {} is offline", dir.path().display()));
+        reasons.push(format!("{} is offline", directory(dir.path(), shows_paths)));
     }
     reasons
+}
+
+#[test]
+fn a_directory_is_named_only_to_callers_that_may_read_metrics() {
+    let named = [true, false].map(|shows_paths| directory(Path::new("/data"), shows_paths));
+    assert_eq!(named, ["log directory /data", "a log directory"]);
 }

@@ -4,15 +4,18 @@ use std::fmt::Write;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::State;
+use axum::extract::{Request, State};
 use axum::http::{StatusCode, header};
+use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use metrics::dialect::Dialect;
 use network::file_work;
 use node::clock;
 use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
 
+use super::access::{Denial, Encrypted};
 use super::{HttpState, health};
 
 const TEXT: &str = "text/plain; charset=utf-8";
@@ -20,6 +23,9 @@ const JSON: &str = "application/json";
 /// Prometheus' text format.
 const METRICS: &str = "text/plain; version=0.0.4; charset=utf-8";
 const CLIENTS: &str = "/metrics/clients";
+
+/// Limits concurrent collections, which continue on their threads even if the scraper disconnects.
+static COLLECTIONS: Semaphore = Semaphore::const_new(4);
 
 /// Metrics endpoints, one per naming scheme that dashboards expect.
 const DIALECTS: &[(&str, Dialect, &str)] = &[
@@ -49,10 +55,24 @@ pub(super) fn router(state: Arc<HttpState>) -> Router {
     router
         .route("/", get(index))
         .route(CLIENTS, get(clients))
+        // This covers only the routes above. Health probes have no credentials.
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&state), guard))
         .route("/livez", get(livez))
         .route("/healthz", get(livez))
         .route("/readyz", get(readyz))
         .with_state(state)
+}
+
+fn check_access(state: &HttpState, request: &Request) -> Result<(), Denial> {
+    state.access.check(request.headers(), request.extensions().get::<Encrypted>().is_some())
+}
+
+async fn guard(State(state): State<Arc<HttpState>>, request: Request, next: Next) -> Response {
+    let checked = check_access(&state, &request);
+    match checked {
+        Ok(()) => next.run(request).await,
+        Err(denial) => state.access.response(denial),
+    }
 }
 
 async fn index() -> Response {
@@ -78,7 +98,12 @@ async fn clients(State(state): State<Arc<HttpState>>) -> Response {
 
 /// Runs a slow collection on a blocking thread.
 async fn collected(collect: impl FnOnce() -> String + Send + 'static) -> Response {
-    match file_work::begin(collect).await {
+    let permit = COLLECTIONS.acquire().await;
+    let job = move || {
+        let _permit = permit;
+        collect()
+    };
+    match file_work::begin(job).await {
         Ok(text) => answer(StatusCode::OK, METRICS, text),
         Err(error) => {
             tracing::error!(%error, "failed to collect metrics");
@@ -91,9 +116,9 @@ async fn livez() -> Response {
     answer(StatusCode::OK, TEXT, "ok\n".to_owned())
 }
 
-async fn readyz(State(state): State<Arc<HttpState>>) -> Response {
-    let node = state.node();
-    let (reasons, warnings) = (health::reasons(node), health::warnings(node));
+async fn readyz(State(state): State<Arc<HttpState>>, request: Request) -> Response {
+    let (node, shows_paths) = (state.node(), check_access(&state, &request).is_ok());
+    let (reasons, warnings) = (health::reasons(node, shows_paths), health::warnings(node, shows_paths));
     let ready = reasons.is_empty();
     let status = if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     let mut body = serde_json::json!({ "ready": ready, "reasons": reasons });

@@ -1,7 +1,7 @@
 //! Metrics and client telemetry.
 
 use super::ConfigKey;
-use crate::key::{boolean, int, list, long, string};
+use crate::key::{boolean, int, list, long, password, string};
 
 config_keys! {
     METRICS for Broker
@@ -10,6 +10,15 @@ config_keys! {
     /// the listener. If the default address is in use, the node logs a warning and runs without it. An
     /// address that you set must be free.
     OTTLA_METRICS_LISTENER = "ottla.metrics.listener", string().default("localhost:9644").medium();
+    /// Serves metrics only over TLS, with the certificate and the other TLS settings of this listener. METRICS
+    /// selects listener.name.metrics.ssl.*, with ssl.* as the fallback. Health probes also answer plain HTTP.
+    OTTLA_METRICS_SSL_LISTENER_NAME = "ottla.metrics.ssl.listener.name", string().medium();
+    /// User name that scrapers must send with basic authentication. Health probes need no credentials.
+    OTTLA_METRICS_USERNAME = "ottla.metrics.username", string().medium();
+    /// Password of ottla.metrics.username.
+    OTTLA_METRICS_PASSWORD = "ottla.metrics.password", password().medium();
+    /// Bearer token that scrapers must send. If ottla.metrics.username is set too, either is accepted.
+    OTTLA_METRICS_BEARER_TOKEN = "ottla.metrics.bearer.token", password().medium();
     /// Address (host:port) of the web console. Port 0 picks a free port; none disables the console. Without a
     /// SASL listener it must be a loopback address. With SASL_SSL, the console uses TLS with that listener's
     /// certificate. If the default address is in use, the node logs a warning and runs without it. An address
