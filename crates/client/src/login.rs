@@ -10,7 +10,7 @@ use transport::tls::ClientTls;
 use transport::web::{WebAddress, without_user};
 
 use super::bearer::{ClientCredentials, Credentials, TokenFile};
-use super::tls::client_tls;
+use super::tls::build_tls;
 use super::{Properties, PropertyError};
 
 const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -114,15 +114,24 @@ fn client_credentials(
         scope: find(&[SCOPE], "scope"),
         is_encoded: properties.get("sasl.oauthbearer.header.urlencode").is_some_and(|value| value == "true"),
     };
-    let tls = endpoint.is_tls().then(|| endpoint_tls(properties)).transpose()?;
+    let tls = endpoint.is_tls().then(|| endpoint_tls(properties, module)).transpose()?;
     Ok(ClientCredentials::new(endpoint, &url, tls, &credentials))
 }
 
-/// Builds the TLS settings for the token endpoint. Trusts the CA in `https.ca.location` if set, otherwise the
-/// system's CAs.
-fn endpoint_tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyError> {
-    let authority = properties.get("https.ca.location").filter(|path| !matches!(*path, "" | "probe"));
-    client_tls(authority.map(|path| Store::File { path: path.into(), password: None }))
+/// Builds the TLS settings for the token endpoint from the `ssl.*` JAAS options, as Java does. If those name
+/// no truststore, librdkafka's `https.ca.pem` or `https.ca.location` applies, and then the system's CAs.
+fn endpoint_tls(
+    properties: &Properties,
+    module: Option<&LoginModule>,
+) -> Result<Arc<ClientTls>, PropertyError> {
+    let mut settings = config::provider_tls(module)
+        .map_err(|problem| PropertyError(format!("sasl.jaas.config: {problem}")))?;
+    let inline = properties.get("https.ca.pem").filter(|text| !text.is_empty());
+    let path = properties.get("https.ca.location").filter(|path| !matches!(*path, "" | "probe"));
+    let ca = inline.map(|text| Store::Inline(Secret(text.to_owned())));
+    let ca = ca.or_else(|| path.map(|path| Store::File { path: path.into(), password: None }));
+    settings.truststore = settings.truststore.or(ca);
+    build_tls(settings)
 }
 
 #[cfg(test)]
@@ -165,6 +174,21 @@ mod tests {
         }
         let login = logs_in(&format!("{BEARER}{ENDPOINT}=http://me:sesame@localhost/token"));
         assert!(login.is_ok_and(|login| !format!("{login:?}").contains("sesame")));
+    }
+
+    #[test]
+    fn tls_options_of_the_jaas_line_apply_to_the_token_endpoint() {
+        for (option, expected_error) in [
+            ("ssl.truststore.location=\"/missing/ca.pem\"", "/missing/ca.pem"),
+            ("ssl.keystore.location=\"/missing/own.pem\"", "/missing/own.pem"),
+            ("ssl.truststore.locaton=a", "did you mean ssl.truststore.location?"),
+        ] {
+            let error = logs_in(&format!(
+                "{BEARER}{ENDPOINT}=https://me:sesame@localhost/token\nsasl.jaas.config=\
+                 org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required {option};"
+            ));
+            assert!(error.as_ref().is_err_and(|error| error.contains(expected_error)), "{error:?}");
+        }
     }
 
     #[test]

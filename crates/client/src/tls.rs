@@ -50,7 +50,7 @@ fn tls_config(truststore: Option<Store>) -> Result<TlsConfig, PropertyError> {
     })
 }
 
-fn build_tls(settings: TlsConfig) -> Result<Arc<ClientTls>, PropertyError> {
+pub(super) fn build_tls(settings: TlsConfig) -> Result<Arc<ClientTls>, PropertyError> {
     ClientTls::new(settings).map(Arc::new).map_err(|error| match error {
         TlsError::Settings { reason, .. } => PropertyError(reason),
         other => PropertyError(other.to_string()),

@@ -2,12 +2,17 @@
 
 bearer.py keys DIR                      a key pair (key.pem) and the JWKS of its public half (jwks.json)
 bearer.py token DIR CLAIMS              prints a token with these claims, for other clients
+bearer.py serve HOST DIR CLAIMS         an identity provider that requires mTLS, with ca.pem and provider.pem in DIR; prints its port.
+                                        GET returns jwks.json (503 if there is none), and POST a token with these claims
 bearer.py talk BOOTSTRAP DIR CLAIMS     requests metadata using a token with these claims (JSON); "exp" defaults to an hour from now.
                                         On failure, prints librdkafka's error and exits with 1
 """
 
 import base64
+import http.server
 import json
+import pathlib
+import ssl
 import subprocess
 import sys
 import time
@@ -40,6 +45,32 @@ def token(directory, claims):
     return f"{signed}.{encode(signature)}"
 
 
+def serve(host, directory, claims):
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def respond(self, status, body):
+            self.send_response(status)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def do_GET(self):
+            keys = pathlib.Path(directory, "jwks.json")
+            self.respond(*((200, keys.read_bytes()) if keys.exists() else (503, b"")))
+
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.respond(200, json.dumps({"access_token": token(directory, claims)}).encode())
+
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(f"{directory}/provider.pem")
+    tls.load_verify_locations(f"{directory}/ca.pem")
+    tls.verify_mode = ssl.CERT_REQUIRED
+    server = http.server.HTTPServer((host, 0), Handler)
+    server.socket = tls.wrap_socket(server.socket, server_side=True)
+    print(server.server_port, flush=True)
+    server.serve_forever()
+
+
 def talk(bootstrap, directory, claims):
     errors = []
     config = {
@@ -62,5 +93,7 @@ if sys.argv[1] == "keys":
     make_keys(sys.argv[2])
 elif sys.argv[1] == "token":
     print(token(*sys.argv[2:]))
+elif sys.argv[1] == "serve":
+    serve(*sys.argv[2:])
 else:
     talk(*sys.argv[2:])

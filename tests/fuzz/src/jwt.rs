@@ -34,7 +34,7 @@ fn authenticate(message: &[u8]) -> Option<String> {
 /// Checks that an accepted token meets every rule.
 fn check_claims(claims: &Value, user: &str) {
     assert!(!user.is_empty());
-    assert_eq!(claims["sub"].as_str().map(str::trim), Some(user));
+    assert_eq!(claims["sub"].as_str().map(|sub| sub.trim_matches(|c| c <= ' ')), Some(user));
     assert_eq!(claims["iss"], ISSUER);
     let audience = &claims["aud"];
     assert!(audience == AUDIENCE || audience.as_array().is_some_and(|all| all.contains(&AUDIENCE.into())));

@@ -40,7 +40,7 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ApiKey, RequestPrefix};
-use security::{Mechanism, Principal, Refused};
+use security::{Mechanism, Principal, Refusal, Refused};
 use tokio::time::Instant;
 
 use auth_log::{AuthenticationLog, Client};
@@ -64,7 +64,7 @@ pub(crate) struct SaslState {
     sasl: SaslConfig,
     live: Arc<LiveConfigs>,
     /// Token validation for OAUTHBEARER, if enabled.
-    tokens: Option<Arc<Tokens>>,
+    tokens: Option<Tokens>,
     auth_log: Arc<AuthenticationLog>,
 }
 
@@ -195,8 +195,11 @@ impl Authentication {
             }
             Err(refused) => {
                 self.sasl_state.auth_log.refused(&self.client, mechanism, &refused);
-                let Refused { why, .. } = refused;
-                self.refuse(framing.failure(&mechanism.told(why)))
+                match refused.why {
+                    // Clients retry after a closed connection, but not after an authentication error.
+                    Refusal::SigningKeysUnavailable => self.refuse(None),
+                    why => self.refuse(framing.failure(&mechanism.told(why))),
+                }
             }
         }
     }

@@ -59,7 +59,7 @@ pub use listener_config::ListenerConfig;
 pub use listeners::{Listener, SecurityProtocol};
 pub use metrics_access::MetricsAccess;
 pub use nearest::nearest;
-pub use oauth::{JwksLocation, TokenConfig};
+pub use oauth::{JwksLocation, JwksSchedule, TokenConfig, provider_tls};
 pub use origin::{Origin, Setting};
 pub use properties::read_properties;
 pub use sasl::{OutboundCredentials, PlainUsers, SaslConfig, SaslMechanism};

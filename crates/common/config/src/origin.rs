@@ -26,6 +26,8 @@ pub enum Origin {
     DataDir,
     /// Dynamic configuration from the cluster metadata, as set by `kafka-configs.sh`.
     RunTime,
+    /// An option of a JAAS login module.
+    LoginModule,
 }
 
 /// One unparsed setting from a source.
@@ -48,6 +50,7 @@ impl fmt::Display for Origin {
             Self::Override => f.write_str("--override"),
             Self::DataDir => f.write_str("--data-dir"),
             Self::RunTime => f.write_str("set at run time"),
+            Self::LoginModule => f.write_str("JAAS option"),
         }
     }
 }

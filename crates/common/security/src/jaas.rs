@@ -135,6 +135,11 @@ impl LoginModule {
         self.options.get(name).map(String::as_str)
     }
 
+    /// Iterates over the names and values of all options.
+    pub fn options(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.options.iter().map(|(name, value)| (name.as_str(), value.as_str()))
+    }
+
     /// Returns whether the user name and password are those of a delegation token.
     #[must_use]
     pub fn is_delegation_token(&self) -> bool {

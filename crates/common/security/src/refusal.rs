@@ -23,6 +23,9 @@ pub enum Refusal {
     Nonce,
     #[error("the token is invalid: {0}")]
     Token(TokenFault),
+    /// The token may be valid, so the connection is closed without a verdict and the client retries.
+    #[error("the token's signing key is unknown, and the JWKS could not be refreshed; the client will retry")]
+    SigningKeysUnavailable,
     #[error("the client sent a delegation token, but delegation.token.secret.key is not set")]
     DelegationTokensOff,
     #[error("there is no such delegation token, or it has expired")]

@@ -11,6 +11,7 @@ use std::fmt;
 use crate::refusal::{Refusal, Refused};
 use crate::scram::{Credential, ScramMechanism, ScramServer, ScramUser};
 use crate::token::{TokenFault, TokenOwner};
+pub use bearer::bearer_token;
 
 /// The supported SASL mechanisms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,10 +1,15 @@
 //! Parses and validates the signed tokens (JWT, RFC 7519) that identity providers issue.
 //!
 //! Pure: the time and the signature verifier are arguments.
+//!
+//! Unlike Kafka, we do not require `iat` and do not check the format of claims that decide nothing, such as
+//! the scope.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+mod json;
+
 use serde_json::Value;
+
+use json::Object;
 
 /// The requirements that a token's claims must meet.
 #[derive(Clone, Debug)]
@@ -44,10 +49,14 @@ pub enum TokenFault {
     Malformed,
     #[error("its signature algorithm is not accepted")]
     Algorithm,
-    #[error("it is signed with a key that the JWKS does not have")]
+    #[error("its header requires an unsupported extension (crit)")]
+    Extension,
+    #[error("the JWKS has no key for its key ID and algorithm")]
     UnknownKey,
     #[error("its signature is wrong")]
     Signature,
+    #[error("it lacks the exp claim, or its exp, nbf and iat claims are not consistent times")]
+    Lifetime,
     #[error("it has expired")]
     Expired,
     #[error("it is not valid yet")]
@@ -60,8 +69,18 @@ pub enum TokenFault {
     User,
 }
 
+impl TokenFault {
+    /// Returns whether newer signing keys could make the token valid. That includes a wrong signature,
+    /// because some providers replace a key without changing its ID, or use no IDs.
+    #[must_use]
+    pub fn depends_on_keys(self) -> bool {
+        matches!(self, Self::UnknownKey | Self::Signature)
+    }
+}
+
 impl TokenRules {
-    /// Validates the token and returns its owner. `verify` checks the signature.
+    /// Validates the token and returns its owner. `verify` checks the signature. It runs last, so that a
+    /// token that no key could make valid does not cause a request for keys.
     ///
     /// # Errors
     /// The token is malformed, or its signature or a claim is unacceptable.
@@ -73,32 +92,19 @@ impl TokenRules {
     ) -> Result<TokenOwner, TokenFault> {
         let (signed, signature) = token.rsplit_once('.').ok_or(TokenFault::Malformed)?;
         let (header, claims) = signed.split_once('.').ok_or(TokenFault::Malformed)?;
-        let (header, claims) = (json(header)?, json(claims)?);
-        let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| TokenFault::Malformed)?;
-        verify(Signature {
-            algorithm: header.get("alg").and_then(Value::as_str).ok_or(TokenFault::Algorithm)?,
-            key_id: header.get("kid").and_then(Value::as_str),
-            signed: signed.as_bytes(),
-            signature: &signature,
-        })?;
-        self.check(&claims, now_s)
+        let (header, claims) = (Object::decode(header)?, Object::decode(claims)?);
+        let signature = json::decode_base64(signature)?;
+        check_extensions(&header)?;
+        let algorithm = header.text("alg").ok_or(TokenFault::Algorithm)?;
+        let key_id = header.get("kid").map(|id| id.as_str().ok_or(TokenFault::Malformed)).transpose()?;
+        let owner = self.check(&claims, now_s)?;
+        verify(Signature { algorithm, key_id, signed: signed.as_bytes(), signature: &signature })?;
+        Ok(owner)
     }
 
-    fn check(&self, claims: &Value, now_s: i64) -> Result<TokenOwner, TokenFault> {
-        let time = |name: &str| {
-            let value = claims.get(name)?;
-            // Some issuers use fractional seconds. The cast saturates.
-            value.as_i64().or_else(|| value.as_f64().map(|seconds| seconds as i64))
-        };
-        let ends_s = time("exp").ok_or(TokenFault::Malformed)?;
-        if ends_s.saturating_add(self.clock_skew_s) <= now_s {
-            return Err(TokenFault::Expired);
-        }
-        if time("nbf").is_some_and(|begins_s| begins_s.saturating_sub(self.clock_skew_s) > now_s) {
-            return Err(TokenFault::Early);
-        }
-        let text = |name: &str| claims.get(name).and_then(Value::as_str);
-        if self.issuer.as_deref().is_some_and(|issuer| text("iss") != Some(issuer)) {
+    fn check(&self, claims: &Object, now_s: i64) -> Result<TokenOwner, TokenFault> {
+        let ends_s = self.check_lifetime(claims, now_s)?;
+        if self.issuer.as_deref().is_some_and(|issuer| claims.text("iss") != Some(issuer)) {
             return Err(TokenFault::Issuer);
         }
         let is_for = |audience: &Value| {
@@ -112,20 +118,50 @@ impl TokenRules {
         if !self.audiences.is_empty() && !is_for_us {
             return Err(TokenFault::Audience);
         }
-        match text(&self.user_claim).map(str::trim) {
+        // Trim as Java does. `str::trim` would also turn "admin" with a no-break space into "admin".
+        match claims.text(&self.user_claim).map(|user| user.trim_matches(|c| c <= ' ')) {
             None | Some("") => Err(TokenFault::User),
             Some(user) => Ok(TokenOwner { user: user.to_owned(), ends_s }),
         }
     }
+
+    /// Returns the token's expiry in Unix seconds.
+    fn check_lifetime(&self, claims: &Object, now_s: i64) -> Result<i64, TokenFault> {
+        // Some issuers use fractional seconds. The cast saturates.
+        let seconds = |value: &Value| value.as_i64().or_else(|| value.as_f64().map(|seconds| seconds as i64));
+        let time =
+            |name: &str| claims.get(name).map(|value| seconds(value).ok_or(TokenFault::Lifetime)).transpose();
+        let ends_s = time("exp")?.ok_or(TokenFault::Lifetime)?;
+        let (begins_s, issued_s) = (time("nbf")?, time("iat")?);
+        if ends_s.saturating_add(self.clock_skew_s) <= now_s {
+            return Err(TokenFault::Expired);
+        }
+        if begins_s.is_some_and(|begins_s| begins_s.saturating_sub(self.clock_skew_s) > now_s) {
+            return Err(TokenFault::Early);
+        }
+        if begins_s.is_some_and(|begins_s| begins_s > ends_s)
+            || issued_s.is_some_and(|issued_s| !(0..=ends_s).contains(&issued_s))
+        {
+            return Err(TokenFault::Lifetime);
+        }
+        Ok(ends_s)
+    }
 }
 
-fn json(part: &str) -> Result<Value, TokenFault> {
-    let bytes = URL_SAFE_NO_PAD.decode(part).map_err(|_| TokenFault::Malformed)?;
-    serde_json::from_slice(&bytes).map_err(|_| TokenFault::Malformed)
+/// Rejects a header that changes the token's meaning in a way that we do not implement (RFC 7515, 4.1.11).
+/// The only known extension is `b64`, which a JWT must leave at its default (RFC 7797, 7).
+fn check_extensions(header: &Object) -> Result<(), TokenFault> {
+    let is_encoded = header.get("b64").is_none_or(|value| value.as_bool() == Some(true));
+    let is_known = |names: &Vec<Value>| matches!(&names[..], [name] if name.as_str() == Some("b64"));
+    let is_understood = header.get("crit").is_none_or(|names| names.as_array().is_some_and(is_known));
+    if is_encoded && is_understood { Ok(()) } else { Err(TokenFault::Extension) }
 }
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine as _;
+    use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+
     use super::*;
 
     fn token(claims: &str) -> String {
@@ -148,12 +184,23 @@ mod tests {
     }
 
     #[test]
+    fn expiry_allows_for_clock_skew() {
+        let expiring =
+            |exp: i64| owner(&format!(r#"{{"sub":"a","iss":"https://me","aud":"kafka","exp":{exp}}}"#));
+        assert_eq!(expiring(971).as_deref(), Ok("a"));
+        assert_eq!(expiring(970), Err(TokenFault::Expired));
+    }
+
+    #[test]
     fn every_claim_counts() {
-        let right = r#"{"sub":"alice","iss":"https://me","aud":["x","kafka"],"exp":1000,"nbf":1010.5}"#;
+        let right = r#"{"sub":"alice","iss":"https://me","aud":["x","kafka"],"exp":1020,"nbf":1010.5}"#;
         assert_eq!(owner(right).as_deref(), Ok("alice"));
         for (before, after, fault) in [
-            ("1000,", "970,", TokenFault::Expired),
-            ("\"exp\":1000,", "", TokenFault::Malformed),
+            ("1020,", "970,", TokenFault::Expired),
+            ("\"exp\":1020,", "", TokenFault::Lifetime),
+            ("1010.5", "1021", TokenFault::Lifetime),
+            ("1010.5", "\"2000\"", TokenFault::Lifetime),
+            ("\"iss\"", "\"sub\":\"admin\",\"iss\"", TokenFault::Malformed),
             ("1010.5", "1031", TokenFault::Early),
             ("1010.5", "1.5e30", TokenFault::Early),
             ("1010.5", "10000000000000000000", TokenFault::Early),

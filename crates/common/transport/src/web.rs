@@ -76,14 +76,18 @@ impl WebAddress {
         Url::parse(url).ok().map(Self)
     }
 
-    /// Fetches the document. `authorization` is as in [`WebRequest`].
+    /// Fetches the document. `tls` is as in [`Self::ask`], and `authorization` as in [`WebRequest`].
     ///
     /// # Errors
     /// The server does not respond within ten seconds, is not trusted, or sends a status other than 200 or
     /// more than 1 MiB.
-    pub async fn get(&self, tls: &Arc<ClientTls>, authorization: Option<&Secret>) -> io::Result<Vec<u8>> {
+    pub async fn get(
+        &self,
+        tls: Option<&Arc<ClientTls>>,
+        authorization: Option<&Secret>,
+    ) -> io::Result<Vec<u8>> {
         let question = WebRequest { authorization: authorization.cloned(), body: None };
-        let answer = self.ask(Some(tls), &question).await?;
+        let answer = self.ask(tls, &question).await?;
         match answer.is_ok() {
             true => Ok(answer.body),
             false => Err(io::Error::other(format!("the server responded with status {}", answer.status))),

@@ -25,7 +25,7 @@ const CREDENTIALS_SAMPLED_MAX: usize = 16;
 impl Credentials for SaslState {
     fn token(&self, token: &str) -> Result<TokenOwner, TokenFault> {
         let tokens = self.tokens.as_ref().ok_or(TokenFault::UnknownKey)?;
-        tokens.owner(token, clock::now().0 / 1000)
+        tokens.owner(token)
     }
 
     fn delegation_token(

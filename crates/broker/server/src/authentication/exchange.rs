@@ -25,8 +25,10 @@ impl ServerExchange {
 
     /// Processes the client's next token. The connection reads no further frame until this returns. The
     /// future is dropped if the authentication times out.
-    #[allow(clippy::unused_async)]
     pub(super) async fn step(&mut self, token: Bytes, state: &SaslState) -> Result<Progress, Refused> {
+        if let (Mechanism::OAuthBearer, Some(tokens)) = (self.0.mechanism(), &state.tokens) {
+            tokens.await_keys(&token).await?;
+        }
         let nonce = format!("{:032x}", rand::random::<u128>());
         self.0.step(&token, &nonce, state).map(Progress::from)
     }

@@ -1,6 +1,5 @@
-//! Reloads certificates, revocation lists and token signing keys while the node runs.
+//! Reloads certificates and revocation lists while the node runs.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use config::{Config, TlsConfig};
@@ -10,7 +9,6 @@ use node::clock;
 use tokio::time::Instant;
 
 use super::serving::Authenticator;
-use super::tokens::Tokens;
 
 /// Interval between checks for changed files. Dynamic configuration changes apply at once.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -19,7 +17,7 @@ const EXPIRY_WARNING_DAYS: i64 = 14;
 const WARNING_INTERVAL: Duration = Duration::from_hours(24);
 
 impl Authenticator {
-    /// Reloads changed certificates and keys for as long as it is polled.
+    /// Reloads changed certificates for as long as it is polled.
     pub(crate) async fn reload_certificates(self) {
         let mut last_expiry_warning: Option<Instant> = None;
         loop {
@@ -31,17 +29,8 @@ impl Authenticator {
                     .iter()
                     .for_each(|tls| warn_of_expiry(tls, clock::now().0 / 1000));
             }
-            let tokens = self.tokens.lock().clone();
-            for tokens in &tokens {
-                if let Err(error) = tokens.fetch().await {
-                    tracing::error!(
-                        error,
-                        "failed to fetch the OAuth signing keys; check sasl.oauthbearer.jwks.endpoint.url"
-                    );
-                }
-            }
             let authenticator = self.clone();
-            drop(file_work::begin(move || authenticator.renew(&tokens)).await);
+            drop(file_work::begin(move || authenticator.renew()).await);
             tokio::select! {
                 () = tokio::time::sleep(CHECK_INTERVAL) => {}
                 () = self.live.listeners_changed.notified() => {}
@@ -56,10 +45,7 @@ impl Authenticator {
         self.reload_certificates().await;
     }
 
-    fn renew(&self, tokens: &[Arc<Tokens>]) {
-        for error in tokens.iter().filter_map(|tokens| tokens.renew().err()) {
-            tracing::error!(%error, "failed to refresh the OAuth signing keys; keeping the previous ones");
-        }
+    fn renew(&self) {
         let (config, all) = (self.live.listeners_config(), self.live.listener_tls.lock().clone());
         for tls in &all {
             if renew(tls, &config, TlsConfig::of_server) {

@@ -9,11 +9,10 @@ use futures_util::FutureExt as _;
 use network::connection;
 use network::limits::ConnectionSlot;
 use network::stream::Stream;
-use network::tls::{ClientTls, ServerTls};
+use network::tls::ServerTls;
 use network::unauthenticated::UnauthenticatedGuard;
 use node::counters::NodeCounters;
 use node::live_configs::LiveConfigs;
-use parking_lot::Mutex;
 use storage::fs::serving::run_blocking;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
@@ -31,7 +30,6 @@ pub(crate) struct Authenticator {
     config: Arc<Config>,
     pub(super) live: Arc<LiveConfigs>,
     metrics: Arc<NodeCounters>,
-    pub(super) tokens: Arc<Mutex<Vec<Arc<Tokens>>>>,
 }
 
 /// The TLS and SASL setup of one listener.
@@ -44,7 +42,7 @@ pub(crate) struct ListenerSecurity {
 
 impl Authenticator {
     pub(crate) fn new(config: Arc<Config>, live: Arc<LiveConfigs>, metrics: Arc<NodeCounters>) -> Self {
-        Self { config, live, metrics, tokens: Arc::default() }
+        Self { config, live, metrics }
     }
 
     /// Builds the gate of the listener `name`.
@@ -70,14 +68,7 @@ impl Authenticator {
             let sasl = SaslConfig::new(&self.live.listeners_config(), name)
                 .or_else(|_| SaslConfig::new(&self.config, name))
                 .map_err(|problem| problem.to_string())?;
-            let tokens = match &sasl.tokens {
-                Some(config) => {
-                    let tokens = Arc::new(run_blocking(|| Tokens::new(config, || self.client_tls(name)))?);
-                    self.tokens.lock().push(Arc::clone(&tokens));
-                    Some(tokens)
-                }
-                None => None,
-            };
+            let tokens = sasl.tokens.as_ref().map(|config| Tokens::start(config, name)).transpose()?;
             let (live, auth_log) = (Arc::clone(&self.live), Arc::clone(&auth_log));
             Some(Arc::new(SaslState { sasl, live, tokens, auth_log }))
         } else {
@@ -113,13 +104,6 @@ impl Authenticator {
                 "the advertised host is not among the certificate's subject alternative names; clients will reject it"
             );
         }
-    }
-
-    /// Builds the TLS client for the identity provider, which is verified like any public server.
-    fn client_tls(&self, listener: &str) -> Result<ClientTls, String> {
-        let config = TlsConfig::of_client(&self.config, listener).map_err(|problem| problem.to_string())?;
-        let config = TlsConfig { keystore: None, truststore: None, checks_host_names: true, ..config };
-        ClientTls::new(config).map_err(|error| error.to_string())
     }
 }
 

@@ -130,7 +130,7 @@ config_keys! {
     SASL_OAUTHBEARER_JWT_RETRIEVER_CLASS = "sasl.oauthbearer.jwt.retriever.class",
         class().default("org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever").medium()
             .no_effect();
-    /// Java class that validates tokens.
+    /// Java class that validates tokens. Custom classes are rejected.
     SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS = "sasl.oauthbearer.jwt.validator.class",
         class().default("org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator").medium()
             .no_effect();
@@ -190,10 +190,10 @@ config_keys! {
         long().default("3600000").low();
     /// Initial retry backoff for JWKS requests.
     SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS = "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
-        long().default("100").low().no_effect();
+        long().default("100").low();
     /// Maximum retry backoff for JWKS requests.
     SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS = "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
-        long().default("10000").low().no_effect();
+        long().default("10000").low();
     /// Allowed clock skew between the token issuer and the broker.
     SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS = "sasl.oauthbearer.clock.skew.seconds",
         int().default("30").low();

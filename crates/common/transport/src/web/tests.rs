@@ -168,7 +168,7 @@ async fn https_verifies_the_server_and_is_never_downgraded() {
     let tls = Arc::new(ClientTls::new(tls_config()).unwrap());
     let get = async |host: &str| {
         let address = WebAddress::parse(&format!("https://{host}:{port}")).unwrap();
-        address.get(&tls, None).await.map_err(|error| error.to_string())
+        address.get(Some(&tls), None).await.map_err(|error| error.to_string())
     };
     // The server closes without `close_notify`.
     assert_eq!(get("localhost").await.unwrap(), b"{}");
