@@ -8,6 +8,7 @@ use protocol::messages::metadata::MetadataRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use testkit::{Outcome, RawClient};
+use tests::tool::Tool;
 use tests::wait::until;
 
 use super::start;
@@ -110,6 +111,27 @@ fn session_expires_without_reauthentication() {
     assert_eq!(token(&mut client, b"\0bob\0bob-secret").0, 0);
     std::thread::sleep(Duration::from_millis(400));
     assert!(!is_served(&mut client));
+}
+
+#[test]
+fn the_command_in_the_log_quotes_the_user_name() {
+    const USER: &str = "x'; echo $HOME\t`echo y` #";
+    let broker = start(&[]);
+    let mut client = broker.connect();
+    assert_eq!(handshake(&mut client, "SCRAM-SHA-256", 1), 0);
+    let mut send = |message: String| {
+        let request =
+            SaslAuthenticateRequest { auth_bytes: message.into(), ..SaslAuthenticateRequest::default() };
+        String::from_utf8(client.answer(&request, 2).auth_bytes.to_vec()).unwrap()
+    };
+    let challenge = send(format!("n,,n={USER},r=nonce"));
+    send(format!("c=biws,{},p={}=", challenge.split(',').next().unwrap(), "A".repeat(43)));
+    let logged = || broker.log().into_iter().find(|line| line.contains("kafka-configs.sh"));
+    until("the failure is logged", || logged().is_some());
+    let line: serde_json::Value = serde_json::from_str(&logged().unwrap()).unwrap();
+    let (_, command) = line["message"].as_str().unwrap().split_once("--entity-name").unwrap();
+    let (word, _) = command.split_once("--add-config").unwrap();
+    assert_eq!(Tool::new("sh").args(["-c", &format!("printf '<%s>' {word}")]).stdout(), format!("<{USER}>"));
 }
 
 #[test]

@@ -217,7 +217,7 @@ async fn copy(
             let line = format!(
                 "{topic}-{index}: a transaction has been open since offset {offset}. The next run copies its commit \
                  or abort marker; if it never ends, run {} after the last run",
-                model::shell::with_operand("ottla txn abort", &topic, &import.args.common.same_cluster())
+                model::shell::with_operand("ottla txn abort", topic, &import.args.common.same_cluster())
             );
             let item =
                 json!({ "kind": "open_transaction", "name": &**topic, "partition": index, "offset": offset });
