@@ -1,9 +1,17 @@
 use std::process::ExitCode;
 
+use config::{JavaProperties, KRB5_CONF_PROPERTY};
+
 fn main() -> ExitCode {
     // Tested here because a static build sets the feature for this crate only.
     if cfg!(target_feature = "crt-static") {
         platform::resolver::avoid_shared_libraries();
+    }
+    let environment: Vec<(String, String)> = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .collect();
+    if let Some(path) = JavaProperties::of_server(&environment).get(KRB5_CONF_PROPERTY) {
+        platform::gssapi::use_config_file(path);
     }
     ottla::main(env!("OTTLA_COMMIT"))
 }

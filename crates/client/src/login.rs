@@ -3,8 +3,10 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use config::{Secret, Store};
+use config::{KerberosCredentials, Secret, Store};
+use security::kerberos::LOGIN_MODULE;
 use security::{LoginModule, Mechanism};
+use transport::kerberos::Initiator;
 use transport::peer::{BearerLogin, PeerLogin, TokenSource};
 use transport::tls::ClientTls;
 use transport::web::{WebAddress, without_user};
@@ -18,16 +20,23 @@ const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
 const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const SCOPE: &str = "sasl.oauthbearer.scope";
+const SERVICE_NAME: &str = "sasl.kerberos.service.name";
+/// librdkafka's property name.
+const KEYTAB: &str = "sasl.kerberos.keytab";
 
 pub(super) fn login(properties: &Properties) -> Result<PeerLogin, PropertyError> {
-    let name = properties.first(&["sasl.mechanism", "sasl.mechanisms"]).unwrap_or("PLAIN").trim();
-    let mechanism = Mechanism::from_name(&name.to_ascii_uppercase()).ok_or_else(|| {
-        PropertyError(format!(
-            "sasl.mechanism = {name}: expected PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
-        ))
-    })?;
     let module = properties.get("sasl.jaas.config").map(LoginModule::parse).transpose();
     let module = module.map_err(|error| PropertyError(format!("sasl.jaas.config: {error}")))?;
+    let name = properties.first(&["sasl.mechanism", "sasl.mechanisms"]);
+    let name = name.unwrap_or_else(|| default_mechanism(properties, module.as_ref()).name()).trim();
+    let mechanism = Mechanism::from_name(&name.to_ascii_uppercase()).ok_or_else(|| {
+        PropertyError(format!(
+            "sasl.mechanism = {name}: expected PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI"
+        ))
+    })?;
+    if mechanism == Mechanism::Gssapi {
+        return kerberos(properties, module.as_ref());
+    }
     if mechanism == Mechanism::OAuthBearer {
         return bearer(properties, module.as_ref()).map(PeerLogin::Bearer);
     }
@@ -50,6 +59,26 @@ pub(super) fn login(properties: &Properties) -> Result<PeerLogin, PropertyError>
         ))),
         mechanism => Ok(PeerLogin::Password { mechanism, user, password }),
     }
+}
+
+/// Kerberos configurations often omit `sasl.mechanism`, because GSSAPI is the default of Java and librdkafka.
+fn default_mechanism(properties: &Properties, module: Option<&LoginModule>) -> Mechanism {
+    let is_kerberos = match module {
+        _ if properties.get("sasl.password").is_some() => false,
+        Some(module) => module.class() == LOGIN_MODULE,
+        None => properties.first(&[SERVICE_NAME, KEYTAB]).is_some(),
+    };
+    if is_kerberos { Mechanism::Gssapi } else { Mechanism::Plain }
+}
+
+fn kerberos(properties: &Properties, module: Option<&LoginModule>) -> Result<PeerLogin, PropertyError> {
+    let get = |key: &str| properties.get(key).map(str::trim).filter(|value| !value.is_empty());
+    let credentials = match module {
+        Some(module) => KerberosCredentials::of_module(module, get(SERVICE_NAME))
+            .map_err(|reason| PropertyError(format!("sasl.jaas.config: {reason}")))?,
+        None => KerberosCredentials::new(get(SERVICE_NAME), get("sasl.kerberos.principal"), get(KEYTAB)),
+    };
+    Ok(PeerLogin::Kerberos(Initiator::new(credentials)))
 }
 
 fn bearer(properties: &Properties, module: Option<&LoginModule>) -> Result<BearerLogin, PropertyError> {
@@ -152,6 +181,20 @@ mod tests {
         let without = line.replace("tokenauth=\"true\"", "");
         assert!(matches!(logs_in(&without), Ok(PeerLogin::Password { .. })));
         assert!(logs_in(&line.replace("SCRAM-SHA-256", "PLAIN")).unwrap_err().contains("SCRAM-SHA-512"));
+    }
+
+    #[test]
+    fn kerberos_settings_select_gssapi_unless_there_is_a_password() {
+        let module = format!("sasl.jaas.config={LOGIN_MODULE} required useTicketCache=true;");
+        for text in
+            ["sasl.mechanism=gssapi", "sasl.kerberos.service.name=kafka", "sasl.kerberos.keytab=/k", &module]
+        {
+            assert!(matches!(logs_in(text), Ok(PeerLogin::Kerberos(_))), "{text}");
+        }
+        let plain = logs_in("sasl.kerberos.service.name=kafka\nsasl.username=u\nsasl.password=p");
+        assert!(matches!(plain, Ok(PeerLogin::Password { mechanism: Mechanism::Plain, .. })));
+        let error = logs_in("sasl.mechanism=GSSAPI\nsasl.jaas.config=a.B required;").unwrap_err();
+        assert!(error.contains("Krb5LoginModule"), "{error}");
     }
 
     #[test]

@@ -131,7 +131,7 @@ mod tests {
             ("security.protocol=TLS", "SASL_SSL"),
             ("security.protocol=SASL_SSL\nssl.ca.location=/none", "/none"),
             ("security.protocol=SASL_PLAINTEXT", "set sasl.username"),
-            ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI", "SCRAM-SHA-512"),
+            ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=NTLM", "SCRAM-SHA-512"),
             ("security.protocol=SSL\nenable.ssl.certificate.verification=false", "always verified"),
             ("security.protocol=SSL\nssl.key.pem=secret", "needs both a key and a certificate"),
             ("request.timeout.ms=soon", "milliseconds"),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use config::{Config, OutboundCredentials, TlsConfig, keys};
 use network::counters::peers::PeerTraffic;
+use network::kerberos::Initiator;
 use network::peer::{PeerLogin, PeerSecurity};
 use network::tls::ClientTls;
 
@@ -49,8 +50,12 @@ fn security(config: &Config, listener: &str, mechanism_key: &'static str) -> Pee
     let login = protocol.has_sasl().then(|| {
         let login = OutboundCredentials::new(config, listener, mechanism_key)
             .map_err(|problem| problem.to_string())?;
-        let OutboundCredentials { mechanism, user, password } = login;
-        Ok::<_, String>(Arc::new(PeerLogin::Password { mechanism, user, password }))
+        Ok::<_, String>(Arc::new(match login {
+            OutboundCredentials::Password { mechanism, user, password } => {
+                PeerLogin::Password { mechanism, user, password }
+            }
+            OutboundCredentials::Kerberos(credentials) => PeerLogin::Kerberos(Initiator::new(credentials)),
+        }))
     });
     match (tls.transpose(), login.transpose()) {
         (Ok(tls), Ok(login)) => PeerSecurity { tls, login, refusal: None },

@@ -30,6 +30,7 @@ use model::ErrorCode;
 use network::connection::{Reply, Service};
 use network::counters::requests::RequestStamp;
 use network::frame::FrameLens;
+use network::kerberos::Acceptor;
 use network::response::Response;
 use network::unauthenticated::UnauthenticatedGuard;
 use node::clock;
@@ -40,11 +41,11 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ApiKey, RequestPrefix};
-use security::{Mechanism, Principal, Refusal, Refused};
+use security::{Mechanism, Principal};
 use tokio::time::Instant;
 
 use auth_log::{AuthenticationLog, Client};
-use exchange::{Progress, ServerExchange};
+use exchange::{Failure, Progress, ServerExchange};
 use tokens::Tokens;
 
 pub(crate) const HANDSHAKE_VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -65,6 +66,8 @@ pub(crate) struct SaslState {
     live: Arc<LiveConfigs>,
     /// Token validation for OAUTHBEARER, if enabled.
     tokens: Option<Tokens>,
+    /// Ticket validation for GSSAPI, if enabled.
+    kerberos: Option<Arc<Acceptor>>,
     auth_log: Arc<AuthenticationLog>,
 }
 
@@ -170,7 +173,7 @@ impl Authentication {
             self.sasl_state.auth_log.mechanism(&self.client, &request.mechanism, &possible);
             return self.refuse(response);
         };
-        let exchange = ServerExchange::new(mechanism);
+        let exchange = ServerExchange::new(mechanism, &self.sasl_state);
         self.running = Some(SaslExchange { mechanism, exchange, is_wrapped: version > 0 });
         answer(response)
     }
@@ -179,7 +182,7 @@ impl Authentication {
         &mut self,
         running: SaslExchange,
         framing: TokenFraming,
-        outcome: Result<Progress, Refused>,
+        outcome: Result<Progress, Failure>,
     ) -> Reply {
         let mechanism = running.mechanism;
         match outcome {
@@ -189,17 +192,20 @@ impl Authentication {
             }
             Ok(Progress::Done { principal, answer: token, ends_s }) => {
                 match self.begin_session(principal, mechanism, ends_s) {
+                    // GSSAPI has no final token, and its clients do not expect an empty one.
+                    Ok(_) if mechanism == Mechanism::Gssapi && !running.is_wrapped => {
+                        Reply::Nothing { muted_for: Duration::ZERO }
+                    }
                     Ok(lasts) => answer(framing.success(token, lasts)),
                     Err(told) => self.refuse(framing.failure(&told)),
                 }
             }
-            Err(refused) => {
-                self.sasl_state.auth_log.refused(&self.client, mechanism, &refused);
-                match refused.why {
-                    // Clients retry after a closed connection, but not after an authentication error.
-                    Refusal::SigningKeysUnavailable => self.refuse(None),
-                    why => self.refuse(framing.failure(&mechanism.told(why))),
+            Err(Failure { refused, detail }) => {
+                self.sasl_state.auth_log.refused(&self.client, mechanism, &refused, &detail);
+                if refused.why.is_transient() {
+                    return self.refuse(None);
                 }
+                self.refuse(framing.failure(&mechanism.told(refused.why)))
             }
         }
     }
@@ -268,7 +274,9 @@ impl<S: Identified> Service for SaslService<S> {
         match (&authentication.running, &authentication.session) {
             (Some(SaslExchange { mechanism, is_wrapped, .. }), _) => {
                 let max = sasl.token_bytes_max(*mechanism);
-                if *is_wrapped { FrameLens::up_to(max) } else { FrameLens { min: 1, max } }
+                // A GSSAPI exchange includes an empty token.
+                let min = usize::from(*mechanism != Mechanism::Gssapi);
+                if *is_wrapped { FrameLens::up_to(max) } else { FrameLens { min, max } }
             }
             (None, Some(_)) => self.inner.frame_lens(),
             (None, None) => FrameLens::up_to(sasl.message_bytes_max),

@@ -178,14 +178,13 @@ fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanis
         Ok(sasl) => sasl.mechanisms,
         Err(problem) => return refused(problem.to_string()),
     };
-    let with_password =
-        mechanisms.iter().map(|known| known.mechanism).filter(|known| *known != Mechanism::OAuthBearer);
+    let with_password = mechanisms.iter().map(|known| known.mechanism).filter(|known| known.has_password());
     let mut mechanisms: Vec<Mechanism> = with_password.collect();
     // Prefer SCRAM, which does not send the password.
     mechanisms.sort_by_key(|mechanism| *mechanism == Mechanism::Plain);
     if mechanisms.is_empty() {
         return refused(format!(
-            "listener {name} accepts only tokens, but the console authenticates with a password; enable \
+            "listener {name} accepts only tokens or Kerberos, but the console authenticates with a password; enable \
              SCRAM-SHA-512"
         ));
     }

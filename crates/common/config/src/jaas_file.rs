@@ -168,7 +168,10 @@ mod tests {
             }
             let outbound =
                 OutboundCredentials::new(&config, "A", keys::SASL_MECHANISM_INTER_BROKER_PROTOCOL).unwrap();
-            assert_eq!((&*outbound.user, &*outbound.password.0), ("node", "sesame"));
+            let OutboundCredentials::Password { user, password, .. } = outbound else {
+                panic!("{outbound:?}")
+            };
+            assert_eq!((&*user, &*password.0), ("node", "sesame"));
             assert!(config.advice().is_empty() && !format!("{config:?}").contains("sesame"));
         }
     }

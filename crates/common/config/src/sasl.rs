@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use security::kerberos::LOGIN_MODULE;
 use security::{LoginModule, Mechanism};
 
 use super::error::Problem;
+use super::kerberos::{self, KerberosConfig, KerberosCredentials};
 use super::listener_config::{ListenerConfig, ResolvedValue};
 use super::oauth::TokenConfig;
 use super::{Config, Secret, jaas_file, keys};
@@ -29,6 +31,8 @@ pub struct SaslConfig {
     pub users: PlainUsers,
     /// OAUTHBEARER settings, if that mechanism is enabled.
     pub tokens: Option<TokenConfig>,
+    /// GSSAPI settings, if that mechanism is enabled.
+    pub kerberos: Option<KerberosConfig>,
     /// Delay before the response to a failed authentication.
     pub failure_delay: Duration,
     /// Maximum frame size before authentication, in bytes.
@@ -72,11 +76,15 @@ impl SaslConfig {
         let mut mechanisms = Vec::new();
         let mut users = PlainUsers::default();
         let mut tokens = None;
+        let mut kerberos = None;
         for name in enabled.list() {
             let mechanism =
                 Mechanism::from_name(name).ok_or_else(|| unsupported_mechanism(listener, &enabled, name))?;
             no_callback_handler(own, mechanism)?;
-            if let Some(module) = login_module(own, mechanism)? {
+            let module = login_module(own, mechanism)?;
+            if mechanism == Mechanism::Gssapi {
+                kerberos = Some(KerberosConfig::new(own, module.as_ref())?);
+            } else if let Some(module) = module {
                 users.0.extend(module.users().map(|(user, password)| (user.to_owned(), password.to_owned())));
             }
             if mechanism == Mechanism::OAuthBearer {
@@ -104,6 +112,7 @@ impl SaslConfig {
             mechanisms,
             users,
             tokens,
+            kerberos,
             failure_delay: Duration::from_millis(delay_ms.unsigned_abs().into()),
             message_bytes_max: if is_set { bytes_max } else { MESSAGE_BYTES_MAX },
             groups_token_bytes_max: if is_set { bytes_max } else { GROUPS_TOKEN_BYTES_MAX },
@@ -115,19 +124,15 @@ impl SaslConfig {
     pub fn token_bytes_max(&self, mechanism: Mechanism) -> usize {
         match mechanism {
             Mechanism::Plain | Mechanism::Scram(_) => self.message_bytes_max,
-            Mechanism::OAuthBearer => self.groups_token_bytes_max,
+            Mechanism::OAuthBearer | Mechanism::Gssapi => self.groups_token_bytes_max,
         }
     }
 }
 
 fn unsupported_mechanism(listener: &str, enabled: &ResolvedValue, name: &str) -> Problem {
-    let what = match name {
-        "GSSAPI" => "GSSAPI (Kerberos) is not supported",
-        _ => "unknown SASL mechanism",
-    };
     Problem::with_remedy(
-        format!("{} = {name}, for listener {listener}: {what}", enabled.source_label),
-        "set sasl.enabled.mechanisms to SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER, or several of them",
+        format!("{} = {name}, for listener {listener}: unknown SASL mechanism", enabled.source_label),
+        "set sasl.enabled.mechanisms to SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER or GSSAPI, or several of them",
     )
 }
 
@@ -169,6 +174,7 @@ pub(super) fn login_module(
         Mechanism::OAuthBearer => {
             (module.is_bearer(), "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule")
         }
+        Mechanism::Gssapi => (module.class() == LOGIN_MODULE, LOGIN_MODULE),
     };
     if fits {
         return Ok(Some(module));
@@ -194,10 +200,9 @@ fn no_users(own: ListenerConfig<'_>, key: &str) -> Problem {
 
 /// The mechanism and credentials with which this node authenticates to other nodes.
 #[derive(Clone, Debug)]
-pub struct OutboundCredentials {
-    pub mechanism: Mechanism,
-    pub user: String,
-    pub password: Secret,
+pub enum OutboundCredentials {
+    Password { mechanism: Mechanism, user: String, password: Secret },
+    Kerberos(KerberosCredentials),
 }
 
 impl OutboundCredentials {
@@ -205,7 +210,7 @@ impl OutboundCredentials {
     /// `sasl.mechanism.inter.broker.protocol` or its controller counterpart.
     ///
     /// # Errors
-    /// The mechanism is unknown, or has no username and password.
+    /// The mechanism is unknown, or has no credentials.
     pub fn new(config: &Config, listener: &str, mechanism_key: &'static str) -> Result<Self, Problem> {
         let own = ListenerConfig::new(config, listener);
         let chosen = own.find(mechanism_key)?;
@@ -216,10 +221,22 @@ impl OutboundCredentials {
                     "{} = {name}: this node cannot authenticate to other nodes with this mechanism",
                     chosen.source_label
                 ),
-                format!("set {mechanism_key} to SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN"),
+                format!("set {mechanism_key} to SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or GSSAPI"),
             )
         })?;
         let module = login_module(own, mechanism)?;
+        if mechanism == Mechanism::Gssapi {
+            let module = module.ok_or_else(|| {
+                let (label, jaas) = (&chosen.source_label, kerberos::jaas_key(own));
+                Problem::with_remedy(
+                    format!(
+                        "{label} = {name}: this node cannot authenticate to other nodes without a keytab"
+                    ),
+                    format!("set {mechanism_key} to SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN, or set {jaas}"),
+                )
+            })?;
+            return KerberosCredentials::of_node(own, &module).map(Self::Kerberos);
+        }
         let login = module.as_ref().and_then(LoginModule::user_and_password);
         let Some((user, password)) = login else {
             let name =
@@ -229,12 +246,12 @@ impl OutboundCredentials {
                 format!("write {name} = … required username=\"NAME\" password=\"PASSWORD\" …;"),
             ));
         };
-        Ok(Self { mechanism, user: user.to_owned(), password: Secret(password.to_owned()) })
+        Ok(Self::Password { mechanism, user: user.to_owned(), password: Secret(password.to_owned()) })
     }
 }
 
-/// Checks that controllers can authenticate to each other. Only PLAIN has all the credentials it needs in the
-/// static configuration.
+/// Checks that controllers can authenticate to each other. Only PLAIN and GSSAPI have all the
+/// credentials they need without the metadata.
 pub(super) fn between_controllers(config: &Config) -> Result<(), Problem> {
     const MECHANISM: &str = keys::SASL_MECHANISM_CONTROLLER_PROTOCOL.name();
     let names = config.get_list(keys::CONTROLLER_LISTENER_NAMES);
@@ -247,6 +264,10 @@ pub(super) fn between_controllers(config: &Config) -> Result<(), Problem> {
     let name = chosen.text().unwrap_or_default();
     let why = match Mechanism::from_name(name) {
         Some(Mechanism::Plain) => return OutboundCredentials::new(config, listener, MECHANISM).map(drop),
+        Some(Mechanism::Gssapi) if login_module(own, Mechanism::Gssapi)?.is_some() => {
+            return OutboundCredentials::new(config, listener, MECHANISM).map(drop);
+        }
+        Some(Mechanism::Gssapi) => "no Krb5LoginModule is configured",
         Some(Mechanism::Scram(_)) => "SCRAM credentials are not available until the quorum has formed",
         _ => "this mechanism is not supported",
     };
@@ -294,10 +315,11 @@ mod tests {
     fn tokens_with_groups_may_be_larger_unless_a_limit_is_set() {
         let limits = |pairs: &[&str]| {
             let sasl = sasl(&[&["sasl.enabled.mechanisms=SCRAM-SHA-512"], pairs].concat()).unwrap();
-            [Mechanism::Plain, Mechanism::OAuthBearer].map(|mechanism| sasl.token_bytes_max(mechanism))
+            [Mechanism::Plain, Mechanism::OAuthBearer, Mechanism::Gssapi]
+                .map(|mechanism| sasl.token_bytes_max(mechanism))
         };
-        assert_eq!(limits(&[]), [16 << 10, 96 << 10]);
-        assert_eq!(limits(&["sasl.server.max.receive.size=2000"]), [2000, 2000]);
+        assert_eq!(limits(&[]), [16 << 10, 96 << 10, 96 << 10]);
+        assert_eq!(limits(&["sasl.server.max.receive.size=2000"]), [2000; 3]);
     }
 
     #[test]
@@ -321,12 +343,14 @@ mod tests {
             assert!(error.contains("set sasl.mechanism.controller.protocol = PLAIN"), "{error}");
         }
         assert_eq!(between(&[plain, ("sasl.mechanism.controller.protocol", "PLAIN")]), Ok(()));
+        let keytab = format!("{LOGIN_MODULE} required useKeyTab=true principal=\"kafka/a\";");
+        assert_eq!(between(&[plain, ("listener.name.c.gssapi.sasl.jaas.config", &keytab)]), Ok(()));
     }
 
     #[test]
     fn unsupported_settings_are_rejected_with_a_remedy() {
         for (pairs, expected) in [
-            (&[][..], "GSSAPI (Kerberos) is not supported"),
+            (&[][..], "GSSAPI (Kerberos), the default SASL mechanism, needs a keytab"),
             (&["sasl.enabled.mechanisms=SCRAM-SHA-1"], "unknown SASL mechanism"),
             (&["sasl.enabled.mechanisms=PLAIN"], "PLAIN has no users"),
             (&["sasl.enabled.mechanisms=PLAIN", "sasl.jaas.config=x"], "without the prefix does not apply"),

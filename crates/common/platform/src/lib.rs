@@ -11,6 +11,7 @@ pub mod errno;
 pub mod file;
 pub mod file_lock;
 pub mod file_system;
+pub mod gssapi;
 pub mod host;
 pub mod inode_marker;
 pub mod large_folios;

@@ -4,9 +4,18 @@
 //! library built for a different glibc release, and loading it could crash this program.
 #![allow(unsafe_code)]
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
+static AVOIDS_SHARED_LIBRARIES: AtomicBool = AtomicBool::new(false);
+
+pub(crate) fn avoids_shared_libraries() -> bool {
+    AVOIDS_SHARED_LIBRARIES.load(Ordering::Relaxed)
+}
+
 /// Restricts resolution to glibc's built-in sources. Call this first in `main`, before any thread is started or name is
 /// looked up.
 pub fn avoid_shared_libraries() {
+    AVOIDS_SHARED_LIBRARIES.store(true, Ordering::Relaxed);
     #[cfg(target_env = "gnu")]
     {
         use std::ffi::{c_char, c_int};

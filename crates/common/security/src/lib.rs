@@ -5,6 +5,7 @@
 pub mod acl;
 pub mod certificate;
 pub mod jaas;
+pub mod kerberos;
 pub mod pem;
 pub mod principal;
 pub mod principal_mapping;

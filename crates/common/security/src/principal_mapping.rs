@@ -31,14 +31,14 @@ enum Rule {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum CaseConversion {
+pub(crate) enum CaseConversion {
     Unchanged,
     Lower,
     Upper,
 }
 
 #[derive(Clone, Debug)]
-enum Piece {
+pub(crate) enum Piece {
     Text(String),
     Group(usize),
     Named(String),
@@ -126,7 +126,7 @@ fn to_slash(text: &str) -> Option<(&str, &str)> {
 
 /// Parses a replacement. With fewer than 12 groups, `$12` means group 1 followed by a literal 2. A reference
 /// to a nonexistent group is literal text.
-fn pieces(text: &str, groups: usize) -> Option<Vec<Piece>> {
+pub(crate) fn pieces(text: &str, groups: usize) -> Option<Vec<Piece>> {
     let mut pieces = Vec::new();
     let mut plain = String::new();
     let mut rest = text.chars().peekable();
@@ -168,21 +168,29 @@ impl Rule {
         if !whole.is_match(name) {
             return None;
         }
-        let mapped = replace_all(pattern, replacement, name);
-        Some(match letters {
-            CaseConversion::Unchanged => mapped,
-            CaseConversion::Lower => mapped.to_lowercase(),
-            CaseConversion::Upper => mapped.to_uppercase(),
-        })
+        Some(letters.apply(replace(pattern, replacement, name, usize::MAX)))
     }
 }
 
-/// Replaces all matches as Java does: an empty match may directly follow another match, so `.*` matches
-/// twice.
-fn replace_all(pattern: &Regex, replacement: &[Piece], name: &str) -> String {
+impl CaseConversion {
+    pub(crate) fn apply(self, name: String) -> String {
+        match self {
+            Self::Unchanged => name,
+            Self::Lower => name.to_lowercase(),
+            Self::Upper => name.to_uppercase(),
+        }
+    }
+}
+
+/// Replaces up to `count_max` matches as Java does: an empty match may directly follow another match, so `.*`
+/// matches twice.
+pub(crate) fn replace(pattern: &Regex, replacement: &[Piece], name: &str, count_max: usize) -> String {
     let mut replaced = String::new();
     let (mut copied, mut from) = (0, 0);
-    while let Some(captures) = (from <= name.len()).then(|| pattern.captures_at(name, from)).flatten() {
+    for _ in 0..count_max {
+        let Some(captures) = (from <= name.len()).then(|| pattern.captures_at(name, from)).flatten() else {
+            break;
+        };
         let Some(found) = captures.get(0) else { break };
         replaced.push_str(&name[copied..found.start()]);
         replacement.iter().for_each(|piece| replaced.push_str(piece.text(&captures)));

@@ -1,5 +1,6 @@
 //! Authentication failures.
 
+use crate::kerberos::KerberosFault;
 use crate::token::TokenFault;
 
 /// The reason why authentication failed. This text is for the log; clients receive less detail.
@@ -30,6 +31,20 @@ pub enum Refusal {
     DelegationTokensOff,
     #[error("there is no such delegation token, or it has expired")]
     UnknownDelegationToken,
+    #[error("{0}")]
+    Kerberos(KerberosFault),
+}
+
+impl Refusal {
+    /// Returns whether the same credentials may succeed later. Clients give up after an authentication error,
+    /// but reconnect if the connection just closes.
+    #[must_use]
+    pub fn is_transient(self) -> bool {
+        matches!(
+            self,
+            Self::SigningKeysUnavailable | Self::Kerberos(KerberosFault::Replay | KerberosFault::Unavailable)
+        )
+    }
 }
 
 /// A failed authentication attempt.

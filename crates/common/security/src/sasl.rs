@@ -19,6 +19,8 @@ pub enum Mechanism {
     Plain,
     Scram(ScramMechanism),
     OAuthBearer,
+    /// Kerberos. Its exchange needs a system library, so [`Exchange`] does not implement it.
+    Gssapi,
 }
 
 /// The server's credential store.
@@ -62,11 +64,12 @@ pub struct Exchange {
 }
 
 impl Mechanism {
-    pub const ALL: [Self; 4] = [
+    pub const ALL: [Self; 5] = [
         Self::Plain,
         Self::Scram(ScramMechanism::Sha256),
         Self::Scram(ScramMechanism::Sha512),
         Self::OAuthBearer,
+        Self::Gssapi,
     ];
 
     #[must_use]
@@ -80,7 +83,14 @@ impl Mechanism {
             Self::Plain => "PLAIN",
             Self::Scram(mechanism) => mechanism.name(),
             Self::OAuthBearer => "OAUTHBEARER",
+            Self::Gssapi => "GSSAPI",
         }
+    }
+
+    /// Returns whether a client authenticates with a user name and a password.
+    #[must_use]
+    pub const fn has_password(self) -> bool {
+        matches!(self, Self::Plain | Self::Scram(_))
     }
 
     /// Returns the error message that Kafka sends to a rejected client. It does not reveal whether the user
@@ -98,7 +108,7 @@ impl Mechanism {
             }
             (Self::Plain, _) => "Invalid username or password",
             (Self::OAuthBearer, _) => return bearer::INVALID.to_owned(),
-            (Self::Scram(_), _) => {
+            (Self::Scram(_) | Self::Gssapi, _) => {
                 return format!(
                     "Authentication failed during authentication due to invalid credentials with SASL mechanism {self}"
                 );
@@ -168,6 +178,7 @@ impl Exchange {
                     }
                 }
             }
+            (Mechanism::Gssapi, _) => Err(Refused::without_user(Refusal::Malformed)),
             (Mechanism::Scram(mechanism), None) => {
                 let credential_of = |name: &str, is_token: bool| {
                     if is_token {

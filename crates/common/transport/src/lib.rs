@@ -10,6 +10,7 @@
 
 pub mod buffer;
 pub mod frame;
+pub mod kerberos;
 pub mod peer;
 pub mod stream;
 pub mod tls;

@@ -21,7 +21,7 @@ pub mod task;
 pub mod unauthenticated;
 pub mod watchdog;
 
-pub use transport::{buffer, frame, stream, tls, web};
+pub use transport::{buffer, frame, kerberos, stream, tls, web};
 
 /// Connections to other nodes.
 pub mod peer {

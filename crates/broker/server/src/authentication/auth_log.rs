@@ -18,6 +18,8 @@ use tokio::time::Instant;
 const INTERVAL: Duration = Duration::from_mins(1);
 /// Client-supplied text is truncated to this many characters.
 const SHOWN_MAX: usize = 64;
+/// The same limit for a library's message, which may quote the client.
+const DETAIL_MAX: usize = 512;
 
 /// The authentication log of one listener.
 #[derive(Debug)]
@@ -118,15 +120,17 @@ impl AuthenticationLog {
         });
     }
 
-    pub(super) fn refused(&self, client: &Client, mechanism: Mechanism, refused: &Refused) {
+    pub(super) fn refused(&self, client: &Client, mechanism: Mechanism, refused: &Refused, detail: &str) {
         let user = sanitize(refused.user.as_deref().unwrap_or_default());
         let remedy = self.remedy(mechanism, refused.why, refused.user.as_deref().unwrap_or_default());
         let description = format!("authentication failed: {}{remedy}", refused.why);
+        let detail =
+            if detail.is_empty() { String::new() } else { format!(": {}", escape(detail, DETAIL_MAX)) };
         self.log_limited(
             Cause::Refused(refused.why),
             client,
             &user,
-            &format!("{description} (mechanism {mechanism})"),
+            &format!("{description} (mechanism {mechanism}{detail})"),
         );
     }
 
@@ -271,7 +275,11 @@ fn tls_remedy(error: &TlsFailure) -> &'static str {
 
 /// Truncates and escapes client-supplied text, so that it cannot break or forge log lines.
 fn sanitize(text: &str) -> String {
-    text.chars().take(SHOWN_MAX).flat_map(char::escape_debug).collect()
+    escape(text, SHOWN_MAX)
+}
+
+fn escape(text: &str, len_max: usize) -> String {
+    text.chars().take(len_max).flat_map(char::escape_debug).collect()
 }
 
 #[cfg(test)]

@@ -1,13 +1,19 @@
 //! Runs the steps of a SASL exchange. A step may wait, and its tokens may be binary.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
+use network::kerberos::{Acceptor, AcceptorState, AcceptorStep};
 use security::sasl::{Exchange, Step};
-use security::{Mechanism, Principal, Refused};
+use security::{Mechanism, Principal, Refusal, Refused};
 
 use super::SaslState;
 
 /// The server's side of one exchange, for any mechanism.
-pub(super) struct ServerExchange(Exchange);
+pub(super) enum ServerExchange {
+    Text(Exchange),
+    Kerberos(Arc<Acceptor>, AcceptorState),
+}
 
 /// The result of a step that did not fail.
 pub(super) enum Progress {
@@ -18,19 +24,62 @@ pub(super) enum Progress {
     Done { principal: Principal, answer: Bytes, ends_s: Option<i64> },
 }
 
+/// A failed exchange.
+pub(super) struct Failure {
+    pub(super) refused: Refused,
+    /// Details for the log, or empty. They may contain text from the client.
+    pub(super) detail: String,
+}
+
 impl ServerExchange {
-    pub(super) fn new(mechanism: Mechanism) -> Self {
-        Self(Exchange::new(mechanism))
+    pub(super) fn new(mechanism: Mechanism, state: &SaslState) -> Self {
+        match &state.kerberos {
+            Some(acceptor) if mechanism == Mechanism::Gssapi => {
+                Self::Kerberos(Arc::clone(acceptor), AcceptorState::default())
+            }
+            _ => Self::Text(Exchange::new(mechanism)),
+        }
     }
 
     /// Processes the client's next token. The connection reads no further frame until this returns. The
     /// future is dropped if the authentication times out.
-    pub(super) async fn step(&mut self, token: Bytes, state: &SaslState) -> Result<Progress, Refused> {
-        if let (Mechanism::OAuthBearer, Some(tokens)) = (self.0.mechanism(), &state.tokens) {
-            tokens.await_keys(&token).await?;
+    pub(super) async fn step(&mut self, token: Bytes, state: &SaslState) -> Result<Progress, Failure> {
+        match self {
+            Self::Text(exchange) => {
+                let step = text_step(exchange, &token, state).await;
+                step.map(Progress::from).map_err(|refused| Failure { refused, detail: String::new() })
+            }
+            Self::Kerberos(acceptor, awaited) => kerberos_step(acceptor, awaited, token).await,
         }
-        let nonce = format!("{:032x}", rand::random::<u128>());
-        self.0.step(&token, &nonce, state).map(Progress::from)
+    }
+}
+
+async fn text_step(exchange: &mut Exchange, token: &[u8], state: &SaslState) -> Result<Step, Refused> {
+    if let (Mechanism::OAuthBearer, Some(tokens)) = (exchange.mechanism(), &state.tokens) {
+        tokens.await_keys(token).await?;
+    }
+    let nonce = format!("{:032x}", rand::random::<u128>());
+    exchange.step(token, &nonce, state)
+}
+
+async fn kerberos_step(
+    acceptor: &Arc<Acceptor>,
+    awaited: &mut AcceptorState,
+    token: Bytes,
+) -> Result<Progress, Failure> {
+    match acceptor.step(std::mem::take(awaited), token).await {
+        Ok(AcceptorStep::Challenge(next, challenge)) => {
+            *awaited = next;
+            Ok(Progress::Challenge(challenge.into()))
+        }
+        // As in Kafka, the session may outlive the ticket.
+        Ok(AcceptorStep::Done { user }) => {
+            Ok(Progress::Done { principal: Principal::user(&user), answer: Bytes::new(), ends_s: None })
+        }
+        Err(failure) => {
+            let refused = Refused { user: failure.client, why: Refusal::Kerberos(failure.fault) };
+            Err(Failure { refused, detail: failure.detail })
+        }
     }
 }
 

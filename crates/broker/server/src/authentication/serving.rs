@@ -7,6 +7,7 @@ use std::time::Duration;
 use config::{Config, Listener, SaslConfig, TlsConfig};
 use futures_util::FutureExt as _;
 use network::connection;
+use network::kerberos::Acceptor;
 use network::limits::ConnectionSlot;
 use network::stream::Stream;
 use network::tls::ServerTls;
@@ -69,8 +70,11 @@ impl Authenticator {
                 .or_else(|_| SaslConfig::new(&self.config, name))
                 .map_err(|problem| problem.to_string())?;
             let tokens = sasl.tokens.as_ref().map(|config| Tokens::start(config, name)).transpose()?;
+            let kerberos = sasl.kerberos.as_ref().map(|config| run_blocking(|| Acceptor::new(config)));
+            let kerberos =
+                kerberos.transpose().map_err(|reason| format!("listener {name}: {reason}"))?.map(Arc::new);
             let (live, auth_log) = (Arc::clone(&self.live), Arc::clone(&auth_log));
-            Some(Arc::new(SaslState { sasl, live, tokens, auth_log }))
+            Some(Arc::new(SaslState { sasl, live, tokens, kerberos, auth_log }))
         } else {
             None
         };

@@ -82,7 +82,7 @@ config_keys! {
     SASL_SERVER_CALLBACK_HANDLER_CLASS = "sasl.server.callback.handler.class", class().medium().no_effect();
     /// Rules that map a Kerberos principal to a short name.
     SASL_KERBEROS_PRINCIPAL_TO_LOCAL_RULES = "sasl.kerberos.principal.to.local.rules",
-        list().default("DEFAULT").per_broker().medium().no_effect();
+        list().default("DEFAULT").per_broker().medium();
     /// JAAS configuration of a listener and mechanism.
     SASL_JAAS_CONFIG = "sasl.jaas.config", password().per_broker().medium();
     /// Java class that supplies credentials for this broker's outgoing connections.
@@ -92,7 +92,7 @@ config_keys! {
     /// Java class that supplies credentials for the SASL login.
     SASL_LOGIN_CALLBACK_HANDLER_CLASS = "sasl.login.callback.handler.class", class().medium().no_effect();
     /// Kerberos service name of the brokers.
-    SASL_KERBEROS_SERVICE_NAME = "sasl.kerberos.service.name", string().per_broker().medium().no_effect();
+    SASL_KERBEROS_SERVICE_NAME = "sasl.kerberos.service.name", string().per_broker().medium();
     /// Path of kinit.
     SASL_KERBEROS_KINIT_CMD = "sasl.kerberos.kinit.cmd",
         string().default("/usr/bin/kinit").per_broker().medium().no_effect();

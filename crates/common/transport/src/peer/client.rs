@@ -202,8 +202,8 @@ impl PeerClient {
     }
 
     async fn open(&self) -> Result<Arc<Connection>, String> {
-        // Fetching a token from an identity provider is not subject to the connect timeout.
-        self.options.security.prepare().await.map_err(|error| error.to_string())?;
+        // Fetching a token from an identity provider, or a ticket from a KDC, is not subject to the connect timeout.
+        self.options.security.prepare(&self.options.host).await.map_err(|error| error.to_string())?;
         match tokio::time::timeout(CONNECT_TIMEOUT, Connection::open(&self.options)).await {
             Ok(opened) => opened.map_err(|error| error.to_string()),
             Err(_) => Err("timed out while connecting".to_owned()),

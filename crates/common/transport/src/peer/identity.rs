@@ -19,6 +19,7 @@ use security::scram::{ScramClient, ScramMechanism};
 use tokio::net::TcpStream;
 
 use crate::frame::{FrameLens, FrameReader};
+use crate::kerberos::Initiator;
 use crate::stream::Stream;
 use crate::tls::{ClientTls, TlsStream};
 
@@ -26,7 +27,7 @@ const HANDSHAKE_VERSION: i16 = 1;
 const AUTHENTICATE_VERSION: i16 = 2;
 const RESPONSE_BYTES_MAX: usize = 16 << 10;
 /// The console and the command line match on "rejected the credentials". The command line also matches on
-/// "during authentication" and "no token" in the errors below.
+/// "during authentication", "no token" and "Kerberos" in other errors.
 const REFUSED: &str = "the peer rejected the credentials";
 
 /// The TLS and SASL settings that another node's listener requires.
@@ -47,6 +48,8 @@ pub enum PeerLogin {
     DelegationToken { mechanism: ScramMechanism, id: String, hmac: Secret },
     /// OAUTHBEARER.
     Bearer(BearerLogin),
+    /// GSSAPI.
+    Kerberos(Initiator),
 }
 
 /// OAUTHBEARER credentials: tokens from an identity provider, and SASL extensions.
@@ -72,15 +75,17 @@ impl PeerLogin {
             Self::Password { mechanism, .. } => *mechanism,
             Self::DelegationToken { mechanism, .. } => Mechanism::Scram(*mechanism),
             Self::Bearer(_) => Mechanism::OAuthBearer,
+            Self::Kerberos(_) => Mechanism::Gssapi,
         }
     }
 }
 
 impl PeerSecurity {
-    /// Prefetches a bearer token if one is needed. The token source caches it.
-    pub(super) async fn prepare(&self) -> io::Result<()> {
+    /// Prefetches a bearer token or a Kerberos ticket if one is needed. Their sources cache them.
+    pub(super) async fn prepare(&self, host: &str) -> io::Result<()> {
         match self.login.as_deref() {
             Some(PeerLogin::Bearer(login)) => login.tokens.token().await.map(drop),
+            Some(PeerLogin::Kerberos(initiator)) => initiator.begin(host).await.map(drop),
             _ => Ok(()),
         }
     }
@@ -106,7 +111,7 @@ impl PeerSecurity {
         let mut sasl = SaslExchange { stream, reader: FrameReader::default(), client_id, correlation_id: 0 };
         let session = match &self.login {
             None => None,
-            Some(login) => sasl.log_in(login).await?,
+            Some(login) => sasl.log_in(login, host).await?,
         };
         Ok((sasl.stream, sasl.reader, session))
     }
@@ -120,7 +125,7 @@ struct SaslExchange<'a> {
 }
 
 impl SaslExchange<'_> {
-    async fn log_in(&mut self, login: &Arc<PeerLogin>) -> io::Result<Option<Duration>> {
+    async fn log_in(&mut self, login: &Arc<PeerLogin>, host: &str) -> io::Result<Option<Duration>> {
         let name = login.mechanism().name();
         let request = SaslHandshakeRequest { mechanism: name.into(), ..SaslHandshakeRequest::default() };
         let response = self.round_trip(HANDSHAKE_VERSION, &request).await?;
@@ -147,7 +152,24 @@ impl SaslExchange<'_> {
             PeerLogin::Password { mechanism: Mechanism::OAuthBearer, .. } => {
                 Err(io::Error::other("no token is configured for OAUTHBEARER authentication"))
             }
+            PeerLogin::Kerberos(initiator) => self.log_in_with_kerberos(initiator, host).await,
+            PeerLogin::Password { mechanism: Mechanism::Gssapi, .. } => {
+                Err(io::Error::other("Kerberos needs a ticket cache or a keytab, not a password"))
+            }
         }
+    }
+
+    async fn log_in_with_kerberos(
+        &mut self,
+        initiator: &Initiator,
+        host: &str,
+    ) -> io::Result<Option<Duration>> {
+        let (initiation, ticket) = initiator.begin(host).await?;
+        let (proof, _) = self.send_token(ticket).await?;
+        let context = Initiator::verify(initiation, proof).await?;
+        let (offer, _) = self.send_token(Bytes::new()).await?;
+        let choice = Initiator::choose_layer(context, offer).await?;
+        Ok(self.send_token(choice).await?.1)
     }
 
     async fn log_in_with_bearer(&mut self, login: &BearerLogin) -> io::Result<Option<Duration>> {

@@ -60,6 +60,15 @@ impl From<ClientError> for Failure {
                     "check sasl.oauthbearer.token.endpoint.url, and the client.id and client.secret that are sent to it",
                 ),
             ),
+            // These messages include the fix.
+            ClientError::Unreachable { reason, .. } if reason.contains("Kerberos") => {
+                (ErrorCode::SaslAuthenticationFailed.name(), None)
+            }
+            ClientError::Unreachable { reason, .. }
+                if reason.contains("SASL mechanism GSSAPI") && is_authentication_failure(reason) =>
+            {
+                (ErrorCode::SaslAuthenticationFailed.name(), Some("the broker's log has the reason"))
+            }
             ClientError::Unreachable { reason, .. } if is_authentication_failure(reason) => (
                 ErrorCode::SaslAuthenticationFailed.name(),
                 Some(
