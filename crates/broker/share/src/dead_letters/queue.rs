@@ -189,12 +189,12 @@ mod tests {
         rules.creates_topics = true;
         assert_eq!(rules.queue_of("missing"), Ok(Queue { topic: "dlq.c", copies_records: false }));
     }
-}
 
-#[test]
-fn suggested_commands_quote_the_topic() {
-    let missing = Misconfiguration::TopicMissing("-a;b".to_owned()).to_string();
-    assert!(missing.ends_with("enable=true -- '-a;b'`"), "{missing}");
-    let disabled = Misconfiguration::TopicNotEnabled("a;b".to_owned()).to_string();
-    assert!(disabled.contains("set topic:'a;b' "), "{disabled}");
+    #[test]
+    fn suggested_commands_quote_the_topic() {
+        let missing = Misconfiguration::TopicMissing("-a;b".to_owned()).to_string();
+        assert!(missing.ends_with("enable=true -- '-a;b'`"), "{missing}");
+        let disabled = Misconfiguration::TopicNotEnabled("a;b".to_owned()).to_string();
+        assert!(disabled.contains("set topic:'a;b' "), "{disabled}");
+    }
 }
