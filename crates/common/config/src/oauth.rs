@@ -10,7 +10,7 @@ use security::token::TokenRules;
 
 use super::error::Problem;
 use super::listener_config::{ListenerConfig, ResolvedValue};
-use super::{TlsConfig, keys, sasl};
+use super::{Config, Secret, Store, TlsConfig, keys, sasl};
 pub use options::provider_tls;
 
 /// Kafka's bundled validators that verify signatures. Their checks are built in here.
@@ -63,7 +63,9 @@ impl TokenConfig {
         module.map(options::no_validator_options).transpose()?;
         let is_https = matches!(&jwks, JwksLocation::Url(url) if url.starts_with("https:"));
         let ignored_options = module.map(|module| options::ignored(module, is_https)).unwrap_or_default();
-        Ok(Self { jwks, schedule, tls: provider_tls(module)?, rules: rules(own)?, ignored_options })
+        let mut tls = provider_tls(module)?;
+        tls.truststore = tls.truststore.or_else(|| jvm_truststore(own.config()));
+        Ok(Self { jwks, schedule, tls, rules: rules(own)?, ignored_options })
     }
 }
 
@@ -88,6 +90,13 @@ fn find(own: ListenerConfig<'_>, key: &'static str) -> Result<ResolvedValue, Pro
 
 fn duration(own: ListenerConfig<'_>, key: &'static str) -> Result<Duration, Problem> {
     Ok(Duration::from_millis(find(own, key)?.number().unsigned_abs()))
+}
+
+/// Returns the truststore that replaces the JVM's default, which is the other common way to trust a provider.
+fn jvm_truststore(config: &Config) -> Option<Store> {
+    let property = |name: &str| config.java_property(name).filter(|value| !value.is_empty());
+    let password = property("javax.net.ssl.trustStorePassword").map(|password| Secret(password.to_owned()));
+    Some(Store::File { path: property("javax.net.ssl.trustStore")?.into(), password })
 }
 
 /// Rejects a custom validator. Ignoring it could admit tokens that it would have refused.
@@ -136,7 +145,7 @@ fn rules(own: ListenerConfig<'_>) -> Result<TokenRules, Problem> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Config, Store, TlsVersion};
+    use crate::{Sources, TlsVersion};
 
     fn sasl(pairs: &[&str]) -> Result<TokenConfig, String> {
         let pairs: Vec<_> = pairs.iter().filter_map(|pair| pair.split_once('=')).collect();
@@ -197,12 +206,30 @@ mod tests {
         let options = r#"ssl.truststore.location="/ca.p12" ssl.truststore.password="a b" ssl.truststore.type=PKCS12
                          ssl.enabled.protocols="TLSv1.3""#;
         let tls = with(options, &of_listener).unwrap().tls;
-        let password = Some(crate::Secret("a b".to_owned()));
+        let password = Some(Secret("a b".to_owned()));
         assert_eq!(tls.truststore, Some(Store::File { path: "/ca.p12".into(), password }));
         assert_eq!((tls.keystore, tls.versions, tls.checks_host_names), (None, vec![TlsVersion::V13], true));
         let options = r#"ssl.keystore.location="/own.jks" ssl.endpoint.identification.algorithm="""#;
         let tls = with(options, &[]).unwrap().tls;
         assert!(tls.keystore.is_some() && !tls.checks_host_names);
+    }
+
+    #[test]
+    fn jvm_truststore_replaces_the_system_cas() {
+        let options = "-Djavax.net.ssl.trustStore=/ca.jks -Djavax.net.ssl.trustStorePassword=a";
+        let overrides = [
+            "sasl.oauthbearer.jwks.endpoint.url=https://issuer/keys",
+            "sasl.oauthbearer.expected.audience=kafka",
+            "sasl.oauthbearer.expected.issuer=https://issuer",
+        ];
+        let config = Config::load(&Sources {
+            environment: vec![("KAFKA_OPTS".to_owned(), options.to_owned())],
+            overrides: overrides.map(str::to_owned).into(),
+            ..Sources::default()
+        });
+        let tls = TokenConfig::new(ListenerConfig::new(&config.unwrap(), "CLIENTS")).unwrap().tls;
+        let password = Some(Secret("a".to_owned()));
+        assert_eq!(tls.truststore, Some(Store::File { path: "/ca.jks".into(), password }));
     }
 
     #[test]
