@@ -11,7 +11,7 @@ use super::SaslState;
 
 /// The server's side of one exchange, for any mechanism.
 pub(super) enum ServerExchange {
-    Text(Exchange),
+    Text(Box<Exchange>),
     Kerberos(Arc<Acceptor>, AcceptorState),
 }
 
@@ -37,7 +37,7 @@ impl ServerExchange {
             Some(acceptor) if mechanism == Mechanism::Gssapi => {
                 Self::Kerberos(Arc::clone(acceptor), AcceptorState::default())
             }
-            _ => Self::Text(Exchange::new(mechanism)),
+            _ => Self::Text(Box::new(Exchange::new(mechanism))),
         }
     }
 
