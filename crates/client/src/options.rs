@@ -133,6 +133,7 @@ mod tests {
             ("security.protocol=SASL_PLAINTEXT", "set sasl.username"),
             ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=NTLM", "SCRAM-SHA-512"),
             ("security.protocol=SSL\nenable.ssl.certificate.verification=false", "always verified"),
+            ("security.protocol=SSL\nssl.enabled.protocols=TLSv1.1", "TLSv1.1: versions before TLS 1.2"),
             ("security.protocol=SSL\nssl.key.pem=secret", "needs both a key and a certificate"),
             ("request.timeout.ms=soon", "milliseconds"),
         ] {

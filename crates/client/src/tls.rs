@@ -19,7 +19,13 @@ pub(super) fn tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyErr
         ));
     }
     let names = properties.get("ssl.endpoint.identification.algorithm").unwrap_or("https");
+    let protocols: Vec<&str> =
+        properties.get("ssl.enabled.protocols").unwrap_or_default().split(',').collect();
+    let versions = TlsVersion::parse_list(&protocols).map_err(|reason| {
+        PropertyError(format!("ssl.enabled.protocols = {reason}; use TLSv1.2, TLSv1.3 or both"))
+    })?;
     build_tls(TlsConfig {
+        versions,
         keystore: keystore(properties)?,
         key_password: secret(properties, &["ssl.key.password"]),
         revocations: properties.get("ssl.crl.location").map(PathBuf::from),

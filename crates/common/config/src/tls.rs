@@ -1,5 +1,6 @@
 //! TLS settings for listeners and for this node's outgoing connections. Files are only named here, not read.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use security::PrincipalMapping;
@@ -7,6 +8,9 @@ use security::PrincipalMapping;
 use super::error::Problem;
 use super::listener_config::{ListenerConfig, ResolvedValue};
 use super::{Config, Secret, keys};
+
+/// Versions that old configurations list, and that current Java disables too.
+const OBSOLETE_VERSIONS: [&str; 4] = ["TLSv1.1", "TLSv1", "SSLv3", "SSLv2Hello"];
 
 /// The TLS settings of one listener.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,6 +58,37 @@ pub enum ClientAuth {
 pub enum TlsVersion {
     V12,
     V13,
+}
+
+impl TlsVersion {
+    /// Parses the entries of `ssl.enabled.protocols`. An empty list enables all versions, and obsolete versions are
+    /// skipped.
+    ///
+    /// # Errors
+    /// An entry is unknown, or all are obsolete. The message starts with the entries at fault.
+    pub fn parse_list(names: &[impl AsRef<str>]) -> Result<Vec<Self>, String> {
+        let names: Vec<&str> =
+            names.iter().map(|name| name.as_ref().trim()).filter(|name| !name.is_empty()).collect();
+        if names.is_empty() {
+            return Ok(vec![Self::V12, Self::V13]);
+        }
+        let mut versions = Vec::new();
+        for name in &names {
+            match *name {
+                "TLSv1.2" => versions.push(Self::V12),
+                "TLSv1.3" => versions.push(Self::V13),
+                name if OBSOLETE_VERSIONS.contains(&name) => {}
+                name => return Err(format!("{name}: unknown TLS version")),
+            }
+        }
+        if versions.is_empty() {
+            return Err(format!(
+                "{}: versions before TLS 1.2 are insecure and not supported",
+                names.join(",")
+            ));
+        }
+        Ok(versions)
+    }
 }
 
 impl TlsConfig {
@@ -173,15 +208,22 @@ fn path(own: ListenerConfig<'_>, key: &'static str) -> Result<Option<PathBuf>, P
 
 fn versions(own: ListenerConfig<'_>) -> Result<Vec<TlsVersion>, Problem> {
     let found: ResolvedValue = own.find(keys::SSL_ENABLED_PROTOCOLS)?;
-    let version = |name: &String| match name.as_str() {
-        "TLSv1.2" => Ok(TlsVersion::V12),
-        "TLSv1.3" => Ok(TlsVersion::V13),
-        _ => Err(Problem::with_remedy(
-            format!("{} = {name}: unsupported TLS version", found.source_label),
-            "use TLSv1.2, TLSv1.3 or both: older versions are insecure",
-        )),
+    TlsVersion::parse_list(found.list()).map_err(|reason| {
+        Problem::with_remedy(format!("{} = {reason}", found.source_label), "use TLSv1.2, TLSv1.3 or both")
+    })
+}
+
+/// Returns a warning for each `ssl.enabled.protocols` of a TLS listener that lists obsolete versions.
+pub(super) fn advice(config: &Config) -> BTreeSet<String> {
+    let warning = |listener: &str| {
+        let found = ListenerConfig::new(config, listener).find(keys::SSL_ENABLED_PROTOCOLS).ok()?;
+        let names = found.list().iter().map(String::as_str);
+        let obsolete = names.filter(|name| OBSOLETE_VERSIONS.contains(name)).collect::<Vec<_>>().join(", ");
+        (!obsolete.is_empty())
+            .then(|| format!("{}: ignoring {obsolete}; clients need TLS 1.2 or later", found.source_label))
     };
-    found.list().iter().map(version).collect()
+    let listeners = config.listeners().into_iter().filter(|listener| listener.protocol.has_tls());
+    listeners.filter_map(|listener| warning(&listener.name)).collect()
 }
 
 #[cfg(test)]
@@ -209,13 +251,34 @@ mod tests {
     }
 
     #[test]
+    fn obsolete_versions_are_skipped_with_a_warning() {
+        for (protocols, versions, warning) in [
+            ("", &[TlsVersion::V12, TlsVersion::V13][..], None),
+            ("TLSv1.2,TLSv1.1,TLSv1", &[TlsVersion::V12], Some("ignoring TLSv1.1, TLSv1;")),
+        ] {
+            let listeners = ("listeners", "SSL://localhost:9093");
+            let pairs =
+                [listeners, ("ssl.keystore.location", "/all.pem"), ("ssl.enabled.protocols", protocols)];
+            assert_eq!(tls(&pairs).unwrap().versions, versions);
+            let config = Config::from_pairs(&pairs).unwrap();
+            let advice = config.advice().iter().find(|advice| advice.contains("ssl.enabled.protocols"));
+            assert_eq!(advice.is_some(), warning.is_some());
+            assert!(
+                advice.zip(warning).is_none_or(|(advice, warning)| advice.contains(warning)),
+                "{advice:?}"
+            );
+        }
+    }
+
+    #[test]
     fn unsupported_settings_are_rejected_with_a_remedy() {
         let keystore = ("ssl.keystore.location", "/all.pem");
         for (pairs, expected) in [
             (&[][..], "has no certificate"),
             (&[("ssl.keystore.key", "secret")], "must be set together"),
             (&[keystore, ("ssl.client.auth", "required")], "no trusted CA is configured"),
-            (&[keystore, ("ssl.enabled.protocols", "TLSv1.1,TLSv1.2")], "TLSv1.1: unsupported TLS version"),
+            (&[keystore, ("ssl.enabled.protocols", "TLSv1.1,TLSv1")], "TLSv1.1,TLSv1: versions before"),
+            (&[keystore, ("ssl.enabled.protocols", "TLSv1.2,TLS13")], "TLS13: unknown TLS version"),
             (&[keystore, ("ssl.principal.mapping.rules", "RULE:x")], "is not a valid rule"),
             (&[keystore, ("ssl.engine.factory.class", "a.B")], "custom Java classes"),
         ] {
