@@ -3,6 +3,7 @@
 mod audit;
 mod clients;
 mod delegation_tokens;
+mod existing_certificates;
 mod identity_provider;
 mod raw;
 mod renewal;

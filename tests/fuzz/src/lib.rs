@@ -37,12 +37,14 @@ mod tls {
 
     /// Returns a keystore's keys and certificates, and the certificates in chain order.
     pub(crate) fn read_jks(bytes: &[u8], password: &str) -> Result<crate::jks::Keystore, &'static str> {
-        let read =
-            jks::read(&[&jks::MAGIC, bytes.get(jks::MAGIC.len()..).unwrap_or_default()].concat(), password)?;
+        let bytes = [&jks::MAGIC, bytes.get(jks::MAGIC.len()..).unwrap_or_default()].concat();
+        // As a truststore, with the integrity hash that almost no input has.
+        drop(jks::read(&bytes, Some(password), None));
+        let read = jks::read(&bytes, None, Some(password))?;
         Ok(crate::jks::Keystore {
             keys: read.keys.iter().map(|key| key.secret_der().to_vec()).collect(),
             certificates: read.certificates.iter().map(|der| der.to_vec()).collect(),
-            chain: contents::Contents::chain(read.certificates).iter().map(|der| der.to_vec()).collect(),
+            chain: contents::Contents::chain(&read.certificates, 0).iter().map(|der| der.to_vec()).collect(),
         })
     }
 }

@@ -2,15 +2,17 @@
 
 mod name;
 mod schema;
+mod x509;
 
 use std::net::IpAddr;
 use std::ops::Range;
 
 use der::{AnyRef, Decode as _, Encode as _, Reader as _, SliceReader};
-use x509_cert::time::Time;
+use x509_cert::time::{Time, Validity};
 
-use name::distinguished_name;
+use name::{common_name, distinguished_name};
 use schema::{Extension, SignedCertificate};
+pub use x509::X509;
 
 /// OID 2.5.29.17.
 const SUBJECT_ALTERNATIVE_NAME: &[u8] = &[0x55, 0x1d, 0x11];
@@ -32,7 +34,8 @@ const DNS_NAME: u8 = 0x82;
 const IP_ADDRESS: u8 = 0x87;
 
 impl Certificate {
-    /// Returns whether a subject alternative name matches `host`, which is a DNS name or an IP address.
+    /// Returns whether a subject alternative name matches `host`, which is a DNS name or an IP address. As in
+    /// Java, the common name serves as the DNS name of a certificate that has none.
     #[must_use]
     pub fn is_for(&self, host: &str) -> bool {
         let octets = match host.parse::<IpAddr>() {
@@ -40,6 +43,9 @@ impl Certificate {
             Ok(IpAddr::V6(address)) => Some(address.octets().to_vec()),
             Err(_) => None,
         };
+        if octets.is_none() && !self.alternative_names.iter().any(|name| name.first() == Some(&DNS_NAME)) {
+            return common_name(&self.subject).is_some_and(|name| covers(name, host));
+        }
         self.alternative_names.iter().any(|name| match (&octets, name.first().copied(), content(name)) {
             (Some(octets), Some(IP_ADDRESS), Some(address)) => address == octets,
             (None, Some(DNS_NAME), Some(name)) => str::from_utf8(name).is_ok_and(|name| covers(name, host)),
@@ -52,10 +58,11 @@ impl Certificate {
     pub fn parse(der: &[u8]) -> Option<Self> {
         // OpenSSL's `TRUSTED CERTIFICATE` has trust settings after the certificate, which are ignored.
         let fields = SignedCertificate::decode(&mut SliceReader::new(der).ok()?).ok()?.fields;
+        let validity: Validity = fields.validity.decode_as().ok()?;
         Some(Self {
             subject: distinguished_name(&fields.subject)?,
             issuer: distinguished_name(&fields.issuer)?,
-            valid: unix_seconds(fields.validity.not_before)?..unix_seconds(fields.validity.not_after)?,
+            valid: unix_seconds(validity.not_before)?..unix_seconds(validity.not_after)?,
             alternative_names: fields.extensions.as_deref().and_then(alternative_names).unwrap_or_default(),
         })
     }
@@ -133,6 +140,8 @@ mod tests {
         // From 2024-02-29T12:00:00Z, a UTCTime, to 2050-01-01T00:00:01Z, a GeneralizedTime.
         assert_eq!(certificate.valid, 1_709_208_000..2_524_608_001);
         assert!(certificate.alternative_names.is_empty());
+        assert!(certificate.is_for("OLD") && !certificate.is_for("ca"));
+        assert!(!Certificate { subject: "CN=127.0.0.1".to_owned(), ..certificate }.is_for("127.0.0.1"));
     }
 
     #[test]

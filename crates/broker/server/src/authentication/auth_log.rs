@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use config::{Listener, SaslConfig};
 use network::counters::traffic::ListenerTraffic;
-use network::tls::{CertificateError, TlsFailure};
+use network::tls::{CertificateError, TlsFailure, describe};
 use node::authorization::audit::{AuditTrail, Event, Reason};
 use parking_lot::Mutex;
 use protocol::ApiKey;
@@ -203,7 +203,7 @@ impl AuthenticationLog {
     }
 
     pub(super) fn handshake(&self, peer: SocketAddr, error: &TlsFailure) {
-        let description = format!("TLS handshake failed: {error}{}", tls_remedy(error));
+        let description = format!("TLS handshake failed: {}{}", describe(error), tls_remedy(error));
         self.log_limited(
             Cause::Handshake(std::mem::discriminant(error)),
             &Client::new(peer),
@@ -259,15 +259,14 @@ fn tls_remedy(error: &TlsFailure) -> &'static str {
              the host name it connects to is in the certificate"
         }
         TlsFailure::NoCertificatesPresented => {
-            "; ssl.client.auth=required: the client needs ssl.keystore.location"
+            "; ssl.client.auth=required: the client needs ssl.keystore.location, with an RSA or EC key and a certificate \
+             from a CA in this broker's truststore"
         }
         TlsFailure::InvalidCertificate(CertificateError::Revoked) => "; see ottla.ssl.crl.location",
         TlsFailure::InvalidCertificate(CertificateError::UnknownRevocationStatus) => {
             "; ottla.ssl.crl.location has no CRL from the CA that issued the client's certificate"
         }
-        TlsFailure::InvalidCertificate(_) => {
-            "; the client's certificate was rejected: check this broker's ssl.truststore.location"
-        }
+        TlsFailure::InvalidCertificate(CertificateError::UnknownIssuer) => "; see ssl.truststore.location",
         TlsFailure::PeerIncompatible(_) => "; see ssl.enabled.protocols and ssl.cipher.suites on both sides",
         _ => "",
     }

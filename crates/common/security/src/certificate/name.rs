@@ -29,6 +29,19 @@ pub(super) fn distinguished_name(name: &[AnyRef<'_>]) -> Option<String> {
     Some(parts.join(","))
 }
 
+/// Returns the most specific common name (CN) of a formatted name, if it could be a host name.
+pub(super) fn common_name(name: &str) -> Option<&str> {
+    let mut is_escaped = false;
+    let is_separator = |character: char| {
+        let separates = !is_escaped && matches!(character, ',' | '+');
+        is_escaped = !is_escaped && character == '\\';
+        separates
+    };
+    let value = name.split(is_separator).find_map(|attribute| attribute.strip_prefix("CN="))?;
+    let is_host = value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._*".contains(&byte));
+    (is_host && !value.is_empty()).then_some(value)
+}
+
 /// Formats an `AttributeTypeAndValue`. The value stays encoded, because `der` rejects some tags that names may
 /// have, such as UniversalString.
 fn attribute(sequence: AnyRef<'_>) -> Option<String> {
@@ -131,6 +144,21 @@ mod tests {
         // A UniversalString.
         ("300f310d300b06035504031c0400000061", "CN=#1c0400000061"),
     ];
+
+    #[test]
+    fn the_most_specific_common_name_is_the_host() {
+        for (name, host) in [
+            ("CN=a.org,CN=b.org", Some("a.org")),
+            ("O=b+CN=*.a.org,C=DE", Some("*.a.org")),
+            ("O=x\\\\,CN=a.org", Some("a.org")),
+            ("O=x\\,CN=a.org", None),
+            ("CN=Alice Smith,CN=a.org", None),
+            ("CN=a.org\\00.b.org", None),
+            ("CN=", None),
+        ] {
+            assert_eq!(common_name(name), host, "{name}");
+        }
+    }
 
     #[test]
     fn names_are_written_as_java_writes_them() {

@@ -6,9 +6,8 @@
 
 use der::asn1::{BitStringRef, OctetStringRef};
 use der::{AnyRef, Sequence};
-use x509_cert::time::Validity;
 
-#[derive(Sequence)]
+#[derive(Clone, Debug, Sequence)]
 pub(super) struct SignedCertificate<'a> {
     pub(super) fields: Fields<'a>,
     signature_algorithm: AnyRef<'a>,
@@ -16,29 +15,35 @@ pub(super) struct SignedCertificate<'a> {
 }
 
 /// `TBSCertificate`
-#[derive(Sequence)]
+#[derive(Clone, Debug, Sequence)]
 pub(super) struct Fields<'a> {
     /// Absent in version 1.
     #[asn1(context_specific = "0", optional = "true")]
-    version: Option<u8>,
+    pub(super) version: Option<u8>,
     serial_number: AnyRef<'a>,
     signature_algorithm: AnyRef<'a>,
     /// One `SET OF Attribute` for each relative distinguished name.
     pub(super) issuer: Vec<AnyRef<'a>>,
-    pub(super) validity: Validity,
+    pub(super) validity: AnyRef<'a>,
     pub(super) subject: Vec<AnyRef<'a>>,
-    public_key: AnyRef<'a>,
+    pub(super) public_key: AnyRef<'a>,
     #[asn1(context_specific = "1", tag_mode = "IMPLICIT", optional = "true")]
-    issuer_unique_id: Option<BitStringRef<'a>>,
+    pub(super) issuer_unique_id: Option<BitStringRef<'a>>,
     #[asn1(context_specific = "2", tag_mode = "IMPLICIT", optional = "true")]
-    subject_unique_id: Option<BitStringRef<'a>>,
+    pub(super) subject_unique_id: Option<BitStringRef<'a>>,
     #[asn1(context_specific = "3", optional = "true")]
     pub(super) extensions: Option<Vec<Extension<'a>>>,
 }
 
-#[derive(Sequence)]
+#[derive(Clone, Debug, Sequence)]
 pub(super) struct Extension<'a> {
     pub(super) id: AnyRef<'a>,
-    critical: Option<bool>,
+    pub(super) critical: Option<bool>,
     pub(super) value: OctetStringRef<'a>,
+}
+
+#[derive(Sequence)]
+pub(super) struct BasicConstraints {
+    pub(super) is_ca: Option<bool>,
+    path_len_max: Option<u64>,
 }

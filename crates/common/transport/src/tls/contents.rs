@@ -1,7 +1,10 @@
 //! The contents of a keystore or truststore, independent of its format.
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use security::Certificate;
+use security::certificate::X509;
+
+/// Length limit of a chain, as in Java.
+const CHAIN_LEN_MAX: usize = 10;
 
 #[derive(Default)]
 pub(super) struct Contents {
@@ -10,25 +13,28 @@ pub(super) struct Contents {
 }
 
 impl Contents {
-    /// Orders certificates as TLS requires: the leaf first, and each one followed by its issuer. Keystores
-    /// hold them in any order.
-    pub(super) fn chain(certificates: Vec<CertificateDer<'static>>) -> Vec<CertificateDer<'static>> {
-        let parsed: Option<Vec<Certificate>> =
-            certificates.iter().map(|der| Certificate::parse(der)).collect();
-        let Some(parsed) = parsed else { return certificates };
-        let has_issued = |at: usize| {
-            let others = parsed.iter().enumerate().filter(|(other, _)| *other != at);
-            others.into_iter().any(|(_, other)| other.issuer == parsed[at].subject)
-        };
-        let Some(owner) = (0..parsed.len()).find(|at| !has_issued(*at)) else { return certificates };
-        let mut order = vec![owner];
-        while let Some(last) = order.last().copied() {
-            let issuer = parsed.iter().position(|other| other.subject == parsed[last].issuer);
-            match issuer.filter(|issuer| !order.contains(issuer)) {
-                Some(issuer) => order.push(issuer),
-                None => break,
-            }
+    /// Orders certificates as TLS requires: the one at index `leaf` first, and each one followed by its issuer.
+    /// Keystores hold them in any order, among unrelated ones.
+    pub(super) fn chain(
+        certificates: &[CertificateDer<'static>],
+        leaf: usize,
+    ) -> Vec<CertificateDer<'static>> {
+        let parsed: Vec<Option<X509<'_>>> = certificates.iter().map(|der| X509::parse(der)).collect();
+        let mut order = vec![leaf];
+        let mut last = leaf;
+        while let Some(Some(current)) = parsed.get(last)
+            && !current.is_self_issued()
+            && order.len() < CHAIN_LEN_MAX
+        {
+            let is_issuer = |index: &usize| {
+                !order.contains(index)
+                    && parsed[*index].as_ref().is_some_and(|other| current.names_as_issuer(other))
+            };
+            // If several have the issuer's name, the next one in the file is most likely part of the same entry.
+            let Some(issuer) = (last..parsed.len()).chain(0..last).find(is_issuer) else { break };
+            order.push(issuer);
+            last = issuer;
         }
-        order.into_iter().map(|at| certificates[at].clone()).collect()
+        order.into_iter().filter_map(|index| certificates.get(index).cloned()).collect()
     }
 }

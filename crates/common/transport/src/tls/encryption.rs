@@ -5,6 +5,7 @@
 //! | PBES2 (RFC 8018) with AES or 3DES | OpenSSL 3, current Java |
 //! | PKCS12 (RFC 7292, appendix C) with 3DES or RC2 | `openssl pkcs12 -legacy`, older Java, cert-manager |
 //! | PBES1 (RFC 8018) with MD5 and DES | `openssl pkcs8` before version 1.1 |
+//! | `DEK-Info` headers with AES or 3DES | `openssl genrsa -des3` before version 3, `openssl rsa -traditional` |
 //!
 //! Errors are messages for the user.
 
@@ -63,6 +64,30 @@ pub(super) fn decrypt(algorithm: &Algorithm, data: &[u8], password: &str) -> Res
         pkcs12::PKCS_12_PBEWITH_SHAAND40_BIT_RC2_CBC => pkcs12(cbc::<rc2::Rc2>, 5),
         _ => Err(UNSUPPORTED),
     }
+}
+
+/// Decrypts a key in OpenSSL's traditional format. `dek_info` is `CIPHER,IV`, with the IV in hexadecimal.
+pub(super) fn decrypt_traditional(
+    dek_info: &str,
+    data: &[u8],
+    password: &str,
+) -> Result<Vec<u8>, &'static str> {
+    const SALT_LEN: usize = 8;
+    let (name, iv) = dek_info.split_once(',').ok_or(DAMAGED)?;
+    let (cipher, key_len): (Cipher, _) = match name {
+        "AES-128-CBC" => (aes_cbc, 16),
+        "AES-192-CBC" => (aes_cbc, 24),
+        "AES-256-CBC" => (aes_cbc, 32),
+        "DES-EDE3-CBC" => (cbc::<des::TdesEde3>, 24),
+        _ => return Err(UNSUPPORTED),
+    };
+    let byte = |at: usize| u8::from_str_radix(iv.get(at..at + 2)?, 16).ok();
+    let iv: Vec<u8> = (0..iv.len()).step_by(2).map(byte).collect::<Option<_>>().ok_or(DAMAGED)?;
+    let salt = iv.get(..SALT_LEN).ok_or(DAMAGED)?;
+    // OpenSSL's `EVP_BytesToKey` with MD5 and one iteration.
+    let first = Md5::new().chain_update(password).chain_update(salt).finalize();
+    let second = Md5::new().chain_update(first).chain_update(password).chain_update(salt).finalize();
+    plaintext(cipher(&[&first[..], &second[..]].concat()[..key_len], &iv, data))
 }
 
 fn pbes2(scheme: &Pbes2Params, data: &[u8], password: &str) -> Result<Vec<u8>, &'static str> {

@@ -20,7 +20,7 @@ fn store(path: PathBuf, password: Option<&str>) -> Store {
 fn load(path: PathBuf, password: Option<&str>, key_password: Option<&str>) -> Result<Vec<Vec<u8>>, String> {
     let key_password = key_password.map(|password| Secret(password.to_owned()));
     let (chain, key) =
-        own_keys(&store(path, password), key_password.as_ref()).map_err(|error| error.to_string())?;
+        own_keys(&store(path, password), key_password.as_ref()).map_err(|error| error.to_string())?.remove(0);
     let public = any_supported_type(&key).unwrap().public_key().unwrap().to_vec();
     Ok([public].into_iter().chain(chain.iter().map(|certificate| certificate.to_vec())).collect())
 }
@@ -103,7 +103,8 @@ fn a_truststore_loads_without_a_password_if_it_is_not_encrypted() {
 fn a_truncated_store_is_an_error() {
     let bytes = std::fs::read(testdata("openssl.p12")).unwrap();
     assert!(
-        (0..bytes.len()).all(|len| super::pkcs12::read(&bytes[..len], Some("secret"), "secret").is_err())
+        (0..bytes.len())
+            .all(|len| super::pkcs12::read(&bytes[..len], Some("secret"), Some("secret")).is_err())
     );
 }
 

@@ -5,21 +5,26 @@ use std::fmt;
 use std::path::Path;
 
 use config::{Secret, Store, TlsConfig, decode_text};
-use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
 use security::PemBlock;
+use security::certificate::X509;
 
 use super::contents::Contents;
-use super::encryption::{UNSUPPORTED, decrypt_key};
-use super::{jks, pkcs12};
+use super::encryption::UNSUPPORTED;
+use super::identity::{Identity, identities};
+use super::{jks, pem_file, pkcs12};
 
 /// First byte of a PKCS12 store or of a CRL in DER form.
 const SEQUENCE: u8 = 0x30;
+const JCEKS_MAGIC: [u8; 4] = [0xce; 4];
+const JCEKS: &str = "it is a JCEKS store, which is not supported";
 
 /// This node's TLS key material.
 pub struct Material {
     /// The certificate chain, leaf first, and the private key.
     pub own: Option<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>)>,
+    /// The keystore's other keys, for peers that cannot use `own`.
+    pub(super) alternatives: Vec<Identity>,
     /// Trusted CA certificates. `None` selects the system's CAs.
     pub trusted: Option<Vec<CertificateDer<'static>>>,
     /// Certificate revocation lists (CRLs).
@@ -49,9 +54,9 @@ impl Material {
     /// # Errors
     /// A file is unreadable or lacks the expected content.
     pub fn load(config: &TlsConfig) -> Result<Self, TlsError> {
-        let own = match &config.keystore {
-            Some(store) => Some(own_keys(store, config.key_password.as_ref())?),
-            None => None,
+        let mut identities = match &config.keystore {
+            Some(store) => own_keys(store, config.key_password.as_ref())?.into_iter(),
+            None => Vec::new().into_iter(),
         };
         let trusted = match &config.truststore {
             Some(store) => Some(Self::authorities(store)?),
@@ -61,38 +66,26 @@ impl Material {
             Some(path) => revocations(path)?,
             None => Vec::new(),
         };
-        Ok(Self { own, trusted, revocations })
+        Ok(Self { own: identities.next(), alternatives: identities.collect(), trusted, revocations })
     }
 
     pub(super) fn authorities(store: &Store) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-        let certificates = open(store, None)?.certificates;
+        let certificates = open(store, Purpose::Truststore)?.certificates;
         if certificates.is_empty() { Err(missing(store, "certificate")) } else { Ok(certificates) }
     }
 }
 
-type OwnKeys = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
+/// The use of a store. The same file may serve as both, and its keys are decrypted only for a keystore.
+#[derive(Clone, Copy)]
+enum Purpose<'a> {
+    Keystore { key_password: Option<&'a Secret> },
+    Truststore,
+}
 
-pub(super) fn own_keys(store: &Store, key_password: Option<&Secret>) -> Result<OwnKeys, TlsError> {
-    let Contents { mut keys, mut certificates } = open(store, key_password)?;
-    if certificates.is_empty() {
-        return Err(missing(store, "certificate"));
-    }
-    let key = keys.pop().ok_or_else(|| missing(store, "private key"))?;
-    if !keys.is_empty() {
-        let reason = "it contains more than one private key; keep only this node's key".to_owned();
-        return Err(TlsError::Content { place: place(store), reason });
-    }
-    // The node's certificate is the one that contains the key's public half. The others may be trusted
-    // certificates.
-    let signing = any_supported_type(&key).ok();
-    let public = signing.as_ref().and_then(|key| key.public_key());
-    let is_own = |certificate: &CertificateDer<'_>| {
-        public.as_ref().is_some_and(|key| certificate.windows(key.len()).any(|part| part == &**key))
-    };
-    if let Some(own) = certificates.iter().position(is_own) {
-        certificates.swap(0, own);
-    }
-    Ok((Contents::chain(certificates), key))
+/// Returns the identities in a keystore, the preferred one first.
+pub(super) fn own_keys(store: &Store, key_password: Option<&Secret>) -> Result<Vec<Identity>, TlsError> {
+    let contents = open(store, Purpose::Keystore { key_password })?;
+    identities(contents).map_err(|reason| TlsError::Content { place: place(store), reason })
 }
 
 /// Reads CRLs from a PEM or DER file.
@@ -124,7 +117,7 @@ fn place(store: &Store) -> String {
     }
 }
 
-fn open(store: &Store, key_password: Option<&Secret>) -> Result<Contents, TlsError> {
+fn open(store: &Store, purpose: Purpose<'_>) -> Result<Contents, TlsError> {
     let place = place(store);
     let (bytes, password) = match store {
         Store::Inline(Secret(text)) => (text.clone().into_bytes(), None),
@@ -133,39 +126,36 @@ fn open(store: &Store, key_password: Option<&Secret>) -> Result<Contents, TlsErr
             (read.map_err(|error| TlsError::Read { place: place.clone(), error })?, password.as_ref())
         }
     };
-    let key_password = key_password.or(password).map_or("", |secret| &secret.0);
+    let key_password = match purpose {
+        Purpose::Keystore { key_password } => Some(key_password.or(password).map_or("", |secret| &secret.0)),
+        Purpose::Truststore => None,
+    };
+    let password = password.map(|secret| &*secret.0);
     let is_pkcs12 = bytes.first() == Some(&SEQUENCE);
     let read = if bytes.starts_with(&jks::MAGIC) {
-        jks::read(&bytes, key_password)
+        jks::read(&bytes, password, key_password)
+    } else if bytes.starts_with(&JCEKS_MAGIC) {
+        Err(JCEKS)
     } else if is_pkcs12 {
-        pkcs12::read(&bytes, password.map(|secret| &*secret.0), key_password)
+        pkcs12::read(&bytes, password, key_password)
     } else {
-        read_pem(&bytes, key_password)
+        pem_file::read(&bytes, key_password)
     };
     read.map_err(|reason| {
         let remedy = match reason {
-            UNSUPPORTED if is_pkcs12 => {
-                format!("; `openssl pkcs12 -legacy -nodes -in {place} -out {place}.pem` converts it to PEM")
+            JCEKS => {
+                "; `keytool -importkeystore -srckeystore FILE -srcstoretype JCEKS -destkeystore new.p12 \
+                 -deststoretype PKCS12` converts it"
             }
-            UNSUPPORTED => "; `openssl pkcs8 -topk8 -in FILE` prints the key encrypted with AES".to_owned(),
-            _ => String::new(),
+            pkcs12::BROKEN if X509::parse(&bytes).is_some() => {
+                ", but a single certificate; `openssl x509 -inform DER -in FILE -out new.pem` converts it to PEM"
+            }
+            UNSUPPORTED | pkcs12::BROKEN if is_pkcs12 => {
+                "; `openssl pkcs12 -legacy -nodes -in FILE -out new.pem` converts it to PEM"
+            }
+            UNSUPPORTED => "; `openssl pkcs8 -topk8 -in FILE` prints the key encrypted with AES",
+            _ => "",
         };
         TlsError::Content { place, reason: format!("{reason}{remedy}") }
     })
-}
-
-fn read_pem(bytes: &[u8], key_password: &str) -> Result<Contents, &'static str> {
-    let text = decode_text(bytes).map_err(|_| "it is not in PEM, PKCS12 or JKS format")?;
-    let mut contents = Contents::default();
-    for PemBlock { label, content: der } in PemBlock::all(&text).ok_or("it is not valid PEM")? {
-        match label.as_str() {
-            "CERTIFICATE" | "TRUSTED CERTIFICATE" => contents.certificates.push(CertificateDer::from(der)),
-            "PRIVATE KEY" => contents.keys.push(PrivateKeyDer::Pkcs8(der.into())),
-            "RSA PRIVATE KEY" => contents.keys.push(PrivateKeyDer::Pkcs1(der.into())),
-            "EC PRIVATE KEY" => contents.keys.push(PrivateKeyDer::Sec1(der.into())),
-            "ENCRYPTED PRIVATE KEY" => contents.keys.push(decrypt_key(&der, key_password)?),
-            _ => {}
-        }
-    }
-    Ok(contents)
 }

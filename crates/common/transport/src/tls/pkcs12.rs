@@ -19,7 +19,7 @@ use rustls::pki_types::PrivateKeyDer;
 use super::contents::Contents;
 use super::encryption::{self, Pbkdf2, UNSUPPORTED};
 
-const BROKEN: &str = "it is not a valid PKCS12 store";
+pub(super) const BROKEN: &str = "it is not a valid PKCS12 store in DER encoding";
 const MAC_MISMATCH: &str = "the password is wrong, or the file is damaged: its MAC does not match";
 
 const SHA1: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.14.3.2.26");
@@ -30,14 +30,18 @@ const SHA224: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.
 const SHA512_224: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2.5");
 const SHA512_256: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2.6");
 const PBMAC1: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.5.14");
+/// The attribute with which Java marks a trusted certificate entry.
+const TRUSTED_BY_JAVA: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.113894.746875.1.1");
+/// The attribute that links a key to its own certificate.
+const LOCAL_KEY_ID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.21");
 
-/// Verifies the store's MAC and reads all keys and certificates.
+/// Verifies the store's MAC and reads a keystore, or without a `key_password` a truststore.
 ///
 /// As in Java, the MAC is skipped if the store has none or if no store password is configured.
 pub(super) fn read(
     bytes: &[u8],
     password: Option<&str>,
-    key_password: &str,
+    key_password: Option<&str>,
 ) -> Result<Contents, &'static str> {
     let store: Pfx = decode(bytes)?;
     let parts = data(&store.auth_safe)?;
@@ -46,17 +50,28 @@ pub(super) fn read(
     {
         return Err(MAC_MISMATCH);
     }
-    let mut contents = Contents::default();
+    let mut all = Vec::new();
     for part in decode::<Vec<ContentInfo>>(&parts)? {
         let bags = match part.content_type {
             ID_ENCRYPTED_DATA => decrypted_data(&part, password.unwrap_or_default())?,
             _ => data(&part)?,
         };
-        for bag in decode::<Vec<SafeBag>>(&bags)? {
-            add(&mut contents, &bag, key_password)?;
-        }
+        all.extend(decode::<Vec<SafeBag>>(&bags)?);
     }
+    // Java does not trust the issuers in a key's chain. Stores from other tools mark nothing as trusted, so all
+    // their certificates count.
+    if key_password.is_none() && all.iter().any(|bag| has_attribute(bag, TRUSTED_BY_JAVA)) {
+        all.retain(|bag| has_attribute(bag, TRUSTED_BY_JAVA) || has_attribute(bag, LOCAL_KEY_ID));
+    }
+    let mut contents = Contents::default();
+    all.iter().try_for_each(|bag| add(&mut contents, bag, key_password))?;
     Ok(contents)
+}
+
+fn has_attribute(bag: &SafeBag, id: ObjectIdentifier) -> bool {
+    bag.bag_attributes
+        .as_ref()
+        .is_some_and(|attributes| attributes.iter().any(|attribute| attribute.oid == id))
 }
 
 /// Decodes the first DER value and ignores what follows, such as a newline at the end of the file.
@@ -73,15 +88,17 @@ fn decrypted_data(part: &ContentInfo, password: &str) -> Result<Vec<u8>, &'stati
     encryption::decrypt(&info.content_enc_alg, info.encrypted_content.ok_or(BROKEN)?.as_bytes(), password)
 }
 
-fn add(contents: &mut Contents, bag: &SafeBag, key_password: &str) -> Result<(), &'static str> {
+fn add(contents: &mut Contents, bag: &SafeBag, key_password: Option<&str>) -> Result<(), &'static str> {
     // `bag_value` includes the explicit tag around the value.
     let value = decode::<AnyRef<'_>>(&bag.bag_value)?.value();
-    match bag.bag_id {
-        pkcs12::PKCS_12_KEY_BAG_OID => contents.keys.push(PrivateKeyDer::Pkcs8(value.to_vec().into())),
-        pkcs12::PKCS_12_PKCS8_KEY_BAG_OID => {
-            contents.keys.push(encryption::decrypt_key(value, key_password)?);
+    match (bag.bag_id, key_password) {
+        (pkcs12::PKCS_12_KEY_BAG_OID, Some(_)) => {
+            contents.keys.push(PrivateKeyDer::Pkcs8(value.to_vec().into()));
         }
-        pkcs12::PKCS_12_CERT_BAG_OID => {
+        (pkcs12::PKCS_12_PKCS8_KEY_BAG_OID, Some(password)) => {
+            contents.keys.push(encryption::decrypt_key(value, password)?);
+        }
+        (pkcs12::PKCS_12_CERT_BAG_OID, _) => {
             contents.certificates.push(decode::<CertBag>(value)?.cert_value.into_bytes().into());
         }
         _ => {}

@@ -10,6 +10,8 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, Connection, IoState, ServerConfig, ServerConnection};
 use tokio::net::TcpStream;
 
+use super::describe::describe;
+
 /// A connection whose handshake is done.
 #[derive(Debug)]
 pub struct TlsStream {
@@ -23,8 +25,20 @@ pub struct TlsStream {
 pub enum HandshakeError {
     #[error(transparent)]
     Io(#[from] io::Error),
-    #[error(transparent)]
-    Tls(#[from] rustls::Error),
+    #[error("{}", describe(.0))]
+    Tls(rustls::Error),
+}
+
+// Not derived, because a report of the error's sources would then include the text of rustls.
+impl From<rustls::Error> for HandshakeError {
+    fn from(error: rustls::Error) -> Self {
+        Self::Tls(error)
+    }
+}
+
+/// Converts an error after the handshake. In TLS 1.3, this is when a client learns that its certificate was rejected.
+fn invalid_data(error: &rustls::Error) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, describe(error))
 }
 
 /// Adapts a socket to rustls. Operations that would block return `WouldBlock`.
@@ -137,8 +151,7 @@ impl TlsStream {
     /// Reads and decrypts the bytes available on the socket.
     fn fetch(&self, session: &mut MutexGuard<'_, Connection>) -> io::Result<IoState> {
         session.read_tls(&mut Direct(&self.socket))?;
-        let state =
-            session.process_new_packets().map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error));
+        let state = session.process_new_packets().map_err(|error| invalid_data(&error));
         if session.wants_write() {
             // An alert, or the reply to a key update. Bytes that the socket does not accept now go out with
             // the next write.
@@ -150,7 +163,7 @@ impl TlsStream {
     /// Resolves when the peer disconnects. Never resolves if unread data is waiting.
     pub(crate) async fn closed(&self) -> io::Result<()> {
         loop {
-            let state = self.session.lock().process_new_packets().map_err(io::Error::other)?;
+            let state = self.session.lock().process_new_packets().map_err(|error| invalid_data(&error))?;
             if state.plaintext_bytes_to_read() > 0 {
                 return std::future::pending().await;
             }

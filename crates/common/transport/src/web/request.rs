@@ -8,7 +8,7 @@ use reqwest::redirect::Policy;
 use reqwest::{Client, Response};
 use url::Url;
 
-use crate::tls::ClientTls;
+use crate::tls::{ClientTls, describe_wrapped};
 
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// The variables from which `reqwest` takes a proxy, in upper or lower case.
@@ -96,5 +96,5 @@ fn root_cause(error: &reqwest::Error) -> io::Error {
         cause = source;
     }
     let kind = cause.downcast_ref().map_or(io::ErrorKind::Other, io::Error::kind);
-    io::Error::new(kind, cause.to_string())
+    io::Error::new(kind, describe_wrapped(cause).unwrap_or_else(|| cause.to_string()))
 }

@@ -175,6 +175,6 @@ async fn https_verifies_the_server_and_is_never_downgraded() {
     let error = get("localhost").await.unwrap_err();
     assert!(error.contains("it is not encrypted"), "{error}");
     let error = get("127.0.0.1").await.unwrap_err();
-    assert!(error.contains("certificate not valid for name"), "{error}");
+    assert!(error.contains("certificate is not valid for the host"), "{error}");
     assert_eq!(requests.join().unwrap()[2], "");
 }
