@@ -254,6 +254,7 @@ mod tests {
         let options =
             "clientId=a unsecuredLoginStringClaim_sub=b extension_c=d ssl.truststore.type=PEM roles=e";
         assert_eq!(with(options, &[]).unwrap().ignored_options, ["roles"]);
+        assert_eq!(with("ssl.provider=BCFIPS", &[]).unwrap().ignored_options, ["ssl.provider"]);
         let plain = with(options, &["sasl.oauthbearer.jwks.endpoint.url=http://issuer/keys"]).unwrap();
         assert_eq!(plain.ignored_options, ["roles", "ssl.truststore.type"]);
     }

@@ -40,7 +40,7 @@ impl Tokens {
             tracing::warn!(
                 listener,
                 options = config.ignored_options.join(", "),
-                "ignoring OAUTHBEARER JAAS options that are unknown, or that need an https JWKS URL"
+                "ignoring OAUTHBEARER JAAS options that are unknown, specific to Java, or need an https JWKS URL"
             );
         }
         let (source, keys) = run_blocking(|| Source::open(config))

@@ -6,6 +6,15 @@ use crate::error::Problem;
 use crate::{Config, Origin, Setting, TlsConfig, keys, nearest};
 
 const TLS_PREFIX: &str = "ssl.";
+/// Prefixes of the TLS options that take effect. The others select Java implementations or concern servers.
+const APPLIED_TLS_PREFIXES: [&str; 6] = [
+    "ssl.truststore.",
+    "ssl.keystore.",
+    "ssl.key.password",
+    "ssl.enabled.protocols",
+    "ssl.cipher.suites",
+    "ssl.endpoint.identification.algorithm",
+];
 /// Options with which a Kafka broker obtains its own token. Kafka requires some of them on every listener,
 /// and they do not affect which clients are admitted.
 const LOGIN_OPTIONS: [&str; 3] = ["clientId", "clientSecret", "scope"];
@@ -70,7 +79,7 @@ pub(super) fn ignored(module: &LoginModule, is_https: bool) -> Vec<String> {
     let is_expected = |name: &str| {
         LOGIN_OPTIONS.contains(&name)
             || LOGIN_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
-            || (is_https && name.starts_with(TLS_PREFIX))
+            || (is_https && APPLIED_TLS_PREFIXES.iter().any(|prefix| name.starts_with(prefix)))
     };
     module.options().filter(|(name, _)| !is_expected(name)).map(|(name, _)| name.to_owned()).collect()
 }
