@@ -9,8 +9,17 @@ chmod 1777 "$root/tmp"
 install -m 755 "$program" "$root/usr/local/bin/ottla"
 # Under this name, the binary acts as the image's entry point.
 ln -sfn /usr/local/bin/ottla "$root/etc/kafka/docker/run"
-# A static binary has no libraries to copy.
-for library in $(ldd "$program" | grep -oE '/[^ ]+'); do
+# A static binary has no libraries to copy. A dynamic one loads the Kerberos library only for GSSAPI, so ldd does not list it.
+libraries=$(ldd "$program" | grep -oE '/[^ ]+' || true)
+if [ -n "$libraries" ]; then
+  kerberos=$(dirname "$(grep '/libc\.so' <<< "$libraries")")/libgssapi_krb5.so.2
+  if [ -e "$kerberos" ]; then
+    libraries+=" $kerberos $(ldd "$kerberos" | grep -oE '/[^ ]+')"
+  else
+    echo "warning: $kerberos not found, so the image cannot use Kerberos; install libgssapi-krb5-2" >&2
+  fi
+fi
+for library in $libraries; do
   install -D -m 755 "$library" "$root$library"
 done
 # Default CAs, for nodes without a truststore and for OAUTHBEARER JWKS endpoints.

@@ -42,6 +42,9 @@ docker info > /dev/null 2>&1 || skip "the docker daemon does not answer here"
 
 docker/pack.sh "$program" "$work/image"
 docker build -q -f docker/Dockerfile --target local -t "$OTTLA_IMAGE" "$work/image"
+# Only the Kerberos library can find that there is no ticket.
+kerberos=$(docker run --rm --network none "$OTTLA_IMAGE" /usr/local/bin/ottla topic list -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=GSSAPI 2>&1 || true)
+[[ $kerberos == *'run kinit'* ]] || { echo "the image cannot use Kerberos: $kerberos" >&2; exit 1; }
 
 # The brokers advertise these free ports, so they must be the same inside and outside the container.
 read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 single < <(python3 -c '
