@@ -22,7 +22,7 @@ NOT_RUN = "a test run: there is no result yet"
 # Failure messages that serve as a reason.
 TELLING = {
     "PLAIN has no users": "security: TLS, SASL, ACLs",
-    "(Kerberos) is not supported": "security: TLS, SASL, ACLs",
+    "the default SASL mechanism, needs a keytab": "security: TLS, SASL, ACLs",
     "there is no authorizer yet": "security: TLS, SASL, ACLs",
     "The cluster does not support the new CONSUMER group protocol": "the consumer group protocol (KIP-848)",
 }
