@@ -20,6 +20,7 @@ unoptimized='-O0 -g0'
 programs=(
   chromium:chromium:chromium curl:curl:curl go:go: kcat:kcat:kcat nginx:nginx:nginx openssl:openssl:openssl
   java:javac:openjdk-17-jdk-headless java:mvn:maven java:unzip:unzip
+  kerberos:/usr/sbin/krb5kdc:krb5-kdc kerberos:/usr/sbin/kadmin.local:krb5-admin-server kerberos:kinit:krb5-user
   node:node:nodejs node:npm:npm node:make:make node:g++:g++
   prometheus:promtool:prometheus python:python3:python3 rdkafka:make:make rdkafka:g++:g++ shellcheck:shellcheck:shellcheck
 )
@@ -38,6 +39,8 @@ find_missing() {
   python3 -c 'import venv, ensurepip' 2> /dev/null || lacks python python3-venv
   compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' > /dev/null || compgen -G '/usr/lib*/faketime/libfaketimeMT.so.1' > /dev/null ||
     lacks faketime libfaketime
+  compgen -G '/usr/lib/*/sasl2/libgssapiv2.so*' > /dev/null || compgen -G '/usr/lib*/sasl2/libgssapiv2.so*' > /dev/null ||
+    lacks kerberos libsasl2-modules-gssapi-mit
   if [ "$(id -u)" = 0 ] && command -v systemctl > /dev/null && ! command -v systemd-nspawn > /dev/null; then lacks nspawn systemd-container; fi
 }
 has() { [[ " ${missing[*]} " != *" $1 "* ]]; }

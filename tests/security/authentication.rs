@@ -5,6 +5,7 @@ mod clients;
 mod delegation_tokens;
 mod existing_certificates;
 mod identity_provider;
+mod kerberos;
 mod raw;
 mod renewal;
 mod tls;

@@ -61,6 +61,16 @@ impl BrokerProcess {
         Self::launch_by(limited, DataDir::Owned(dir), overrides, free_ports(1))
     }
 
+    /// Like [`Self::start`], with variables added to the environment. A restart does not have them.
+    #[must_use]
+    pub fn start_with_environment(environment: &[(String, String)], overrides: &[&str]) -> Self {
+        let dir = tempfile::Builder::new().prefix("ottla-test-").tempdir().expect("a temporary directory");
+        let mut command = Command::new(binary());
+        command.envs(environment.iter().cloned());
+        let overrides = overrides.iter().map(ToString::to_string).collect();
+        Self::launch_by(command, DataDir::Owned(dir), overrides, free_ports(1))
+    }
+
     /// Like [`Self::start`], but closes the broker's output pipes once it is ready.
     #[must_use]
     pub fn start_with_closed_output(overrides: &[&str]) -> Self {

@@ -11,6 +11,7 @@ pub mod disk;
 pub mod fake_clock;
 mod java;
 pub mod kafka_tables;
+pub mod kdc;
 pub mod oracle;
 pub mod ports;
 pub mod proxy;

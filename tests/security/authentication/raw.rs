@@ -16,7 +16,7 @@ use super::start;
 /// Slightly more than the limit on unauthenticated connections.
 pub(super) const SILENT: usize = 1100;
 
-fn handshake(client: &mut RawClient, mechanism: &str, version: i16) -> i16 {
+pub(super) fn handshake(client: &mut RawClient, mechanism: &str, version: i16) -> i16 {
     let request = SaslHandshakeRequest { mechanism: mechanism.into(), ..SaslHandshakeRequest::default() };
     client.answer(&request, version).error_code
 }
@@ -31,7 +31,7 @@ fn token(client: &mut RawClient, token: &'static [u8]) -> (i16, String) {
     (answer.error_code, answer.error_message.map(|text| text.to_string()).unwrap_or_default())
 }
 
-fn is_served(client: &mut RawClient) -> bool {
+pub(super) fn is_served(client: &mut RawClient) -> bool {
     let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
     matches!(client.ask(&request, 9), Outcome::Answer(_))
 }
