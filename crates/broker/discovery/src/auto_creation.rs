@@ -6,14 +6,17 @@ use std::sync::Arc;
 use config::keys;
 use controller::NewTopic;
 use model::ErrorCode;
-use node::Node;
+use node::context::RequestContext;
 
-/// Auto-creates topics with the broker's defaults and returns the errors by topic name. A topic that
-/// another request created concurrently is not an error.
+/// Auto-creates topics for the client, with the broker's defaults, and returns the errors by topic name.
+///
+/// A topic that another request created concurrently is not an error. Neither is one that exceeds the client's
+/// mutation quota: it is reported as unknown, as in Kafka, and the client retries.
 pub(crate) async fn create_missing_topics(
-    node: &Node,
+    context: &RequestContext,
     names: BTreeSet<Arc<str>>,
 ) -> HashMap<Arc<str>, ErrorCode> {
+    let node = &context.node;
     // This broker's settings take precedence over those of the controller, which may be another node.
     let configured = |key: &config::Key<i32>| node.config.static_value(key).map(|_| node.config.get_int(key));
     let partitions = configured(keys::NUM_PARTITIONS).unwrap_or(-1);
@@ -24,7 +27,11 @@ pub(crate) async fn create_missing_topics(
         ..NewTopic::with_defaults(Arc::clone(name))
     };
     let topics: Vec<NewTopic> = names.iter().map(topic).collect();
-    let created = node.controller_channel.create_topics(topics).await;
+    let created = node.controller_channel.create_topics_for(&context.requester(), &topics).await;
     let failed = names.into_iter().zip(created).filter_map(|(name, result)| Some((name, result.err()?.code)));
-    failed.filter(|(_, error)| *error != ErrorCode::TopicAlreadyExists).collect()
+    failed
+        .filter(|(_, error)| {
+            !matches!(error, ErrorCode::TopicAlreadyExists | ErrorCode::ThrottlingQuotaExceeded)
+        })
+        .collect()
 }

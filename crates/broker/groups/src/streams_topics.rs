@@ -1,5 +1,6 @@
 //! Creates the internal topics of streams groups: repartition and changelog topics. A heartbeat reveals which
-//! are missing and is answered while they are being created; later heartbeats report any errors.
+//! are missing and is answered while they are being created; later heartbeats report any errors. The
+//! topics are created with the member's identity, so its ACLs, its mutation quota and the audit log apply.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -9,6 +10,7 @@ use coordinator::group::InternalTopic;
 use model::{ApiError, ErrorCode};
 use network::task;
 use node::clock;
+use node::controller_channel::Requester;
 use parking_lot::Mutex;
 use timebase::Monotonic;
 
@@ -68,6 +70,7 @@ impl Groups {
     /// `retry_ms`, by topic name.
     pub(crate) fn create_streams_topics(
         self: &Arc<Self>,
+        requester: Requester,
         topics: Vec<InternalTopic>,
         retry_ms: i64,
     ) -> BTreeMap<Arc<str>, String> {
@@ -78,8 +81,8 @@ impl Groups {
                 let names: Vec<Arc<str>> = new.iter().map(|topic| Arc::clone(&topic.name)).collect();
                 let mut created = Vec::with_capacity(names.len());
                 for request in split_into_requests(new) {
-                    let topics = request.into_iter().map(new_topic).collect();
-                    created.extend(this.node.controller_channel.create_topics(topics).await);
+                    let topics: Vec<_> = request.into_iter().map(new_topic).collect();
+                    created.extend(this.node.controller_channel.create_topics_for(&requester, &topics).await);
                 }
                 let until = clock::monotonic().plus_ms(retry_ms);
                 let mut topics = this.streams_topics.0.lock();

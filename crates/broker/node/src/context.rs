@@ -22,6 +22,7 @@ use storage::log::LogSlice;
 
 use crate::authorization::Authorization;
 use crate::authorization::audit::AuditTrail;
+use crate::controller_channel::Requester;
 use crate::node::Node;
 
 pub use origin::Origin;
@@ -73,6 +74,14 @@ pub async fn settle(mut reply: Reply) -> Option<Response> {
 }
 
 impl RequestContext {
+    /// Returns the client's identity, for requests that this node makes on its behalf.
+    #[must_use]
+    pub fn requester(&self) -> Requester {
+        // Copied, because the id is a slice of the request's frame and would keep it in memory.
+        let client_id = Str::from(&*self.client_id);
+        Requester { principal: Arc::clone(&self.principal), host: self.origin.ip, client_id }
+    }
+
     /// Decodes the body.
     ///
     /// # Errors

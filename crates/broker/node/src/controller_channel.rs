@@ -1,5 +1,8 @@
 //! Sends requests to the active controller, in this process or on another node.
 
+mod on_behalf;
+mod topic_creation;
+
 use std::collections::HashMap;
 use std::fmt;
 use std::future::Future;
@@ -9,17 +12,18 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use controller::{Controller, NewTopic};
+use controller::Controller;
 use model::{ApiError, BrokerId, ErrorCode, Offset};
 use network::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
 use parking_lot::Mutex;
 use protocol::header::{decode_response, encode_request};
-use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use protocol::messages::envelope::EnvelopeRequest;
 use protocol::records::data::default_principal_data::DefaultPrincipalData;
-use protocol::{ApiKey, Message as _, Request, Wire as _};
+use protocol::{ApiKey, Message as _, Request, Wire};
 use security::Principal;
 use tokio::time::Instant;
+
+pub use on_behalf::Requester;
 
 /// Timeout for the node's own requests to the active controller.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
@@ -31,7 +35,6 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Number of cached connections to current or former controller addresses.
 const CLIENTS_MAX: usize = 48;
-const CREATE_TOPICS_VERSION: i16 = 7;
 /// Tagged field of an Envelope response: the metadata offset that the controller had applied.
 pub const METADATA_OFFSET_TAG: u32 = 20_000;
 
@@ -82,8 +85,21 @@ pub struct ControllerChannel {
     security: PeerSecurity,
 }
 
-/// Reason why an attempt failed. A retry may succeed.
-struct Failed(String);
+/// Reason why an attempt failed.
+enum Failed {
+    Retriable(String),
+    /// Sending the request again would fail the same way.
+    Permanent(String),
+}
+
+impl From<Failed> for ApiError {
+    fn from(failed: Failed) -> Self {
+        match failed {
+            Failed::Retriable(reason) => Self::new(ErrorCode::NotController, reason),
+            Failed::Permanent(reason) => Self::new(ErrorCode::InvalidRequest, reason),
+        }
+    }
+}
 
 /// The outcome of one attempt to forward a request.
 #[derive(Debug)]
@@ -121,41 +137,27 @@ impl ControllerChannel {
         version: i16,
         request: &Q,
     ) -> Result<Q::Response, ApiError> {
-        let deadline = Instant::now() + timeout;
-        loop {
-            let rest = deadline.saturating_duration_since(Instant::now());
-            let failed = match tokio::time::timeout(rest, self.attempt(version, request)).await {
-                Ok(Ok(response)) => return Ok(response),
-                Ok(Err(Failed(reason))) => reason,
-                Err(_) => "the active controller does not respond".to_owned(),
-            };
-            if Instant::now() + RETRY_INTERVAL >= deadline {
-                return Err(ApiError::new(ErrorCode::NotController, failed));
-            }
-            tokio::time::sleep(RETRY_INTERVAL).await;
-        }
+        retry(timeout, || self.attempt(version, request)).await
     }
 
     async fn attempt<Q: Request>(&self, version: i16, request: &Q) -> Result<Q::Response, Failed> {
-        let response = if self.controller.is_active() {
-            self.send_in_process(version, request).await?
-        } else {
-            let client = self.client(Purpose::of::<Q>())?;
-            let sent = client.send_within(ATTEMPT_TIMEOUT, version, request).await;
-            sent.map_err(|error| Failed(error.to_string()))?
-        };
-        let mut is_active = true;
-        response.visit_error_codes(&mut |code| is_active &= code != ErrorCode::NotController.code());
-        if is_active { Ok(response) } else { Err(Failed("the active controller has changed".to_owned())) }
+        if self.controller.is_active() {
+            return self.send_in_process(version, request).await;
+        }
+        let client = self.client(Purpose::of::<Q>())?;
+        let sent = client.send_within(ATTEMPT_TIMEOUT, version, request).await;
+        sent.map_err(|error| Failed::Retriable(error.to_string()))
     }
 
     async fn send_in_process<Q: Request>(&self, version: i16, request: &Q) -> Result<Q::Response, Failed> {
-        let unreadable = |error: protocol::Error| Failed(error.to_string());
+        let unreadable = |error: protocol::Error| Failed::Retriable(error.to_string());
         let frame = encode_request(request, version, 0, "").map_err(unreadable)?;
         let caller = Caller { host: Ipv4Addr::LOCALHOST.into(), principal: None };
         let answer = self.handle_in_process(caller, without_size(&frame)).await;
         let answer = answer.ok_or_else(|| {
-            Failed("this node is starting or stopping, or does not understand the request".to_owned())
+            Failed::Retriable(
+                "this node is starting or stopping, or does not understand the request".to_owned(),
+            )
         })?;
         decode_response::<Q>(answer, version).map_err(unreadable)
     }
@@ -163,13 +165,17 @@ impl ControllerChannel {
     /// Returns the client for the active controller on another node.
     fn client(&self, purpose: Purpose) -> Result<Arc<PeerClient>, Failed> {
         let Some((leader, _)) = self.controller.leader() else {
-            return Err(Failed("no controller is active".to_owned()));
+            return Err(Failed::Retriable("no controller is active".to_owned()));
         };
         if leader == self.node_id {
-            return Err(Failed("this controller is the quorum leader but is not active".to_owned()));
+            return Err(Failed::Retriable(
+                "this controller is the quorum leader but is not active".to_owned(),
+            ));
         }
         let Some(endpoint) = self.controller.address_of(leader) else {
-            return Err(Failed(format!("controller {leader} is active, but its address is unknown")));
+            return Err(Failed::Retriable(format!(
+                "controller {leader} is active, but its address is unknown"
+            )));
         };
         let route = (endpoint, leader, purpose);
         let mut clients = self.clients.lock();
@@ -192,12 +198,12 @@ impl ControllerChannel {
     /// Forwards a client's request to the active controller on another node, and returns the response without
     /// its size prefix. Returns `Failed` if there is no such controller or it did not respond; it may still
     /// have executed the request.
-    pub async fn forward(&self, frame: &Bytes, client_address: &[u8], principal: &Principal) -> Forwarded {
+    pub async fn forward(&self, frame: &Bytes, client_address: IpAddr, principal: &Principal) -> Forwarded {
         let Ok(client) = self.client(Purpose::of::<EnvelopeRequest>()) else { return Forwarded::Failed };
         let request = EnvelopeRequest {
             request_data: frame.clone(),
             request_principal: principal_data(principal),
-            client_host_address: Bytes::copy_from_slice(client_address),
+            client_host_address: octets(client_address),
             ..EnvelopeRequest::default()
         };
         let response = match client.send_within(ATTEMPT_TIMEOUT, 0, &request).await {
@@ -221,53 +227,39 @@ impl ControllerChannel {
         }
         response.response_data.map_or(Forwarded::Failed, Forwarded::Answered)
     }
+}
 
-    /// Creates topics. The results are in the order of `topics`.
-    pub async fn create_topics(&self, topics: Vec<NewTopic>) -> Vec<Result<(), ApiError>> {
-        if self.controller.is_active() {
-            let created = self.controller.create_topics(topics, false).await;
-            return created.into_iter().map(|result| result.map(drop)).collect();
-        }
-        let requested = CreateTopicsRequest {
-            topics: topics.iter().map(creatable).collect(),
-            timeout_ms: i32::try_from(ATTEMPT_TIMEOUT.as_millis()).unwrap_or(i32::MAX),
-            ..CreateTopicsRequest::default()
-        };
-        match self.send(ATTEMPT_TIMEOUT, CREATE_TOPICS_VERSION, &requested).await {
-            Ok(response) => {
-                let answers: HashMap<&str, _> =
-                    response.topics.iter().map(|answer| (&*answer.name, answer)).collect();
-                let result = |topic: &NewTopic| {
-                    let answer = answers.get(&*topic.name);
-                    let code = answer.map_or(ErrorCode::UnknownServerError, |answer| {
-                        ErrorCode::from_code(answer.error_code)
-                    });
-                    let message = answer.and_then(|answer| answer.error_message.as_ref());
-                    match (code, message) {
-                        (ErrorCode::None, _) => Ok(()),
-                        (code, Some(message)) => Err(ApiError::new(code, message.to_string())),
-                        (code, None) => Err(code.into()),
-                    }
-                };
-                topics.iter().map(result).collect()
+/// Repeats `attempt` until the active controller responds or `timeout` expires.
+async fn retry<R: Wire, F>(timeout: Duration, attempt: impl Fn() -> F) -> Result<R, ApiError>
+where
+    F: Future<Output = Result<R, Failed>>,
+{
+    let deadline = Instant::now() + timeout;
+    loop {
+        let reason = match tokio::time::timeout_at(deadline, attempt()).await {
+            Ok(Ok(response)) => {
+                let mut is_active = true;
+                response.visit_error_codes(&mut |code| is_active &= code != ErrorCode::NotController.code());
+                if is_active {
+                    return Ok(response);
+                }
+                "the active controller has changed".to_owned()
             }
-            Err(error) => vec![Err(error); topics.len()],
+            Ok(Err(Failed::Retriable(reason))) => reason,
+            Ok(Err(permanent)) => return Err(permanent.into()),
+            Err(_) => "the active controller does not respond".to_owned(),
+        };
+        if Instant::now() + RETRY_INTERVAL >= deadline {
+            return Err(Failed::Retriable(reason).into());
         }
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
-fn creatable(topic: &NewTopic) -> CreatableTopic {
-    let config = |(name, value): &(String, Option<String>)| CreatableTopicConfig {
-        name: name.as_str().into(),
-        value: value.as_deref().map(Into::into),
-        ..CreatableTopicConfig::default()
-    };
-    CreatableTopic {
-        name: (&*topic.name).into(),
-        num_partitions: topic.partitions,
-        replication_factor: topic.replication_factor,
-        configs: topic.configs.iter().map(config).collect(),
-        ..CreatableTopic::default()
+fn octets(address: IpAddr) -> Bytes {
+    match address.to_canonical() {
+        IpAddr::V4(address) => Bytes::copy_from_slice(&address.octets()),
+        IpAddr::V6(address) => Bytes::copy_from_slice(&address.octets()),
     }
 }
 

@@ -52,14 +52,13 @@ pub(crate) fn forward(
             return settle(apis.route(context, input).ok()?).await;
         }
         let deadline = Instant::now() + FORWARD_TIMEOUT;
-        let address = octets(peer);
         let retry_interval =
             RETRY_INTERVAL + RETRY_INTERVAL_PER_KIB * u32::try_from(frame.len() >> 10).unwrap_or(u32::MAX);
         loop {
             if context.node.controller.is_active() {
                 break;
             }
-            match context.node.controller_channel.forward(&frame, &address, &context.principal).await {
+            match context.node.controller_channel.forward(&frame, peer, &context.principal).await {
                 Forwarded::Answered(answer) => {
                     (steps.after)(&context).await;
                     return response(&context, &answer);
@@ -100,13 +99,6 @@ fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
 fn throttle_time_at(api_key: ApiKey, api_version: i16) -> Option<usize> {
     let header_len = if api_key.response_header_version(api_version) == 0 { 4 } else { 5 };
     (!THROTTLE_TIME_NOT_FIRST.contains(&api_key)).then_some(4 + header_len)
-}
-
-fn octets(address: IpAddr) -> Vec<u8> {
-    match address.to_canonical() {
-        IpAddr::V4(address) => address.octets().to_vec(),
-        IpAddr::V6(address) => address.octets().to_vec(),
-    }
 }
 
 #[cfg(test)]

@@ -109,10 +109,10 @@ async fn create_within_quota(
         .collect()
 }
 
-/// Returns whether a broker sent the request. Brokers create topics for clients that they have already
-/// authorized.
+/// Returns whether a broker sent the request for itself, to create an internal topic. A client's ClusterAction
+/// permission does not count when its request is forwarded.
 fn is_from_broker(context: &RequestContext) -> bool {
-    context.on_controller && context.may_on_cluster(Operation::ClusterAction)
+    context.on_controller && !context.is_forwarded && context.may_on_cluster(Operation::ClusterAction)
 }
 
 fn check(

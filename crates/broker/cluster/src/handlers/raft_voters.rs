@@ -81,7 +81,8 @@ async fn remove_voter(context: RequestContext, request: RemoveRaftVoterRequest) 
     };
     if removed == Err(ErrorCode::NotController.into()) && request.voter_id == context.node.node_id.0 {
         // This node was the leader and has stepped down so that it can be removed. Ask its successor.
-        let next = context.node.controller_channel.send(TIMEOUT_MAX, context.api_version, &request).await;
+        let (channel, requester) = (&context.node.controller_channel, context.requester());
+        let next = channel.send_for(&requester, TIMEOUT_MAX, context.api_version, &request).await;
         if let Ok(answer) = next {
             return answer;
         }

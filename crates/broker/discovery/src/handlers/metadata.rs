@@ -43,9 +43,8 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
         return Ok(context.reply(&respond(&context, &request, &image)));
     }
     Ok(context.clone().reply_later(async move {
-        let node = Arc::clone(&context.node);
-        let errors = create_missing_topics(&node, missing).await;
-        let mut response = respond(&context, &request, &node.live.applied_image());
+        let errors = create_missing_topics(&context, missing).await;
+        let mut response = respond(&context, &request, &context.node.live.applied_image());
         for topic in &mut response.topics {
             let name = topic.name.as_deref().unwrap_or_default();
             if let Some(error) = errors.get(name).filter(|_| topic.error_code != 0) {

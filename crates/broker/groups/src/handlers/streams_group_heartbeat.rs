@@ -98,7 +98,7 @@ fn with_topics(context: &Context, heartbeat: StreamsHeartbeat) -> StreamsGroupHe
     let (allowed, denied): (Vec<_>, Vec<_>) = missing_topics
         .into_iter()
         .partition(|topic| context.may_or(creates_any, Operation::Create, ResourceType::Topic, &topic.name));
-    let mut errors = context.service.create_streams_topics(allowed, retry_ms);
+    let mut errors = context.service.create_streams_topics(context.requester(), allowed, retry_ms);
     errors.extend(denied.into_iter().map(|topic| (topic.name, "not authorized to CREATE it".to_owned())));
     let mut status = response.status.iter_mut().flatten();
     if let Some(status) = status.find(|status| status.status_code == MISSING_INTERNAL_TOPICS)

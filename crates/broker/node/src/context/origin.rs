@@ -1,6 +1,6 @@
 //! The origin of a connection's requests.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 
 use crate::counters::software::Software;
@@ -8,6 +8,7 @@ use crate::counters::software::Software;
 /// The remote end of a connection.
 #[derive(Debug)]
 pub struct Origin {
+    pub ip: IpAddr,
     /// In Kafka's format: `/127.0.0.1`.
     pub host: Arc<str>,
     /// 0 if another node forwarded the request.
@@ -19,7 +20,7 @@ pub struct Origin {
 impl Origin {
     #[must_use]
     pub fn new(peer: SocketAddr) -> Arc<Self> {
-        Arc::new(Self { host: java_host(peer), port: peer.port(), software: OnceLock::new() })
+        Arc::new(Self { ip: peer.ip(), host: java_host(peer), port: peer.port(), software: OnceLock::new() })
     }
 
     /// Returns the address without the leading slash.
@@ -32,8 +33,8 @@ impl Origin {
 /// Formats an address like Java's `InetAddress.toString`, without a host name.
 pub fn java_host(peer: SocketAddr) -> Arc<str> {
     match peer.ip().to_canonical() {
-        std::net::IpAddr::V4(address) => format!("/{address}").into(),
-        std::net::IpAddr::V6(address) => {
+        IpAddr::V4(address) => format!("/{address}").into(),
+        IpAddr::V6(address) => {
             let groups: Vec<String> = address.segments().iter().map(|group| format!("{group:x}")).collect();
             format!("/{}", groups.join(":")).into()
         }

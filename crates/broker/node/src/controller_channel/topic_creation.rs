@@ -1,0 +1,78 @@
+//! Creates topics through the active controller, for this node or for a client.
+
+use std::collections::HashMap;
+
+use controller::NewTopic;
+use model::{ApiError, ErrorCode};
+use protocol::messages::create_topics::{
+    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
+};
+
+use super::{ATTEMPT_TIMEOUT, ControllerChannel, Requester};
+
+/// A version in which the controller rejects topics that exceed the mutation quota.
+const VERSION: i16 = 7;
+
+impl ControllerChannel {
+    /// Creates topics that belong to the broker, without authorization or quota. The results are in the order
+    /// of `topics`. If a client chose the topics, use [`Self::create_topics_for`].
+    pub async fn create_topics(&self, topics: Vec<NewTopic>) -> Vec<Result<(), ApiError>> {
+        if self.controller.is_active() {
+            let created = self.controller.create_topics(topics, false).await;
+            return created.into_iter().map(|result| result.map(drop)).collect();
+        }
+        results(&topics, self.send(ATTEMPT_TIMEOUT, VERSION, &request(&topics)).await)
+    }
+
+    /// Creates topics as if the client had sent CreateTopics. The results are in the order of `topics`.
+    pub async fn create_topics_for(
+        &self,
+        requester: &Requester,
+        topics: &[NewTopic],
+    ) -> Vec<Result<(), ApiError>> {
+        results(topics, self.send_for(requester, ATTEMPT_TIMEOUT, VERSION, &request(topics)).await)
+    }
+}
+
+fn request(topics: &[NewTopic]) -> CreateTopicsRequest {
+    CreateTopicsRequest {
+        topics: topics.iter().map(creatable).collect(),
+        timeout_ms: i32::try_from(ATTEMPT_TIMEOUT.as_millis()).unwrap_or(i32::MAX),
+        ..CreateTopicsRequest::default()
+    }
+}
+
+fn creatable(topic: &NewTopic) -> CreatableTopic {
+    let config = |(name, value): &(String, Option<String>)| CreatableTopicConfig {
+        name: name.as_str().into(),
+        value: value.as_deref().map(Into::into),
+        ..CreatableTopicConfig::default()
+    };
+    CreatableTopic {
+        name: (&*topic.name).into(),
+        num_partitions: topic.partitions,
+        replication_factor: topic.replication_factor,
+        configs: topic.configs.iter().map(config).collect(),
+        ..CreatableTopic::default()
+    }
+}
+
+fn results(
+    topics: &[NewTopic],
+    response: Result<CreateTopicsResponse, ApiError>,
+) -> Vec<Result<(), ApiError>> {
+    let response = match response {
+        Ok(response) => response,
+        Err(error) => return vec![Err(error); topics.len()],
+    };
+    let answers: HashMap<&str, _> = response.topics.iter().map(|answer| (&*answer.name, answer)).collect();
+    let result = |topic: &NewTopic| -> Result<(), ApiError> {
+        let answer = answers.get(&*topic.name).ok_or(ErrorCode::UnknownServerError)?;
+        match (ErrorCode::from_code(answer.error_code), &answer.error_message) {
+            (ErrorCode::None, _) => Ok(()),
+            (code, Some(message)) => Err(ApiError::new(code, message.to_string())),
+            (code, None) => Err(code.into()),
+        }
+    };
+    topics.iter().map(result).collect()
+}
