@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use config::{Config, OutboundCredentials, TlsConfig, keys};
+use config::{ClientAuth, Config, OutboundCredentials, TlsConfig, keys};
 use network::counters::peers::PeerTraffic;
 use network::kerberos::Initiator;
 use network::peer::{PeerLogin, PeerSecurity};
 use network::tls::ClientTls;
+use security::Principal;
 
 /// Connection settings for broker and controller listeners. A single node does not need them and may leave
 /// them unconfigured.
@@ -33,6 +34,26 @@ impl Peers {
             controllers: security(config, controllers, keys::SASL_MECHANISM_CONTROLLER_PROTOCOL),
             quorum_traffic: Arc::default(),
         }
+    }
+
+    /// Returns the principal that this node has on other controllers, assuming that their listeners are configured
+    /// like its own. Returns `None` if its credentials are unusable or do not name a user.
+    #[must_use]
+    pub fn principal_on_controllers(&self, config: &Config) -> Option<Principal> {
+        let anonymous = || Some(Principal::clone(&Principal::anonymous()));
+        if self.controllers.refusal.is_some() {
+            return None;
+        }
+        if let Some(login) = &self.controllers.login {
+            let PeerLogin::Password { user, .. } = &**login else { return None };
+            return Some(Principal::user(user));
+        }
+        let Some(tls) = &self.controllers.tls else { return anonymous() };
+        let listener = TlsConfig::of_server(config, &tls.config().listener).ok()?;
+        if listener.client_auth == ClientAuth::None {
+            return anonymous();
+        }
+        listener.principals.user(&tls.certificate()?.subject).map(|user| Principal::user(&user))
     }
 
     /// Returns all TLS clients, so that they can be reloaded when certificates change.

@@ -8,6 +8,7 @@
 //! ```
 
 mod components;
+mod controller_access;
 mod controller_options;
 mod controller_service;
 mod hostname;

@@ -66,6 +66,11 @@ impl Published {
         self.offset.send_replace(image.offset());
     }
 
+    /// Returns the offset up to which every change is in the image and has been published.
+    pub(crate) fn applied_offset(&self) -> Offset {
+        *self.offset.borrow()
+    }
+
     /// Waits until everything up to `offset` is in the image.
     pub(crate) async fn applied(&self, offset: Offset) {
         // The sender lives as long as `self`.

@@ -28,6 +28,7 @@ use tokio_util::context::TokioContext;
 use tokio_util::sync::CancellationToken;
 
 use super::StartError;
+use super::controller_access::ControllerAccess;
 use super::controller_options::controller_options;
 use super::listening::{BoundSocket, ListenerContext};
 use super::takeover::take_over;
@@ -54,7 +55,7 @@ impl NodeComponents {
         ListenerContext {
             connections: Arc::clone(&self.connections),
             controller: Arc::clone(&self.controller),
-            authorization: self.authorization.clone(),
+            access: Arc::new(ControllerAccess::new(&self.live, &self.controller, self.authorization.clone())),
             frame_len_max: Settings::of(&self.config).request_bytes_max,
             authenticator: self.authenticator.clone(),
             shutdown: self.shutdown.clone(),

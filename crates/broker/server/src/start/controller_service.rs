@@ -1,5 +1,5 @@
 //! Serves one connection to a controller listener. Quorum requests are served from the start, and all others
-//! once this node is registered.
+//! once this node is registered and has loaded its ACLs.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -12,16 +12,13 @@ use network::counters::requests::RequestStamp;
 use network::frame::FrameLens;
 use network::memory::Account;
 use network::response::Response;
-use node::authorization::Authorization;
-use node::clock;
-use node::context::java_host;
 use protocol::header::{encode_response_of, read_request_of};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::quorum::{QUORUM_API_KEY, QuorumRequest, kind};
 use protocol::{ApiKey, RequestPrefix};
 use security::Principal;
-use security::acl::{AccessRequest, CLUSTER_NAME, Operation, ResourceType};
 
+use super::controller_access::ControllerAccess;
 use crate::authentication::Identified;
 use crate::broker::Broker;
 use crate::dispatch::ClientService;
@@ -43,7 +40,7 @@ pub(super) struct ControllerService {
     heartbeat_sender: Option<(BrokerId, BrokerEpoch)>,
     /// The quorum leader that replicates the metadata log over this connection.
     led_by: Option<BrokerId>,
-    authorization: Option<Arc<Authorization>>,
+    access: Arc<ControllerAccess>,
 }
 
 impl ControllerService {
@@ -53,7 +50,7 @@ impl ControllerService {
         listener_name: Arc<str>,
         (peer, account): (SocketAddr, Arc<Account>),
         frame_len_max: usize,
-        authorization: Option<Arc<Authorization>>,
+        access: Arc<ControllerAccess>,
     ) -> Self {
         Self {
             controller,
@@ -66,29 +63,14 @@ impl ControllerService {
             clients: None,
             heartbeat_sender: None,
             led_by: None,
-            authorization,
+            access,
         }
     }
 
-    /// Returns whether the client may act as a controller, according to this node's ACLs. Before it has any,
-    /// super users may.
-    fn is_controller(&self) -> bool {
-        let Some(authorization) = &self.authorization else { return true };
-        let host = java_host(self.peer);
-        let question = AccessRequest {
-            principal: &self.principal,
-            host: host.trim_start_matches('/'),
-            operation: Operation::ClusterAction,
-            resource_type: ResourceType::Cluster,
-            resource_name: CLUSTER_NAME,
-        };
-        let image = self.controller.image();
-        authorization.decide(image.acls(), &question, "quorum requests", clock::now()).is_allowed
-    }
-
     fn note_heartbeat(&mut self, frame: &Bytes) {
-        // A malformed request is rejected later, by its handler.
+        // A malformed or unauthorized request is rejected later, by its handler or the gate.
         if frame.len() <= HEARTBEAT_BYTES_MAX
+            && self.access.is_broker(&self.principal, self.peer)
             && let Ok(heartbeat) = read_request_of::<BrokerHeartbeatRequest>(frame.clone())
         {
             let id = BrokerId(heartbeat.broker_id);
@@ -100,8 +82,8 @@ impl ControllerService {
     }
 
     fn serve_quorum_request(&mut self, frame: Bytes, correlation_id: i32) -> Reply {
-        if !self.is_controller() {
-            return Reply::Close("a controller needs ClusterAction on the cluster".to_owned());
+        if let Err(reason) = self.access.check_controller(&self.principal, self.peer) {
+            return Reply::Close(reason);
         }
         // Quorum traffic never waits for memory that clients hold.
         self.account.exempt();
@@ -130,6 +112,11 @@ impl Service for ControllerService {
         match RequestPrefix::peek(&frame) {
             Some(prefix) if prefix.api_key == QUORUM_API_KEY => {
                 return self.serve_quorum_request(frame, prefix.correlation_id);
+            }
+            Some(prefix) if prefix.api_key == ApiKey::ApiVersions.code() => {}
+            // Clients and brokers retry a closed connection, but not an authorization error.
+            _ if !self.access.can_authorize(&self.principal) => {
+                return Reply::CloseQuietly("this controller has not loaded its ACLs yet".to_owned());
             }
             Some(prefix) if prefix.api_key == ApiKey::BrokerHeartbeat.code() => self.note_heartbeat(&frame),
             _ => {}

@@ -10,12 +10,12 @@ use metadata::Endpoint;
 use network::limits::{ConnectionRegistry, Share};
 use network::listener::{accept_loop, open};
 use network::task;
-use node::authorization::Authorization;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::StartError;
+use super::controller_access::ControllerAccess;
 use super::controller_service::ControllerService;
 use super::hostname::hostname;
 use crate::authentication::{self, Authenticator};
@@ -35,7 +35,7 @@ pub(super) struct BoundSocket {
 pub(super) struct ListenerContext {
     pub(super) connections: Arc<ConnectionRegistry>,
     pub(super) controller: Arc<Controller>,
-    pub(super) authorization: Option<Arc<Authorization>>,
+    pub(super) access: Arc<ControllerAccess>,
     pub(super) frame_len_max: usize,
     pub(super) authenticator: Authenticator,
     pub(super) shutdown: CancellationToken,
@@ -106,15 +106,14 @@ pub(super) fn accept_controllers(
         let (controller, broker) = (Arc::clone(&listener_context.controller), Arc::clone(&serving));
         let frame_len_max = listener_context.frame_len_max;
         let entrance = listener_context.authenticator.gate(&bound.name).map_err(StartError::Failed)?;
-        let authorization = listener_context.authorization.clone();
+        let access = Arc::clone(&listener_context.access);
         let gate = listener_context.connections.gate(&bound.name, Share::Uncounted);
         let accept = accept_loop(listener, gate, move |stream, peer, slot| {
             let (controller, broker) = (Arc::clone(&controller), Arc::clone(&broker));
             let name = Arc::clone(&bound.name);
-            let authorization = authorization.clone();
+            let access = Arc::clone(&access);
             let client = (peer, Arc::clone(slot.entry().account()));
-            let service =
-                ControllerService::new(controller, broker, name, client, frame_len_max, authorization);
+            let service = ControllerService::new(controller, broker, name, client, frame_len_max, access);
             let shutdown = shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {

@@ -83,6 +83,13 @@ impl Controller {
         self.node.voter().is_some_and(RaftNode::is_only_voter)
     }
 
+    /// Returns whether this controller's image has everything that the quorum had committed when it started.
+    #[must_use]
+    pub fn has_caught_up(&self) -> bool {
+        let first_commit = self.node.voter().and_then(|node| node.first_commit.get());
+        first_commit.is_some_and(|offset| self.published.applied_offset() >= *offset) || self.is_active()
+    }
+
     /// Returns the last known active controller and its epoch, which may be out of date.
     #[must_use]
     pub fn leader(&self) -> Option<(BrokerId, LeaderEpoch)> {

@@ -9,8 +9,8 @@ mod ticks;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -91,6 +91,9 @@ pub(crate) struct RaftNode {
     pub(super) state_machine: StateMachine,
     /// Number of messages received from the leader so far.
     pub(super) heard: Arc<AtomicU64>,
+    /// The first committed offset that a leader reported for its own term. It covers everything that was committed
+    /// before this node started.
+    pub(crate) first_commit: Arc<OnceLock<Offset>>,
     pub(super) leader_failover: Arc<LeaderFailover>,
     pub(super) stopping: Arc<Notify>,
     /// Serialises voter changes.
@@ -182,6 +185,7 @@ impl RaftNode {
             log,
             state_machine,
             heard: Arc::default(),
+            first_commit: Arc::default(),
             leader_failover: Arc::default(),
             stopping: Arc::default(),
             voter_changes: Arc::new(Semaphore::new(1)),

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use model::{BrokerId, ErrorCode};
+use model::{BrokerId, ErrorCode, Offset};
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
 use protocol::Message as _;
@@ -13,6 +13,7 @@ use protocol::quorum::{
 };
 
 use super::RaftNode;
+use super::entry_batch::term;
 use super::members::voter;
 use super::messages::{
     OnWire, listeners_from_wire, listeners_to_wire, transfer_from_wire, vote_from_wire, vote_to_wire,
@@ -83,9 +84,14 @@ impl RaftNode {
                 if unknown_tags.get(ISOLATED_TAG).is_none() {
                     self.note_leader_message(request.vote);
                 }
+                // A new leader may not know all earlier commits until it commits in its own term.
+                let commit = request.leader_commit.filter(|id| term(id) == request.vote.leader_id.term);
                 let answer = self.raft.append_entries(request).await.map_err(failed)?;
                 if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
                     self.heard.fetch_add(1, Ordering::Relaxed);
+                    if let Some(index) = commit.and_then(|id| i64::try_from(id.index()).ok()) {
+                        self.first_commit.get_or_init(|| Offset(index));
+                    }
                 }
                 answer.to_wire()
             }
