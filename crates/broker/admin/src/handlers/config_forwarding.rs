@@ -12,6 +12,7 @@ use node::cordons;
 use protocol::messages::alter_configs::AlterConfigsRequest;
 use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
 use protocol::{Decoder, Message as _};
+use security::acl::Operation;
 
 use super::{alter_configs, enabling_tiering, incremental_alter_configs};
 
@@ -49,21 +50,28 @@ fn is_local_incremental_alter(context: &RequestContext, mut input: Decoder) -> b
 
 struct LocalCheck {
     own_id: String,
+    /// Validation opens the files that the settings name, so it is skipped for a client that the controller
+    /// will deny.
+    is_authorized: bool,
     /// Whether this broker's settings (false) and the cluster-wide defaults (true) have been validated.
-    /// Validation is expensive and runs before authorization. A repeated resource is refused wherever it is
-    /// handled.
+    /// Validation is expensive, and a repeated resource is refused wherever it is handled.
     validated: HashSet<bool>,
 }
 
 impl LocalCheck {
     fn new(context: &RequestContext) -> Self {
-        Self { own_id: context.node.node_id.0.to_string(), validated: HashSet::new() }
+        Self {
+            own_id: context.node.node_id.0.to_string(),
+            is_authorized: context.may_on_cluster(Operation::AlterConfigs),
+            validated: HashSet::new(),
+        }
     }
 
     fn is_local(&mut self, kind: i8, name: &str, is_refused: impl FnOnce() -> bool) -> bool {
         if kind != ConfigResourceKind::Broker.id() {
             return kind == ConfigResourceKind::BrokerLogger.id();
         }
-        (!name.is_empty() && name != self.own_id) || (self.validated.insert(name.is_empty()) && is_refused())
+        (!name.is_empty() && name != self.own_id)
+            || (self.is_authorized && self.validated.insert(name.is_empty()) && is_refused())
     }
 }

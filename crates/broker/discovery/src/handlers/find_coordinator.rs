@@ -19,7 +19,7 @@ use node::responses::endpoints::{self, Address};
 use node::topics::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use protocol::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 use protocol::{Decoder, Str};
-use security::acl::{CLUSTER_NAME, ResourceType};
+use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use crate::Context;
 use crate::Discovery;
@@ -36,18 +36,32 @@ const SHARE: i8 = 2;
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: FindCoordinatorRequest = context.decode(input)?;
     let image = context.node.live.applied_image();
-    let has_keys = context.api_version < MANY_KEYS_SINCE || !request.coordinator_keys.is_empty();
-    let is_allowed = request.key_type != SHARE
-        || context.api_version >= SHARE_SINCE
-            && request.coordinator_keys.iter().any(|key| SharePartitionKey::parse(key).is_some());
-    let topic =
-        topic(request.key_type).filter(|topic| has_keys && is_allowed && image.topic(topic).is_none());
+    let topic = topic(request.key_type)
+        .filter(|topic| image.topic(topic).is_none() && needs_topic(&context, &request));
     let Some(missing) = topic else { return Ok(context.reply(&respond(&context, request, &image))) };
     Ok(context.clone().reply_later(async move {
         let service = Arc::clone(&context.service);
         create(&service, missing, &image).await;
         respond(&context, request, &service.node.live.applied_image())
     }))
+}
+
+/// Returns whether the request has a valid key that the client is authorized for. Only then is a missing internal
+/// topic created.
+fn needs_topic(context: &Context, request: &FindCoordinatorRequest) -> bool {
+    let keys = match context.api_version {
+        MANY_KEYS_SINCE.. => request.coordinator_keys.as_slice(),
+        _ => std::slice::from_ref(&request.key),
+    };
+    keys.iter().any(|key| match request.key_type {
+        GROUP => context.may_quietly(Operation::Describe, ResourceType::Group, key),
+        TRANSACTION => context.may_quietly(Operation::Describe, ResourceType::TransactionalId, key),
+        _ => {
+            context.api_version >= SHARE_SINCE
+                && SharePartitionKey::parse(key).is_some()
+                && context.may_on_cluster(Operation::ClusterAction)
+        }
+    })
 }
 
 /// Returns the internal topic for a key type.

@@ -163,13 +163,13 @@ impl GroupQuery {
         }
     }
 
-    /// Builds the result for a group error. It is also set on each partition, where the oldest version
-    /// expects it.
+    /// Builds the result for a group error. It is also set on each requested partition, where the oldest
+    /// version expects it.
     fn failed(self, error: ErrorCode) -> OffsetFetchResponseGroup {
-        let topics = self.topics.unwrap_or_default();
+        let topics = self.topics.iter().flatten().chain(self.refused.iter().map(|(topic, _)| topic));
         OffsetFetchResponseGroup {
             group_id: self.group_id,
-            topics: topics.iter().map(|topic| refused(topic, error)).collect(),
+            topics: topics.map(|topic| refused(topic, error)).collect(),
             error_code: error.code(),
             ..OffsetFetchResponseGroup::default()
         }

@@ -1,5 +1,6 @@
 //! The permissions that each API requires. This table both authorizes requests and generates the one in
-//! `docs/security.md`.
+//! `docs/security.md`. Each entry needs a request in `server/tests/handlers/authorization`, which proves that it
+//! is enforced.
 
 use protocol::ApiKey;
 use security::acl::{Operation, ResourceType};
@@ -24,7 +25,8 @@ pub enum OnDenial {
     PerResource,
     /// The resource is treated as nonexistent.
     Hidden,
-    /// This permission is an alternative to another one of the API.
+    /// This permission replaces the one before it: always if its condition starts with "alternatively", and
+    /// otherwise under that condition.
     Other,
 }
 
@@ -65,7 +67,10 @@ table! {
         Read Topic PerResource,
         ClusterAction Cluster Refused "for followers and metadata observers"
     ];
-    ListOffsets => [Describe Topic PerResource];
+    ListOffsets => [
+        Describe Topic PerResource,
+        ClusterAction Cluster Hidden "to see uncommitted offsets, as a replica"
+    ];
     Metadata => [
         Describe Topic PerResource "omitted when listing all topics",
         Create Topic PerResource "to auto-create the topic",
@@ -82,6 +87,7 @@ table! {
     CreateTopics => [
         Create Topic PerResource,
         Create Cluster Other "alternatively",
+        ClusterAction Cluster Other "for a broker's own request to a controller",
         DescribeConfigs Topic Hidden "to see the resulting configuration"
     ];
     DeleteTopics => [
@@ -147,7 +153,12 @@ table! {
         DescribeConfigs Group PerResource,
         DescribeConfigs Cluster PerResource "for brokers, their loggers and client metrics"
     ];
-    AlterConfigs | IncrementalAlterConfigs => [
+    AlterConfigs => [
+        AlterConfigs Topic PerResource,
+        AlterConfigs Group PerResource,
+        AlterConfigs Cluster PerResource "for brokers and client metrics"
+    ];
+    IncrementalAlterConfigs => [
         AlterConfigs Topic PerResource,
         AlterConfigs Group PerResource,
         AlterConfigs Cluster PerResource "for brokers, their loggers and client metrics",

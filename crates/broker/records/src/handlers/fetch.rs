@@ -48,6 +48,7 @@ use protocol::messages::fetch::{
 };
 use protocol::{Str, UnknownTags};
 use replication::{FetchIsolation, Partition, PartitionRead};
+use security::acl;
 use storage::log::LogSlice;
 use tokio::time::Instant;
 
@@ -163,7 +164,8 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
         session_id: request.session_id,
         epoch: request.session_epoch,
         uses_topic_ids: context.api_version >= TOPIC_IDS_SINCE,
-        is_from_follower: replica(request).is_some(),
+        // A follower's session may evict those of consumers.
+        is_from_follower: replica(request).is_some() && context.may_on_cluster(acl::Operation::ClusterAction),
         isolation: isolation(request),
         partitions_max: context.node.image().partition_count() + UNKNOWN_PARTITIONS_MAX,
     };
@@ -176,12 +178,10 @@ pub(super) fn is_isolation_level(level: i8) -> bool {
     matches!(level, 0 | 1)
 }
 
-/// Returns how far the reader may read. Consumers see committed records; other brokers and debugging
-/// consumers (replica id −2) see everything.
+/// Returns how far the reader may read. Only followers, which need ClusterAction, see uncommitted records. Every
+/// negative replica id is a consumer's.
 fn isolation(request: &FetchRequest) -> FetchIsolation {
-    let is_consumer =
-        request.replica_id < 0 && request.replica_state.replica_id < 0 && request.replica_id != -2;
-    match (is_consumer, request.isolation_level) {
+    match (replica(request).is_none(), request.isolation_level) {
         (false, _) => FetchIsolation::LogEnd,
         (true, 1) => FetchIsolation::TxnCommitted,
         (true, _) => FetchIsolation::HighWatermark,

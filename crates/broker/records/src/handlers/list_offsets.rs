@@ -27,7 +27,7 @@ use protocol::messages::list_offsets::{
     ListOffsetsTopic, ListOffsetsTopicResponse,
 };
 use replication::{FetchIsolation, Partition, PartitionError};
-use security::acl::ResourceType;
+use security::acl::{Operation, ResourceType};
 use storage::log::{Log, TimestampOffset};
 use tokio::time::{Instant, timeout_at};
 
@@ -37,6 +37,8 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 1..=11;
 
 const LEADER_EPOCH_SINCE: i16 = 4;
 const OFFSET_NOT_AVAILABLE_SINCE: i16 = 5;
+/// The replica id of consumers.
+const CONSUMER: i32 = -1;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;
@@ -78,7 +80,7 @@ async fn remote_lookups(
     };
     let wait_ms = timeout_ms - (timeout_ms / 10).min(TIMEOUT_MARGIN_MS_MAX);
     let deadline = begun + Duration::from_millis(u64::try_from(wait_ms).unwrap_or(0));
-    let isolation = isolation(request);
+    let isolation = isolation(context, request);
     let lookups = by_time(context, request).into_iter().map(|(key, partition, requested)| async move {
         let (timestamp, epoch) = requested;
         let find = reader.find_by_timestamp(&partition, timestamp, isolation, epoch);
@@ -119,7 +121,7 @@ fn by_time(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<ByTime
 }
 
 fn written(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<(Arc<Partition>, Offset)> {
-    if request.replica_id != -1 {
+    if isolation(context, request) == FetchIsolation::LogEnd {
         return Vec::new();
     }
     let for_topic = |topic: &ListOffsetsTopic| {
@@ -132,7 +134,11 @@ fn written(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<(Arc<P
         let ends = partitions.filter_map(|partition| partition.commit_written().map(|end| (partition, end)));
         ends.collect::<Vec<_>>()
     };
-    request.topics.iter().flat_map(for_topic).collect()
+    // Committing starts a flush, which an unauthorized client must not cause.
+    let is_allowed = |topic: &&ListOffsetsTopic| {
+        context.may_quietly(Operation::Describe, ResourceType::Topic, &topic.name)
+    };
+    request.topics.iter().filter(is_allowed).flat_map(for_topic).collect()
 }
 
 fn answer(
@@ -143,7 +149,7 @@ fn answer(
     if !is_isolation_level(request.isolation_level) {
         return refused_all(request);
     }
-    let isolation = isolation(&request);
+    let isolation = isolation(context, &request);
     let mut counts: HashMap<Str, HashMap<i32, usize>> = HashMap::new();
     for topic in &request.topics {
         let counts = counts.entry(topic.name.clone()).or_default();
@@ -183,10 +189,12 @@ fn answer(
     ListOffsetsResponse { topics: topics.collect(), ..ListOffsetsResponse::default() }
 }
 
-fn isolation(request: &ListOffsetsRequest) -> FetchIsolation {
-    match (request.replica_id, request.isolation_level) {
-        // Consumers send −1; anything else is a replica or a debugging consumer.
-        (replica, _) if replica != -1 => FetchIsolation::LogEnd,
+/// Returns how far the client may look. A replica id other than −1 asks for the log end offset, as replicas and
+/// debugging tools do. A client without ClusterAction is treated as a consumer whatever id it sends.
+fn isolation(context: &RequestContext, request: &ListOffsetsRequest) -> FetchIsolation {
+    let is_replica = request.replica_id != CONSUMER && context.may_on_cluster(Operation::ClusterAction);
+    match (is_replica, request.isolation_level) {
+        (true, _) => FetchIsolation::LogEnd,
         (_, 1) => FetchIsolation::TxnCommitted,
         _ => FetchIsolation::HighWatermark,
     }

@@ -85,7 +85,6 @@ one_error! {
     DescribeQuorumRequest => DescribeQuorumResponse { error_message };
     EndTxnRequest (TransactionalId transactional_id) => EndTxnResponse {};
     EnvelopeRequest => EnvelopeResponse {};
-    FetchRequest => FetchResponse {};
     FetchSnapshotRequest => FetchSnapshotResponse {};
     HeartbeatRequest (Group group_id) => HeartbeatResponse {};
     LeaveGroupRequest (Group group_id) => LeaveGroupResponse {};
@@ -130,6 +129,24 @@ impl Refusable for JoinGroupRequest {
     fn refused(&self, version: i16, denied: &Denied) -> JoinGroupResponse {
         let protocol_name = (version < 7).then(Str::default);
         JoinGroupResponse { error_code: denied.code, protocol_name, ..JoinGroupResponse::default() }
+    }
+}
+
+impl Refusable for FetchRequest {
+    /// Versions before 7 have no top-level error code. As in Kafka, each partition has the error until version 13.
+    fn refused(&self, version: i16, denied: &Denied) -> FetchResponse {
+        let partition = |requested: &FetchPartition| protocol::messages::fetch::PartitionData {
+            partition_index: requested.partition,
+            error_code: denied.code,
+            high_watermark: -1,
+            ..Default::default()
+        };
+        let responses = self.topics.iter().filter(|_| version < 13).map(|topic| FetchableTopicResponse {
+            topic: topic.topic.clone(),
+            partitions: topic.partitions.iter().map(partition).collect(),
+            ..Default::default()
+        });
+        FetchResponse { error_code: denied.code, responses: responses.collect(), ..Default::default() }
     }
 }
 

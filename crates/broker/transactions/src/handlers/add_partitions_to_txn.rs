@@ -15,6 +15,7 @@ use metadata::MetadataImage;
 use model::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
 use network::connection::Reply;
 use node::responses::entries::truncate_topic_name;
+use node::topics::is_internal;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
     AddPartitionsToTxnResult, AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult,
@@ -58,8 +59,9 @@ async fn add(context: &Context, transaction: AddPartitionsToTxnTransaction) -> A
     let partitions = partitions(&transaction.topics);
     let image = context.node.image();
     let code = |id: &TopicPartition| {
-        // Later versions come from brokers, which have already authorized the producer.
-        if version < MANY_SINCE && !context.may(ResourceType::Topic, &id.topic) {
+        // Later versions come from brokers, which have already authorized the producer. No producer may add an
+        // internal topic: the transaction's markers would be written to it.
+        if version < MANY_SINCE && (is_internal(&id.topic) || !context.may(ResourceType::Topic, &id.topic)) {
             return ErrorCode::TopicAuthorizationFailed;
         }
         if exists(&image, id) { ErrorCode::OperationNotAttempted } else { ErrorCode::UnknownTopicOrPartition }
