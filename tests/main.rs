@@ -42,6 +42,7 @@ mod protocol {
 mod security {
     mod acls;
     mod authentication;
+    mod forwarding;
 }
 
 /// Durability, disk failures, backups, and data directories of other versions and of Apache Kafka.

@@ -18,17 +18,18 @@ use tests::broker_process::BrokerProcess;
 use tests::cluster::Cluster;
 use tests::wait;
 
-const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-const FOR_EVERYBODY: &str = "allow.everyone.if.no.acl.found=true";
-const TOPIC: i8 = 2;
-const CLUSTER: i8 = 4;
+pub(super) const AUTHORIZER: &str =
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+pub(super) const FOR_EVERYBODY: &str = "allow.everyone.if.no.acl.found=true";
+pub(super) const TOPIC: i8 = 2;
+pub(super) const CLUSTER: i8 = 4;
 const TRANSACTIONAL_ID: i8 = 5;
-const DENY: i8 = 2;
-const ALLOW: i8 = 3;
-const ALL: i8 = 2;
+pub(super) const DENY: i8 = 2;
+pub(super) const ALLOW: i8 = 3;
+pub(super) const ALL: i8 = 2;
 const READ: i8 = 3;
 const CLUSTER_ACTION: i8 = 9;
-const ALTER_CONFIGS: i8 = 11;
+pub(super) const ALTER_CONFIGS: i8 = 11;
 
 struct Fixture {
     broker: BrokerProcess,
@@ -41,7 +42,7 @@ fn start() -> Fixture {
     Fixture { broker, client }
 }
 
-fn acl(
+pub(super) fn acl(
     (resource_type, name): (i8, &str),
     principal: &str,
     (permission_type, operation): (i8, i8),

@@ -5,10 +5,13 @@ mod requests;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use model::ErrorCode;
 use protocol::messages::api_versions::ApiVersionsRequest;
+use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
+use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use protocol::{Request, Wire};
 use testkit::RawClient;
 
@@ -32,21 +35,43 @@ const TRANSIENT: [ErrorCode; 6] = [
 pub(crate) struct Client {
     /// The connection, for requests that must bypass negotiation and retries.
     pub(crate) raw: RawClient,
-    /// The newest advertised version of each API.
-    versions: BTreeMap<i16, i16>,
+    /// The advertised versions of each API.
+    pub(crate) versions: BTreeMap<i16, RangeInclusive<i16>>,
 }
 
 impl Client {
     pub(crate) fn connect(address: SocketAddr) -> Self {
+        Self::negotiate(RawClient::connect(address, "handlers", TIMEOUT).expect("a connection"))
+    }
+
+    /// Connects and authenticates with SASL/PLAIN. The user's password is its name.
+    pub(crate) fn connect_as(address: SocketAddr, user: &str) -> Self {
         let mut raw = RawClient::connect(address, "handlers", TIMEOUT).expect("a connection");
+        raw.answer(&SaslHandshakeRequest { mechanism: "PLAIN".into(), ..Default::default() }, 1);
+        let auth_bytes = format!("\0{user}\0{user}").into();
+        let response = raw.answer(&SaslAuthenticateRequest { auth_bytes, ..Default::default() }, 1);
+        assert_eq!(response.error_code, 0, "{response:?}");
+        Self::negotiate(raw)
+    }
+
+    fn negotiate(mut raw: RawClient) -> Self {
         let apis = raw.answer(&ApiVersionsRequest::default(), 0).api_keys;
-        Self { raw, versions: apis.iter().map(|api| (api.api_key, api.max_version)).collect() }
+        Self {
+            raw,
+            versions: apis.iter().map(|api| (api.api_key, api.min_version..=api.max_version)).collect(),
+        }
     }
 
     /// Sends a request in the newest version, and returns the first response without a transient error.
     #[track_caller]
     pub(crate) fn send<Q: Request>(&mut self, request: &Q) -> Q::Response {
-        let version = self.versions.get(&Q::API_KEY).copied().unwrap_or(Q::VERSION_MAX);
+        let version = self.versions.get(&Q::API_KEY).map_or(Q::VERSION_MAX, |versions| *versions.end());
+        self.send_in(request, version)
+    }
+
+    /// Like [`Self::send`], in the given version.
+    #[track_caller]
+    pub(crate) fn send_in<Q: Request>(&mut self, request: &Q, version: i16) -> Q::Response {
         let is_final =
             |response: &Q::Response| !errors(response).iter().any(|error| TRANSIENT.contains(error));
         poll(|| self.raw.answer(request, version), is_final)
@@ -87,7 +112,7 @@ pub(crate) fn eventually<T: Debug + PartialEq<U>, U>(read: impl FnMut() -> T, ex
     poll(read, |value| value == expected);
 }
 
-fn errors(response: &impl Wire) -> Vec<ErrorCode> {
+pub(crate) fn errors(response: &impl Wire) -> Vec<ErrorCode> {
     let mut errors = Vec::new();
     response.visit_error_codes(&mut |code| errors.extend((code != 0).then(|| ErrorCode::from_code(code))));
     errors

@@ -1,0 +1,17 @@
+//! Authorization, on a node with the super user `admin` and the ordinary user `user`.
+
+/// Builds a message with defaults for the fields that are not given.
+macro_rules! new {
+    ($type:path { $($field:ident $(: $value:expr)?),* $(,)? }) => {{
+        type Message = $type;
+        Message { $($field $(: $value)?,)* ..Default::default() }
+    }};
+}
+
+mod case;
+mod cases;
+mod fixture;
+mod on_behalf;
+mod restrictions;
+mod secured;
+mod table;
