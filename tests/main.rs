@@ -41,6 +41,7 @@ mod protocol {
 /// Authentication, TLS and authorization.
 mod security {
     mod acls;
+    mod audited_changes;
     mod authentication;
     mod forwarding;
 }

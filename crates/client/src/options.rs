@@ -92,7 +92,7 @@ fn security(properties: &Properties) -> Result<PeerSecurity, PropertyError> {
     };
     let tls = has_tls.then(|| tls(properties)).transpose()?;
     let login = has_login.then(|| login(properties)).transpose()?;
-    Ok(PeerSecurity { tls, login: login.map(Arc::new), refusal: None })
+    Ok(PeerSecurity { tls, login: login.map(Arc::new), ..PeerSecurity::default() })
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! A minimal HTTP client for the console tests.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use socket2::{Domain, Socket, Type};
 
 /// Far more than a page waits for a broker that is down.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -14,6 +15,8 @@ pub(super) struct Console {
     address: SocketAddr,
     /// The session cookie of the signed-in user.
     pub(super) cookie: Option<String>,
+    /// The loopback address from which to connect.
+    pub(super) source: Option<Ipv4Addr>,
 }
 
 #[derive(Debug)]
@@ -35,7 +38,7 @@ impl Answer {
 
 impl Console {
     pub(super) fn at(address: SocketAddr) -> Self {
-        Self { address, cookie: None }
+        Self { address, cookie: None, source: None }
     }
 
     pub(super) fn url(&self) -> String {
@@ -77,8 +80,14 @@ impl Console {
         self.cookie = cookie.split(';').next().map(ToOwned::to_owned);
     }
 
-    pub(super) fn ask(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Answer {
-        let mut stream = TcpStream::connect(self.address).unwrap();
+    /// Sends a request, and returns the connection on which the response arrives.
+    pub(super) fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> TcpStream {
+        let socket = Socket::new(Domain::for_address(self.address), Type::STREAM, None).unwrap();
+        if let Some(source) = self.source {
+            socket.bind(&SocketAddr::from((source, 0)).into()).unwrap();
+        }
+        socket.connect(&self.address.into()).unwrap();
+        let mut stream = TcpStream::from(socket);
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         let mut head =
             format!("{method} {path} HTTP/1.1\r\nConnection: close\r\nContent-Length: {}\r\n", body.len());
@@ -92,8 +101,12 @@ impl Console {
             head += &format!("{name}: {value}\r\n");
         }
         stream.write_all(format!("{head}\r\n{body}").as_bytes()).unwrap();
+        stream
+    }
+
+    pub(super) fn ask(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Answer {
         let mut text = String::new();
-        stream.read_to_string(&mut text).unwrap();
+        self.send(method, path, headers, body).read_to_string(&mut text).unwrap();
         let (head, body) = text.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no answer: {text:?}"));
         let status = head.split_whitespace().nth(1).unwrap().parse().unwrap();
         assert!(head.contains("content-security-policy"), "{path}: {head}");

@@ -1,76 +1,38 @@
-//! Writes the audit trail (`ottla.audit`) to the log, or to a topic as JSON records.
+//! Writes the audit trail (`ottla.audit`) to the node's log or to a topic.
+//!
+//! Changes and other events have a loop each, so that a flood of events does not delay changes. An event that
+//! cannot be written is counted as dropped. A change that the topic does not accept goes to the node's log,
+//! and is retried. Requests do not wait for the topic, because repairing it takes changes too.
+
+mod line;
+mod topic;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use controller::NewTopic;
-use metadata::{MetadataImage, TopicImage};
-use model::BatchBuilder;
-use node::authorization::audit::{Entry, Summary};
-use node::topic_writer::TopicWriter;
+use node::authorization::audit::{AuditTrail, Entry, Summary};
 use node::{Node, clock};
-use replication::TopicConfigs as _;
-use serde::Serialize;
+use tokio::time::{Instant, sleep};
+
+use line::Line;
+use topic::AuditTopic;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Time for which shutdown waits for the last entries to be written.
+/// Time after which changes that the topic has not committed go to the node's log.
+const CHANGE_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time for which shutdown waits for a write.
 const FINAL_WRITE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Size of a record apart from its value, in bytes.
-const RECORD_OVERHEAD: usize = 32;
+/// Memory of the changes that are kept for another attempt. Older ones stay only in the node's log.
+const RETRIED_BYTES_MAX: usize = 8 << 20;
+/// Backlogs of the log output at which events and changes wait. The output itself drops lines at 8 MiB, so
+/// events never use the room that changes need.
+const EVENT_BACKLOG_BYTES_MAX: usize = 2 << 20;
+const CHANGE_BACKLOG_BYTES_MAX: usize = 4 << 20;
+const BACKLOG_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// Lines that are logged before other tasks get a turn.
+const LINES_PER_TURN: usize = 64;
 const TOPIC: &str = "topic";
-
-/// An entry as written to the topic. The fields are documented in `docs/security.md`: do not remove one or
-/// change its meaning.
-#[derive(Serialize)]
-struct Line<'a> {
-    time: String,
-    node: i32,
-    principal: String,
-    host: &'a str,
-    client_id: &'a str,
-    listener: &'a str,
-    api: &'a str,
-    operation: &'a str,
-    resource_type: &'a str,
-    resource_name: &'a str,
-    allowed: bool,
-    rule: String,
-    count: u64,
-    dropped: u64,
-}
-
-impl<'a> Line<'a> {
-    fn new(entry: &'a Entry, node: i32) -> Self {
-        let event = &entry.event;
-        Self {
-            time: model::calendar::to_rfc3339(entry.time),
-            node,
-            principal: event.principal_string(),
-            host: &event.host,
-            client_id: &event.client_id,
-            listener: &event.listener,
-            api: event.api,
-            operation: event.operation,
-            resource_type: event.resource.0,
-            resource_name: &event.resource.1,
-            allowed: event.is_allowed,
-            rule: event.reason.to_string(),
-            count: entry.count,
-            dropped: entry.dropped,
-        }
-    }
-
-    fn log(&self) {
-        let Self { node, principal, host, client_id, listener, api, operation, .. } = self;
-        let Self { resource_type, resource_name, allowed, rule, count, dropped, .. } = self;
-        tracing::info!(
-            target: "audit",
-            node, principal, host, client_id, listener, api, operation, resource_type, resource_name, allowed, rule, count, dropped,
-            "audit"
-        );
-    }
-}
 
 /// Writes the audit events that requests have recorded.
 #[derive(Debug)]
@@ -84,119 +46,173 @@ impl AuditLog {
         let Some(audit) = &self.node.live.audit else { return };
         let topic =
             (self.node.config.get_str(keys::OTTLA_AUDIT) == TOPIC).then(|| AuditTopic::new(&self.node));
+        let changes = Box::pin(self.write_changes(audit, topic.as_ref()));
+        tokio::join!(changes, Box::pin(self.write_events(audit, topic.as_ref())));
+    }
+
+    async fn write_events(&self, audit: &AuditTrail, topic: Option<&AuditTopic>) {
         let mut summary = Summary::default();
         let mut is_stopping = false;
         while !is_stopping {
-            tokio::select! {
-                () = tokio::time::sleep(INTERVAL) => {}
-                () = self.node.shutdown.cancelled() => is_stopping = true,
-            }
+            is_stopping = self.node.shutdown.run_until_cancelled(sleep(INTERVAL)).await.is_none();
             let mut entries = summary.aggregate(audit.take(), clock::now());
             if is_stopping {
                 entries.extend(summary.finish(clock::now()));
             }
-            match &topic {
-                None => entries.iter().for_each(|entry| Line::new(entry, self.node.node_id.0).log()),
+            let written = match topic {
+                None => self.log_events(&entries).await,
                 Some(topic) => {
-                    let write = topic.write(&entries);
-                    let written = if is_stopping {
-                        tokio::time::timeout(FINAL_WRITE_TIMEOUT, write).await.unwrap_or(entries.len())
-                    } else {
-                        write.await
-                    };
-                    summary.lost(&entries[written..]);
+                    let (written, error) = self.produce(topic, &entries, Duration::MAX).await;
+                    if let Some(error) = error {
+                        let lost = entries.len() - written;
+                        tracing::warn!(
+                            lost,
+                            error,
+                            "failed to write audit entries, which are lost; check the topic in ottla.audit.topic"
+                        );
+                    }
+                    written
                 }
+            };
+            summary.lost(&entries[written..]);
+        }
+    }
+
+    async fn write_changes(&self, audit: &AuditTrail, topic: Option<&AuditTopic>) {
+        // Changes that are in the node's log, but not yet in the topic.
+        let mut retried: Vec<Entry> = Vec::new();
+        let mut is_stopping = false;
+        while !is_stopping {
+            tokio::select! {
+                biased;
+                () = self.node.shutdown.cancelled() => is_stopping = true,
+                () = audit.changes.arrived() => {}
+                () = sleep(INTERVAL), if !retried.is_empty() => {}
             }
+            let node_id = self.node.node_id.0;
+            // Requests that are still in flight at shutdown log their changes themselves.
+            let changes = if is_stopping {
+                audit.changes.close(move |entry| Line::new(entry, node_id).log())
+            } else {
+                audit.changes.take()
+            };
+            let Some(topic) = topic else {
+                self.log_changes(&changes).await;
+                continue;
+            };
+            let logged = retried.len();
+            retried.extend(changes);
+            let (written, error) = self.produce(topic, &retried, CHANGE_WRITE_TIMEOUT).await;
+            if let Some(error) = error {
+                tracing::warn!(
+                    error,
+                    "failed to write changes to the audit topic, so they are in this log; check the topic in ottla.audit.topic"
+                );
+            }
+            self.log_changes(&retried[written.max(logged)..]).await;
+            retried.drain(..written);
+            audit.count_dropped(keep_newest(&mut retried, RETRIED_BYTES_MAX) as u64);
         }
     }
-}
 
-struct AuditTopic {
-    node_id: i32,
-    name: Arc<str>,
-    node: Arc<Node>,
-    writer: TopicWriter,
-}
-
-impl AuditTopic {
-    fn new(node: &Arc<Node>) -> Self {
-        let (live, replicas) = (Arc::clone(&node.live), Arc::clone(&node.replicas));
-        Self {
-            node_id: node.node_id.0,
-            name: node.config.get_str(keys::OTTLA_AUDIT_TOPIC).into(),
-            node: Arc::clone(node),
-            writer: TopicWriter::new("audit", live, replicas, Arc::clone(&node.controller_channel)),
-        }
-    }
-
-    /// Writes the entries in order and returns how many were written.
-    async fn write(&self, entries: &[Entry]) -> usize {
-        let bytes_max = self.node.live.log_config(&self.name).max_message_bytes;
-        let bytes_max = usize::try_from(bytes_max).unwrap_or(0);
-        let topic = |_: &MetadataImage| Ok(NewTopic::with_defaults(Arc::clone(&self.name)));
+    /// Writes to the topic. Returns the number of committed entries, and why the others are not.
+    async fn produce(
+        &self,
+        topic: &AuditTopic,
+        entries: &[Entry],
+        timeout: Duration,
+    ) -> (usize, Option<String>) {
         let mut written = 0;
-        while written < entries.len() {
-            let mut batch = BatchBuilder::new();
-            let mut end = written;
-            for entry in &entries[written..] {
-                let line = serde_json::to_vec(&Line::new(entry, self.node_id)).unwrap_or_default();
-                if !batch.is_empty() && batch.size_bytes() + line.len() + RECORD_OVERHEAD > bytes_max {
-                    break;
-                }
-                batch.push(entry.time.0, None, Some(&line), &[]);
-                end += 1;
-            }
-            if let Err(error) =
-                self.writer.write(topic, |topic| self.partition_of(topic), &batch.build()).await
-            {
-                let (topic, lost) = (&*self.name, entries.len() - written);
-                tracing::warn!(topic, lost, %error, "failed to write audit entries, which are lost; check the topic in ottla.audit.topic");
+        let error = tokio::select! {
+            result = topic.write(entries, &mut written) => result.err().map(|error| error.to_string()),
+            () = sleep(timeout) => Some("timed out".to_owned()),
+            () = self.final_timeout() => Some("the node is stopping".to_owned()),
+        };
+        (written, error)
+    }
+
+    /// Logs as many entries as the log's reader accepts within [`INTERVAL`], and returns their number.
+    async fn log_events(&self, entries: &[Entry]) -> usize {
+        let deadline = Instant::now() + INTERVAL;
+        let mut written = 0;
+        for turn in entries.chunks(LINES_PER_TURN) {
+            if tokio::time::timeout_at(deadline, log_has_room(EVENT_BACKLOG_BYTES_MAX)).await.is_err() {
                 break;
             }
-            written = end;
+            self.log(turn).await;
+            written += turn.len();
         }
         written
     }
 
-    /// Prefers a partition that this node leads. Writing to another node takes a request, which that node
-    /// would audit in turn.
-    fn partition_of(&self, topic: &TopicImage) -> i32 {
-        let leads = |partition: &Arc<metadata::PartitionImage>| partition.leader == Some(self.node.node_id);
-        let count = topic.partitions.len().max(1);
-        let any = usize::try_from(self.node_id).unwrap_or(0) % count;
-        i32::try_from(topic.partitions.iter().position(leads).unwrap_or(any)).unwrap_or(0)
+    /// Logs all entries. Waits for the log's reader, except during shutdown.
+    async fn log_changes(&self, entries: &[Entry]) {
+        let mut final_timeout = std::pin::pin!(self.final_timeout());
+        let mut waits = true;
+        for turn in entries.chunks(LINES_PER_TURN) {
+            if waits {
+                tokio::select! {
+                    () = log_has_room(CHANGE_BACKLOG_BYTES_MAX) => {}
+                    () = &mut final_timeout => waits = false,
+                }
+            }
+            self.log(turn).await;
+        }
     }
+
+    async fn log(&self, entries: &[Entry]) {
+        entries.iter().for_each(|entry| Line::new(entry, self.node.node_id.0).log());
+        tokio::task::yield_now().await;
+    }
+
+    async fn final_timeout(&self) {
+        self.node.shutdown.cancelled().await;
+        sleep(FINAL_WRITE_TIMEOUT).await;
+    }
+}
+
+async fn log_has_room(backlog_bytes_max: usize) {
+    while logging::output::backlog_bytes() > backlog_bytes_max {
+        sleep(BACKLOG_POLL_INTERVAL).await;
+    }
+}
+
+/// Removes the oldest entries until the rest fit in `bytes_max`, and returns how many it removed.
+fn keep_newest(entries: &mut Vec<Entry>, bytes_max: usize) -> usize {
+    let mut bytes = 0;
+    let newest_removed = entries.iter().rposition(|entry| {
+        bytes += entry.size_bytes();
+        bytes > bytes_max
+    });
+    entries.drain(..newest_removed.map_or(0, |index| index + 1)).count()
 }
 
 #[cfg(test)]
 mod tests {
     use model::Millis;
-    use security::acl::Rule;
+    use node::authorization::audit::{Change, Event, Reason};
 
     use super::*;
-    use node::authorization::audit::{Event, Reason};
 
     #[test]
-    fn audit_line_has_the_documented_fields() {
+    fn retried_changes_are_bounded() {
         let event = Event {
-            principal: ["User".into(), "a\n\"".into()],
-            host: "10.0.0.9".into(),
-            client_id: "c".into(),
-            listener: "L".into(),
-            api: "Produce",
-            operation: "Write",
-            resource: ("Topic", "t".into()),
-            is_allowed: false,
-            reason: Reason::Rule(Rule::NoAcl),
+            principal: ["User", "alice"],
+            host: "10.0.0.9",
+            client_id: "c",
+            listener: "L",
+            api: "DeleteTopics",
+            operation: "Delete",
+            resource: ("Topic", "t"),
+            is_allowed: true,
+            reason: Reason::NoAuthorizer,
         };
-        let entry = Entry { time: Millis(0), event, count: 2, dropped: 1 };
-        let line = serde_json::to_string(&Line::new(&entry, 7)).unwrap();
-        let expected = r#"{"time":"1970-01-01T00:00:00.000Z","node":7,"principal":"User:a\n\"","host":"10.0.0.9","client_id":"c","listener":"L","api":"Produce","operation":"Write","resource_type":"Topic","resource_name":"t","allowed":false,"rule":"the resource has no ACL","count":2,"dropped":1}"#;
-        assert_eq!(line, expected);
-        let page = include_str!("../../../../docs/security.md");
-        let fields: serde_json::Value = serde_json::from_str(&line).unwrap();
-        for field in fields.as_object().unwrap().keys() {
-            assert!(page.contains(&format!("| `{field}` |")), "docs/security.md does not know {field}");
-        }
+        let change = Change { description: "delete topic".to_owned(), error: None };
+        let all: Vec<Entry> =
+            (0..5).map(|time| Entry::of_change(Millis(time), &event, change.clone())).collect();
+        let (mut kept, size) = (all.clone(), all[0].size_bytes());
+        assert_eq!(keep_newest(&mut kept, 5 * size), 0);
+        assert_eq!(keep_newest(&mut kept, 2 * size + 1), 3);
+        assert_eq!(kept, all[3..]);
     }
 }

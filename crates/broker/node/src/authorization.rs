@@ -11,6 +11,7 @@
 
 pub mod audit;
 mod denials;
+mod fair_share;
 mod table;
 
 use model::Millis;

@@ -54,6 +54,8 @@ pub struct RequestContext {
     pub authorization: Option<Arc<Authorization>>,
     /// Records authorization decisions. `None` if the request is not audited.
     pub audit: Option<Arc<AuditTrail>>,
+    /// Whether the request is audited with its outcome, which replaces the records of allowed decisions.
+    pub audits_outcome: bool,
     /// Connection id, which is never reused.
     pub connection: u64,
     /// `None` if no quota applies to the request.

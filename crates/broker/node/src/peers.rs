@@ -79,7 +79,7 @@ fn security(config: &Config, listener: &str, mechanism_key: &'static str) -> Pee
         }))
     });
     match (tls.transpose(), login.transpose()) {
-        (Ok(tls), Ok(login)) => PeerSecurity { tls, login, refusal: None },
+        (Ok(tls), Ok(login)) => PeerSecurity { tls, login, ..PeerSecurity::default() },
         (Err(refusal), _) | (_, Err(refusal)) => {
             let refusal = refusal.replace("\n    ", "; ");
             PeerSecurity { refusal: Some(refusal.into()), ..PeerSecurity::default() }

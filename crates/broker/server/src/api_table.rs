@@ -7,6 +7,7 @@ use node::api::{Api, ApiSpec};
 use node::context::RequestContext;
 use protocol::{ApiKey, Decoder};
 
+use crate::changes;
 use crate::gate;
 use crate::handlers::{self, ServedApis};
 
@@ -47,7 +48,21 @@ impl ApiTable {
     ///
     /// # Errors
     /// The request cannot be decoded.
-    pub(crate) fn route(&self, context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
+    pub(crate) fn route(
+        self: &Arc<Self>,
+        context: RequestContext,
+        input: Decoder,
+    ) -> protocol::wire::Result<Reply> {
+        match changes::of(&context, &input)? {
+            None => self.authorize_and_handle(context, input),
+            Some(change) => {
+                let apis = Arc::clone(self);
+                change.audit(context, move |context| apis.authorize_and_handle(context, input))
+            }
+        }
+    }
+
+    fn authorize_and_handle(&self, context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
         if let Some(refused) = gate::refuse(&context, &input)? {
             return Ok(refused);
         }

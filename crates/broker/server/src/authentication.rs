@@ -19,7 +19,7 @@ mod tokens;
 
 pub(crate) use serving::{Authenticator, serve, serve_unauthenticated};
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,6 +57,11 @@ const REAUTHENTICATION_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// A service that receives its client's authenticated principal.
 pub(crate) trait Identified: Service {
     fn identify(&mut self, principal: &Arc<Principal>);
+
+    /// Returns the browser's address if the console made this connection.
+    fn introduced_address(&self) -> Option<IpAddr> {
+        None
+    }
 }
 
 /// The SASL state shared by a listener's connections.
@@ -147,6 +152,9 @@ impl<S: Identified> SaslService<S> {
 
 impl Authentication {
     fn handshake(&mut self, frame: Bytes, prefix: RequestPrefix) -> Reply {
+        if let Some(address) = self.inner.introduced_address() {
+            self.client.peer.set_ip(address);
+        }
         let version = prefix.api_version;
         if !HANDSHAKE_VERSIONS.contains(&version) {
             return Reply::Close(format!("SaslHandshake version {version} is not supported"));

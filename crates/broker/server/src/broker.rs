@@ -8,6 +8,7 @@ use node::service::{Tasks, Tick};
 use node::{Node, clock};
 
 use crate::api_table::ApiTable;
+use crate::introduction::Tickets;
 use crate::services::Services;
 
 const TICK: Duration = Duration::from_secs(1);
@@ -17,13 +18,14 @@ pub(crate) struct Broker {
     pub(crate) node: Arc<Node>,
     pub(crate) services: Services,
     pub(crate) apis: Arc<ApiTable>,
+    pub(crate) tickets: Arc<Tickets>,
 }
 
 impl Broker {
     pub(crate) fn new(node: Arc<Node>, services: Services) -> Arc<Self> {
         let apis = services.all.iter().flat_map(|service| Arc::clone(service).apis());
         let apis = Arc::new(ApiTable::new(apis.collect()));
-        Arc::new(Self { node, services, apis })
+        Arc::new(Self { tickets: Tickets::new(&node), node, services, apis })
     }
 
     /// Starts the background tasks of the node's roles.

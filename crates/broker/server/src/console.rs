@@ -5,13 +5,16 @@
 //! If its users authenticate over TLS, the console also serves TLS, on the same port and with the same
 //! certificate as that listener. Plain HTTP is then limited to loopback connections.
 
+mod access;
+
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use axum::Extension;
 use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, Listener, SaslConfig, TlsConfig, keys};
-use console::{Arrival, Options};
+use console::{AccessControl, Arrival, Options, PeerAddress};
 use network::peer::PeerSecurity;
 use network::task;
 use network::tls::{ClientTls, ServerTls};
@@ -21,8 +24,10 @@ use security::Mechanism;
 use storage::fs::serving::run_blocking;
 use tokio::net::TcpListener;
 
+use crate::broker::Broker;
 use crate::http::accept::{Service, accept_loop};
 use crate::http::{HttpBindError, listen};
+use access::BrokerAccess;
 
 /// The bound listener, before it serves requests.
 #[derive(Debug)]
@@ -77,13 +82,16 @@ impl ConsoleListener {
     }
 
     /// Starts serving requests.
-    pub(crate) fn serve(self, live: Arc<LiveConfigs>, bound_listeners: Vec<BoundListener>) {
+    pub(crate) fn serve(self, broker: &Broker, bound_listeners: Vec<BoundListener>) {
+        let live = Arc::clone(&broker.node.live);
+        let access: Arc<dyn AccessControl> = Arc::new(BrokerAccess::new(&broker.node, &broker.tickets));
         let Self { socket, address, .. } = self;
         let tls_listener = tls_listener(&live.config);
         let router = OnceLock::new();
         let service = move |peer: IpAddr| {
-            let options = || options(&live.config, &bound_listeners, address.port());
+            let options = || options(&live.config, &bound_listeners, address.port(), Arc::clone(&access));
             let router = router.get_or_init(|| console::router(options()));
+            let router = router.clone().layer(Extension(PeerAddress(peer)));
             let tls = tls_listener.as_ref().and_then(|name| find_tls(&live, name));
             let plain = if tls.is_none() || peer.to_canonical().is_loopback() {
                 Arrival::Plain
@@ -92,7 +100,7 @@ impl ConsoleListener {
             };
             Service {
                 plain: router.clone().layer(Extension(plain)),
-                encrypted: tls.map(|tls| (tls, router.clone().layer(Extension(Arrival::Encrypted)))),
+                encrypted: tls.map(|tls| (tls, router.layer(Extension(Arrival::Encrypted)))),
             }
         };
         task::spawn(accept_loop(socket, service));
@@ -113,7 +121,12 @@ fn find_tls(live: &LiveConfigs, listener: &str) -> Option<Arc<ServerTls>> {
     live.listener_tls.lock().iter().find(|tls| *tls.config().listener == *listener).cloned()
 }
 
-fn options(config: &Config, bound_listeners: &[BoundListener], port: u16) -> Options {
+fn options(
+    config: &Config,
+    bound_listeners: &[BoundListener],
+    port: u16,
+    access: Arc<dyn AccessControl>,
+) -> Options {
     let way_in = config.console_broker_listener();
     let bound_listener = way_in
         .as_ref()
@@ -145,6 +158,12 @@ fn options(config: &Config, bound_listeners: &[BoundListener], port: u16) -> Opt
         advertised: host_and_port(&advertised.0, advertised.1),
         version: env!("CARGO_PKG_VERSION"),
         now: clock::now,
+        session_max: Duration::from_millis(
+            config.get_long(keys::OTTLA_CONSOLE_SESSION_MAX_MS).unsigned_abs(),
+        ),
+        // The configuration has been validated.
+        trusted_proxies: config.console_trusted_proxies().unwrap_or_default(),
+        access,
     }
 }
 
@@ -200,6 +219,35 @@ fn reachable(address: IpAddr) -> IpAddr {
 mod tests {
     use super::*;
 
+    #[derive(Debug)]
+    struct Unrestricted;
+
+    impl AccessControl for Unrestricted {
+        fn credential_version(&self, _: &str, _: Mechanism) -> u64 {
+            0
+        }
+
+        fn acl_version(&self, _: &security::Principal) -> u64 {
+            0
+        }
+
+        fn depends_on_address(&self, _: &security::Principal) -> bool {
+            false
+        }
+
+        fn is_barred(&self, _: IpAddr) -> bool {
+            false
+        }
+
+        fn introducer(
+            &self,
+            _: &security::Principal,
+            _: IpAddr,
+        ) -> Option<Arc<dyn network::peer::Introducer>> {
+            None
+        }
+    }
+
     fn options_of(pairs: &[(&str, &str)]) -> Options {
         let config = Config::from_pairs(pairs).unwrap();
         let bound_listener = |listener: Listener| BoundListener {
@@ -210,7 +258,7 @@ mod tests {
         };
         let bound_listeners: Vec<BoundListener> =
             config.broker_listeners().into_iter().map(bound_listener).collect();
-        options(&config, &bound_listeners, 9645)
+        options(&config, &bound_listeners, 9645, Arc::new(Unrestricted))
     }
 
     #[test]

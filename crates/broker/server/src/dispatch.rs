@@ -37,6 +37,7 @@ use crate::api_table::ApiTable;
 use crate::authentication::Identified;
 use crate::broker::Broker;
 use crate::forwarding;
+use crate::introduction::Introduction;
 
 /// Length of a frame's size prefix, in bytes.
 const FRAME_SIZE_LEN: usize = 4;
@@ -52,8 +53,10 @@ pub(crate) struct ClientService {
     on_controller: bool,
     /// Whether another node forwards the requests for its client.
     is_forwarded: bool,
+    /// The client's address. For a connection of the console, that of its browser.
     peer: IpAddr,
     origin: Arc<Origin>,
+    introduction: Introduction,
     /// Connection id, which is never reused.
     connection: u64,
     tenant: Arc<Tenant>,
@@ -86,6 +89,7 @@ impl ClientService {
         let on_controller = broker.node.config.is_controller_listener(&listener_name);
         Self {
             origin: Origin::new(peer),
+            introduction: Introduction::default(),
             connection: NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed),
             tenant: Tenant::new(&broker.node.compute, account),
             principal: Principal::anonymous(),
@@ -226,6 +230,7 @@ impl ClientService {
             principal: Arc::clone(&self.principal),
             authorization: self.authorization.clone(),
             audit: self.audit.clone(),
+            audits_outcome: false,
             connection: self.connection,
             usage: quotas.and_then(|quotas| Usage::of(quotas, api_key, frame_len, received)),
             resources: Resources::new(&self.tenant),
@@ -303,6 +308,10 @@ impl Identified for ClientService {
     fn identify(&mut self, principal: &Arc<Principal>) {
         self.principal = Arc::clone(principal);
     }
+
+    fn introduced_address(&self) -> Option<IpAddr> {
+        self.introduction.address()
+    }
 }
 
 impl Service for ClientService {
@@ -313,6 +322,12 @@ impl Service for ClientService {
     fn call(&mut self, frame: Bytes) -> Reply {
         if let Some(traffic) = &self.traffic {
             traffic.received(FRAME_SIZE_LEN + frame.len());
+        }
+        if let Some(reply) = self.introduction.intercept(&self.broker.tickets, &frame) {
+            return reply;
+        }
+        if let Some(address) = self.introduction.address().filter(|address| *address != self.peer) {
+            (self.peer, self.origin) = (address, Origin::new((address, self.origin.port).into()));
         }
         self.start(frame).unwrap_or_else(Reply::Close)
     }

@@ -144,7 +144,7 @@ async fn serve(config: Config, control: &Handle, embedding: Option<&Embedding>) 
     accept_brokers(&broker, &authenticator, brokers, &connections)?;
     // The console presents a listener's certificate, and those are loaded by now.
     if let Some(console) = console {
-        console.serve(Arc::clone(&broker.node.live), bound_listeners);
+        console.serve(&broker, bound_listeners);
     }
     serving.get_or_init(|| Arc::clone(&broker));
     let shutdown = broker.node.shutdown.clone();

@@ -4,6 +4,7 @@
 //! together.
 
 mod authorizer;
+mod console;
 mod cordoned;
 mod describe;
 mod duration;

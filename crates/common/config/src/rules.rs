@@ -25,6 +25,7 @@ pub(super) fn check(config: &Config) -> Vec<Problem> {
     metrics_listener_is_an_address(config, &mut problems);
     problems.extend(super::MetricsAccess::new(config).err());
     check_console_exposure(config, &mut problems);
+    problems.extend(config.console_trusted_proxies().err());
     check_fetch_wait(config, &mut problems);
     let nothing_dynamic = DynamicBrokerConfigs::default();
     problems.extend(

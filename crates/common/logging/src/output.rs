@@ -37,6 +37,13 @@ pub fn stderr() -> Output {
     STDERR.get_or_init(|| Output::start(|bytes| Ok(platform::file::write(io::stderr(), bytes)?))).clone()
 }
 
+/// Returns the bytes of log lines that wait for a slow reader. Lines are dropped beyond 8 MiB, so a writer
+/// that must not lose any waits while this is high.
+pub fn backlog_bytes() -> usize {
+    let outputs = [&STDOUT, &STDERR].into_iter().filter_map(OnceLock::get);
+    outputs.map(|output| output.shared.state.lock().waiting.len()).sum()
+}
+
 /// Waits until all buffered lines are written, or a timeout expires.
 pub fn finish() {
     [&STDOUT, &STDERR].into_iter().filter_map(OnceLock::get).for_each(Output::finish);

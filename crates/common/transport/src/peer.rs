@@ -11,12 +11,14 @@
 mod client;
 mod connection;
 mod identity;
+mod introduction;
 mod options;
 mod traffic;
 mod verification;
 
 pub use client::{Encode, PeerClient, ResponseFuture};
 pub use identity::{BearerLogin, PeerLogin, PeerSecurity, TokenSource};
+pub use introduction::{Introducer, TICKET_TAG};
 pub use options::{ExpectedNode, PeerOptions};
 pub use traffic::PeerTraffic;
 pub use verification::{NODE_SOFTWARE_NAME, misdirected_connections};

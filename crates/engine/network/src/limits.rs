@@ -171,6 +171,18 @@ impl ConnectionRegistry {
         self.slot_freed.notify_waiters();
     }
 
+    /// Returns whether the limit for `ip` is zero.
+    pub fn bars(&self, ip: IpAddr) -> bool {
+        let limits = self.limits.load();
+        limits.per_ip_overrides.get(&ip).copied().unwrap_or(limits.connections_per_ip_max) == 0
+    }
+
+    /// Returns whether the limit for any address is zero.
+    pub fn bars_any_address(&self) -> bool {
+        let limits = self.limits.load();
+        limits.connections_per_ip_max == 0 || limits.per_ip_overrides.values().any(|limit| *limit == 0)
+    }
+
     pub fn len(&self) -> usize {
         self.inner.lock().entries.len()
     }

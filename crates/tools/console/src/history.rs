@@ -35,6 +35,8 @@ struct Kept {
     since: Option<i64>,
     is_looking: bool,
     used: i64,
+    /// Version of the user's ACLs with which the data was read.
+    acl_version: u64,
     curves: BTreeMap<String, Curve>,
     /// Cached timestamps of the records that groups will read next.
     dates: HashMap<RecordLocation, i64>,
@@ -108,6 +110,14 @@ impl History {
         is_over
     }
 
+    /// Clears the data unless it was read with this version of the user's ACLs. Sampling continues.
+    pub(crate) fn clear_unless_read_with(&self, acl_version: u64) {
+        let mut kept = self.0.lock();
+        if kept.acl_version != acl_version {
+            *kept = Kept { is_looking: kept.is_looking, used: kept.used, acl_version, ..Kept::default() };
+        }
+    }
+
     pub(crate) fn note<'a>(&self, now: i64, lags: impl Iterator<Item = Lag<'a>>) {
         let minute = now / MINUTE_MS;
         let mut kept = self.0.lock();
@@ -179,6 +189,19 @@ mod tests {
         );
         history.note(later * 3 * MINUTE_MS, std::iter::empty());
         assert_eq!(history.curve("g"), json!([]));
+    }
+
+    #[test]
+    fn data_read_with_other_acls_is_cleared() {
+        let (history, record) = (History::default(), ("t".to_owned(), 0, 7));
+        assert!(history.mark_used(0));
+        note(&history, 1, 5);
+        history.remember(HashMap::from([(record.clone(), 9)]));
+        history.clear_unless_read_with(0);
+        assert_eq!((history.since(), history.date(&record)), (Some(MINUTE_MS), Some(9)));
+        history.clear_unless_read_with(1);
+        assert_eq!((history.curve("g"), history.date(&record)), (json!([]), None));
+        assert!(!history.mark_used(0), "the sampler is still running");
     }
 
     #[test]

@@ -109,6 +109,7 @@ pub(crate) async fn positions(
     listed: Vec<Listed>,
     missing: &mut Missing,
 ) -> Vec<Group> {
+    user.clear_stale_history();
     let readers: Vec<Listed> = listed.into_iter().filter(|group| group.kind != SHARE).collect();
     let mut requested: BTreeMap<BrokerId, Vec<OffsetFetchRequestGroup>> = BTreeMap::new();
     for group in &readers {

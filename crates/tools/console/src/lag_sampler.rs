@@ -1,7 +1,7 @@
 //! Samples group lag for the history curves.
 //!
 //! Sampling costs nothing until a user opens a groups page. From then on it runs once a minute with that
-//! user's permissions, until no such page has been opened for a day or the user logs out.
+//! user's permissions, until no such page has been opened for a day or the session ends.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -38,6 +38,9 @@ async fn sample_periodically(user: Weak<User>) {
         let Some(user) = user.upgrade() else { return };
         if user.history.clear_if_unused(user.now()) {
             return;
+        }
+        if user.check().is_err() {
+            continue;
         }
         // Brokers that do not respond leave a gap in the curves.
         let mut missing = Missing::default();

@@ -1,8 +1,8 @@
 //! The web console, which shows a cluster and supports a few changes to it.
 //!
-//! It is an ordinary client: it speaks the Kafka protocol with its user's permissions, and knows only the
-//! address of the broker that hosts it. [`router`] is built on the first request; until then the console is
-//! just a listening socket.
+//! It is an ordinary client: it speaks the Kafka protocol with its user's credentials and its browser's
+//! address. The broker that hosts it adds only [`AccessControl`]. [`router`] is built on the first request;
+//! until then the console is just a listening socket.
 //!
 //! ```text
 //! browser ──▶ guard ──▶ routes ──┬─▶ assets    HTML, CSS and JavaScript embedded in the binary
@@ -10,14 +10,17 @@
 //!                                └─▶ pages/*   query the brokers and return JSON
 //! ```
 
+mod access;
 mod answer;
 mod arrival;
 mod ask;
 mod assets;
+mod browser;
 mod command;
 mod forwarded;
 mod guard;
 mod history;
+mod identity;
 mod lag;
 mod lag_sampler;
 mod offsets;
@@ -32,6 +35,8 @@ mod text;
 mod topology;
 mod user;
 
+pub use access::AccessControl;
 pub use arrival::Arrival;
+pub use browser::PeerAddress;
 pub use options::Options;
 pub use routes::router;

@@ -1,8 +1,14 @@
 //! Options that the hosting server passes to the console.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use model::Millis;
 use security::Mechanism;
+use security::acl::HostPattern;
 use transport::peer::PeerSecurity;
+
+use crate::access::AccessControl;
 
 /// The cluster's address, and the ways in which the console may be reached.
 #[derive(Clone, Debug)]
@@ -23,6 +29,11 @@ pub struct Options {
     pub version: &'static str,
     /// Returns the time in milliseconds since the epoch.
     pub now: fn() -> Millis,
+    /// Maximum age of a session.
+    pub session_max: Duration,
+    /// The reverse proxies whose `X-Forwarded-For` header is believed.
+    pub trusted_proxies: Vec<HostPattern>,
+    pub access: Arc<dyn AccessControl>,
 }
 
 impl Options {

@@ -10,6 +10,7 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
+use bytes::Bytes;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
@@ -18,6 +19,7 @@ use tokio::time::timeout;
 use crate::answer::{Failure, Page, respond};
 use crate::arrival::Arrival;
 use crate::assets::{SHELL, asset};
+use crate::browser::{Browser, PeerAddress};
 use crate::guard::{Guard, protect};
 use crate::options::Options;
 use crate::pages::{
@@ -39,16 +41,16 @@ const API: &str = "api";
 struct Console {
     options: Arc<Options>,
     guard: Guard,
-    sessions: Sessions,
+    sessions: Arc<Sessions>,
     tails: tail::Tails,
 }
 
-/// Returns the router for all console URLs.
+/// Returns the router for all console URLs. Each request needs the extension [`PeerAddress`].
 pub fn router(options: Options) -> Router {
     let options = Arc::new(options);
     let console = Arc::new(Console {
         guard: Guard::new(&options.names),
-        sessions: Sessions::new(Arc::clone(&options)),
+        sessions: Sessions::start(Arc::clone(&options)),
         tails: tail::Tails::default(),
         options,
     });
@@ -93,23 +95,33 @@ impl Console {
 
     async fn api(&self, path: &[&str], parts: &Parts, body: Body) -> Result<Response, Failure> {
         let headers = &parts.headers;
+        let no_peer = || {
+            Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "internal error: the client's address is missing")
+        };
+        let PeerAddress(peer) = *parts.extensions.get().ok_or_else(no_peer)?;
+        let browser = Browser::of(peer, headers, &self.options.trusted_proxies);
         match (&parts.method, path) {
             (&Method::POST, ["login"]) => {
-                let Login { user, password } = read(body).await?;
-                let cookie = self.sessions.log_in(&user, &password.0, arrival(parts)).await?;
+                let Login { user, password } = parse(&receive(body).await?)?;
+                let cookie = self.sessions.log_in(&user, &password.0, browser, arrival(parts)).await?;
                 return Ok(with_cookie(cookie));
             }
             (&Method::POST, ["logout"]) => return Ok(with_cookie(self.sessions.log_out(headers))),
             _ => {}
         }
-        let user = self.sessions.user(headers)?;
+        let user = self.sessions.user(headers, browser)?;
         let query = Query::parse(parts.uri.query().unwrap_or_default())?;
         if let (&Method::GET, ["topics", topic, "tail"]) = (&parts.method, path) {
             return self.tails.follow(&user, topic, &query).await;
         }
         let page = match parts.method {
             Method::GET => self.show(&user, path, &query).await?,
-            Method::POST => change(&user, path, body).await?,
+            Method::POST => {
+                let body = receive(body).await?;
+                // The session may have ended while the body arrived.
+                self.sessions.user(headers, browser)?;
+                change(&user, path, &body).await?
+            }
             _ => {
                 return Err(Failure::new(
                     StatusCode::METHOD_NOT_ALLOWED,
@@ -158,22 +170,22 @@ impl Console {
     }
 }
 
-async fn change(user: &User, path: &[&str], body: Body) -> Result<Page, Failure> {
+async fn change(user: &User, path: &[&str], body: &[u8]) -> Result<Page, Failure> {
     match path {
-        ["topics"] => create::create(user, &read(body).await?).await,
-        ["topics", topic, "messages"] => produce::produce(user, topic, &read(body).await?).await,
-        ["groups", group, "reset", "preview"] => reset::preview(user, group, &read(body).await?).await,
-        ["groups", group, "reset"] => reset::apply(user, group, read(body).await?).await,
-        ["acls"] => acls::create(user, read(body).await?).await,
-        ["acls", "preview"] => acls::preview_creation(user, &read::<Vec<_>>(body).await?),
-        ["acls", "delete"] => acls::delete(user, read(body).await?).await,
-        ["acls", "delete", "preview"] => acls::preview_deletion(user, &read::<Vec<_>>(body).await?),
-        ["users"] => users::set_password(user, read(body).await?).await,
-        ["users", "preview"] => users::preview_password(user, &read(body).await?),
+        ["topics"] => create::create(user, &parse(body)?).await,
+        ["topics", topic, "messages"] => produce::produce(user, topic, &parse(body)?).await,
+        ["groups", group, "reset", "preview"] => reset::preview(user, group, &parse(body)?).await,
+        ["groups", group, "reset"] => reset::apply(user, group, parse(body)?).await,
+        ["acls"] => acls::create(user, parse(body)?).await,
+        ["acls", "preview"] => acls::preview_creation(user, &parse::<Vec<_>>(body)?),
+        ["acls", "delete"] => acls::delete(user, parse(body)?).await,
+        ["acls", "delete", "preview"] => acls::preview_deletion(user, &parse::<Vec<_>>(body)?),
+        ["users"] => users::set_password(user, parse(body)?).await,
+        ["users", "preview"] => users::preview_password(user, &parse(body)?),
         ["users", name, "delete"] => users::delete(user, name).await,
         ["users", name, "delete", "preview"] => users::preview_deletion(user, name).await,
-        ["quotas"] => quotas::alter(user, &read(body).await?).await,
-        ["quotas", "preview"] => quotas::preview(user, &read(body).await?),
+        ["quotas"] => quotas::alter(user, &parse(body)?).await,
+        ["quotas", "preview"] => quotas::preview(user, &parse(body)?),
         _ => Err(not_found()),
     }
 }
@@ -203,7 +215,7 @@ fn with_cookie(cookie: HeaderValue) -> Response {
     response
 }
 
-async fn read<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
+async fn receive(body: Body) -> Result<Bytes, Failure> {
     let too_long = |_| {
         Failure::new(
             StatusCode::PAYLOAD_TOO_LARGE,
@@ -212,8 +224,11 @@ async fn read<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
     };
     let too_late = |_| Failure::new(StatusCode::REQUEST_TIMEOUT, "timed out reading the request body");
     let whole = timeout(BODY_TIMEOUT, to_bytes(body, BODY_BYTES_MAX)).await.map_err(too_late)?;
-    let bytes = whole.map_err(too_long)?;
-    serde_json::from_slice(&bytes).map_err(|error| Failure::bad(format!("invalid request: {error}")))
+    whole.map_err(too_long)
+}
+
+fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
+    serde_json::from_slice(body).map_err(|error| Failure::bad(format!("invalid request: {error}")))
 }
 
 fn number<T: std::str::FromStr>(text: &str) -> Result<T, Failure> {

@@ -1,8 +1,11 @@
 //! User sessions. If the brokers require authentication, users log in to the console, which then uses their
 //! credentials for all their requests. Only the brokers decide permissions.
+//!
+//! A session belongs to the address from which the user logged in, because its connections carry that address.
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
@@ -12,24 +15,27 @@ use parking_lot::Mutex;
 use security::Mechanism;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
-use transport::peer::{PeerLogin, PeerSecurity};
+use transport::peer::PeerLogin;
 
 use crate::answer::Failure;
 use crate::arrival::Arrival;
+use crate::browser::Browser;
+use crate::identity::{Identity, check_address};
 use crate::options::Options;
 use crate::user::User;
 
 /// Idle time after which a session expires.
 const IDLE_MAX: Duration = Duration::from_hours(8);
 const SESSIONS_MAX: usize = 200;
+/// Interval at which ended sessions are removed, with their passwords and connections.
+const SWEEP_INTERVAL: Duration = Duration::from_mins(1);
 /// Maximum number of concurrent login attempts. Brokers delay their response to a failed one.
 const LOGINS_AT_ONCE: usize = 4;
 
 #[derive(Debug)]
 pub(crate) struct Sessions {
     options: Arc<Options>,
-    /// The shared user when no authentication is required.
-    anybody: OnceLock<Arc<User>>,
+    /// By token. If no authentication is required, the browsers at one address share a session.
     open: Mutex<HashMap<String, Session>>,
     logins: Semaphore,
 }
@@ -41,31 +47,41 @@ struct Session {
 }
 
 impl Sessions {
-    pub(crate) fn new(options: Arc<Options>) -> Self {
-        Self {
-            options,
-            anybody: OnceLock::new(),
-            open: Mutex::default(),
-            logins: Semaphore::new(LOGINS_AT_ONCE),
-        }
+    pub(crate) fn start(options: Arc<Options>) -> Arc<Self> {
+        let sessions =
+            Arc::new(Self { options, open: Mutex::default(), logins: Semaphore::new(LOGINS_AT_ONCE) });
+        tokio::spawn(sweep_periodically(Arc::downgrade(&sessions)));
+        sessions
     }
 
-    /// Returns the user who sent the request.
-    pub(crate) fn user(&self, headers: &HeaderMap) -> Result<Arc<User>, Failure> {
-        if !self.options.requires_authentication() {
-            let user = || Arc::new(User::new(&self.options, None, self.options.security.clone()));
-            return Ok(Arc::clone(self.anybody.get_or_init(user)));
-        }
-        let now = Instant::now();
+    /// Returns the user who sent the request, if the console may act for that user.
+    pub(crate) fn user(&self, headers: &HeaderMap, browser: Browser) -> Result<Arc<User>, Failure> {
+        let user = if self.options.requires_authentication() {
+            let user = self.token(headers).and_then(|token| self.resume(token, browser));
+            user.ok_or_else(|| Failure::new(StatusCode::UNAUTHORIZED, "log in first"))?
+        } else {
+            let key = format!("{browser:?}");
+            let anonymous = || User::new(&self.options, Identity::anonymous(browser), None);
+            self.resume(&key, browser).unwrap_or_else(|| self.insert(key, anonymous()))
+        };
+        user.check()?;
+        Ok(user)
+    }
+
+    fn resume(&self, token: &str, browser: Browser) -> Option<Arc<User>> {
         let mut open = self.open.lock();
-        let session = self.token(headers).and_then(|token| open.get_mut(token));
-        match session.filter(|session| now - session.used < IDLE_MAX) {
-            Some(session) => {
-                session.used = now;
-                Ok(Arc::clone(&session.user))
-            }
-            None => Err(Failure::new(StatusCode::UNAUTHORIZED, "log in first")),
+        let session = open.get_mut(token).filter(|session| session.user.identity.browser == browser)?;
+        if self.has_ended(session) {
+            open.remove(token);
+            return None;
         }
+        session.used = Instant::now();
+        Some(Arc::clone(&session.user))
+    }
+
+    fn has_ended(&self, session: &Session) -> bool {
+        let is_idle = self.options.requires_authentication() && session.used.elapsed() >= IDLE_MAX;
+        is_idle || session.user.identity.has_ended(&self.options)
     }
 
     /// Verifies the credentials against a broker, and returns the cookie of a new session.
@@ -73,50 +89,51 @@ impl Sessions {
         &self,
         name: &str,
         password: &Secret,
+        browser: Browser,
         arrival: Arrival,
     ) -> Result<HeaderValue, Failure> {
+        check_address(&self.options, browser)?;
         let _turn = self.logins.acquire().await;
         let mut refusal = Failure::bad("this console does not require authentication");
-        for mechanism in &self.options.mechanisms {
-            let login = PeerLogin::Password {
-                mechanism: *mechanism,
-                user: name.to_owned(),
-                password: password.clone(),
-            };
-            let security = PeerSecurity { login: Some(Arc::new(login)), ..self.options.security.clone() };
-            let user = User::new(&self.options, Some(name.to_owned()), security);
+        for &mechanism in &self.options.mechanisms {
+            let login = PeerLogin::Password { mechanism, user: name.to_owned(), password: password.clone() };
+            let identity = Identity::of_user(&self.options, name, mechanism, browser);
+            let user = User::new(&self.options, identity, Some(login));
             // Request no topics, to keep the response small.
             match user.cluster.metadata(Topics::None).await {
-                Ok(_) => return Ok(self.begin(user, arrival)),
-                Err(error) => refusal = refused(*mechanism, &error.to_string()),
+                Ok(_) => return user.check().map(|()| self.begin(user, arrival)),
+                Err(error) => refusal = refused(mechanism, &error.to_string()),
             }
         }
         Err(refusal)
     }
 
     pub(crate) fn log_out(&self, headers: &HeaderMap) -> HeaderValue {
-        if let Some(token) = self.token(headers) {
+        if let Some(token) = self.token(headers).filter(|_| self.options.requires_authentication()) {
             self.open.lock().remove(token);
         }
         self.cookie("", "; Max-Age=0")
     }
 
     fn begin(&self, user: User, arrival: Arrival) -> HeaderValue {
-        let now = Instant::now();
-        let mut open = self.open.lock();
-        open.retain(|_, session| now - session.used < IDLE_MAX);
-        // Scripts log in on every run and never log out, so evict the least recently used session.
-        if open.len() >= SESSIONS_MAX {
-            let oldest = open.iter().min_by_key(|(_, session)| session.used).map(|(token, _)| token.clone());
-            if let Some(token) = oldest {
-                open.remove(&token);
-            }
-        }
         let token = format!("{:032x}", rand::random::<u128>());
         // `Secure` stops the browser from sending the cookie without TLS.
         let cookie = self.cookie(&token, if arrival == Arrival::Encrypted { "; Secure" } else { "" });
-        open.insert(token, Session { user: Arc::new(user), used: now });
+        self.insert(token, user);
         cookie
+    }
+
+    /// Returns the user of the session with this token, which is `user` unless another request was faster.
+    fn insert(&self, token: String, user: User) -> Arc<User> {
+        let mut open = self.open.lock();
+        open.retain(|_, session| !self.has_ended(session));
+        if open.len() >= SESSIONS_MAX
+            && let Some(token) = least_needed(&open)
+        {
+            open.remove(&token);
+        }
+        let session = Session { user: Arc::new(user), used: Instant::now() };
+        Arc::clone(&open.entry(token).or_insert(session).user)
     }
 
     fn cookie_name(&self) -> String {
@@ -137,6 +154,24 @@ impl Sessions {
     }
 }
 
+/// Returns the least recently used session of the user who has the most. Scripts log in on every run and never
+/// log out, and must not end the sessions of others.
+fn least_needed(open: &HashMap<String, Session>) -> Option<String> {
+    let mut counts: HashMap<&Option<String>, usize> = HashMap::new();
+    open.values().for_each(|session| *counts.entry(&session.user.name).or_default() += 1);
+    let least =
+        open.iter().min_by_key(|(_, session)| (Reverse(counts.get(&session.user.name)), session.used));
+    least.map(|(token, _)| token.clone())
+}
+
+async fn sweep_periodically(sessions: Weak<Sessions>) {
+    loop {
+        tokio::time::sleep(SWEEP_INTERVAL).await;
+        let Some(sessions) = sessions.upgrade() else { return };
+        sessions.open.lock().retain(|_, session| !sessions.has_ended(session));
+    }
+}
+
 /// Converts a failed login into a response. A rejection is reworded, because its message is meant for a
 /// broker's log.
 fn refused(mechanism: Mechanism, said: &str) -> Failure {
@@ -144,4 +179,88 @@ fn refused(mechanism: Mechanism, said: &str) -> Failure {
         return Failure::new(StatusCode::UNAUTHORIZED, "invalid user name or password");
     }
     Failure::new(StatusCode::BAD_GATEWAY, format!("failed to authenticate with {}: {said}", mechanism.name()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::IpAddr;
+
+    use model::Millis;
+    use security::Principal;
+    use transport::peer::{Introducer, PeerSecurity};
+
+    use super::*;
+    use crate::access::AccessControl;
+
+    const BROWSER: Browser = Browser { address: IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), is_hidden: false };
+
+    #[derive(Debug)]
+    struct Unrestricted;
+
+    impl AccessControl for Unrestricted {
+        fn credential_version(&self, _: &str, _: Mechanism) -> u64 {
+            0
+        }
+
+        fn acl_version(&self, _: &Principal) -> u64 {
+            0
+        }
+
+        fn depends_on_address(&self, _: &Principal) -> bool {
+            false
+        }
+
+        fn is_barred(&self, _: IpAddr) -> bool {
+            false
+        }
+
+        fn introducer(&self, _: &Principal, _: IpAddr) -> Option<Arc<dyn Introducer>> {
+            None
+        }
+    }
+
+    fn sessions() -> Arc<Sessions> {
+        Sessions::start(Arc::new(Options {
+            bootstrap: ("localhost".to_owned(), 0),
+            security: PeerSecurity::default(),
+            mechanisms: vec![Mechanism::Plain],
+            names: Vec::new(),
+            port: 0,
+            advertised: String::new(),
+            version: "",
+            now: || Millis(0),
+            session_max: Duration::from_hours(24),
+            trusted_proxies: Vec::new(),
+            access: Arc::new(Unrestricted),
+        }))
+    }
+
+    /// Starts a session without connecting, and returns the headers of its requests.
+    fn begin(sessions: &Sessions, name: &str) -> HeaderMap {
+        let identity = Identity::of_user(&sessions.options, name, Mechanism::Plain, BROWSER);
+        let cookie = sessions.begin(User::new(&sessions.options, identity, None), Arrival::Plain);
+        HeaderMap::from_iter([(header::COOKIE, cookie)])
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn session_in_use_ends_at_its_maximum_age_and_an_idle_one_sooner() {
+        let sessions = sessions();
+        let busy = begin(&sessions, "alice");
+        let idle = Arc::downgrade(&sessions.user(&begin(&sessions, "bob"), BROWSER).unwrap());
+        for _ in 0..4 {
+            assert!(sessions.user(&busy, BROWSER).is_ok());
+            tokio::time::sleep(Duration::from_hours(6)).await;
+        }
+        assert_eq!(sessions.user(&busy, BROWSER).unwrap_err().status, StatusCode::UNAUTHORIZED);
+        assert!(idle.upgrade().is_none(), "its password and connections are gone");
+    }
+
+    #[tokio::test]
+    async fn logins_of_one_user_do_not_end_the_session_of_another() {
+        let sessions = sessions();
+        let alice = begin(&sessions, "alice");
+        (0..2 * SESSIONS_MAX).for_each(|_| drop(begin(&sessions, "script")));
+        assert!(sessions.user(&alice, BROWSER).is_ok());
+        assert_eq!(sessions.open.lock().len(), SESSIONS_MAX);
+    }
 }

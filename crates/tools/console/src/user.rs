@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{ClientOptions, Cluster};
-use transport::peer::PeerSecurity;
+use transport::peer::{PeerLogin, PeerSecurity};
 
+use crate::answer::Failure;
 use crate::command::Command;
 use crate::history::History;
+use crate::identity::Identity;
 use crate::options::Options;
 
 /// The client ID that brokers see.
@@ -19,6 +21,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) struct User {
     /// `None` if no authentication is required.
     pub(crate) name: Option<String>,
+    pub(crate) identity: Identity,
     pub(crate) cluster: Arc<Cluster>,
     /// Separate connections for requests to the active controller. While no controller is active these
     /// requests block, and on a shared connection they would hold up all later ones.
@@ -30,15 +33,28 @@ pub(crate) struct User {
 
 impl User {
     /// Does not connect yet.
-    pub(crate) fn new(options: &Arc<Options>, name: Option<String>, security: PeerSecurity) -> Self {
+    pub(crate) fn new(options: &Arc<Options>, identity: Identity, login: Option<PeerLogin>) -> Self {
+        let introducer = options.access.introducer(&identity.principal, identity.browser.address);
+        let security = PeerSecurity { login: login.map(Arc::new), introducer, ..options.security.clone() };
         Self {
-            name,
+            name: identity.name().map(ToOwned::to_owned),
+            identity,
             cluster: Arc::new(cluster(options, &security).preferring_forwarding()),
             controllers: cluster(options, &security),
             history: History::default(),
             options: Arc::clone(options),
             security,
         }
+    }
+
+    /// Checks that the console may still act for this user. Work that outlasts a request must repeat this.
+    pub(crate) fn check(&self) -> Result<(), Failure> {
+        self.identity.check(&self.options)
+    }
+
+    /// Clears the cached data if it was read with other permissions than the user has now.
+    pub(crate) fn clear_stale_history(&self) {
+        self.history.clear_unless_read_with(self.options.access.acl_version(&self.identity.principal));
     }
 
     /// Returns a client with its own connections. A broker answers a connection's requests in order, so a

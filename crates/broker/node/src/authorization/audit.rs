@@ -1,23 +1,30 @@
-//! The audit trail (`ottla.audit`): records every authorization decision and every authentication attempt.
+//! The audit trail (`ottla.audit`): records changes, authorization decisions and authentication attempts.
 //!
 //! ```text
-//! requests ──note──▶ AuditTrail: counted by kind, up to KINDS_MAX ──take, every second──▶ Summary ──▶ lines
+//! decisions ──note──▶ counted by kind, within a share of KINDS_MAX ──take, every second──▶ Summary ──▶ lines
+//! changes   ──push──▶ ChangeQueue ──take, at once──▶ lines
 //! ```
 //!
-//! Requests only increment counters. A new kind of event is written within a second; repeats within a minute
-//! are aggregated.
+//! A decision only increments a counter. A new kind of event is written within a second; repeats within a
+//! minute are aggregated.
+
+mod changes;
 
 use std::{fmt, mem};
 
 use hashbrown::{Equivalent, HashMap};
 use model::Millis;
 use parking_lot::Mutex;
-use security::Refusal;
 use security::acl::{Operation, Rule};
+use security::{Principal, Refusal};
 
 use super::denials::describe;
+use super::fair_share::FairShare;
 
-/// Number of distinct events recorded per second. Further events are only counted as dropped.
+pub use changes::{Change, ChangeQueue};
+
+/// Number of distinct events of one [`Class`] that one client can record per second. Further events are only
+/// counted as dropped.
 const KINDS_MAX: usize = 4096;
 /// Number of distinct events whose repeats are aggregated. Others get a line in every second in which they
 /// occur.
@@ -51,6 +58,8 @@ pub enum Reason {
     Rule(Rule),
     /// A permission on a different resource decided.
     OtherPermission,
+    /// The owner, requester and renewers of a delegation token need no ACL for it.
+    OwnToken,
     /// Authentication method that the client used; `Refused` has the reason for a failure.
     Login(&'static str),
     Refused(Refusal),
@@ -60,11 +69,32 @@ pub enum Reason {
 #[derive(Debug, Default)]
 pub struct AuditTrail {
     pending: Mutex<PendingEvents>,
+    pub changes: ChangeQueue,
+}
+
+/// Each class has its own limit, so that a flood of one cannot hide events of another.
+#[derive(Clone, Copy, Debug)]
+enum Class {
+    /// Allowed reads, writes and descriptions.
+    Routine,
+    OtherAllowed,
+    Denied,
+    /// Failed authentications and denials of anonymous clients, which anybody can cause.
+    Unauthenticated,
+}
+
+#[derive(Debug)]
+struct Occurrences {
+    count: u64,
+    /// Number of earlier events of the same client and class.
+    rank: usize,
 }
 
 #[derive(Debug, Default)]
 pub struct PendingEvents {
-    counts: HashMap<Event<Box<str>>, u64>,
+    counts: HashMap<Event<Box<str>>, Occurrences>,
+    /// Indexed by [`Class`].
+    shares: [FairShare<{ 2 * KINDS_MAX }>; 4],
     dropped: u64,
 }
 
@@ -79,6 +109,7 @@ pub struct Summary {
 struct RepeatCount {
     since: Millis,
     repeats: u64,
+    rank: usize,
 }
 
 /// One line of the audit log.
@@ -90,6 +121,25 @@ pub struct Entry {
     pub count: u64,
     /// Events of any kind that were dropped since the previous line.
     pub dropped: u64,
+    pub change: Option<Change>,
+}
+
+impl Entry {
+    /// Creates the entry of a change that `event` allowed.
+    #[must_use]
+    pub fn of_change(time: Millis, event: &Event<&str>, change: Change) -> Self {
+        let event = event.truncated().map(|text| Box::from(*text));
+        Self { time, event, count: 1, dropped: 0, change: Some(change) }
+    }
+
+    /// Returns the memory that the entry occupies.
+    #[must_use]
+    pub fn size_bytes(&self) -> usize {
+        let Event { principal: [kind, name], host, client_id, listener, resource, .. } = &self.event;
+        let text: usize =
+            [kind, name, host, client_id, listener, &resource.1].map(|text| text.len()).iter().sum();
+        size_of::<Self>() + text + self.change.as_ref().map_or(0, |change| change.description.len())
+    }
 }
 
 impl<S: fmt::Display> Event<S> {
@@ -107,6 +157,7 @@ impl fmt::Display for Reason {
             Self::NoAuthorizer => f.write_str("no authorizer is configured"),
             Self::Rule(rule) => f.write_str(&describe(rule)),
             Self::OtherPermission => f.write_str("implied by another permission"),
+            Self::OwnToken => f.write_str("the token's owner, requester or renewer"),
             Self::Login(how) => f.write_str(how),
             Self::Refused(refusal) => refusal.fmt(f),
         }
@@ -129,6 +180,26 @@ impl<S> Event<S> {
     }
 }
 
+impl Event<&str> {
+    fn truncated(&self) -> Event<&str> {
+        self.map(|text| &text[..text.floor_char_boundary(TEXT_MAX)])
+    }
+
+    /// Returns the event's class, and the client whose share it uses. A client that has not authenticated
+    /// can claim any name, so its address identifies it.
+    fn class_and_source(&self) -> (Class, [&str; 2]) {
+        let is_anonymous = self.principal == [Principal::USER, "ANONYMOUS"];
+        let is_unauthenticated = is_anonymous || (!self.is_allowed && self.api.is_empty());
+        let class = match (self.is_allowed, self.operation) {
+            (true, "Read" | "Write" | "Describe") => Class::Routine,
+            (true, _) => Class::OtherAllowed,
+            (false, _) if is_unauthenticated => Class::Unauthenticated,
+            (false, _) => Class::Denied,
+        };
+        (class, if is_unauthenticated { ["", self.host] } else { self.principal })
+    }
+}
+
 /// Allows looking up an event that is already recorded without copying its strings.
 impl Equivalent<Event<Box<str>>> for Event<&str> {
     fn equivalent(&self, known: &Event<Box<str>>) -> bool {
@@ -142,18 +213,21 @@ impl AuditTrail {
         if event.is_allowed && event.operation == Operation::ClusterAction.title() {
             return;
         }
-        let event = event.map(|text| &text[..text.floor_char_boundary(TEXT_MAX)]);
-        // Routine operations get a lower limit, which leaves room for rare ones.
-        let is_daily = event.is_allowed && ["Read", "Write", "Describe"].contains(&event.operation);
-        let limit = if is_daily { KINDS_MAX } else { 2 * KINDS_MAX };
+        let event = event.truncated();
+        let (class, source) = event.class_and_source();
         let mut pending = self.pending.lock();
-        if let Some(count) = pending.counts.get_mut(&event) {
-            *count += 1;
-        } else if pending.counts.len() < limit {
-            pending.counts.insert(event.map(|text| Box::from(*text)), 1);
+        if let Some(occurrences) = pending.counts.get_mut(&event) {
+            occurrences.count += 1;
+        } else if let Some(rank) = pending.shares[class as usize].admit(source) {
+            pending.counts.insert(event.map(|text| Box::from(*text)), Occurrences { count: 1, rank });
         } else {
             pending.dropped += 1;
         }
+    }
+
+    /// Counts events that were lost after they had been recorded.
+    pub fn count_dropped(&self, count: u64) {
+        self.pending.lock().dropped += count;
     }
 
     /// Takes the events recorded since the last call.
@@ -164,18 +238,19 @@ impl AuditTrail {
 }
 
 impl Summary {
-    /// Adds newly recorded events and returns the entries that are due.
+    /// Adds newly recorded events and returns the entries that are due. Each client's first events come
+    /// first, so that a flood is what is lost if only some entries can be written.
     pub fn aggregate(&mut self, pending: PendingEvents, now: Millis) -> Vec<Entry> {
         let mut due = Vec::new();
-        for (event, count) in pending.counts {
+        for (event, Occurrences { count, rank }) in pending.counts {
             if let Some(written) = self.written.get_mut(&event) {
                 written.repeats += count;
                 continue;
             }
             if self.written.len() < AGGREGATED_MAX {
-                self.written.insert(event.clone(), RepeatCount { since: now, repeats: 0 });
+                self.written.insert(event.clone(), RepeatCount { since: now, repeats: 0, rank });
             }
-            due.push((event, count));
+            due.push((rank, event, count));
         }
         self.written.retain(|event, written| {
             // The clock may have been set back.
@@ -184,13 +259,14 @@ impl Summary {
             }
             let repeats = mem::take(&mut written.repeats);
             written.since = now;
-            due.extend((repeats > 0).then(|| (event.clone(), repeats)));
+            due.extend((repeats > 0).then(|| (written.rank, event.clone(), repeats)));
             repeats > 0
         });
         self.dropped += pending.dropped;
-        let entries = due.into_iter().map(|(event, count)| {
+        due.sort_by_key(|(rank, ..)| *rank);
+        let entries = due.into_iter().map(|(_, event, count)| {
             let dropped = mem::take(&mut self.dropped);
-            Entry { time: now, event, count, dropped }
+            Entry { time: now, event, count, dropped, change: None }
         });
         entries.collect()
     }
@@ -200,7 +276,7 @@ impl Summary {
         let written = mem::take(&mut self.written).into_iter().filter(|(_, written)| written.repeats > 0);
         let entries = written.map(|(event, written)| {
             let dropped = mem::take(&mut self.dropped);
-            Entry { time: now, event, count: written.repeats, dropped }
+            Entry { time: now, event, count: written.repeats, dropped, change: None }
         });
         entries.collect()
     }
@@ -218,7 +294,7 @@ impl Summary {
 mod tests {
     use super::*;
 
-    fn event(topic: &str) -> Event<&str> {
+    pub(super) fn event(topic: &str) -> Event<&str> {
         Event {
             principal: ["User", "alice"],
             host: "10.0.0.9",
@@ -272,6 +348,28 @@ mod tests {
         (0..KINDS_MAX).for_each(|number| trail.note(&event(&number.to_string())));
         trail.note(&Event { is_allowed: false, ..event("denied") });
         assert!(summary.aggregate(trail.take(), Millis(0)).iter().any(|entry| !entry.event.is_allowed));
+    }
+
+    #[test]
+    fn noisy_client_does_not_hide_the_denials_of_another() {
+        let denied =
+            |name, host, api| Event { principal: ["User", name], host, api, is_allowed: false, ..event("t") };
+        let names: Vec<String> = (0..3 * KINDS_MAX).map(|number| number.to_string()).collect();
+        let (trail, mut summary) = (AuditTrail::default(), Summary::default());
+        for name in &names {
+            // One principal varies its address, and one address varies the name that it claims.
+            trail.note(&denied("noisy", name, "Metadata"));
+            trail.note(&denied(name, "10.0.0.1", ""));
+        }
+        for name in &names[..100] {
+            trail.note(&Event { resource: ("Topic", name), ..denied("bob", "10.0.0.1", "Produce") });
+        }
+        trail.note(&denied("admin", "10.0.0.2", ""));
+        let entries = summary.aggregate(trail.take(), Millis(0));
+        assert_eq!(entries.len(), 2 * KINDS_MAX + 101);
+        let early =
+            |name: &str| entries[..301].iter().filter(|entry| *entry.event.principal[1] == *name).count();
+        assert_eq!((early("bob"), early("admin")), (100, 1));
     }
 
     #[test]

@@ -7,9 +7,11 @@ use model::Millis;
 use parking_lot::Mutex;
 use security::acl::{AccessRequest, Operation, ResourceType, Rule};
 
+use super::fair_share::FairShare;
+
 /// Time for which repeats of a denial are counted before they are logged.
 const INTERVAL_MS: i64 = 60_000;
-/// Number of distinct denials that are tracked. Further ones share a single counter.
+/// Number of distinct denials that are tracked for one principal. Further ones share a single counter.
 const KINDS_MAX: usize = 1000;
 
 #[derive(Debug, Default)]
@@ -20,6 +22,7 @@ pub(super) struct Denials {
 #[derive(Debug, Default)]
 struct LoggedDenials {
     kinds: HashMap<Kind, RepeatCount>,
+    shares: FairShare<{ 2 * KINDS_MAX }>,
     /// Denials beyond `KINDS_MAX` since this count was last logged.
     others: u64,
 }
@@ -65,7 +68,7 @@ impl Denials {
             since.again += 1;
             return false;
         }
-        if logged.kinds.len() >= KINDS_MAX {
+        if logged.shares.admit(&kind.principal).is_none() {
             logged.others += 1;
             return false;
         }
@@ -94,6 +97,7 @@ impl Denials {
         let is_due = |since: &RepeatCount| now.0.abs_diff(since.at.0) >= INTERVAL_MS.unsigned_abs();
         let due = logged.kinds.extract_if(|_, since| is_due(since));
         let due: Vec<_> = due.map(|(kind, since)| (kind, since.again)).collect();
+        due.iter().for_each(|(kind, _)| logged.shares.release(&kind.principal));
         let others = if due.is_empty() { 0 } else { std::mem::take(&mut logged.others) };
         (due.into_iter().filter(|(_, again)| *again > 0).collect(), others)
     }
@@ -144,6 +148,9 @@ mod tests {
         let denials = Denials::default();
         (0..KINDS_MAX).for_each(|name| assert!(denials.is_first(&kind(name), Millis(0))));
         (0..7).for_each(|name| assert!(!denials.is_first(&kind(KINDS_MAX + name), Millis(0))));
+        let of_another = Kind { principal: "User:b".to_owned(), ..kind(0) };
+        assert!(denials.is_first(&of_another, Millis(0)), "one principal does not hide another");
         assert_eq!(denials.take_due(Millis(INTERVAL_MS)), (vec![], 7));
+        assert!(denials.is_first(&kind(KINDS_MAX), Millis(INTERVAL_MS)), "a new minute");
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use coordinator::group::VisibleTopics;
 use model::{ApiError, ErrorCode};
 use security::Principal;
-use security::acl::{AccessRequest, CLUSTER_NAME, Decision, Operation, ResourceType};
+use security::acl::{AccessRequest, AclIndex, CLUSTER_NAME, Decision, Operation, ResourceType};
 
 use super::RequestContext;
 use crate::authorization::audit::{Event, Reason};
@@ -128,19 +128,47 @@ impl RequestContext {
         allowed.fold(0, |bits, operation| bits | 1 << operation.code())
     }
 
-    fn note(&self, question: &AccessRequest<'_>, is_allowed: bool, reason: Reason) {
-        let Some(audit) = &self.audit else { return };
-        audit.note(&Event {
-            principal: [&*question.principal.kind, &*question.principal.name],
-            host: question.host,
+    /// Returns the reason why `acls` allow the operation, or `None` if they deny it. Does not log or audit.
+    #[must_use]
+    pub fn reason_to_allow(
+        &self,
+        acls: &AclIndex,
+        operation: Operation,
+        (resource_type, name): (ResourceType, &str),
+    ) -> Option<Reason> {
+        let Some(authorization) = &self.authorization else { return Some(Reason::NoAuthorizer) };
+        let decision =
+            authorization.authorizer.authorize(acls, &self.question(operation, resource_type, name));
+        decision.is_allowed.then_some(Reason::Rule(decision.rule))
+    }
+
+    /// Returns the audit event of an operation that the client was allowed.
+    #[must_use]
+    pub fn allowed_event<'a>(
+        &'a self,
+        operation: Operation,
+        (resource_type, name): (ResourceType, &'a str),
+        reason: Reason,
+    ) -> Event<&'a str> {
+        Event {
+            principal: [&*self.principal.kind, &*self.principal.name],
+            host: self.origin.address(),
             client_id: &self.client_id,
             listener: &self.listener_name,
             api: self.api_key.name(),
-            operation: question.operation.title(),
-            resource: (question.resource_type.title(), question.resource_name),
-            is_allowed,
+            operation: operation.title(),
+            resource: (resource_type.title(), name),
+            is_allowed: true,
             reason,
-        });
+        }
+    }
+
+    fn note(&self, question: &AccessRequest<'_>, is_allowed: bool, reason: Reason) {
+        let Some(audit) = self.audit.as_ref().filter(|_| !(is_allowed && self.audits_outcome)) else {
+            return;
+        };
+        let resource = (question.resource_type, question.resource_name);
+        audit.note(&Event { is_allowed, ..self.allowed_event(question.operation, resource, reason) });
     }
 
     fn question<'a>(

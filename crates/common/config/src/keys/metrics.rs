@@ -24,6 +24,11 @@ config_keys! {
     /// certificate. If the default address is in use, the node logs a warning and runs without it. An address
     /// that you set must be free.
     OTTLA_CONSOLE_LISTENER = "ottla.console.listener", string().default("localhost:9645").medium();
+    /// Time after which a user of the console must log in again.
+    OTTLA_CONSOLE_SESSION_MAX_MS = "ottla.console.session.max.ms", long().default("86400000").at_least(1).low();
+    /// IP addresses or CIDR ranges of the reverse proxies in front of the console. Only their X-Forwarded-For
+    /// header is used as the browser's address, for ACLs and the audit log.
+    OTTLA_CONSOLE_TRUSTED_PROXIES = "ottla.console.trusted.proxies", list().default("").low();
     /// How often the broker writes metrics for Cruise Control to __CruiseControlMetrics; 0 disables this.
     /// Cruise Control's own reporter uses 60000.
     OTTLA_CRUISE_CONTROL_INTERVAL_MS = "ottla.cruise.control.interval.ms", long().default("0").at_least(0).low();

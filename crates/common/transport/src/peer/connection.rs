@@ -14,6 +14,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::introduction::Introducer;
 use super::options::PeerOptions;
 use super::verification::verify;
 use crate::frame::{FrameLens, FrameReader};
@@ -38,6 +39,8 @@ pub(super) struct Connection {
     /// Time at which a newly authenticated connection replaces this one.
     retires_at: Option<Instant>,
     is_retired: AtomicBool,
+    /// The introducer whose ticket the peer did not accept.
+    unaccepted: Option<Arc<dyn Introducer>>,
 }
 
 #[derive(Debug, Default)]
@@ -69,7 +72,7 @@ impl Connection {
         let socket = TcpStream::connect((&*options.host, options.port)).await?;
         socket.set_nodelay(true)?;
         let entered = options.security.secure(socket, &options.host, &options.client_id).await?;
-        let (stream, mut reader, session) = entered;
+        let (stream, mut reader, session, unaccepted) = entered;
         verify(options, &stream, &mut reader).await?;
         let connection = Arc::new(Self {
             stream,
@@ -82,6 +85,7 @@ impl Connection {
             // Retire well before the peer ends the session.
             retires_at: session.map(|lifetime| Instant::now() + lifetime * 4 / 5),
             is_retired: AtomicBool::new(false),
+            unaccepted,
         });
         tokio::spawn(Arc::clone(&connection).read(reader, options.response_bytes_max));
         Ok(connection)
@@ -95,10 +99,11 @@ impl Connection {
         self.closed.is_cancelled()
     }
 
-    /// Returns whether the connection takes no new requests because its SASL session expires soon. It closes
-    /// once the requests in flight have been answered.
+    /// Returns whether the connection takes no new requests because its SASL session expires soon, or because
+    /// it now needs an introduction. It closes once the requests in flight have been answered.
     pub(super) fn retires(&self) -> bool {
-        let retires = self.retires_at.is_some_and(|at| at <= Instant::now());
+        let retires = self.retires_at.is_some_and(|at| at <= Instant::now())
+            || self.unaccepted.as_ref().is_some_and(|introducer| introducer.is_required());
         if retires
             && !self.is_retired.swap(true, Ordering::Relaxed)
             && self.waiting.lock().requests.is_empty()

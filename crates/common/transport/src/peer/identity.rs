@@ -11,6 +11,7 @@ use config::Secret;
 use model::ErrorCode;
 use protocol::Request;
 use protocol::header::{decode_response, encode_request};
+use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use rustls::pki_types::ServerName;
@@ -18,11 +19,14 @@ use security::Mechanism;
 use security::scram::{ScramClient, ScramMechanism};
 use tokio::net::TcpStream;
 
+use super::introduction::{Introducer, TICKET_TAG, Ticket};
 use crate::frame::{FrameLens, FrameReader};
 use crate::kerberos::Initiator;
 use crate::stream::Stream;
 use crate::tls::{ClientTls, TlsStream};
 
+/// The first version of ApiVersions with tagged fields.
+const INTRODUCTION_VERSION: i16 = 3;
 const HANDSHAKE_VERSION: i16 = 1;
 const AUTHENTICATE_VERSION: i16 = 2;
 const RESPONSE_BYTES_MAX: usize = 16 << 10;
@@ -37,6 +41,8 @@ pub struct PeerSecurity {
     pub login: Option<Arc<PeerLogin>>,
     /// If set, every connection attempt fails with this message.
     pub refusal: Option<Arc<str>>,
+    /// Set if connections are made for a client at another address.
+    pub introducer: Option<Arc<dyn Introducer>>,
 }
 
 /// The SASL credentials of this node or of a client tool.
@@ -66,8 +72,9 @@ pub trait TokenSource: fmt::Debug + Send + Sync {
     fn token(&self) -> Pin<Box<dyn Future<Output = io::Result<Secret>> + Send + '_>>;
 }
 
-/// A stream that is ready for requests, its reader with any buffered bytes, and the SASL session lifetime.
-pub(super) type SecuredStream = (Stream, FrameReader, Option<Duration>);
+/// A stream that is ready for requests, its reader with any buffered bytes, the SASL session lifetime, and the
+/// introducer if the peer did not accept its ticket.
+pub(super) type SecuredStream = (Stream, FrameReader, Option<Duration>, Option<Arc<dyn Introducer>>);
 
 impl PeerLogin {
     fn mechanism(&self) -> Mechanism {
@@ -109,11 +116,15 @@ impl PeerSecurity {
             }
         };
         let mut sasl = SaslExchange { stream, reader: FrameReader::default(), client_id, correlation_id: 0 };
+        let unaccepted = match &self.introducer {
+            Some(introducer) if !sasl.introduce(&**introducer).await? => Some(Arc::clone(introducer)),
+            _ => None,
+        };
         let session = match &self.login {
             None => None,
             Some(login) => sasl.log_in(login, host).await?,
         };
-        Ok((sasl.stream, sasl.reader, session))
+        Ok((sasl.stream, sasl.reader, session, unaccepted))
     }
 }
 
@@ -125,6 +136,26 @@ struct SaslExchange<'a> {
 }
 
 impl SaslExchange<'_> {
+    /// Presents a ticket, and returns whether the peer accepted it. Fails if it did not, but had to.
+    async fn introduce(&mut self, introducer: &dyn Introducer) -> io::Result<bool> {
+        let ticket = Ticket::issue(introducer);
+        let mut request = ApiVersionsRequest {
+            client_software_name: "ottla".into(),
+            client_software_version: env!("CARGO_PKG_VERSION").into(),
+            ..ApiVersionsRequest::default()
+        };
+        request.unknown_tags.push(TICKET_TAG, ticket.bytes.clone());
+        let response = self.round_trip(INTRODUCTION_VERSION, &request).await?;
+        let is_accepted = response.unknown_tags.get(TICKET_TAG).is_some();
+        if !is_accepted && introducer.is_required() {
+            return Err(io::Error::other(
+                "the broker did not accept your address, on which your permissions depend; upgrade it, or check \
+                 that it can reach the console's broker",
+            ));
+        }
+        Ok(is_accepted)
+    }
+
     async fn log_in(&mut self, login: &Arc<PeerLogin>, host: &str) -> io::Result<Option<Duration>> {
         let name = login.mechanism().name();
         let request = SaslHandshakeRequest { mechanism: name.into(), ..SaslHandshakeRequest::default() };

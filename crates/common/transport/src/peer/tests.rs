@@ -1,14 +1,18 @@
 //! Tests against a fake node that echoes the generation id of each Heartbeat request.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
 
-use protocol::header::{begin_response, end_frame};
+use bytes::Bytes;
+use protocol::header::{begin_response, encode_response_of, end_frame};
+use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use protocol::{ApiKey, Decoder, Message as _, RequestHeader, RequestPrefix};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::{PeerClient, PeerError, PeerOptions};
+use super::{Introducer, PeerClient, PeerError, PeerOptions};
 
 const VERSION: i16 = 4;
 const SILENT: i32 = -1;
@@ -20,6 +24,13 @@ async fn serve(mut stream: TcpStream) -> Option<()> {
         let mut frame = vec![0; usize::try_from(stream.read_i32().await.ok()?).ok()?];
         stream.read_exact(&mut frame).await.ok()?;
         let prefix = RequestPrefix::peek(&frame)?;
+        if prefix.api_key == ApiKey::ApiVersions.code() {
+            let RequestPrefix { api_version, correlation_id, .. } = prefix;
+            let response = ApiVersionsResponse::default();
+            let frame = encode_response_of::<ApiVersionsRequest>(&response, api_version, correlation_id);
+            stream.write_all(&frame.unwrap()).await.ok()?;
+            continue;
+        }
         let mut input = Decoder::new(frame.into());
         RequestHeader::read(&mut input, 2).unwrap();
         let request = HeartbeatRequest::read(&mut input, VERSION).unwrap();
@@ -139,4 +150,39 @@ async fn partially_received_response_is_not_interrupted() {
     let slow = PeerClient::new(client.options().clone());
     let answer = slow.send_until(after(60), VERSION, &ask(SLOWLY)).await;
     assert_eq!(answer.unwrap().unwrap().throttle_time_ms, SLOWLY);
+}
+
+#[derive(Debug, Default)]
+struct FakeIntroducer {
+    is_required: AtomicBool,
+    valid_tickets: AtomicI32,
+}
+
+impl Introducer for FakeIntroducer {
+    fn issue(&self) -> Bytes {
+        self.valid_tickets.fetch_add(1, Ordering::Relaxed);
+        Bytes::from_static(b"ticket")
+    }
+
+    fn revoke(&self, _: &[u8]) {
+        self.valid_tickets.fetch_sub(1, Ordering::Relaxed);
+    }
+
+    fn is_required(&self) -> bool {
+        self.is_required.load(Ordering::Relaxed)
+    }
+}
+
+#[tokio::test]
+async fn node_that_ignores_tickets_is_used_only_while_none_is_required() {
+    let (port, _node) = node().await;
+    let introducer = Arc::new(FakeIntroducer::default());
+    let mut options = PeerOptions::new("127.0.0.1", port, "test");
+    options.security.introducer = Some(introducer.clone());
+    let client = PeerClient::new(options);
+    assert_eq!(client.send(VERSION, &ask(1)).await.unwrap().throttle_time_ms, 1);
+    introducer.is_required.store(true, Ordering::Relaxed);
+    let error = client.send(VERSION, &ask(2)).await.unwrap_err();
+    assert!(error.to_string().contains("did not accept your address"), "{error}");
+    assert_eq!(introducer.valid_tickets.load(Ordering::Relaxed), 0);
 }

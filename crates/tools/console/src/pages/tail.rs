@@ -141,7 +141,7 @@ impl Tail {
     /// Waits for the next event. Returns `None` once the user's session has ended.
     async fn event(&mut self) -> Option<String> {
         loop {
-            let user = self.user.upgrade()?;
+            let user = self.current_user()?;
             let mut missing = Missing::default();
             if self.looked.elapsed() > METADATA_REFRESH_INTERVAL {
                 match self.refresh_partitions(&user).await {
@@ -151,6 +151,8 @@ impl Tail {
             }
             drop(user);
             let (messages, passed) = self.read(&mut missing).await;
+            // The session may have ended during the fetch.
+            self.current_user()?;
             // Without partitions there is no fetch to wait for, so pause to avoid spinning.
             if !missing.is_empty() || self.next.is_empty() {
                 // Leaders may have moved.
@@ -168,6 +170,10 @@ impl Tail {
                 return Some(": still here\n\n".to_owned());
             }
         }
+    }
+
+    fn current_user(&self) -> Option<Arc<User>> {
+        self.user.upgrade().filter(|user| user.check().is_ok())
     }
 
     /// Fetches new records. Returns those to show and the number of further matches that were skipped.

@@ -1,0 +1,101 @@
+//! Tells the console what this broker knows about credentials, ACLs and client addresses.
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use console::AccessControl;
+use network::peer::Introducer;
+use node::Node;
+use security::acl::{Acl, WILDCARD};
+use security::scram::ScramMechanism;
+use security::{Mechanism, Principal};
+
+use crate::introduction::Tickets;
+
+#[derive(Clone, Debug)]
+pub(super) struct BrokerAccess {
+    node: Arc<Node>,
+    tickets: Arc<Tickets>,
+    hasher: RandomState,
+}
+
+impl BrokerAccess {
+    pub(super) fn new(node: &Arc<Node>, tickets: &Arc<Tickets>) -> Self {
+        Self { node: Arc::clone(node), tickets: Arc::clone(tickets), hasher: RandomState::new() }
+    }
+
+    fn is_subject_to_acls(&self, principal: &Principal) -> bool {
+        self.node.authorization.as_ref().is_some_and(|it| !it.authorizer.is_super_user(principal))
+    }
+}
+
+fn applies_to(acl: &Acl, principal: &Principal) -> bool {
+    acl.principal == *principal || *acl.principal.name == *WILDCARD
+}
+
+impl AccessControl for BrokerAccess {
+    fn credential_version(&self, user: &str, mechanism: Mechanism) -> u64 {
+        // PLAIN passwords change only with a restart, which ends all sessions.
+        if !matches!(mechanism, Mechanism::Scram(_)) {
+            return 0;
+        }
+        let image = self.node.image();
+        self.hasher.hash_one([ScramMechanism::Sha256, ScramMechanism::Sha512].map(|mechanism| {
+            image.scram_credential(user, mechanism.id()).map(|credential| &credential.stored_key)
+        }))
+    }
+
+    fn acl_version(&self, principal: &Principal) -> u64 {
+        if !self.is_subject_to_acls(principal) {
+            return 0;
+        }
+        // If resources without ACLs are open, an ACL for anybody closes one to everybody else.
+        let is_open =
+            self.node.authorization.as_ref().is_some_and(|it| it.authorizer.allows_everyone_without_acl());
+        let image = self.node.image();
+        let acls = image.acls().iter().filter(|(_, acl)| is_open || applies_to(acl, principal));
+        acls.fold(0, |version, (id, _)| version ^ self.hasher.hash_one(id))
+    }
+
+    fn depends_on_address(&self, principal: &Principal) -> bool {
+        let has_host = |acl: &Acl| acl.host.as_str() != WILDCARD && applies_to(acl, principal);
+        self.node.connections.bars_any_address()
+            || (self.is_subject_to_acls(principal)
+                && self.node.image().acls().iter().any(|(_, acl)| has_host(acl)))
+    }
+
+    fn is_barred(&self, address: IpAddr) -> bool {
+        self.node.connections.bars(address)
+    }
+
+    fn introducer(&self, principal: &Principal, address: IpAddr) -> Option<Arc<dyn Introducer>> {
+        if self.node.authorization.is_none() && self.node.live.audit.is_none() {
+            return None;
+        }
+        Some(Arc::new(BrowserIntroducer { access: self.clone(), principal: principal.clone(), address }))
+    }
+}
+
+#[derive(Debug)]
+struct BrowserIntroducer {
+    access: BrokerAccess,
+    principal: Principal,
+    address: IpAddr,
+}
+
+impl Introducer for BrowserIntroducer {
+    fn issue(&self) -> Bytes {
+        self.access.tickets.issue(self.address)
+    }
+
+    fn revoke(&self, ticket: &[u8]) {
+        self.access.tickets.take(ticket);
+    }
+
+    /// Brokers of an older release ignore tickets. They stay usable while the address decides nothing.
+    fn is_required(&self) -> bool {
+        self.access.depends_on_address(&self.principal)
+    }
+}

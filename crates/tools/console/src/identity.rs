@@ -1,0 +1,83 @@
+//! Who a user of the console is and where, and whether that still holds.
+
+use std::sync::Arc;
+
+use axum::http::StatusCode;
+use security::{Mechanism, Principal};
+use tokio::time::Instant;
+
+use crate::answer::Failure;
+use crate::browser::Browser;
+use crate::options::Options;
+
+#[derive(Debug)]
+pub(crate) struct Identity {
+    pub(crate) principal: Arc<Principal>,
+    pub(crate) browser: Browser,
+    /// `None` if no authentication is required.
+    login: Option<Login>,
+}
+
+#[derive(Debug)]
+struct Login {
+    mechanism: Mechanism,
+    credential_version: u64,
+    at: Instant,
+}
+
+impl Identity {
+    pub(crate) fn anonymous(browser: Browser) -> Self {
+        Self { principal: Principal::anonymous(), browser, login: None }
+    }
+
+    /// Call this before the password is verified, so that a concurrent change of it ends the session.
+    pub(crate) fn of_user(options: &Options, name: &str, mechanism: Mechanism, browser: Browser) -> Self {
+        let credential_version = options.access.credential_version(name, mechanism);
+        let login = Login { mechanism, credential_version, at: Instant::now() };
+        Self { principal: Arc::new(Principal::user(name)), browser, login: Some(login) }
+    }
+
+    /// Returns the user name, or `None` if no authentication is required.
+    pub(crate) fn name(&self) -> Option<&str> {
+        self.login.as_ref().map(|_| &*self.principal.name)
+    }
+
+    /// Returns whether the session is too old, or its credential has been changed or deleted. Brokers do not
+    /// close a connection for that.
+    pub(crate) fn has_ended(&self, options: &Options) -> bool {
+        self.login.as_ref().is_some_and(|login| {
+            login.at.elapsed() >= options.session_max
+                || options.access.credential_version(&self.principal.name, login.mechanism)
+                    != login.credential_version
+        })
+    }
+
+    /// Checks that the console may act for this user now.
+    pub(crate) fn check(&self, options: &Options) -> Result<(), Failure> {
+        if self.has_ended(options) {
+            return Err(Failure::new(StatusCode::UNAUTHORIZED, "the session has ended; log in again"));
+        }
+        check_address(options, self.browser)?;
+        if self.browser.is_hidden && options.access.depends_on_address(&self.principal) {
+            let message = format!(
+                "your permissions depend on your address, but the request came through a proxy at {} that does \
+                 not reveal it; list the proxy in ottla.console.trusted.proxies, and have it set X-Forwarded-For",
+                self.browser.address
+            );
+            return Err(Failure::new(StatusCode::FORBIDDEN, message));
+        }
+        Ok(())
+    }
+}
+
+/// Refuses an address that the broker's listeners refuse.
+pub(crate) fn check_address(options: &Options, browser: Browser) -> Result<(), Failure> {
+    if !options.access.is_barred(browser.address) {
+        return Ok(());
+    }
+    let message = format!(
+        "the broker accepts no connections from {}; see max.connections.per.ip.overrides",
+        browser.address
+    );
+    Err(Failure::new(StatusCode::FORBIDDEN, message))
+}
