@@ -11,7 +11,8 @@
 #   docker build -f docker/Dockerfile --target local-shell -t ottla/ottla:8.0.0 DIR
 #
 # Both follow the conventions of apache/kafka: /etc/kafka/docker/run, KAFKA_… variables, CLUSTER_ID,
-# /mnt/shared/config/server.properties, data in /var/lib/kafka/data, user 1000.
+# /mnt/shared/config/server.properties, data in /var/lib/kafka/data, user 1000. The writable
+# directories belong to group 0, so that any user ID in that group works too, as OpenShift requires.
 
 FROM scratch AS base
 USER 1000:1000
@@ -22,14 +23,14 @@ CMD ["/etc/kafka/docker/run"]
 
 FROM base AS local
 COPY . /
-COPY --chown=1000:1000 etc/kafka /etc/kafka
-COPY --chown=1000:1000 var/lib/kafka /var/lib/kafka
-COPY --chown=1000:1000 bitnami /bitnami
-COPY --chown=1000:1000 tmp /tmp
+COPY --chown=1000:0 etc/kafka /etc/kafka
+COPY --chown=1000:0 var/lib/kafka /var/lib/kafka
+COPY --chown=1000:0 bitnami /bitnami
+COPY --chown=1000:0 tmp /tmp
 
 FROM local AS local-shell
-COPY --chown=1000:1000 etc/confluent /etc/confluent
-COPY --chown=1000:1000 opt /opt
+COPY --chown=1000:0 etc/confluent /etc/confluent
+COPY --chown=1000:0 opt /opt
 WORKDIR /opt/kafka
 
 FROM rust:1.95-bookworm AS build
@@ -42,17 +43,17 @@ RUN cargo build --release --locked --bin ottla && docker/pack.sh target/release/
 
 FROM base AS shell
 COPY --from=build /shell /
-COPY --from=build --chown=1000:1000 /shell/etc/kafka /etc/kafka
-COPY --from=build --chown=1000:1000 /shell/etc/confluent /etc/confluent
-COPY --from=build --chown=1000:1000 /shell/var/lib/kafka /var/lib/kafka
-COPY --from=build --chown=1000:1000 /shell/bitnami /bitnami
-COPY --from=build --chown=1000:1000 /shell/opt /opt
-COPY --from=build --chown=1000:1000 /shell/tmp /tmp
+COPY --from=build --chown=1000:0 /shell/etc/kafka /etc/kafka
+COPY --from=build --chown=1000:0 /shell/etc/confluent /etc/confluent
+COPY --from=build --chown=1000:0 /shell/var/lib/kafka /var/lib/kafka
+COPY --from=build --chown=1000:0 /shell/bitnami /bitnami
+COPY --from=build --chown=1000:0 /shell/opt /opt
+COPY --from=build --chown=1000:0 /shell/tmp /tmp
 WORKDIR /opt/kafka
 
 FROM base
 COPY --from=build /image /
-COPY --from=build --chown=1000:1000 /image/etc/kafka /etc/kafka
-COPY --from=build --chown=1000:1000 /image/var/lib/kafka /var/lib/kafka
-COPY --from=build --chown=1000:1000 /image/bitnami /bitnami
-COPY --from=build --chown=1000:1000 /image/tmp /tmp
+COPY --from=build --chown=1000:0 /image/etc/kafka /etc/kafka
+COPY --from=build --chown=1000:0 /image/var/lib/kafka /var/lib/kafka
+COPY --from=build --chown=1000:0 /image/bitnami /bitnami
+COPY --from=build --chown=1000:0 /image/tmp /tmp

@@ -3,7 +3,7 @@
 #
 #   docker compose -f docker/compose-apart.yaml up
 #
-# From the host: localhost:29092,localhost:39092,localhost:49092. From other containers: broker-1:9092 and so on.
+# From this host only: localhost:29092,localhost:39092,localhost:49092. From other containers: broker-1:9092 and so on.
 version: "3.8"
 
 x-node: &node
@@ -47,7 +47,7 @@ services:
 
   broker-1:
     <<: *node
-    ports: ["${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"]
     volumes: ["broker-1:/var/lib/kafka/data"]
     environment:
       <<: *cluster
@@ -58,7 +58,7 @@ services:
 
   broker-2:
     <<: *node
-    ports: ["${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"]
     volumes: ["broker-2:/var/lib/kafka/data"]
     environment:
       <<: *cluster
@@ -69,7 +69,7 @@ services:
 
   broker-3:
     <<: *node
-    ports: ["${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"]
     volumes: ["broker-3:/var/lib/kafka/data"]
     environment:
       <<: *cluster

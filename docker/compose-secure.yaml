@@ -1,15 +1,18 @@
 # A secured cluster of three brokers: TLS on every listener, SCRAM authentication and ACLs.
 #
+#   printf 'ADMIN_PASSWORD=%s\nNODE_PASSWORD=%s\n' $(openssl rand -hex 16) $(openssl rand -hex 16) > docker/.env
 #   docker compose -f docker/compose-secure.yaml up
 #
-# From the host: localhost:29092,localhost:39092,localhost:49092, security.protocol=SASL_SSL, sasl.mechanism=SCRAM-SHA-512, user "admin"
-# with the password "admin-secret". To get the CA certificate:
+# There are no default passwords. Keep docker/.env: the passwords are stored in the volumes at the first start.
+#
+# From this host only: localhost:29092,localhost:39092,localhost:49092, security.protocol=SASL_SSL, sasl.mechanism=SCRAM-SHA-512, user "admin"
+# with ADMIN_PASSWORD. To get the CA certificate:
 #
 #   docker compose -f docker/compose-secure.yaml cp broker-1:/etc/kafka/secrets/ca.pem .
 #
 # The certificates expire after a year. To renew them, run "down", then docker volume rm docker_secrets, then "up".
 #
-# From other containers: broker-1:9092 and so on. Set your own ADMIN_PASSWORD and NODE_PASSWORD before the first start.
+# From other containers: broker-1:9092 and so on.
 version: "3.8"
 
 x-ottla: &ottla
@@ -37,10 +40,10 @@ x-cluster: &cluster
   KAFKA_SASL_ENABLED_MECHANISMS: SCRAM-SHA-512
   KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL: SCRAM-SHA-512
   KAFKA_LISTENER_NAME_INTERNAL_SCRAM___SHA___512_SASL_JAAS_CONFIG: >-
-    org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="${NODE_PASSWORD:-node-secret}";
+    org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="${NODE_PASSWORD:?set it in docker/.env}";
   OTTLA_ADD_SCRAM: |
-    SCRAM-SHA-512=[name=node,password=${NODE_PASSWORD:-node-secret}]
-    SCRAM-SHA-512=[name=admin,password=${ADMIN_PASSWORD:-admin-secret}]
+    SCRAM-SHA-512=[name=node,password=${NODE_PASSWORD:?set it in docker/.env}]
+    SCRAM-SHA-512=[name=admin,password=${ADMIN_PASSWORD:?set it in docker/.env}]
 
   KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
   KAFKA_SUPER_USERS: User:node;User:admin
@@ -55,7 +58,7 @@ services:
 
   broker-1:
     <<: *broker
-    ports: ["${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"]
     volumes: ["broker-1:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
     environment:
       <<: *cluster
@@ -65,7 +68,7 @@ services:
 
   broker-2:
     <<: *broker
-    ports: ["${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"]
     volumes: ["broker-2:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
     environment:
       <<: *cluster
@@ -75,7 +78,7 @@ services:
 
   broker-3:
     <<: *broker
-    ports: ["${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"]
     volumes: ["broker-3:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
     environment:
       <<: *cluster

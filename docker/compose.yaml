@@ -2,7 +2,7 @@
 #
 #   docker compose -f docker/compose.yaml up
 #
-# From the host: localhost:29092,localhost:39092,localhost:49092. From other containers: broker-1:9092 and so on.
+# From this host only: localhost:29092,localhost:39092,localhost:49092. From other containers: broker-1:9092 and so on.
 version: "3.8"
 
 x-broker: &broker
@@ -19,7 +19,7 @@ x-cluster: &cluster
 services:
   broker-1:
     <<: *broker
-    ports: ["${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"]
     volumes: ["broker-1:/var/lib/kafka/data"]
     environment:
       <<: *cluster
@@ -29,7 +29,7 @@ services:
 
   broker-2:
     <<: *broker
-    ports: ["${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"]
     volumes: ["broker-2:/var/lib/kafka/data"]
     environment:
       <<: *cluster
@@ -39,7 +39,7 @@ services:
 
   broker-3:
     <<: *broker
-    ports: ["${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"]
     volumes: ["broker-3:/var/lib/kafka/data"]
     environment:
       <<: *cluster

@@ -28,3 +28,5 @@ for tool in "$root"/opt/kafka/bin/*; do
   ln -sfn "/opt/kafka/bin/$name" "$root/usr/local/bin/${name%.sh}"
 done
 ln -sfn /opt/kafka/bin "$root/opt/bitnami/kafka/bin"
+# Start scripts are written or edited here, by any user in group 0.
+chmod -R g=u "$root"/{etc/kafka,etc/confluent,opt}

@@ -5,6 +5,7 @@ set -euo pipefail
 [ $# = 2 ] || { echo "usage: docker/pack.sh PROGRAM DIR" >&2; exit 2; }
 program=$1 root=$2
 mkdir -p "$root"/{usr/local/bin,etc/kafka/docker,etc/kafka/secrets,mnt/shared/config,var/lib/kafka/data,bitnami/kafka/{config,data},tmp}
+chmod -R g=u "$root"/{etc/kafka,var/lib/kafka,bitnami}
 chmod 1777 "$root/tmp"
 install -m 755 "$program" "$root/usr/local/bin/ottla"
 # Under this name, the binary acts as the image's entry point.

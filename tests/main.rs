@@ -22,6 +22,7 @@ mod operations {
     mod config;
     mod config_rules;
     mod idle;
+    mod image_variables;
     mod log_lines;
     pub(crate) mod metrics;
     mod startup;

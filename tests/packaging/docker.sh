@@ -88,11 +88,51 @@ bitnami
 until_so "another container has the records of the volume" sh -c "[ \"\$(kcat -b localhost:$single -C -q -e -t hello -o beginning | wc -l)\" = 5 ]"
 docker rm -f single > /dev/null
 
+echo "Apache Kafka's examples with TLS and SASL, under an arbitrary user ID in group 0"
+mkdir "$work/secrets" "$work/config"
+(
+  cd "$work/secrets"
+  new_key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
+  openssl req -x509 "${new_key[@]}" -keyout ca.key -out ca.pem -subj /CN=ca
+  # Like the examples' certificate, this one has no extensions, and the host name only in its CN.
+  openssl req "${new_key[@]}" -keyout node.key -subj /CN=localhost | openssl x509 -req -CA ca.pem -CAkey ca.key -out node.crt
+  openssl pkcs12 -export -in node.crt -inkey node.key -password pass:example -out node.keystore
+  echo example > creds
+  echo 'KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required
+    username="admin" password="a" user_admin="a" user_alice="b"; };' > jaas.conf
+) > /dev/null 2>&1
+printf '%s\n' "advertised.listeners=SSL://localhost:$single" ssl.client.auth=required ssl.keystore.password=example \
+  ssl.keystore.location=/etc/kafka/secrets/node.keystore ssl.truststore.location=/etc/kafka/secrets/ca.pem process.roles=broker \
+  > "$work/config/server.properties"
+chmod -R a+rX "$work/secrets" "$work/config"
+# example PROTOCOL OPTIONS…: starts a container with these options of docker, and uses it with the settings in $KCAT_CONFIG.
+example() {
+  docker run -d --name single --user 1000650000:0 --hostname broker -p "127.0.0.1:$single:$single" -v "$work/secrets:/etc/kafka/secrets" \
+    -e CLUSTER_ID=4L6g3nShT-eMCtK--X86sw -e KAFKA_NODE_ID=1 -e KAFKA_PROCESS_ROLES=broker,controller \
+    -e KAFKA_CONTROLLER_QUORUM_VOTERS=1@broker:29093 -e KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER \
+    -e KAFKA_LISTENERS="$1://:$single,CONTROLLER://:29093" -e KAFKA_INTER_BROKER_LISTENER_NAME="$1" "${@:2}" "$OTTLA_IMAGE" > /dev/null
+  until_so "the example is healthy" docker exec single ottla health || { docker logs single; exit 1; }
+  produce "localhost:$single" hello 1 5
+  expect "what was written is read" "1 2 3 4 5" "$(numbers "localhost:$single" hello 5)"
+  docker rm -f single > /dev/null
+}
+export KCAT_CONFIG=$work/kcat.conf
+printf '%s\n' security.protocol=SSL "ssl.ca.location=$work/secrets/ca.pem" "ssl.certificate.location=$work/secrets/node.crt" \
+  "ssl.key.location=$work/secrets/node.key" > "$KCAT_CONFIG"
+example SSL -e KAFKA_ADVERTISED_LISTENERS="SSL://localhost:$single" -e KAFKA_SSL_CLIENT_AUTH=required -e KAFKA_SSL_KEYSTORE_FILENAME=node.keystore \
+  -e KAFKA_SSL_KEYSTORE_CREDENTIALS=creds -e KAFKA_SSL_KEY_CREDENTIALS=creds -e KAFKA_SSL_TRUSTSTORE_FILENAME=ca.pem
+example SSL -v "$work/config:/mnt/shared/config" -e KAFKA_LOG_DIRS=/tmp/kraft-combined-logs
+printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN sasl.username=alice sasl.password=b > "$KCAT_CONFIG"
+example SASL_PLAINTEXT -v group0:/bitnami -e KAFKA_ADVERTISED_LISTENERS="SASL_PLAINTEXT://localhost:$single" -e KAFKA_SASL_ENABLED_MECHANISMS=PLAIN \
+  -e KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN -e KAFKA_OPTS=-Djava.security.auth.login.config=/etc/kafka/secrets/jaas.conf
+unset KCAT_CONFIG
+
 echo "the image with a shell, by Testcontainers"
 docker/pack-shell.sh "$work/image"
 # Testcontainers modules parse the tag as a Confluent Platform version.
 shell=$OTTLA_IMAGE:8.0.0
 docker build -q -f docker/Dockerfile --target local-shell -t "$shell" "$work/image"
+docker run --rm --user 1000650000:0 "$shell" touch /etc/kafka/a /etc/kafka/secrets/a /etc/confluent/docker/configure /opt/kafka/a /var/lib/kafka/data/a
 TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_HOST_OVERRIDE=localhost "$python" - "$shell" <<'EOF'
 import subprocess
 import sys
@@ -139,6 +179,7 @@ compose up -d --no-build > /dev/null 2>&1
 brokers=localhost:$OTTLA_PORT_1,localhost:$OTTLA_PORT_2,localhost:$OTTLA_PORT_3
 for n in 1 2 3; do healthy "broker-$n"; done
 until_so "three brokers know of each other" sh -c "[ \"\$(kcat -b $brokers -L | grep -c '^  broker')\" = 3 ]"
+expect "the port is published on loopback only" "127.0.0.1:$OTTLA_PORT_1" "$(docker port ottla-test_broker-1_1 "$OTTLA_PORT_1")"
 produce "$brokers" orders 1 50
 expect "what was acknowledged is read" "$(seq 50 | paste -sd ' ')" "$(numbers "$brokers" orders 50)"
 docker kill -s KILL ottla-test_broker-1_1 > /dev/null
@@ -163,6 +204,9 @@ compose down -v --timeout 20 > /dev/null 2>&1
 
 echo "three brokers with TLS, logins and ACLs by docker/compose-secure.yaml"
 file=docker/compose-secure.yaml
+! ADMIN_PASSWORD='' NODE_PASSWORD='' compose config > /dev/null 2>&1 || { echo "$file has default passwords" >&2; exit 1; }
+! grep 'ports:' docker/*.yaml | grep -vF '["127.0.0.1:' || { echo "a port is published beyond loopback" >&2; exit 1; }
+export ADMIN_PASSWORD=admin-secret NODE_PASSWORD=node-secret
 compose up -d --no-build > /dev/null 2>&1
 for n in 1 2 3; do healthy "broker-$n"; done
 docker cp -q ottla-test_broker-1_1:/etc/kafka/secrets/ca.pem "$work/ca.pem"

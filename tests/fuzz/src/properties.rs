@@ -1,15 +1,17 @@
-//! Configuration text: file encodings, Java properties, JAAS entries and ISO 8601 durations.
+//! Configuration text: file encodings, Java properties, JAAS entries and files, and ISO 8601 durations.
 //!
 //! Input: a properties file. The whole text and each value are also parsed as JAAS.
 
 use config::{decode_text, parse_duration_ms, read_properties};
 use security::LoginModule;
+use security::jaas::JaasFile;
 
 pub fn run(input: &[u8]) {
     let Ok(text) = decode_text(input) else { return };
     assert!(!text.contains(['\0', '\r']));
     check_jaas(&text);
     check_jaas_quoting(&text);
+    check_jaas_file(&text);
     let Ok(entries) = read_properties(&text) else { return };
     assert!(entries.len() <= text.lines().count());
     let written: String =
@@ -35,8 +37,29 @@ fn check_jaas(text: &str) {
     let Ok(module) = LoginModule::parse(text) else { return };
     assert_eq!(LoginModule::parse(&format!("/* a=\"b\"; */ // c;\n{text}")).unwrap(), module);
     assert!(LoginModule::parse(&format!("first required;\n{text}")).is_err());
+    assert_eq!(LoginModule::parse(&module.to_config_value()).unwrap(), module);
     for (user, password) in module.users() {
         assert_eq!(module.option(&format!("user_{user}")), Some(password));
+    }
+}
+
+/// Checks that a leading comment only moves an error down, and that a file's modules can be written as entries.
+fn check_jaas_file(text: &str) {
+    let parse = |text: &str| JaasFile::parse(text, &|name| (name == "a").then(|| "${a}\"".to_owned()));
+    let commented = parse(&format!("/* A {{\n*/ // }};\n{text}"));
+    match parse(text) {
+        Ok(file) => {
+            assert!(commented.is_ok());
+            let Some(section) = file.section("KafkaServer") else { return };
+            for module in ["PLAIN", "SCRAM-SHA-512", "GSSAPI"].iter().filter_map(|name| section.module(name)) {
+                assert_eq!(LoginModule::parse(&module.to_config_value()).unwrap(), module);
+            }
+        }
+        Err(error) => {
+            assert!((1..=text.lines().count()).contains(&error.line));
+            let moved = commented.unwrap_err();
+            assert_eq!((moved.line, moved.error), (error.line + 2, error.error));
+        }
     }
 }
 

@@ -4,32 +4,20 @@
 //! dot. Some images swap the first two rules; that reading applies if it yields a known key and the standard
 //! one does not.
 
-use super::keys;
+use super::error::Problem;
+use super::ignored_security::is_security_key;
+use super::image::is_image_variable;
 use super::origin::{Origin, Setting};
+use super::{keys, nearest};
 
 const PREFIX: &str = "KAFKA_";
-
-/// Variables that container images use for other purposes.
-const NOT_SETTINGS: &[&str] = &[
-    "KAFKA_VERSION",
-    "KAFKA_HEAP_OPTS",
-    "KAFKA_LOG4J_OPTS",
-    "KAFKA_OPTS",
-    "KAFKA_JMX_OPTS",
-    "KAFKA_JVM_PERFORMANCE_OPTS",
-    "KAFKA_GC_LOG_OPTS",
-    "KAFKA_LOG4J_ROOT_LOGLEVEL",
-    "KAFKA_LOG4J_LOGGERS",
-    "KAFKA_TOOLS_LOG4J_LOGLEVEL",
-    "KAFKA_JMX_HOSTNAME",
-    "KAFKA_JMX_PORT",
-    "KAFKA_CACHE",
-    "KAFKA_HOME",
-    "KAFKA_CLUSTER_ID",
-    "KAFKA_KRAFT_CLUSTER_ID",
-    // Read by ottla's own commands.
-    "KAFKA_BROKERS",
-    "KAFKA_ENABLE_KRAFT",
+/// The prefix of Bitnami's image, after [`PREFIX`].
+const BITNAMI_PREFIX: &str = "CFG_";
+/// Keys that hold PEM text.
+const PEM_KEYS: [&str; 3] = [
+    keys::SSL_KEYSTORE_KEY.name(),
+    keys::SSL_KEYSTORE_CERTIFICATE_CHAIN.name(),
+    keys::SSL_TRUSTSTORE_CERTIFICATES.name(),
 ];
 
 /// The settings and diagnostics found in the environment.
@@ -38,49 +26,80 @@ pub(super) struct Read {
     pub(super) settings: Vec<Setting>,
     /// Probable mistakes.
     pub(super) warnings: Vec<String>,
-    /// Variables that are valid for Kafka but have no effect here.
-    pub(super) advice: Vec<String>,
+    pub(super) problems: Vec<Problem>,
 }
 
 pub(super) fn read(variables: &[(String, String)]) -> Read {
-    let Read { mut settings, mut warnings, mut advice } = Read::default();
-    for (variable, value) in variables {
-        let Some(name) = variable.strip_prefix(PREFIX).filter(|name| !name.is_empty()) else {
-            warnings.extend(lowercase_warning(variable));
+    let mut read = Read::default();
+    for (variable, value) in variables.iter().filter(|(variable, _)| !is_image_variable(variable)) {
+        let Some(name) = key_of(variable) else {
+            check_case(variable, &mut read);
             continue;
         };
-        if NOT_SETTINGS.contains(&variable.as_str()) {
-            if is_jvm_variable(variable) && !value.contains("-Djava.security.") {
-                advice.push(format!("{variable} is ignored: Ottla does not use a JVM"));
-            }
-            continue;
-        }
-        let origin = Origin::Environment(variable.clone());
-        // Bitnami images use this prefix.
-        let name = name.strip_prefix("CFG_").unwrap_or(name);
-        settings.push(Setting { name: key_of(name), value: value.clone(), origin });
+        // The images copy values into a properties file, where `\n` is a line break.
+        let is_pem = PEM_KEYS.iter().any(|key| name.ends_with(key));
+        let value = if is_pem { value.replace("\\n", "\n") } else { value.clone() };
+        read.settings.push(Setting { name, value, origin: Origin::Environment(variable.clone()) });
     }
-    settings.sort_by(|a, b| a.name.cmp(&b.name));
-    add_derived_listeners(&mut settings);
-    Read { settings, warnings, advice }
+    read.settings.sort_by(|a, b| a.name.cmp(&b.name));
+    read.problems.extend(read.settings.windows(2).filter_map(|pair| conflict(&pair[0], &pair[1])));
+    add_derived_listeners(&mut read.settings);
+    read
 }
 
-/// Returns a warning if `variable` names a setting in lower case. Kafka's image ignores those too.
-fn lowercase_warning(variable: &str) -> Option<String> {
-    let name = variable.get(..PREFIX.len()).filter(|start| start.eq_ignore_ascii_case(PREFIX))?;
-    let key = key_of(&variable[name.len()..]);
-    let is_setting = keys::broker_key(&key).is_some();
-    is_setting.then(|| format!("{variable} is ignored: write {} for {key}", variable.to_uppercase()))
+/// Reports a variable that names a setting in lower case. Kafka's image ignores those too.
+fn check_case(variable: &str, read: &mut Read) {
+    let upper = variable.to_uppercase();
+    let Some(key) = key_of(&upper).filter(|key| keys::broker_key(key).is_some()) else { return };
+    let text = format!("{variable} is ignored: write {upper} for {key}");
+    if is_security_key(&key) {
+        read.problems.push(Problem::general(text));
+    } else {
+        read.warnings.push(text);
+    }
 }
 
-fn is_jvm_variable(variable: &str) -> bool {
-    ["HEAP", "JMX", "GC_LOG", "JVM"].iter().any(|word| variable.contains(word)) || variable == "KAFKA_OPTS"
+/// Refuses two spellings of a security key with different values, because their order would decide.
+fn conflict(first: &Setting, second: &Setting) -> Option<Problem> {
+    (first.name == second.name && first.value != second.value && is_security_key(&first.name)).then(|| {
+        let what = format!("{} and {} set {} to different values", first.origin, second.origin, first.name);
+        Problem::with_remedy(what, "remove one of them")
+    })
 }
 
-fn key_of(name: &str) -> String {
-    let apache = apache_rule(name);
+/// Returns whether `variable` stands for a declared key, with or without a listener's prefix.
+pub(super) fn names_a_key(variable: &str) -> bool {
+    key_of(variable).is_some_and(|key| keys::broker_key(&key).is_some() || nearest::is_listener_key(&key))
+}
+
+/// Returns whether Kubernetes sets this variable for a service whose name starts with `kafka`.
+pub(super) fn is_service_link(variable: &str, value: &str) -> bool {
+    let has_port_number =
+        variable.split("_PORT_").skip(1).any(|rest| rest.starts_with(|first: char| first.is_ascii_digit()));
+    has_port_number
+        || variable.ends_with("_SERVICE_HOST")
+        || variable.contains("_SERVICE_PORT")
+        || variable.ends_with("_PORT") && value.contains("://")
+}
+
+/// Returns the variable that sets `key`.
+pub(super) fn variable_of(key: &str) -> String {
+    format!("{PREFIX}{}", key.to_uppercase().replace('_', "__").replace('-', "___").replace('.', "_"))
+}
+
+/// Returns the key that `variable` sets, or `None` if it lacks the prefix.
+fn key_of(variable: &str) -> Option<String> {
+    let name = variable.strip_prefix(PREFIX).filter(|name| !name.is_empty())?;
+    let apache = match name.strip_prefix(BITNAMI_PREFIX) {
+        // Bitnami's script restores the underscore in these two listener names.
+        Some(name) => {
+            apache_rule(name).replace("sasl.ssl", "sasl_ssl").replace("sasl.plaintext", "sasl_plaintext")
+        }
+        None => apache_rule(name),
+    };
     let swapped = apache.replace('-', "\0").replace('_', "-").replace('\0', "_");
-    if keys::broker_key(&apache).is_none() && keys::broker_key(&swapped).is_some() { swapped } else { apache }
+    let is_swapped = keys::broker_key(&apache).is_none() && keys::broker_key(&swapped).is_some();
+    Some(if is_swapped { swapped } else { apache })
 }
 
 fn apache_rule(name: &str) -> String {

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use super::keys;
+
 /// Variables with JVM options, in increasing precedence.
-pub(super) const JVM_VARIABLES: [&str; 10] = [
+const JVM_VARIABLES: [&str; 10] = [
     "JAVA_TOOL_OPTIONS",
     "JDK_JAVA_OPTIONS",
     "KAFKA_HEAP_OPTS",
@@ -62,6 +64,18 @@ impl JavaProperties {
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(|(value, _)| value).or_else(|| self.built_in.get(name)).map(String::as_str)
+    }
+
+    /// Returns the key, value and variable of each setting that stands for the JVM's default truststore.
+    #[must_use]
+    pub fn truststore_settings(&self) -> Vec<(&'static str, &str, &'static str)> {
+        let properties = [
+            (keys::SSL_TRUSTSTORE_LOCATION.name(), "javax.net.ssl.trustStore"),
+            (keys::SSL_TRUSTSTORE_PASSWORD.name(), "javax.net.ssl.trustStorePassword"),
+        ];
+        // A password without a location belongs to the JVM's own truststore.
+        let found = properties.into_iter().map_while(|(key, name)| Some((key, self.values.get(name)?)));
+        found.map(|(key, (value, variable))| (key, value.as_str(), *variable)).collect()
     }
 
     /// Returns the variable that sets the property.

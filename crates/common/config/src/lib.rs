@@ -13,6 +13,8 @@ mod environment;
 mod error;
 mod exposure;
 mod file;
+mod ignored_security;
+mod image;
 mod jaas_file;
 mod java_properties;
 mod kerberos;
@@ -54,6 +56,7 @@ pub use describe::{
 pub use duration::parse_duration_ms;
 pub use dynamic::{DynamicBrokerConfigs, broker_synonyms, broker_value};
 pub use error::{ConfigErrors, Problem, expected_value};
+pub use image::{ImageVariables, ScramUser, scram_users};
 pub use jaas_file::{JAAS_FILE_PROPERTY, client_login_module};
 pub use java_properties::JavaProperties;
 pub use kerberos::{KRB5_CONF_PROPERTY, KerberosConfig, KerberosCredentials, TicketSource};
@@ -97,6 +100,8 @@ pub struct Sources {
     pub overrides: Vec<String>,
     /// Replaces `log.dirs`.
     pub data_dir: Option<PathBuf>,
+    /// Whether the environment is a container's, in which every `KAFKA_…` variable is meant for the node.
+    pub is_container: bool,
 }
 
 /// A validated configuration.
@@ -127,7 +132,8 @@ impl Config {
     pub fn load(sources: &Sources) -> Result<Self, ConfigErrors> {
         let mut config = Self::load_values(sources)?;
         // Cross-key rules are checked only once every individual value is valid.
-        let problems = rules::check(&config);
+        let mut problems = ignored_security::check(&config, sources.is_container);
+        problems.extend(rules::check(&config));
         if !problems.is_empty() {
             return Err(ConfigErrors { problems, warnings: config.warnings });
         }
@@ -157,7 +163,13 @@ impl Config {
                 Err(errors) => problems.extend(errors),
             }
         }
-        let mut from_environment = environment::read(&sources.environment);
+        let variables = ImageVariables::read(&sources.environment).unwrap_or_else(|mut errors| {
+            problems.append(&mut errors.problems);
+            ImageVariables::default()
+        });
+        let mut from_environment = environment::read(variables.all());
+        from_environment.settings.retain(|setting| !providers::is_only_referenced(setting, &settings));
+        problems.append(&mut from_environment.problems);
         settings.append(&mut from_environment.settings);
         for text in &sources.overrides {
             match overrides::parse_override(text) {
@@ -171,10 +183,10 @@ impl Config {
         }
         providers::resolve(&mut settings, &sources.environment, &mut problems);
         let mut config = Self::from_settings(settings, &mut problems);
-        config.java_properties = JavaProperties::of_server(&sources.environment);
+        config.java_properties = JavaProperties::of_server(variables.all());
         config.jaas_file = jaas_file::load(&config.java_properties);
         config.warnings.append(&mut from_environment.warnings);
-        config.advice.append(&mut from_environment.advice);
+        image::apply(&mut config, &variables, &mut problems);
         config.advice.extend(empty_file);
         if problems.is_empty() {
             Ok(config)
@@ -203,22 +215,22 @@ impl Config {
             advice: Vec::new(),
         };
         for setting in settings {
-            let Some(key) = keys::broker_key(&setting.name) else {
-                config.add_unknown(setting, problems);
-                continue;
-            };
-            if let Some(problem) = Problem::for_suspicious_value(key, &setting) {
-                problems.push(problem);
-                continue;
-            }
-            match Value::parse(key, &setting.value) {
-                Ok(value) => {
-                    config.values.insert(key.name, SetValue { value, origin: setting.origin });
-                }
-                Err(invalid) => problems.push(Problem::invalid(key, &setting, &invalid)),
-            }
+            config.set(setting, problems);
         }
         config
+    }
+
+    fn set(&mut self, setting: Setting, problems: &mut Vec<Problem>) {
+        let Some(key) = keys::broker_key(&setting.name) else { return self.add_unknown(setting, problems) };
+        if let Some(problem) = Problem::for_suspicious_value(key, &setting) {
+            return problems.push(problem);
+        }
+        match Value::parse(key, &setting.value) {
+            Ok(value) => {
+                self.values.insert(key.name, SetValue { value, origin: setting.origin });
+            }
+            Err(invalid) => problems.push(Problem::invalid(key, &setting, &invalid)),
+        }
     }
 
     fn add_unknown(&mut self, setting: Setting, problems: &mut Vec<Problem>) {

@@ -31,14 +31,14 @@ const PREFIXES: &[&str] = &["rsm.config.", "rlmm.config.", "config.providers.", 
 const UNDECLARED: &[&str] = &[SUPER_USERS, ALLOW_EVERYONE];
 
 /// Classifies an undeclared key. In Ottla's TOML or on the command line, it is a typo and fails startup. In a
-/// source written for Kafka it may belong to a plugin, so it only causes a warning.
+/// source written for Kafka it may belong to a plugin, so it only causes a warning, unless
+/// `ignored_security` refuses it.
 pub(super) fn classify_unknown(setting: &Setting) -> Unknown {
     let name = setting.name.as_str();
     if is_removed_key(name) {
         return Unknown::Warning(format!("{}: {name} is ignored: Kafka 4 has no such key", setting.origin));
     }
-    let is_plugins = PREFIXES.iter().any(|prefix| name.starts_with(prefix));
-    if is_plugins || UNDECLARED.contains(&name) || is_listener_key(name) {
+    if is_known_undeclared(name) || is_listener_key(name) {
         return Unknown::Accepted;
     }
     if let Some(key) = keys::broker_keys().find(|key| key.name.eq_ignore_ascii_case(name)) {
@@ -58,12 +58,19 @@ pub(super) fn classify_unknown(setting: &Setting) -> Unknown {
     }
 }
 
+/// Returns whether `name` belongs to a plugin, to the authorizer, or to an older Kafka.
+pub(super) fn is_known_undeclared(name: &str) -> bool {
+    PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+        || UNDECLARED.contains(&name)
+        || is_removed_key(name)
+}
+
 fn is_removed_key(name: &str) -> bool {
     GONE.contains(&name) || name.starts_with("zookeeper.") || name.starts_with("password.encoder.")
 }
 
 /// Returns whether `name` has the form `listener.name.<listener>.[<mechanism>.]<key>`.
-fn is_listener_key(name: &str) -> bool {
+pub(super) fn is_listener_key(name: &str) -> bool {
     let Some(rest) = name.strip_prefix("listener.name.") else { return false };
     let mut parts = rest.splitn(3, '.');
     let (_listener, second, third) = (parts.next(), parts.next(), parts.next());
@@ -90,7 +97,7 @@ pub fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&
 }
 
 /// Computes the Levenshtein distance.
-fn distance(a: &str, b: &str) -> usize {
+pub(super) fn distance(a: &str, b: &str) -> usize {
     let mut row: Vec<usize> = (0..=b.len()).collect();
     for (i, byte_a) in a.bytes().enumerate() {
         let mut diagonal = std::mem::replace(&mut row[0], i + 1);

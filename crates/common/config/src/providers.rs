@@ -13,7 +13,7 @@ use super::error::Problem;
 use super::origin::{Origin, Setting};
 use super::text::{self, Fallback};
 use super::value::parse_list;
-use super::{keys, properties};
+use super::{environment, keys, nearest, properties};
 
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
 /// Kafka's own pattern: provider, path, key.
@@ -63,6 +63,15 @@ pub(super) fn resolve(
             setting.value = resolved;
         }
     }
+}
+
+/// Returns whether `setting` comes from a variable that names no key, and that a placeholder in `file` reads.
+pub(super) fn is_only_referenced(setting: &Setting, file: &[Setting]) -> bool {
+    let Origin::Environment(variable) = &setting.origin else { return false };
+    let placeholder_end = format!(":{variable}}}");
+    file.iter().any(|other| other.value.contains(&placeholder_end))
+        && !environment::names_a_key(variable)
+        && !nearest::is_known_undeclared(&setting.name)
 }
 
 /// Detects data in a directory literally named after a placeholder, as created by releases that did not

@@ -9,6 +9,7 @@ use tokio::runtime::Builder;
 
 use crate::admin::Admin;
 use crate::end::{Outcome, usage};
+use crate::jvm_options;
 use crate::throwable::Throwable;
 
 /// Reads a properties file. Returns empty properties if `file` is `None`.
@@ -44,7 +45,9 @@ pub(crate) fn client_options(
     if properties.get("client.id").is_none() {
         properties.set("client.id", client_id);
     }
-    ClientOptions::from_properties(&properties).map_err(|error| {
+    let options = jvm_options::apply(&mut properties, &jvm_options::of_process())
+        .and_then(|()| ClientOptions::from_properties(&properties));
+    options.map_err(|error| {
         let message = format!("Failed to create new {class}");
         let cause = Throwable::new("org.apache.kafka.common.config.ConfigException", error.to_string());
         Throwable::new("org.apache.kafka.common.KafkaException", message).because(cause)

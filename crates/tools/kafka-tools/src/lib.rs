@@ -26,6 +26,7 @@ mod get_offsets;
 pub mod install;
 mod interrupt;
 mod json;
+mod jvm_options;
 mod leader_election;
 mod log_dirs;
 mod options;

@@ -1,0 +1,53 @@
+//! The client settings that Kafka's tools take from `-D` options in `KAFKA_OPTS`: a JAAS file and a truststore.
+
+use client::{Properties, PropertyError};
+use config::{JavaProperties, client_login_module};
+
+/// Reads the options from this process's environment.
+pub(crate) fn of_process() -> JavaProperties {
+    let variables = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    JavaProperties::of_tool(&variables.collect::<Vec<_>>())
+}
+
+/// Adds the credentials and the truststore, unless `properties` has its own.
+pub(crate) fn apply(properties: &mut Properties, java: &JavaProperties) -> Result<(), PropertyError> {
+    let truststore_keys =
+        ["ssl.truststore.location", "ssl.truststore.certificates", "ssl.ca.location", "ssl.ca.pem"];
+    if properties.first(&truststore_keys).is_none() {
+        for (key, value, _) in java.truststore_settings() {
+            properties.set(key, value);
+        }
+    }
+    let upper_case =
+        |key: &str, default: &str| properties.get(key).unwrap_or(default).trim().to_ascii_uppercase();
+    if !upper_case("security.protocol", "").starts_with("SASL_")
+        || properties.first(&["sasl.jaas.config", "sasl.username"]).is_some()
+    {
+        return Ok(());
+    }
+    let module = client_login_module(java, &upper_case("sasl.mechanism", "PLAIN"));
+    if let Some(module) = module.map_err(|problem| PropertyError(problem.to_string()))? {
+        properties.set("sasl.jaas.config", &module.to_config_value());
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn client_properties_take_precedence_over_jvm_options() {
+        let options = "-Djava.security.auth.login.config=/missing -Djavax.net.ssl.trustStore=/jvm";
+        let java = JavaProperties::of_tool(&[("KAFKA_OPTS".to_owned(), options.to_owned())]);
+        let truststore = |text: &str| {
+            let mut properties = Properties::parse(text).unwrap();
+            apply(&mut properties, &java)
+                .map(|()| properties.get("ssl.truststore.location").map(str::to_owned))
+        };
+        assert_eq!(truststore("security.protocol=SSL"), Ok(Some("/jvm".to_owned())));
+        assert_eq!(truststore("security.protocol=SASL_SSL\nsasl.jaas.config=a\nssl.ca.location=b"), Ok(None));
+        assert!(truststore("security.protocol=sasl_ssl").unwrap_err().0.contains("JAAS file /missing"));
+    }
+}

@@ -1,0 +1,181 @@
+//! `ottla docker` with the variables of the images that it replaces. `tests/packaging/docker.sh` covers the
+//! paths that exist only in a container.
+
+use std::fs::{self, File};
+use std::os::unix::fs::symlink;
+use std::path::PathBuf;
+use std::process::{Child, Command};
+
+use tempfile::TempDir;
+use tests::broker_process::binary;
+use tests::ports::free_ports;
+use tests::tool::{Finished, Tool};
+use tests::wait;
+
+const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+
+/// A running `ottla docker`; killed when dropped.
+struct Node {
+    child: Child,
+    dir: TempDir,
+}
+
+impl Node {
+    /// Starts a node with only these variables, one `NAME=VALUE` per line.
+    fn start(variables: &str) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let log = File::create(dir.path().join("log")).unwrap();
+        let mut command = Command::new(binary());
+        command.arg("docker").env_clear().env("KAFKA_LOG_DIRS", dir.path().join("data"));
+        command
+            .env("KAFKA_OTTLA_METRICS_LISTENER", "127.0.0.1:0")
+            .env("KAFKA_OTTLA_CONSOLE_LISTENER", "none");
+        command.envs(variables.lines().filter_map(|line| line.trim().split_once('=')));
+        Self { child: command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap(), dir }
+    }
+
+    fn log(&self) -> String {
+        fs::read_to_string(self.dir.path().join("log")).unwrap()
+    }
+
+    fn wait_until_started(&mut self) {
+        wait::until("the node has started", || {
+            assert!(self.child.try_wait().unwrap().is_none(), "{}", self.log());
+            self.log().contains("Kafka Server started")
+        });
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        drop(self.child.kill());
+        drop(self.child.wait());
+    }
+}
+
+/// A directory of mounted files, with the certificates of `ottla tls dev-certs`.
+struct Mount(TempDir);
+
+impl Mount {
+    fn new() -> Self {
+        let mount = Self(tempfile::tempdir().unwrap());
+        assert_eq!(Tool::new(binary()).args(["tls", "dev-certs"]).arg(mount.0.path()).run().code, Some(0));
+        symlink(binary(), mount.path("kafka-topics.sh")).unwrap();
+        mount
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn write(&self, name: &str, text: &str) -> String {
+        fs::write(self.path(name), text).unwrap();
+        self.path(name).display().to_string()
+    }
+
+    /// Lists the topics over `SASL_SSL`, with the credentials in a JAAS file.
+    fn list_topics(&self, port: u16, mechanism: &str, module: &str) -> Finished {
+        let jaas = self.write("client.conf", &format!("KafkaClient {{ {module}; }};"));
+        let properties = format!("security.protocol=SASL_SSL\nsasl.mechanism={mechanism}");
+        let options = format!(
+            "-Djava.security.auth.login.config={jaas} -Djavax.net.ssl.trustStore={}",
+            self.path("ca.pem").display()
+        );
+        Tool::new(self.path("kafka-topics.sh"))
+            .args(["--list", "--bootstrap-server", &format!("localhost:{port}"), "--command-config"])
+            .arg(self.write("client.properties", &properties))
+            .env("KAFKA_OPTS", &options)
+            .run()
+    }
+}
+
+#[test]
+fn apache_variables_configure_tls_and_a_jaas_file() {
+    let (mount, port) = (Mount::new(), free_ports(1));
+    let jaas =
+        mount.write("jaas.conf", &format!("KafkaServer {{\n{PLAIN} username=a password=b user_a=b;\n}};\n"));
+    let mut node = Node::start(&format!(
+        "KAFKA_LISTENERS=SASL_SSL://127.0.0.1:{port}
+         KAFKA_ADVERTISED_LISTENERS=SASL_SSL://localhost:{port}
+         KAFKA_SSL_KEYSTORE_FILENAME={}
+         KAFKA_SASL_ENABLED_MECHANISMS=PLAIN
+         KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN
+         KAFKA_OPTS=-Xmx1g -Djava.security.auth.login.config={jaas}",
+        mount.path("node.pem").display()
+    ));
+    node.wait_until_started();
+    let listed = mount.list_topics(port, "PLAIN", &format!("{PLAIN} username=a password=b"));
+    assert_eq!(listed.code, Some(0), "{listed:?}");
+    let refused = mount.list_topics(port, "PLAIN", &format!("{PLAIN} username=a password=wrong"));
+    assert!(refused.code == Some(1) && format!("{refused:?}").contains("Authentication"), "{refused:?}");
+}
+
+/// The nodes start only if the controllers accept each other's PLAIN credentials.
+#[test]
+fn bitnami_variables_form_a_secured_quorum() {
+    let (mount, first) = (Mount::new(), free_ports(6));
+    fs::create_dir(mount.path("certs")).unwrap();
+    for (file, name) in
+        [("node.pem", "keystore.pem"), ("node.pem", "keystore.key"), ("ca.pem", "truststore.pem")]
+    {
+        let text = fs::read_to_string(mount.path(file)).unwrap();
+        let blocks = text.split_inclusive("KEY-----\n").collect::<Vec<_>>();
+        let (chain, key) = blocks.split_last().unwrap();
+        mount.write(
+            &format!("certs/kafka.{name}"),
+            &if name == "keystore.key" { key.concat() } else { (*chain).to_owned() },
+        );
+    }
+    let controller = |id: u16| format!("localhost:{}", first + 3 + id);
+    let servers = [0, 1, 2].map(controller).join(",");
+    let voters = [(0, "qg"), (1, "uw"), (2, "zA")]
+        .map(|(id, end)| format!("{id}@{}:AAAAAAAAQACAAAAAAAAA{end}", controller(id)));
+    let (voters, passwords) = (voters.join(","), mount.write("passwords", "one,two\n"));
+    let mut nodes = [0, 1, 2].map(|id| {
+        Node::start(&format!(
+            "KAFKA_CFG_NODE_ID={id}
+             KAFKA_CFG_PROCESS_ROLES=broker,controller
+             KAFKA_CFG_LISTENERS=INTERNAL://localhost:{},CONTROLLER://{}
+             KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:SASL_SSL,CONTROLLER:SASL_SSL
+             KAFKA_CFG_CONTROLLER_LISTENER_NAMES=CONTROLLER
+             KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS={servers}
+             KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL=PLAIN
+             KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-512
+             KAFKA_INITIAL_CONTROLLERS={voters}
+             KAFKA_MOUNTED_CONF_DIR={}
+             KAFKA_TLS_TYPE=PEM
+             KAFKA_CONTROLLER_PASSWORD=controller-secret
+             KAFKA_INTER_BROKER_USER=broker
+             KAFKA_INTER_BROKER_PASSWORD=with,comma
+             KAFKA_CLIENT_USERS=alice,bob
+             KAFKA_CLIENT_PASSWORDS_FILE={passwords}",
+            first + id,
+            controller(id),
+            mount.0.path().display()
+        ))
+    });
+    nodes.iter_mut().for_each(Node::wait_until_started);
+    let scram = "org.apache.kafka.common.security.scram.ScramLoginModule required";
+    for (mechanism, module, user, password, code) in [
+        ("PLAIN", PLAIN, "alice", "one", 0),
+        ("SCRAM-SHA-256", scram, "bob", "two", 0),
+        ("SCRAM-SHA-512", scram, "broker", "with,comma", 0),
+        ("PLAIN", PLAIN, "user", "bitnami", 1),
+    ] {
+        let listed =
+            mount.list_topics(first, mechanism, &format!("{module} username={user} password=\"{password}\""));
+        assert_eq!(listed.code, Some(code), "{user}: {listed:?}");
+    }
+}
+
+#[test]
+fn unknown_security_variable_fails_startup() {
+    let mut node = Node::start(&format!(
+        "KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:{}\nKAFKA_ADMIN_PASSWORD=sesame",
+        free_ports(1)
+    ));
+    wait::until("the node has exited", || node.child.try_wait().unwrap().is_some());
+    let log = node.log();
+    assert!(log.contains("KAFKA_ADMIN_PASSWORD: the security setting") && !log.contains("sesame"), "{log}");
+    assert!(!node.dir.path().join("data").exists());
+}
