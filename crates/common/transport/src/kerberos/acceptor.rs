@@ -167,6 +167,7 @@ impl Acceptor {
         let store: Vec<_> = store.iter().filter_map(|(key, value)| Some((*key, value.as_deref()?))).collect();
         Credential::acquire(Usage::Accept, Some(name), &store).map_err(|error| {
             let (principal, path) = (&self.principal, self.keytab.as_deref().unwrap_or_default());
+            let path = if path.is_empty() { String::new() } else { model::shell::quote(path) };
             format!(
                 "failed to load the key of {principal}: {error}; list the keytab's keys with klist -k {path}"
             )

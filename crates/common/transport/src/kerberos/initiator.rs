@@ -107,6 +107,7 @@ fn acquire_from(source: &TicketSource, principal: Option<&str>) -> Result<Creden
             let mut store = vec![(c"ccache", &*cache)];
             store.extend(keytab.as_deref().map(|keytab| (c"client_keytab", keytab)));
             Credential::acquire(Usage::Initiate, name, &store).map_err(|error| {
+                let [path, principal] = [path, principal].map(model::shell::quote);
                 with_remedy(&error, &format!("check the keytab with kinit -k -t {path} {principal}"))
             })
         }

@@ -43,7 +43,7 @@ impl Source {
             }
             JwksLocation::Url(url) => {
                 let (url, user) = without_user(url);
-                let name = url.split('?').next().unwrap_or_default().to_owned();
+                let name = ::config::redact_urls(&url).split('?').next().unwrap_or_default().to_owned();
                 let address = WebAddress::parse(&url).ok_or_else(|| format!("{name} is not a valid URL"))?;
                 let tls = match ClientTls::new(config.tls.clone()) {
                     Ok(tls) => Some(Arc::new(tls)),
