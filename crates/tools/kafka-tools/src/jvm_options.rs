@@ -26,7 +26,11 @@ pub(crate) fn apply(properties: &mut Properties, java: &JavaProperties) -> Resul
     {
         return Ok(());
     }
-    let module = client_login_module(java, &upper_case("sasl.mechanism", "PLAIN"));
+    let module = match &*upper_case("sasl.mechanism", "") {
+        // Java's default is GSSAPI, and ours is PLAIN. The client infers the mechanism from the module.
+        "" => client_login_module(java, "GSSAPI").or_else(|_| client_login_module(java, "PLAIN")),
+        mechanism => client_login_module(java, mechanism),
+    };
     if let Some(module) = module.map_err(|problem| PropertyError(problem.to_string()))? {
         properties.set("sasl.jaas.config", &module.to_config_value());
     }
