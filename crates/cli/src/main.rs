@@ -10,7 +10,8 @@ fn main() -> ExitCode {
     let environment: Vec<(String, String)> = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();
-    if let Some(path) = JavaProperties::of_server(&environment).get(KRB5_CONF_PROPERTY) {
+    let java = JavaProperties::of_server(&environment);
+    if let Some(path) = java.get(KRB5_CONF_PROPERTY).filter(|path| !path.is_empty()) {
         platform::gssapi::use_config_file(path);
     }
     ottla::main(env!("OTTLA_COMMIT"))

@@ -70,7 +70,7 @@ fn corrupt_and_repeated_tokens_do_not_authenticate() {
     let token = first_token(&kdc);
     let mut corrupt = token.clone();
     *corrupt.last_mut().expect("a byte") ^= 1;
-    for invalid in [&[][..], b"\0alice\0secret", &token[..token.len() / 2], &corrupt, &[0x60; 70_000]] {
+    for invalid in [&[][..], b"\0alice\0secret", &token[..token.len() / 2], &corrupt, &vec![0x60; 70_000]] {
         let mut client = connect();
         assert_eq!(code(&mut client, invalid), FAILED);
         assert!(!is_served(&mut client));

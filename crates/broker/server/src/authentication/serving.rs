@@ -65,20 +65,34 @@ impl Authenticator {
             None
         };
         let sasl_state = if protocol.has_sasl() {
-            // Dynamic SASL settings take effect at the next start.
-            let sasl = SaslConfig::new(&self.live.listeners_config(), name)
-                .or_else(|_| SaslConfig::new(&self.config, name))
-                .map_err(|problem| problem.to_string())?;
+            let (sasl, kerberos) = run_blocking(|| self.sasl(name))?;
             let tokens = sasl.tokens.as_ref().map(|config| Tokens::start(config, name)).transpose()?;
-            let kerberos = sasl.kerberos.as_ref().map(|config| run_blocking(|| Acceptor::new(config)));
-            let kerberos =
-                kerberos.transpose().map_err(|reason| format!("listener {name}: {reason}"))?.map(Arc::new);
             let (live, auth_log) = (Arc::clone(&self.live), Arc::clone(&auth_log));
             Some(Arc::new(SaslState { sasl, live, tokens, kerberos, auth_log }))
         } else {
             None
         };
         Ok(ListenerSecurity { tls, sasl_state, auth_log })
+    }
+
+    /// Reads the listener's SASL settings, and checks its keytab. Dynamic settings take effect here, at the
+    /// next start. If they are unusable, the static ones apply: only a running node can correct them.
+    fn sasl(&self, listener: &str) -> Result<(SaslConfig, Option<Arc<Acceptor>>), String> {
+        let of = |config: &Config| {
+            let sasl = SaslConfig::new(config, listener).map_err(|problem| problem.to_string())?;
+            let kerberos = sasl.kerberos.as_ref().map(Acceptor::new).transpose();
+            let kerberos = kerberos.map_err(|reason| format!("listener {listener}: {reason}"))?;
+            Ok::<_, String>((sasl, kerberos.map(Arc::new)))
+        };
+        of(&self.live.listeners_config()).or_else(|error| {
+            let fallback = of(&self.config)?;
+            tracing::warn!(
+                listener,
+                error,
+                "failed to apply the dynamic SASL settings; using the static ones"
+            );
+            Ok(fallback)
+        })
     }
 
     /// Builds the listener's TLS state, preferring dynamic settings. If those are unusable, the static ones
