@@ -299,6 +299,36 @@ fn more_new_partitions_than_file_descriptors_fail_nothing() {
 }
 
 #[test]
+fn idle_partitions_release_their_files_when_all_records_expire() {
+    let partitions = 120;
+    let settings = [
+        "log.initial.task.delay.ms=0",
+        "log.retention.check.interval.ms=200",
+        "log.segment.delete.delay.ms=0",
+    ];
+    let broker = BrokerProcess::start_with_descriptors(300, &settings);
+    broker.client().create_topic(topic(TOPIC, partitions, 1));
+    let mut connection = broker.connect();
+    for index in 0..partitions {
+        let expired = RawBatch::of(&["old"], 1_000).encode();
+        assert_eq!(connection.produce(&requests::produce(TOPIC, index, expired)), Ok(0), "partition {index}");
+    }
+    let is_first_segment = |name: &String| name.contains("00000000000000000000.");
+    for index in 0..partitions {
+        let dir = broker.data_dir().join(format!("{TOPIC}-{index}"));
+        until("the segment is deleted", || !names_of(&dir).iter().any(is_first_segment));
+    }
+    // An open file keeps its disk space.
+    until("the deleted files are closed", || {
+        let descriptors = fs::read_dir(format!("/proc/{}/fd", broker.pid())).unwrap();
+        let paths = descriptors.filter_map(|entry| fs::read_link(entry.ok()?.path()).ok());
+        !paths
+            .map(|path| path.display().to_string())
+            .any(|path| path.contains(TOPIC) && is_first_segment(&path))
+    });
+}
+
+#[test]
 fn a_disk_of_another_cluster_is_refused_by_name() {
     let Fixture { _base: other_base, dirs: others, broker: mut other } = start(&["x"], &[]);
     other.stop();

@@ -126,6 +126,12 @@ impl Flusher {
         self.shared.settle(vec![target]);
     }
 
+    /// Like `request_sync`, but blocks until the sync has ended or the flusher stops.
+    pub(crate) fn sync_and_wait(&self, target: &Arc<dyn FlushTarget>) {
+        self.request_sync(Arc::clone(target));
+        self.shared.settling.wait_until_settled(target);
+    }
+
     /// Starts using the journal. It must no longer hold data from an earlier process.
     pub(crate) fn begin_journal(&self) {
         self.shared.journal.lock().begin();

@@ -49,12 +49,22 @@ impl Settling {
         }
     }
 
+    /// Waits until `target` is neither queued nor being synced. Returns at once if no thread serves the queue.
+    pub(super) fn wait_until_settled(&self, target: &Arc<dyn FlushTarget>) {
+        let address = address_of(target);
+        let mut queue = self.queue.lock();
+        while queue.thread.is_some() && (queue.queued.contains(&address) || queue.current == Some(address)) {
+            self.done.wait(&mut queue);
+        }
+    }
+
     /// Stops the thread without draining the queue. Unsynced data is either in the journal or was never
     /// reported as durable.
     pub(super) fn stop(&self) -> Option<JoinHandle<()>> {
         let mut queue = self.queue.lock();
         queue.stopping = true;
         self.work.notify_one();
+        self.done.notify_all();
         queue.thread.take()
     }
 

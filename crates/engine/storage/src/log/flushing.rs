@@ -41,9 +41,10 @@ impl Log {
     #[must_use]
     pub fn settling_handle(&self) -> FlushHandle {
         self.settling_ceiling.store(i64::MAX, Ordering::Relaxed);
-        self.stored
-            .as_ref()
-            .map_or_else(|| FlushHandle::nothing(self.recovery_point), |stored| self.unsynced(stored))
+        let Some(stored) = &self.stored else { return FlushHandle::nothing(self.recovery_point) };
+        let handle = self.unsynced(stored);
+        stored.unsynced.begin_settling(handle.up_to != Offset::NONE);
+        handle
     }
 
     fn unsynced(&self, stored: &Stored) -> FlushHandle {
@@ -138,6 +139,9 @@ impl Log {
         let up_to = up_to.min(ceiling).min(self.log_end_offset);
         self.durable_end = self.durable_end.max(up_to);
         self.mark_synced(up_to);
+        if let Some(stored) = self.stored.as_mut().filter(|_| ceiling == Offset(i64::MAX)) {
+            stored.unsynced.settled();
+        }
     }
 
     fn mark_synced(&mut self, up_to: Offset) {
@@ -176,6 +180,11 @@ impl Log {
     #[must_use]
     pub fn holds_scarce_files(&self) -> bool {
         self.location.fs.file_cache().is_scarce() && self.recovery_point < self.log_end_offset
+    }
+
+    /// Returns whether the log keeps files open until they are synced, other than its active segment.
+    pub(crate) fn has_unsynced_files(&self) -> bool {
+        self.stored.as_ref().is_some_and(|stored| stored.unsynced.files().next().is_some())
     }
 
     /// Makes everything durable and leaves the files as Kafka expects after a clean shutdown: complete

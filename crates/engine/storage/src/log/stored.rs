@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use model::{Millis, Offset};
 use parking_lot::Mutex;
@@ -173,7 +174,8 @@ impl RecentBatches {
 /// Files and directories that a flush must sync in addition to the active segment's file.
 ///
 /// Each is tagged with the offset of the first record that needs it. A flush that ends past that offset began
-/// after the record was appended, hence after the file was written, and so covers the file.
+/// after the record was appended, hence after the file was written, and so covers the file. When retention
+/// rolls an idle log, no such record may ever come; [`Self::settled`] releases those files.
 #[derive(Debug, Default)]
 pub(crate) struct Unsynced {
     files: Vec<(Offset, Arc<dyn File>)>,
@@ -184,6 +186,8 @@ pub(crate) struct Unsynced {
     dir: Option<Offset>,
     /// The parent of the partition's directory.
     parent: Option<Offset>,
+    /// Whether the background sync in progress covers all of `files`.
+    is_settling_all: AtomicBool,
 }
 
 impl Unsynced {
@@ -196,6 +200,7 @@ impl Unsynced {
     pub(crate) fn grown_index(&mut self, needed_from: Offset, file: Arc<dyn File>) {
         self.files.retain(|(_, other)| !Arc::ptr_eq(other, &file));
         self.files.push((needed_from, file));
+        *self.is_settling_all.get_mut() = false;
     }
 
     pub(crate) fn dir(&mut self, needed_from: Offset) {
@@ -220,6 +225,18 @@ impl Unsynced {
         self.needed = self.needed.filter(|needed_from| *needed_from >= up_to);
         self.dir = self.dir.filter(|needed_from| *needed_from >= up_to);
         self.parent = self.parent.filter(|needed_from| *needed_from >= up_to);
+    }
+
+    /// Records whether a background sync begins with all current files, or with none.
+    pub(crate) fn begin_settling(&self, has_files: bool) {
+        self.is_settling_all.store(has_files, Ordering::Relaxed);
+    }
+
+    /// Releases all files after a background sync, unless one was added meanwhile.
+    pub(crate) fn settled(&mut self) {
+        if std::mem::take(self.is_settling_all.get_mut()) {
+            self.files.clear();
+        }
     }
 
     /// Returns whether syncing the records' own bytes, in the segment or in the journal, is enough to make

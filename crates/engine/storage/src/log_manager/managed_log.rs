@@ -205,7 +205,8 @@ impl ManagedLog {
         if let Err(error) = tidied.and(log.maybe_store_snapshot().as_ref().map(drop)) {
             tracing::warn!(partition = %self.partition, %error, "failed to run log maintenance");
         }
-        let (wants_flush, recovery_point) = (log.wants_flush(), log.recovery_point());
+        let wants_flush = log.wants_flush();
+        let is_unsynced = log.recovery_point() < end || log.has_unsynced_files();
         let has_copied = log.has_copied_segments();
         drop(log);
         if has_due_gap || was_behind && caught_up.is_ok() {
@@ -213,7 +214,7 @@ impl ManagedLog {
             self.request_flush();
         }
         // Sync an idle log: the kernel has written most of it by now, and recovery then need not scan it.
-        if wants_flush || is_idle && recovery_point < end {
+        if wants_flush || is_idle && is_unsynced {
             self.dir.flusher().request_sync(Arc::clone(self) as Arc<dyn FlushTarget>);
         }
         let mut gone = gone.unwrap_or_default();

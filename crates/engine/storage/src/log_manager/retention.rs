@@ -15,6 +15,7 @@ use timebase::Monotonic;
 use super::managed_log::ManagedLog;
 use super::recover::Known;
 use super::{Entry, LogManager, State, dir_name};
+use crate::flush::FlushTarget;
 use crate::fs::{Fs, Open, read_exact_at, remove_if_exists};
 use crate::location::{DELETED_SUFFIX, LOG_SUFFIX, TIME_INDEX_SUFFIX, parse_file_name};
 use crate::log::Expired;
@@ -70,7 +71,7 @@ impl LogManager {
             }
             let log = open.or_else(|| self.open_if_due(&partition, &entry, known, now, &mut pass));
             if let Some(log) = log {
-                pass.expired.add(log.enforce_retention(now));
+                pass.expired.add(log.enforce_retention(now, self.fs.file_cache().is_scarce()));
             }
         }
         if pass.expired.segments() > 0 || pass.opened > 0 {
@@ -140,13 +141,22 @@ impl LogManager {
 }
 
 impl ManagedLog {
-    fn enforce_retention(&self, now: Millis) -> Expired {
+    /// If all records have expired, the log rolls and keeps the old segment's files open until they are synced. With `is_scarce`, this waits for
+    /// that sync, so that a pass over many logs cannot exhaust the file descriptors.
+    fn enforce_retention(self: &Arc<Self>, now: Millis, is_scarce: bool) -> Expired {
         let high_watermark = self.high_watermark();
         let Ok(mut log) = self.lock() else { return Expired::default() };
-        match with_share_of(User::Retention, || log.enforce_retention(high_watermark, now)) {
+        let segments = log.segment_count();
+        let expired = with_share_of(User::Retention, || log.enforce_retention(high_watermark, now));
+        let has_rolled = log.segment_count() > segments;
+        drop(log);
+        if has_rolled {
+            let (flusher, target) = (self.dir().flusher(), Arc::clone(self) as Arc<dyn FlushTarget>);
+            if is_scarce { flusher.sync_and_wait(&target) } else { flusher.request_sync(target) }
+        }
+        match expired {
             Ok(expired) => expired,
             Err(error) => {
-                drop(log);
                 self.check_disk(&error);
                 tracing::warn!(partition = %self.partition(), %error, "failed to apply retention; expired segments are kept");
                 Expired::default()
