@@ -1,6 +1,7 @@
 //! Simulated brokers register with a real controller, heartbeat, shut down, time out and return.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::thread;
 
 use model::{ErrorCode, Uuid};
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
@@ -11,6 +12,9 @@ use testkit::{Outcome, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::ports::free_ports;
 use tests::wait::until;
+
+/// A session timeout that no test reaches, however slowly it runs.
+const NO_SESSION_TIMEOUT: u32 = 3_600_000;
 
 /// A real broker with ID 1, whose process also runs the controller.
 struct Cluster {
@@ -29,10 +33,11 @@ struct FakeBroker {
 }
 
 impl Cluster {
-    fn start() -> Self {
+    fn start(session_timeout_ms: u32) -> Self {
         let port = free_ports(1);
         let listeners = format!("listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
-        let broker = BrokerProcess::start(&[&listeners, "broker.session.timeout.ms=6000"]);
+        let broker =
+            BrokerProcess::start(&[&listeners, &format!("broker.session.timeout.ms={session_timeout_ms}")]);
         let controller = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let mut client = broker.connect();
         let described = client.answer(&DescribeClusterRequest::default(), 0);
@@ -132,7 +137,7 @@ fn fake(id: i32, incarnation: u8, dir: u8) -> FakeBroker {
 
 #[test]
 fn broker_stops_when_another_process_registers_with_its_id() {
-    let mut cluster = Cluster::start();
+    let mut cluster = Cluster::start(NO_SESSION_TIMEOUT);
     let properties = std::fs::read_to_string(cluster.broker.data_dir().join("meta.properties")).unwrap();
     let dir = properties.lines().find_map(|line| line.strip_prefix("directory.id=")).unwrap();
     let late = cluster.request(&FakeBroker { id: 1, incarnation: 9, dir: 0, epoch: 0 });
@@ -142,8 +147,8 @@ fn broker_stops_when_another_process_registers_with_its_id() {
 }
 
 #[test]
-fn brokers_register_heartbeat_shut_down_and_time_out() {
-    let cluster = Cluster::start();
+fn brokers_register_heartbeat_and_shut_down() {
+    let cluster = Cluster::start(NO_SESSION_TIMEOUT);
     let mut two = fake(2, 20, 2);
 
     // The broker is registered but has not caught up.
@@ -181,11 +186,25 @@ fn brokers_register_heartbeat_shut_down_and_time_out() {
     until("may stop", || cluster.heartbeat(&two, i64::MAX, true).should_shut_down);
     assert_eq!(cluster.brokers(), [1, -2]);
 
-    // The broker starts again and then stops sending heartbeats.
+    // The broker starts again.
     two.incarnation = 23;
     cluster.joins(&mut two);
-    cluster.submit_topic("silent", &[2, 1]);
-    cluster.submit_topic("alone", &[2]);
+}
+
+#[test]
+fn a_broker_without_heartbeats_is_fenced_until_it_sends_one() {
+    let cluster = Cluster::start(6_000);
+    let mut two = fake(2, 20, 2);
+    cluster.joins(&mut two);
+    thread::scope(|scope| {
+        let creating = scope.spawn(|| {
+            cluster.submit_topic("silent", &[2, 1]);
+            cluster.submit_topic("alone", &[2]);
+        });
+        until("the topics exist", || {
+            !cluster.heartbeat(&two, i64::MAX, false).is_fenced && creating.is_finished()
+        });
+    });
     until("fenced", || cluster.brokers() == [1, -2]);
     assert_eq!(cluster.partition("silent"), (1, vec![1]));
     assert_eq!(cluster.partition("alone"), (-1, vec![]), "it is an eligible leader replica now");
