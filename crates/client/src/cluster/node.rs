@@ -1,5 +1,7 @@
 //! One broker's connections and version negotiation.
 
+use std::time::Duration;
+
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use tokio::sync::OnceCell;
 use transport::peer::{PeerClient, PeerError, PeerOptions};
@@ -12,6 +14,8 @@ use crate::ClientOptions;
 /// ApiVersions versions to try, newest first. A broker that does not support the requested one responds in
 /// version 0.
 const API_VERSIONS_TRIED: [i16; 3] = [4, 3, 0];
+/// Time limit for opening a connection, as in the Java client. TLS and SASL take several round trips, and a busy or distant broker needs seconds.
+const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Selects a connection. A broker answers a connection's requests in order, so requests that may block use a
 /// separate one.
@@ -33,6 +37,7 @@ impl Node {
     /// Does not connect yet.
     pub(super) fn new(options: &ClientOptions, host: &str, port: u16) -> Self {
         let options = PeerOptions {
+            setup_timeout: SETUP_TIMEOUT.min(options.request_timeout),
             request_timeout: options.request_timeout,
             security: options.security.clone(),
             // Callers enforce their own limits, and would not retry a request that this one rejected.

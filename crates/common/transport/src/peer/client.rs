@@ -14,7 +14,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
 use super::PeerError;
-use super::connection::{Connection, ResponseTimeouts};
+use super::connection::{Connection, ResponseTimeouts, TIMED_OUT};
 use super::options::PeerOptions;
 
 /// After a failed connection attempt, requests fail immediately for this long. Doubles with each failure.
@@ -22,8 +22,6 @@ const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_millis(500);
 /// Length of the size field that precedes each frame.
 const FRAME_SIZE_LEN: usize = 4;
-/// Time limit for opening a connection, including TLS and SASL.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Encodes a request frame, given the correlation id and the client id.
 pub type Encode<'a> = dyn Fn(i32, &str) -> protocol::wire::Result<Bytes> + Sync + 'a;
@@ -148,7 +146,7 @@ impl PeerClient {
         let frame = encode(correlation_id, &self.options.client_id)?;
         let connection = match timeout_at(deadline, self.connection()).await {
             Ok(connection) => connection?,
-            Err(_) => return Err(self.unreachable("timed out while connecting".to_owned())),
+            Err(_) => return Err(self.unreachable(TIMED_OUT.to_owned())),
         };
         let timeouts = ResponseTimeouts { deadline, silence: timeout };
         if let Some(traffic) = &self.options.traffic {
@@ -202,11 +200,11 @@ impl PeerClient {
     }
 
     async fn open(&self) -> Result<Arc<Connection>, String> {
-        // Fetching a token from an identity provider, or a ticket from a KDC, is not subject to the connect timeout.
+        // Fetching a token from an identity provider, or a ticket from a KDC, is not subject to the setup timeout.
         self.options.security.prepare(&self.options.host).await.map_err(|error| error.to_string())?;
-        match tokio::time::timeout(CONNECT_TIMEOUT, Connection::open(&self.options)).await {
+        match tokio::time::timeout(self.options.setup_timeout, Connection::open(&self.options)).await {
             Ok(opened) => opened.map_err(|error| error.to_string()),
-            Err(_) => Err("timed out while connecting".to_owned()),
+            Err(_) => Err(TIMED_OUT.to_owned()),
         }
     }
 

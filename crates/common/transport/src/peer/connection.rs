@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::introduction::Introducer;
-use super::options::PeerOptions;
+use super::options::{CONNECT_TIMEOUT, PeerOptions};
 use super::verification::verify;
 use crate::frame::{FrameLens, FrameReader};
 use crate::stream::Stream;
@@ -24,6 +24,7 @@ use crate::stream::Stream;
 /// response between nodes has.
 const CORRELATION_ID_LEN: usize = 4;
 const SESSION_EXPIRING: &str = "the SASL session is about to expire";
+pub(super) const TIMED_OUT: &str = "timed out while connecting";
 
 #[derive(Debug)]
 pub(super) struct Connection {
@@ -69,7 +70,9 @@ pub(super) struct ResponseTimeouts {
 
 impl Connection {
     pub(super) async fn open(options: &PeerOptions) -> io::Result<Arc<Self>> {
-        let socket = TcpStream::connect((&*options.host, options.port)).await?;
+        let connected =
+            tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect((&*options.host, options.port)));
+        let socket = connected.await.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, TIMED_OUT))??;
         socket.set_nodelay(true)?;
         let entered = options.security.secure(socket, &options.host, &options.client_id).await?;
         let (stream, mut reader, session, unaccepted) = entered;

@@ -8,6 +8,9 @@ use model::BrokerId;
 use super::identity::PeerSecurity;
 use super::traffic::PeerTraffic;
 
+/// Time limit for the TCP connection alone.
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// The address of a node, and the limits and security settings for connecting to it.
 #[derive(Clone, Debug)]
 pub struct PeerOptions {
@@ -17,6 +20,8 @@ pub struct PeerOptions {
     pub expected: Option<ExpectedNode>,
     /// The client id in request headers, which appears in the node's log.
     pub client_id: String,
+    /// Time limit for opening a connection, including TLS and SASL.
+    pub setup_timeout: Duration,
     /// Maximum time without receiving data while a request is in flight.
     pub request_timeout: Duration,
     /// Maximum number of requests in flight; further ones are rejected.
@@ -38,6 +43,7 @@ impl PeerOptions {
             port,
             expected: None,
             client_id: client_id.to_owned(),
+            setup_timeout: CONNECT_TIMEOUT,
             request_timeout: Duration::from_secs(30),
             in_flight_max: 128,
             response_bytes_max: 128 << 20,
