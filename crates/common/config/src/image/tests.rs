@@ -4,10 +4,7 @@ use security::scram::ScramMechanism;
 use tempfile::TempDir;
 
 use super::*;
-use crate::{
-    ClientAuth, OutboundCredentials, SaslConfig, Secret, Sources, Store, TlsConfig,
-   ,
-};
+use crate::{ClientAuth, OutboundCredentials, SaslConfig, Secret, Sources, Store, TlsConfig};
 
 /// Mounted files, and variables in which `DIR` stands for their directory.
 struct Container {
