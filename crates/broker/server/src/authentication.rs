@@ -152,9 +152,6 @@ impl<S: Identified> SaslService<S> {
 
 impl Authentication {
     fn handshake(&mut self, frame: Bytes, prefix: RequestPrefix) -> Reply {
-        if let Some(address) = self.inner.introduced_address() {
-            self.client.peer.set_ip(address);
-        }
         let version = prefix.api_version;
         if !HANDSHAKE_VERSIONS.contains(&version) {
             return Reply::Close(format!("SaslHandshake version {version} is not supported"));
@@ -302,6 +299,9 @@ impl<S: Identified> Service for SaslService<S> {
         };
         let api = ApiKey::from_code(prefix.api_key);
         if api == Some(ApiKey::SaslHandshake) && authentication.may_authenticate() {
+            if let Some(address) = self.inner.introduced_address() {
+                authentication.client.peer.set_ip(address);
+            }
             return authentication.handshake(frame, prefix);
         }
         let Authentication { sasl_state, client, session, .. } = &mut *authentication;
