@@ -36,10 +36,6 @@ fn a_broker_acts_with_its_clients_identity() {
         deny((TOPIC, "forbidden"), CREATE),
     ];
     client.answer(&CreateAclsRequest { creations, ..Default::default() }, 3);
-    let acl_count = |client: &mut RawClient| match client.ask(&DescribeAclsRequest::all(), 3) {
-        Outcome::Answer(response) => Some(response.resources.iter().map(|it| it.acls.len()).sum::<usize>()),
-        _ => None,
-    };
     wait::until("the broker has the ACLs", || acl_count(&mut client) == Some(4));
 
     // ClusterAction lets a broker create its own topics, but does nothing for a forwarded request.
@@ -60,6 +56,21 @@ fn a_broker_acts_with_its_clients_identity() {
         });
         assert_eq!(count, Some(4));
     }
+
+    // The very first response of a starting broker already reflects the ACLs.
+    cluster.stop(BROKER);
+    let address = cluster.address(BROKER);
+    let first_count = std::thread::spawn(move || {
+        let mut count = None;
+        wait::until("the broker responds", || {
+            let client = RawClient::connect(address, "early", testkit::wait::DEADLINE);
+            count = client.ok().and_then(|mut client| acl_count(&mut client));
+            count.is_some()
+        });
+        count
+    });
+    cluster.restart(BROKER);
+    assert_eq!(first_count.join().unwrap(), Some(4));
 }
 
 fn auto_creation_is_throttled_and_audited(cluster: &Cluster, client: &mut RawClient) {
@@ -96,4 +107,10 @@ fn denied_broker_settings_are_not_validated(client: &mut RawClient) {
     let responses = client.answer(&request, 1).responses;
     let errors: Vec<_> = responses.iter().map(|it| ErrorCode::from_code(it.error_code)).collect();
     assert_eq!(errors, [ErrorCode::ClusterAuthorizationFailed, ErrorCode::None]);
+}
+
+/// Returns `None` if the node closes the connection.
+fn acl_count(client: &mut RawClient) -> Option<usize> {
+    let Outcome::Answer(response) = client.ask(&DescribeAclsRequest::all(), 3) else { return None };
+    Some(response.resources.iter().map(|it| it.acls.len()).sum())
 }

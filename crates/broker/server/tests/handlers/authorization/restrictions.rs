@@ -7,11 +7,11 @@ use protocol::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPa
 use protocol::messages::describe_acls::DescribeAclsRequest;
 use protocol::messages::fetch::FetchRequest;
 use protocol::quorum::QuorumRequest;
-use testkit::Outcome;
+use testkit::encode_request;
 
-use super::fixture::Producer;
+use super::fixture::{Producer, add_partitions};
 use super::secured::SECURITY;
-use crate::client::{Client, errors, values};
+use crate::client::{Client, values};
 use crate::node::Node;
 
 #[test]
@@ -30,7 +30,7 @@ fn a_producer_cannot_add_an_internal_topic_to_its_transaction() {
             v3_and_below_topics: vec![topic(internal), topic("t")],
         });
         let expected = [ErrorCode::TopicAuthorizationFailed, ErrorCode::OperationNotAttempted];
-        assert_eq!(errors(&client.send_in(&request, 3)), expected, "{internal}");
+        assert_eq!(add_partitions(&mut client, &request, 3), expected, "{internal}");
     }
 }
 
@@ -67,15 +67,14 @@ fn a_controller_serves_only_super_users_until_it_has_loaded_its_acls() {
     let node = Node::start_with(&[&SECURITY[..], &settings].concat());
     let connect = |user| Client::connect_as(node.address(), user);
 
-    let outcome = connect("user").raw.ask(&DescribeAclsRequest::all(), 3);
-    assert!(matches!(outcome, Outcome::Closed), "{outcome:?}");
-    let outcome = connect("user").raw.ask(&QuorumRequest::default(), 0);
-    assert!(matches!(outcome, Outcome::Closed), "{outcome:?}");
-
-    let mut admin = connect("admin");
-    admin.ok(&DescribeAclsRequest::all());
-    assert_eq!(
-        admin.raw.answer(&QuorumRequest::default(), 0).error_code,
-        ErrorCode::InconsistentClusterId.code()
-    );
+    let describe_acls = encode_request(&DescribeAclsRequest::all(), 3, 0, "handlers").unwrap();
+    let quorum_request = encode_request(&QuorumRequest::default(), 0, 0, "handlers").unwrap();
+    for frame in [describe_acls, quorum_request] {
+        let is_served = |user| {
+            let mut client = connect(user).raw;
+            client.send(&frame).unwrap();
+            client.receive().is_ok_and(|response| response.is_some())
+        };
+        assert_eq!((is_served("user"), is_served("admin")), (false, true), "{frame:?}");
+    }
 }

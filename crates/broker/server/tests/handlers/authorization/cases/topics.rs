@@ -5,6 +5,7 @@ use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRe
 use protocol::messages::delete_topics::DeleteTopicState;
 use protocol::messages::describe_producers::{self, DescribeProducersRequest};
 use protocol::messages::describe_topic_partitions::{self, DescribeTopicPartitionsRequest};
+use protocol::messages::fetch::FetchRequest;
 use protocol::messages::list_offsets::ListOffsetsRequest;
 use protocol::messages::metadata::MetadataRequest;
 use protocol::messages::offset_for_leader_epoch::{
@@ -16,10 +17,10 @@ use security::acl::Operation::{
 use security::acl::ResourceType::{Cluster, Topic, TransactionalId};
 use testkit::requests::{self, LATEST};
 
-use crate::authorization::case::Case;
+use crate::authorization::case::{Answer, Case};
 use crate::authorization::fixture::{Fixture, TIMEOUT_MS, produce, unused_name};
 use crate::authorization::secured::Listener::{Broker, Controller};
-use crate::client::batch;
+use crate::client::{Client, batch, errors};
 
 /// The tagged field with which `ottla import` preserves offsets.
 const IMPORT_TAG: u32 = 20_000;
@@ -39,7 +40,14 @@ pub(super) fn records(fixture: &Fixture) -> Vec<Case<'_>> {
         request.topic_data[0].partition_data[0].unknown_tags.push(IMPORT_TAG, vec![0; 8].into());
         request
     };
-    let follow = move || Case::new(&[(ClusterAction, Cluster)], move |version| fetch(2, version)).may_fail();
+    // Without retries: broker 2 is not a replica, and the error for that is a transient one.
+    let follow = move || {
+        let send = move |client: &mut Client, version| Answer {
+            errors: errors(&client.raw.answer(&fetch(2, version), version)),
+            is_shown: false,
+        };
+        Case::custom::<FetchRequest>(&[(ClusterAction, Cluster)], send).may_fail()
+    };
     vec![
         Case::new(&[(Write, Topic)], |_| produce(&fixture.written, &batch(&["a"]))),
         Case::new(&[(Write, TransactionalId), (Write, Topic)], |_| fixture.idle.produce(&fixture.written)),

@@ -16,8 +16,9 @@ use protocol::messages::write_txn_markers::{
 use security::acl::Operation::{Alter, ClusterAction, Describe, IdempotentWrite, Read, Write};
 use security::acl::ResourceType::{Cluster, Group, Topic, TransactionalId};
 
-use crate::authorization::case::Case;
-use crate::authorization::fixture::{Fixture, Producer, init_producer_id};
+use crate::authorization::case::{Answer, Case};
+use crate::authorization::fixture::{Fixture, Producer, add_partitions, init_producer_id};
+use crate::authorization::secured::Access;
 
 pub(super) fn descriptions() -> Vec<Case<'static>> {
     let describe = |_| new!(DescribeTransactionsRequest { transactional_ids: vec!["open".into()] });
@@ -37,26 +38,25 @@ pub(super) fn descriptions() -> Vec<Case<'static>> {
 pub(super) fn writes(fixture: &Fixture) -> Vec<Case<'_>> {
     let Producer { name, id: producer_id, epoch: producer_epoch } = fixture.idle;
     let topics = || vec![new!(AddPartitionsToTxnTopic { name: "data".into(), partitions: vec![0] })];
-    let add_as_producer = move |_| {
-        new!(AddPartitionsToTxnRequest {
-            v3_and_below_transactional_id: name.into(),
-            v3_and_below_producer_id: producer_id,
-            v3_and_below_producer_epoch: producer_epoch,
-            v3_and_below_topics: topics(),
-        })
-    };
-    let add_as_broker = move |_| {
-        let (transactional_id, topics) = (name.into(), topics());
-        let transaction =
-            new!(AddPartitionsToTxnTransaction { transactional_id, producer_id, producer_epoch, topics });
-        new!(AddPartitionsToTxnRequest { transactions: vec![transaction] })
-    };
+    let as_producer = new!(AddPartitionsToTxnRequest {
+        v3_and_below_transactional_id: name.into(),
+        v3_and_below_producer_id: producer_id,
+        v3_and_below_producer_epoch: producer_epoch,
+        v3_and_below_topics: topics(),
+    });
+    let transaction = new!(AddPartitionsToTxnTransaction {
+        transactional_id: name.into(),
+        producer_id,
+        producer_epoch,
+        topics: topics()
+    });
+    let as_broker = new!(AddPartitionsToTxnRequest { transactions: vec![transaction] });
     let write = (Write, TransactionalId);
     vec![
         Case::new(&[write], |_| init_producer_id(Some("new"))),
         Case::new(&[(IdempotentWrite, Cluster)], |_| init_producer_id(None)),
-        Case::new(&[write, (Write, Topic)], add_as_producer).until(3),
-        Case::new(&[(ClusterAction, Cluster)], add_as_broker).since(4),
+        adding(&[write, (Write, Topic)], as_producer).until(3),
+        adding(&[(ClusterAction, Cluster)], as_broker).since(4),
         Case::new(&[write, (Read, Group)], move |_| {
             let (transactional_id, group_id) = (name.into(), "transactional".into());
             new!(AddOffsetsToTxnRequest { transactional_id, producer_id, producer_epoch, group_id })
@@ -80,4 +80,11 @@ pub(super) fn writes(fixture: &Fixture) -> Vec<Case<'_>> {
             })
         }),
     ]
+}
+
+fn adding(needs: &[Access], request: AddPartitionsToTxnRequest) -> Case<'static> {
+    Case::custom::<AddPartitionsToTxnRequest>(needs, move |client, version| Answer {
+        errors: add_partitions(client, &request, version),
+        is_shown: false,
+    })
 }
