@@ -207,7 +207,7 @@ fn brokers_and_controllers_authenticate_to_each_other() {
 fn serve(dir: &str, jaas: &str) -> Tool {
     let settings = [
         "listeners=SASL_PLAINTEXT://127.0.0.1:0",
-        "ottla.metrics.listener=none",
+        "ottla.metrics.listener=",
         "ottla.console.listener=none",
         &format!("{JAAS_KEY}={jaas}"),
     ];
