@@ -158,7 +158,9 @@ fn endpoint_tls(
     let inline = properties.get("https.ca.pem").filter(|text| !text.is_empty());
     let path = properties.get("https.ca.location").filter(|path| !matches!(*path, "" | "probe"));
     let ca = inline.map(|text| Store::Inline(Secret(text.to_owned())));
-    let ca = ca.or_else(|| path.map(|path| Store::File { path: path.into(), password: None }));
+    // librdkafka has no such key. It carries the password of the JVM's truststore for the Kafka tools.
+    let password = properties.get("https.ca.password").map(|password| Secret(password.to_owned()));
+    let ca = ca.or_else(|| path.map(|path| Store::File { path: path.into(), password }));
     settings.truststore = settings.truststore.or(ca);
     build_tls(settings)
 }

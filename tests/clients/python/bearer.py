@@ -49,6 +49,7 @@ def serve(host, directory, claims):
     class Handler(http.server.BaseHTTPRequestHandler):
         def respond(self, status, body):
             self.send_response(status)
+            self.send_header("Content-Type", "application/json")
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)

@@ -19,6 +19,12 @@ pub(crate) fn apply(properties: &mut Properties, java: &JavaProperties) -> Resul
             properties.set(key, value);
         }
     }
+    // The JVM's truststore is also the default for an OAuth token endpoint, whatever the brokers' is.
+    if properties.first(&["https.ca.location", "https.ca.pem"]).is_none() {
+        for (key, value, _) in java.truststore_settings() {
+            properties.set(&key.replace("ssl.truststore.", "https.ca."), value);
+        }
+    }
     let upper_case =
         |key: &str, default: &str| properties.get(key).unwrap_or(default).trim().to_ascii_uppercase();
     if !upper_case("security.protocol", "").starts_with("SASL_")
@@ -53,5 +59,17 @@ mod tests {
         assert_eq!(truststore("security.protocol=SSL"), Ok(Some("/jvm".to_owned())));
         assert_eq!(truststore("security.protocol=SASL_SSL\nsasl.jaas.config=a\nssl.ca.location=b"), Ok(None));
         assert!(truststore("security.protocol=sasl_ssl").unwrap_err().0.contains("JAAS file /missing"));
+    }
+
+    #[test]
+    fn jvm_truststore_applies_to_the_token_endpoint() {
+        let options = "-Djavax.net.ssl.trustStore=/jvm -Djavax.net.ssl.trustStorePassword=a";
+        let java = JavaProperties::of_tool(&[("KAFKA_OPTS".to_owned(), options.to_owned())]);
+        let mut properties = Properties::parse("ssl.truststore.location=/brokers").unwrap();
+        apply(&mut properties, &java).unwrap();
+        assert_eq!(
+            ["https.ca.location", "https.ca.password"].map(|key| properties.get(key)),
+            [Some("/jvm"), Some("a")]
+        );
     }
 }
