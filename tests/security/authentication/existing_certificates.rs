@@ -51,6 +51,19 @@ fn nodes_and_clients_authenticate_with_version_1_certificates() {
 }
 
 #[test]
+fn the_cli_explains_a_rejected_certificate() {
+    let broker = start(&testdata("chains/sha1.pem"), &[]);
+    for (ca, reason, suggests_a_ca) in
+        [("chains/ca.pem", "signed with SHA-1", false), ("chains/ca-v1.pem", "not from a trusted CA", true)]
+    {
+        let trust = format!("ssl.ca.location={}", testdata(ca));
+        let failed = list_topics(&broker.address().to_string(), &[&trust]).fails();
+        assert!(failed.stderr.contains(reason), "{failed}");
+        assert_eq!(failed.stderr.contains("set ssl.ca.location"), suggests_a_ca, "{failed}");
+    }
+}
+
+#[test]
 #[ignore = "tier 2: needs java, kcat"]
 fn java_and_librdkafka_authenticate_with_version_1_certificates() {
     let (ca, keys) = (testdata("chains/ca.pem"), testdata("chains/v1-rsa.pem"));

@@ -40,6 +40,7 @@ enum Cause {
     PlainToTls,
     TlsToPlain,
     Handshake(std::mem::Discriminant<TlsFailure>),
+    Certificate(std::mem::Discriminant<CertificateError>),
     UnreadableCertificate,
     NoRule,
 }
@@ -54,7 +55,7 @@ impl Cause {
             Self::TimedOut => "authentication timed out",
             Self::PlainToTls => "the client does not use TLS",
             Self::TlsToPlain => "the client uses TLS, but the listener does not",
-            Self::Handshake(_) => "TLS handshake failed",
+            Self::Handshake(_) | Self::Certificate(_) => "TLS handshake failed",
             Self::UnreadableCertificate => "the client certificate cannot be read",
             Self::NoRule => "no rule in ssl.principal.mapping.rules matches",
         })
@@ -204,12 +205,11 @@ impl AuthenticationLog {
 
     pub(super) fn handshake(&self, peer: SocketAddr, error: &TlsFailure) {
         let description = format!("TLS handshake failed: {}{}", describe(error), tls_remedy(error));
-        self.log_limited(
-            Cause::Handshake(std::mem::discriminant(error)),
-            &Client::new(peer),
-            "",
-            &description,
-        );
+        let cause = match error {
+            TlsFailure::InvalidCertificate(reason) => Cause::Certificate(std::mem::discriminant(reason)),
+            other => Cause::Handshake(std::mem::discriminant(other)),
+        };
+        self.log_limited(cause, &Client::new(peer), "", &description);
     }
 
     pub(super) fn unreadable_certificate(&self, peer: SocketAddr) {

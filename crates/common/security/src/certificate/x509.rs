@@ -117,11 +117,10 @@ impl<'a> X509<'a> {
                 let numbers = Vec::<UintRef<'_>>::from_der(key.subject_public_key.raw_bytes()).ok()?;
                 let modulus = numbers.first()?.as_bytes();
                 let bits = modulus.len() * 8 - modulus.first()?.leading_zeros() as usize;
-                // The crypto provider rounds the size up to whole bytes.
-                (!(256..=1024).contains(&modulus.len())).then(|| format!("an RSA key of {bits} bits"))
+                (!(2048..=8192).contains(&bits)).then(|| format!("an RSA key of {bits} bits"))
             }
             EC if key.algorithm.parameters_oid().is_ok_and(|curve| CURVES.contains(&curve)) => None,
-            EC => Some("an EC key on a curve other than P-256, P-384 and P-521".to_owned()),
+            EC => Some("an EC key with a curve other than the named P-256, P-384 and P-521".to_owned()),
             RSA_PSS => Some("an RSASSA-PSS key".to_owned()),
             DSA => Some("a DSA key".to_owned()),
             ED448 => Some("an Ed448 key".to_owned()),

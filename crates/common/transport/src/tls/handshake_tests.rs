@@ -309,6 +309,14 @@ fn a_keystore_may_have_several_keys() {
 }
 
 #[test]
+fn a_ca_key_does_not_replace_an_unusable_key() {
+    let read = |name| std::fs::read_to_string(path(name)).unwrap();
+    let keystore = Some(Store::Inline(Secret(read("rsa-1024.pem") + &read("ca-true-self-signed.pem"))));
+    let error = Material::load(&TlsConfig { keystore, ..settings("v1.pem", "ca.pem") }).unwrap_err();
+    assert!(error.to_string().contains("an RSA key of 1024 bits"), "{error}");
+}
+
+#[test]
 fn pem_blocks_may_come_in_any_order_among_other_text() {
     let read = |name| std::fs::read_to_string(path(name)).unwrap();
     let text = read("v1-under-intermediate.pem") + &read("ca-v1.pem");

@@ -15,6 +15,9 @@ use security::certificate::X509;
 use super::contents::Contents;
 use super::rejection::NEW_KEY;
 
+const MISMATCH: &str = "its private key matches none of its certificates; compare the output of \
+    `openssl pkey -pubout` and `openssl x509 -noout -pubkey`";
+
 /// A certificate chain, leaf first, and its private key.
 pub(super) type Identity = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 
@@ -26,8 +29,7 @@ pub(super) fn identities(contents: Contents) -> Result<Vec<Identity>, String> {
         return Err("it contains no certificate".to_owned());
     }
     let parsed: Vec<Option<X509<'_>>> = certificates.iter().map(|der| X509::parse(der)).collect();
-    let mut error = "it contains no private key".to_owned();
-    let mut found = Vec::new();
+    let (mut found, mut error) = (Vec::new(), None);
     for key in keys {
         match leaf_of(&key, &parsed) {
             Ok((index, leaf)) => {
@@ -35,15 +37,18 @@ pub(super) fn identities(contents: Contents) -> Result<Vec<Identity>, String> {
                 let rank = (leaf.is_ca(), leaf.is_self_issued(), Reverse(expiry));
                 found.push((rank, (Contents::chain(&certificates, index), key)));
             }
-            Err(reason) => error = reason,
+            Err(reason) => error = Some(reason),
         }
     }
     found.sort_by_key(|(rank, _)| *rank);
-    // Scripts often leave the CA's key in a keystore. It must not stand in for another key.
-    if found.first().is_some_and(|((is_ca, ..), _)| !is_ca) {
+    // Scripts often leave the CA's key in a keystore. It must not stand in for another key, even an unusable one.
+    if error.is_some() || found.iter().any(|((is_ca, ..), _)| !is_ca) {
         found.retain(|((is_ca, ..), _)| !is_ca);
     }
-    if found.is_empty() { Err(error) } else { Ok(found.into_iter().map(|(_, identity)| identity).collect()) }
+    if found.is_empty() {
+        return Err(error.unwrap_or_else(|| "it contains no private key".to_owned()));
+    }
+    Ok(found.into_iter().map(|(_, identity)| identity).collect())
 }
 
 /// Finds the certificate that contains the public half of `key`, and its index.
@@ -53,20 +58,19 @@ fn leaf_of<'a>(
 ) -> Result<(usize, &'a X509<'a>), String> {
     let all =
         || certificates.iter().enumerate().filter_map(|(index, parsed)| Some((index, parsed.as_ref()?)));
+    let unsupported = || {
+        let key = all().find_map(|(_, certificate)| certificate.unsupported_key())?;
+        Some(format!("it has {key}, which is not supported; {NEW_KEY}"))
+    };
     let Ok(key) = any_supported_type(key) else {
-        return Err(match all().find_map(|(_, certificate)| certificate.unsupported_key()) {
-            Some(key) => format!("it has {key}, which is not supported; {NEW_KEY}"),
-            None => format!("its private key is damaged or of an unsupported type; {NEW_KEY}"),
-        });
+        let damaged = || format!("its private key is damaged or of an unsupported type; {NEW_KEY}");
+        return Err(unsupported().unwrap_or_else(damaged));
     };
     let public = key.public_key();
     let own = all().filter(|(_, leaf)| public.as_ref().is_some_and(|public| **public == leaf.public_key()));
     // `keytool` starts each key with a self-signed certificate, which may still be around.
-    own.min_by_key(|(_, leaf)| leaf.is_self_issued()).ok_or_else(|| {
-        "its private key matches none of its certificates; compare the output of `openssl pkey -pubout` and \
-         `openssl x509 -noout -pubkey`"
-            .to_owned()
-    })
+    let leaf = own.min_by_key(|(_, leaf)| leaf.is_self_issued());
+    leaf.ok_or_else(|| unsupported().unwrap_or_else(|| MISMATCH.to_owned()))
 }
 
 /// The identities of a keystore, in order of preference.

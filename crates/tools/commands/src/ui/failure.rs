@@ -75,8 +75,13 @@ impl From<ClientError> for Failure {
                     "check sasl.mechanism, sasl.username and sasl.password; set them with -X, --config or a profile",
                 ),
             ),
-            ClientError::Unreachable { reason, .. } if reason.contains("TLS") => {
+            ClientError::Unreachable { reason, .. } if reason.contains("not from a trusted CA") => {
                 ("TLS", Some("set ssl.ca.location to the CA that signed the brokers' certificates"))
+            }
+            // Other TLS errors include the fix.
+            ClientError::Unreachable { reason, .. } if reason.contains("TLS") => ("TLS", None),
+            ClientError::Disconnected { reason, .. } if reason.contains("TLS alert") => {
+                ("DISCONNECTED", None)
             }
             ClientError::Unreachable { .. } => (
                 "UNREACHABLE",
