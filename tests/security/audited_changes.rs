@@ -110,7 +110,7 @@ fn change_topic_and_group(broker: &BrokerProcess) {
         partitions: vec![Default::default()],
         ..Default::default()
     };
-    send(broker, &OffsetDeleteRequest { group_id: "g".into(), topics: vec![topic] });
+    send(broker, &OffsetDeleteRequest { group_id: "g".into(), topics: vec![topic], ..Default::default() });
     client.commit_offset("g", "t", 0, 0);
     send(broker, &DeleteGroupsRequest { groups_names: vec!["g".into()], ..Default::default() });
     let mut by_id = requests::delete_topic("t");
@@ -196,7 +196,7 @@ fn changes_that_the_topic_rejects_are_logged_and_written_later() {
         String::from_utf8_lossy(&bytes).contains(text)
     };
     let create = |broker: &BrokerProcess, name: &str| {
-        broker.client().create_topic(name, 1);
+        broker.client().create_topic(requests::topic(name, 1, 1));
         format!("{name}: create topic with partitions=1 replication.factor=1")
     };
     send(&broker, &deny_topics("x"));
