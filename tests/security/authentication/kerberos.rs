@@ -81,21 +81,19 @@ fn java_and_kcat_authenticate_and_acls_apply_to_the_mapped_name() {
     assert!(!done.contains("logged in again: 0") && done.ends_with("round 24\n"), "{done}");
 
     let kcat = |cache: &str| {
-        let properties = [
-            "security.protocol=SASL_PLAINTEXT",
-            "sasl.kerberos.min.time.before.relogin=0",
-            // librdkafka sends this as the authorization ID, which must not decide the user.
-            "sasl.kerberos.principal=admin",
-        ];
+        let properties = ["security.protocol=SASL_PLAINTEXT", "sasl.kerberos.min.time.before.relogin=0"];
         let tool = kdc.tool("kcat").env("KRB5CCNAME", cache).args(["-b", &brokers, "-t", "secured"]);
         tool.args(properties.into_iter().flat_map(|property| ["-X", property]))
     };
     kcat(&large).arg("-P").stdin("from kcat\n").succeeds();
     assert_eq!(kcat(&large).args(["-C", "-o", "25", "-c", "1"]).stdout(), "from kcat\n");
-    // This makes librdkafka use handshake version 0 and bare tokens.
-    let old = ["-X", "api.version.request=false", "-X", "broker.version.fallback=0.10.0"];
-    assert!(kcat(&large).arg("-L").args(old).stdout().contains("\"secured\" with 1 partitions"));
-    assert_fails_with(kcat(&kdc.kinit("bob")).args(["-C", "-c", "1"]), "Topic authorization failed");
+    let bob = kdc.kinit("bob");
+    assert_fails_with(kcat(&bob).args(["-C", "-c", "1"]), "Topic authorization failed");
+
+    // The authorization ID is ignored, so bob does not become the super user.
+    let bare =
+        Tool::java("BareKerberos.java").env("JAVA_TOOL_OPTIONS", &kdc.java_option()).env("KRB5CCNAME", &bob);
+    assert_eq!(bare.args([&*broker.address().port().to_string(), "admin", "secured"]).stdout(), "29\n29\n");
 
     assert_fails_with(ottla_as(&kdc, "stranger/host", &brokers, &["topic", "list"]), REJECTED);
     await_log(&broker, "no rule in sasl.kerberos.principal.to.local.rules");
@@ -176,7 +174,10 @@ fn tools_use_a_keytab_or_a_ticket_cache_and_explain_failures() {
 
     assert_fails_with(list(&kdc), "run kinit");
     assert_fails_with(list(&kdc).args(["-X", "sasl.kerberos.keytab=/nonexistent"]), "keytab /nonexistent");
-    assert_fails_with(list(&kdc).args(["-X", &keytab, "-X", "sasl.kerberos.principal=bob"]), "kinit -k -t");
+    assert_fails_with(
+        list(&kdc).args(["-X", &keytab, "-X", "sasl.kerberos.principal=bob"]),
+        "the keytab has no key",
+    );
     let unknown = list(&kdc).args(["-X", &keytab, "-X", "sasl.kerberos.service.name=unknown"]);
     assert_fails_with(unknown, "check sasl.kerberos.service.name");
     kdc.stop();

@@ -7,8 +7,6 @@ use super::library::{Buffer, Handle, Library, library};
 
 /// The bits of a major status that indicate failure. The others are informational.
 const ERROR_MASK: u32 = 0xffff_0000;
-/// `GSS_S_FAILURE`: only the minor status has information.
-const FAILURE: u32 = 13 << 16;
 const MAJOR_STATUS: c_int = 1;
 const MINOR_STATUS: c_int = 2;
 /// Kerberos error 0. The protocol's errors (RFC 4120, section 7.5.9) and then the library's own follow it.
@@ -32,6 +30,7 @@ pub enum ErrorKind {
     /// The KDC does not know the service's principal.
     UnknownService,
     KdcUnreachable,
+    NoTicketCache,
     /// Decryption failed.
     WrongKey,
     TicketExpired,
@@ -62,6 +61,7 @@ impl Error {
             35 | 144 => ErrorKind::WrongPrincipal,
             44 | 45 | 181 | 230 => ErrorKind::MissingKey,
             156 => ErrorKind::KdcUnreachable,
+            195 => ErrorKind::NoTicketCache,
             159..=172 => ErrorKind::System,
             _ if FILE_ERRORS.contains(&minor.cast_signed()) => ErrorKind::System,
             _ => ErrorKind::Other,
@@ -69,11 +69,7 @@ impl Error {
         let detail = describe(library, minor, MINOR_STATUS);
         // The library replaces a minor status of 0 with an arbitrary number that has one of these texts.
         let has_detail = minor != 0 && !["", "Success", "Unknown code 0"].contains(&&*detail);
-        let message = match (has_detail, major & ERROR_MASK) {
-            (true, FAILURE) => detail,
-            (true, major) => format!("{}: {detail}", describe(library, major, MAJOR_STATUS)),
-            (false, major) => describe(library, major, MAJOR_STATUS),
-        };
+        let message = if has_detail { detail } else { describe(library, major & ERROR_MASK, MAJOR_STATUS) };
         Self { kind, message }
     }
 }

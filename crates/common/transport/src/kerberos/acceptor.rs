@@ -176,8 +176,7 @@ impl Acceptor {
 
     /// Checks the client's last token, and returns the user name.
     fn conclude(&self, context: &mut Context, client: &str, token: &[u8]) -> Result<String, KerberosFailure> {
-        // An authorization ID may follow the choice. Kafka ignores it, and librdkafka sends one that need not
-        // be its principal.
+        // An authorization ID may follow the choice. Kafka ignores it: the user is always the ticket's principal.
         if !allows_no_layer(&context.unwrap_token(token)?) {
             return Err(KerberosFailure::new(KerberosFault::SecurityLayer, ""));
         }
@@ -221,9 +220,10 @@ impl From<gssapi::Error> for KerberosFailure {
             ErrorKind::WrongPrincipal => KerberosFault::WrongPrincipal,
             ErrorKind::Replay => KerberosFault::Replay,
             ErrorKind::System | ErrorKind::NoLibrary => KerberosFault::Unavailable,
-            ErrorKind::UnknownService | ErrorKind::KdcUnreachable | ErrorKind::Other => {
-                KerberosFault::Invalid
-            }
+            ErrorKind::UnknownService
+            | ErrorKind::KdcUnreachable
+            | ErrorKind::NoTicketCache
+            | ErrorKind::Other => KerberosFault::Invalid,
         };
         Self::new(fault, error.message)
     }

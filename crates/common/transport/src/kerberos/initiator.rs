@@ -108,7 +108,15 @@ fn acquire_from(source: &TicketSource, principal: Option<&str>) -> Result<Creden
             store.extend(keytab.as_deref().map(|keytab| (c"client_keytab", keytab)));
             Credential::acquire(Usage::Initiate, name, &store).map_err(|error| {
                 let [path, principal] = [path, principal].map(model::shell::quote);
-                with_remedy(&error, &format!("check the keytab with kinit -k -t {path} {principal}"))
+                match error.kind {
+                    // Without a key, the library only reports that our cache is empty.
+                    ErrorKind::NoTicketCache => {
+                        format!("the keytab has no key for the principal; list its keys with klist -k {path}")
+                    }
+                    _ => {
+                        with_remedy(&error, &format!("check the keytab with kinit -k -t {path} {principal}"))
+                    }
+                }
             })
         }
     }
