@@ -1,7 +1,8 @@
-// Authenticates with GSSAPI as old clients do: with bare tokens after a version 0 handshake. Uses the default ticket cache.
+// Authenticates with GSSAPI as old clients do: with bare tokens. Uses the default ticket cache.
 // Usage: BareKerberos PORT AUTHORIZATION_ID TOPIC
 //
-// Connects to localhost twice, without and with mutual authentication, and prints the topic's error code in the metadata.
+// Connects to localhost twice: without a handshake, then with a version 0 handshake and mutual authentication. Each time, prints
+// the topic's error code in the metadata.
 
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -27,7 +28,9 @@ public class BareKerberos {
         System.setProperty("javax.security.auth.useSubjectCredsOnly", "false");
         for (String mutual : List.of("false", "true")) {
             try (Socket socket = new Socket("localhost", Integer.parseInt(arguments[0]))) {
-                exchange(socket, new SaslHandshakeRequest(new SaslHandshakeRequestData().setMechanism("GSSAPI"), (short) 0));
+                if (mutual.equals("true")) {
+                    exchange(socket, new SaslHandshakeRequest(new SaslHandshakeRequestData().setMechanism("GSSAPI"), (short) 0));
+                }
                 SaslClient client = Sasl.createSaslClient(
                     new String[] {"GSSAPI"}, arguments[1], "kafka", "localhost", Map.of(Sasl.SERVER_AUTH, mutual), null);
                 send(socket, client.evaluateChallenge(new byte[0]));

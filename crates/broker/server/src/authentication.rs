@@ -53,6 +53,8 @@ pub(crate) const AUTHENTICATE_VERSIONS: RangeInclusive<i16> = 0..=2;
 /// Kafka's minimum interval between re-authentications, which keeps clients from using them to load the
 /// broker.
 const REAUTHENTICATION_INTERVAL_MIN: Duration = Duration::from_secs(1);
+/// The first byte of a client's first GSSAPI token (RFC 2743, section 3.1). No API key starts with it.
+const GSSAPI_TOKEN_TAG: u8 = 0x60;
 
 /// A service that receives its client's authenticated principal.
 pub(crate) trait Identified: Service {
@@ -183,6 +185,20 @@ impl Authentication {
         answer(response)
     }
 
+    /// Starts a GSSAPI exchange if the client sends its ticket without a handshake, as Sarama does with SASL
+    /// version 0.
+    fn implicit_kerberos(&self, frame: &[u8]) -> Option<SaslExchange> {
+        let is_ticket = self.session.is_none() && frame.first() == Some(&GSSAPI_TOKEN_TAG);
+        (is_ticket && self.sasl_state.kerberos.is_some()).then(|| {
+            let mechanism = Mechanism::Gssapi;
+            SaslExchange {
+                mechanism,
+                exchange: ServerExchange::new(mechanism, &self.sasl_state),
+                is_wrapped: false,
+            }
+        })
+    }
+
     fn conclude_step(
         &mut self,
         running: SaslExchange,
@@ -290,7 +306,9 @@ impl<S: Identified> Service for SaslService<S> {
 
     fn call(&mut self, frame: Bytes) -> Reply {
         let mut authentication = self.authentication.lock();
-        if let Some(running) = authentication.running.take() {
+        if let Some(running) =
+            authentication.running.take().or_else(|| authentication.implicit_kerberos(&frame))
+        {
             drop(authentication);
             return self.token(running, frame);
         }
