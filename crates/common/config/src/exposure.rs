@@ -43,11 +43,11 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
     let warning = |listener: &Listener| {
         let (name, prefix) = (&listener.name, listener.name.to_lowercase());
         let who =
-            if listener.is_loopback() { "any process on this machine" } else { "anyone who can connect" };
+            if listener.is_loopback() { "any process on this machine" } else { "anyone who reaches it" };
         format!(
-            "controller listener {listener} is open without authentication on a secured node: {who} has the same \
-             access as the cluster's nodes; map {name} to SASL_SSL in listener.security.protocol.map, or to SSL with \
-             listener.name.{prefix}.ssl.client.auth=required"
+            "controller listener {listener} is open without authentication on a secured node: {who} can \
+             send it requests as User:ANONYMOUS; map {name} to SASL_SSL in listener.security.protocol.map, or to \
+             SSL with listener.name.{prefix}.ssl.client.auth=required"
         )
     };
     let mut advice: Vec<String> = config.unauthenticated_controller_listeners().iter().map(warning).collect();
