@@ -7,7 +7,7 @@ use super::error::Problem;
 use super::listeners::parse_protocol_map;
 use super::nearest::{self, distance, nearest};
 use super::origin::Origin;
-use super::{BROKER, Config, environment, keys};
+use super::{BROKER, Config, Listener, environment, keys};
 
 /// A key that contains one of these words is about security.
 const SECURITY_WORDS: &[&str] = &[
@@ -146,8 +146,11 @@ fn check_listener_key(
         return CLASS_KEYS.contains(&key).then(|| check_class(name, value, origin)).flatten();
     }
     let intended = intended_listener_key(listeners, name);
-    // A dedicated controller may share its settings with brokers, whose listeners it does not know.
-    if is_declared && intended.is_none() && !config.has_role(BROKER) {
+    // The key is harmless if no listener here could have been meant. A dedicated controller, for example, may
+    // share its settings with brokers, whose listeners it does not know.
+    let is_secured = |listener: &Listener| listener.protocol.has_tls() || listener.protocol.has_sasl();
+    let has_candidate = config.has_role(BROKER) && config.listeners().iter().any(is_secured);
+    if is_declared && intended.is_none() && !has_candidate {
         return None;
     }
     let fault = if is_declared { "names no listener of this node" } else { "is unknown" };
