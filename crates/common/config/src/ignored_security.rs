@@ -183,7 +183,8 @@ fn listener_names(config: &Config) -> Vec<String> {
         parse_protocol_map(&config.get_str(keys::LISTENER_SECURITY_PROTOCOL_MAP)).unwrap_or_default();
     let names =
         mapped.into_iter().map(|(name, _)| name).chain(config.get_list(keys::CONTROLLER_LISTENER_NAMES));
-    names.map(|name| name.to_lowercase()).collect()
+    let of_metrics = config.get_optional_str(keys::OTTLA_METRICS_SSL_LISTENER_NAME);
+    names.chain(of_metrics).map(|name| name.to_lowercase()).collect()
 }
 
 fn refusal(name: &str, origin: &Origin, fault: &str, intended: Option<&str>) -> Problem {
@@ -225,7 +226,7 @@ fn check_tls_property(config: &Config, name: &str, key: &str) -> Option<Problem>
 mod tests {
     use crate::{Config, Sources};
 
-    /// Loads a node with a TLS listener `SASL_HOST` and one more variable.
+    /// Loads a node with a TLS listener `SASL_HOST` and more variables, one per line.
     fn load(variable: &str, is_container: bool) -> Result<(), String> {
         let variables = [
             "KAFKA_LISTENERS=SASL_HOST://localhost:1",
@@ -233,7 +234,8 @@ mod tests {
             "KAFKA_SSL_KEYSTORE_LOCATION=/node.pem",
             variable,
         ];
-        let pairs = variables.iter().filter_map(|variable| variable.split_once('='));
+        let pairs =
+            variables.iter().flat_map(|lines| lines.lines()).filter_map(|variable| variable.split_once('='));
         let environment = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let sources = Sources { environment, is_container, ..Sources::default() };
         Config::load(&sources).map(drop).map_err(|errors| errors.to_string())
@@ -293,6 +295,7 @@ mod tests {
             "KAFKA_LISTENER_NAME_OTHER_MAX_CONNECTIONS=1",
             "KAFKA_LISTENER_NAME_SASL__HOST_SSL_CLIENT_AUTH=none",
             "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/node.pem",
+            "KAFKA_OTTLA_METRICS_SSL_LISTENER_NAME=METRICS\nKAFKA_LISTENER_NAME_METRICS_SSL_KEY_PASSWORD=a",
             "KAFKA_SSL_UNKNOWN=",
             "KAFKA_LOG_RETENTOIN_MS=1",
             "KAFKA_OPTS=-Djava.security.egd=file:/dev/urandom -Dcom.sun.net.ssl.checkRevocation=false",
