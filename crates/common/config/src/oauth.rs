@@ -178,6 +178,8 @@ mod tests {
             "sasl.oauthbearer.jwks.endpoint.url=https://issuer/keys",
             "sasl.oauthbearer.expected.audience=kafka",
             "sasl.oauthbearer.expected.issuer=https://issuer",
+            "listeners=CLIENTS://localhost:1",
+            "listener.security.protocol.map=CLIENTS:PLAINTEXT",
             &jaas,
         ];
         sasl(&[&base, more].concat())
