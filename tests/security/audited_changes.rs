@@ -60,7 +60,8 @@ fn deny_topics(prefix: &str) -> CreateAclsRequest {
 fn change_access(broker: &BrokerProcess) {
     send(broker, &deny_topics("x"));
     // Neither a denied request nor an invalid one is a change.
-    send(broker, &requests::create_topics([requests::topic("x1", 1, 1), requests::topic("a b", 1, 1)]));
+    send(broker, &requests::set_configs(ConfigResource::Topic, "x1", &[("segment.ms", "424242")]));
+    send(broker, &requests::create_topics([requests::topic("a b", 1, 1)]));
     let any = DeleteAclsFilter {
         resource_type_filter: 1,
         resource_name_filter: None,

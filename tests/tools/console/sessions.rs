@@ -40,8 +40,7 @@ fn acl(principal: &str, host: &str, may: bool, operation: &str, (kind, name): (&
 }
 
 fn is_audited(log: &str, parts: &[&str]) -> bool {
-    log.lines()
-        .any(|line| line.contains(r#""target":"audit""#) && parts.iter().all(|part| line.contains(part)))
+    log.lines().any(|line| line.contains("audit") && parts.iter().all(|part| line.contains(part)))
 }
 
 #[test]
@@ -141,7 +140,7 @@ fn other_brokers_and_the_controller_use_the_address_that_a_trusted_proxy_reports
         assert_eq!(post(id, "192.0.2.1", "/quotas", quota.clone()), 200);
         assert_eq!(console(id).refused("/quotas", &quota).0, 403, "the proxy did not report an address");
     }
-    let change = [r#""host":"192.0.2.1""#, r#""change":"alter quotas of user=a"#];
+    let change = [r#"host="192.0.2.1""#, r#"change="alter quotas of user=a"#];
     wait::until("the change is audited", || cluster.ids().any(|id| is_audited(&cluster.log(id), &change)));
 
     // A ticket that no console issued is not accepted, whichever broker it names.

@@ -10,6 +10,7 @@ use model::ErrorCode;
 use serde_json::{Value, json};
 
 use crate::ask::Missing;
+use crate::identity::Refusal;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
@@ -69,6 +70,27 @@ impl Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.said)
+    }
+}
+
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Self {
+        let message = match refusal {
+            Refusal::SessionEnded => {
+                return Self::new(StatusCode::UNAUTHORIZED, "the session has ended; log in again");
+            }
+            Refusal::Barred(address) => {
+                format!(
+                    "the broker accepts no connections from {address}; see max.connections.per.ip.overrides"
+                )
+            }
+            Refusal::HiddenBy(proxy) => format!(
+                "your permissions depend on your address, but the request came through a proxy at {proxy} that \
+                 does not reveal it; list the proxy in ottla.console.trusted.proxies, and have it set \
+                 X-Forwarded-For"
+            ),
+        };
+        Self::new(StatusCode::FORBIDDEN, message)
     }
 }
 

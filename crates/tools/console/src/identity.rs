@@ -1,12 +1,11 @@
 //! Who a user of the console is and where, and whether that still holds.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
-use axum::http::StatusCode;
 use security::{Mechanism, Principal};
 use tokio::time::Instant;
 
-use crate::answer::Failure;
 use crate::browser::Browser;
 use crate::options::Options;
 
@@ -23,6 +22,16 @@ struct Login {
     mechanism: Mechanism,
     credential_version: u64,
     at: Instant,
+}
+
+/// The reason why the console may not act for a user.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Refusal {
+    SessionEnded,
+    /// The broker's listeners refuse this address.
+    Barred(IpAddr),
+    /// The user's permissions depend on the address, which the proxy at this one hides.
+    HiddenBy(IpAddr),
 }
 
 impl Identity {
@@ -53,31 +62,19 @@ impl Identity {
     }
 
     /// Checks that the console may act for this user now.
-    pub(crate) fn check(&self, options: &Options) -> Result<(), Failure> {
+    pub(crate) fn check(&self, options: &Options) -> Result<(), Refusal> {
         if self.has_ended(options) {
-            return Err(Failure::new(StatusCode::UNAUTHORIZED, "the session has ended; log in again"));
+            return Err(Refusal::SessionEnded);
         }
         check_address(options, self.browser)?;
         if self.browser.is_hidden && options.access.depends_on_address(&self.principal) {
-            let message = format!(
-                "your permissions depend on your address, but the request came through a proxy at {} that does \
-                 not reveal it; list the proxy in ottla.console.trusted.proxies, and have it set X-Forwarded-For",
-                self.browser.address
-            );
-            return Err(Failure::new(StatusCode::FORBIDDEN, message));
+            return Err(Refusal::HiddenBy(self.browser.address));
         }
         Ok(())
     }
 }
 
 /// Refuses an address that the broker's listeners refuse.
-pub(crate) fn check_address(options: &Options, browser: Browser) -> Result<(), Failure> {
-    if !options.access.is_barred(browser.address) {
-        return Ok(());
-    }
-    let message = format!(
-        "the broker accepts no connections from {}; see max.connections.per.ip.overrides",
-        browser.address
-    );
-    Err(Failure::new(StatusCode::FORBIDDEN, message))
+pub(crate) fn check_address(options: &Options, browser: Browser) -> Result<(), Refusal> {
+    if options.access.is_barred(browser.address) { Err(Refusal::Barred(browser.address)) } else { Ok(()) }
 }

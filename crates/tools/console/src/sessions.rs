@@ -101,7 +101,10 @@ impl Sessions {
             let user = User::new(&self.options, identity, Some(login));
             // Request no topics, to keep the response small.
             match user.cluster.metadata(Topics::None).await {
-                Ok(_) => return user.check().map(|()| self.begin(user, arrival)),
+                Ok(_) => {
+                    user.check()?;
+                    return Ok(self.begin(user, arrival));
+                }
                 Err(error) => refusal = refused(mechanism, &error.to_string()),
             }
         }

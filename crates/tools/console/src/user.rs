@@ -6,10 +6,9 @@ use std::time::Duration;
 use client::{ClientOptions, Cluster};
 use transport::peer::{PeerLogin, PeerSecurity};
 
-use crate::answer::Failure;
 use crate::command::Command;
 use crate::history::History;
-use crate::identity::Identity;
+use crate::identity::{Identity, Refusal};
 use crate::options::Options;
 
 /// The client ID that brokers see.
@@ -48,7 +47,7 @@ impl User {
     }
 
     /// Checks that the console may still act for this user. Work that outlasts a request must repeat this.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result<(), Refusal> {
         self.identity.check(&self.options)
     }
 

@@ -1,6 +1,6 @@
 //! Describes changes to ACLs, credentials, delegation tokens and quotas.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use model::{ErrorCode, Millis, calendar};
@@ -145,7 +145,7 @@ impl Audited for AlterClientQuotasRequest {
         for entry in &self.entries {
             let parts = entry.entity.iter().map(|part| (&*part.entity_type, part.entity_name.as_deref()));
             // Of the parts with the same type, the last one counts.
-            let parts: std::collections::BTreeMap<_, _> = parts.collect();
+            let parts: BTreeMap<_, _> = parts.collect();
             let entity: BTreeSet<_> = parts.into_iter().collect();
             let outcome = outcomes.get(&entity);
             let names = entity.iter().take(ENTITY_PARTS_MAX).map(|(kind, name)| match name {
