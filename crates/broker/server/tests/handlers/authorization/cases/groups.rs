@@ -57,7 +57,13 @@ pub(super) fn classic(fixture: &Fixture) -> Vec<Case<'_>> {
     vec![
         Case::new(&read, |version| join_group("joined", version)),
         Case::new(&read, move |_| {
-            new!(SyncGroupRequest { group_id: "classic".into(), generation_id: 1, member_id: member() })
+            new!(SyncGroupRequest {
+                group_id: "classic".into(),
+                generation_id: 1,
+                member_id: member(),
+                protocol_type: Some("test".into()),
+                protocol_name: Some("range".into())
+            })
         }),
         Case::new(&read, move |_| {
             new!(HeartbeatRequest { group_id: "classic".into(), generation_id: 1, member_id: member() })
