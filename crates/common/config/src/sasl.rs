@@ -84,7 +84,7 @@ impl SaslConfig {
             let module = login_module(own, mechanism)?;
             if mechanism == Mechanism::Gssapi {
                 kerberos = Some(KerberosConfig::new(own, module.as_ref())?);
-            } else if let Some(module) = module {
+            } else if let Some(module) = module.filter(|_| mechanism == Mechanism::Plain) {
                 users.0.extend(module.users().map(|(user, password)| (user.to_owned(), password.to_owned())));
             }
             if mechanism == Mechanism::OAuthBearer {
@@ -309,6 +309,20 @@ mod tests {
         assert_eq!(ms, [Some(5), Some(7)]);
         assert_eq!((sasl.users.password("a"), sasl.users.password("b")), (Some("b"), None));
         assert_eq!(sasl.message_bytes_max, 16 << 10);
+    }
+
+    #[test]
+    fn users_of_a_scram_module_cannot_authenticate_with_plain() {
+        let module = |mechanism: &str, class: &str, user: &str| {
+            format!(
+                "listener.name.clients.{mechanism}.sasl.jaas.config=org.apache.kafka.common.security.{class} \
+                 required user_{user}=\"secret\";"
+            )
+        };
+        let plain = module("plain", "plain.PlainLoginModule", "app");
+        let scram = module("scram-sha-512", "scram.ScramLoginModule", "admin");
+        let sasl = sasl(&["sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512", &plain, &scram]).unwrap();
+        assert_eq!(sasl.users.0.keys().collect::<Vec<_>>(), ["app"]);
     }
 
     #[test]
