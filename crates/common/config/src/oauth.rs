@@ -10,7 +10,8 @@ use security::token::TokenRules;
 
 use super::error::Problem;
 use super::listener_config::{ListenerConfig, ResolvedValue};
-use super::{Config, Secret, Store, TlsConfig, keys, sasl};
+use super::tls::jvm_truststore;
+use super::{TlsConfig, keys, sasl};
 pub use options::provider_tls;
 
 /// Kafka's bundled validators that verify signatures. Their checks are built in here.
@@ -92,13 +93,6 @@ fn duration(own: ListenerConfig<'_>, key: &'static str) -> Result<Duration, Prob
     Ok(Duration::from_millis(find(own, key)?.number().unsigned_abs()))
 }
 
-/// Returns the truststore that replaces the JVM's default, which is the other common way to trust a provider.
-fn jvm_truststore(config: &Config) -> Option<Store> {
-    let property = |name: &str| config.java_property(name).filter(|value| !value.is_empty());
-    let password = property("javax.net.ssl.trustStorePassword").map(|password| Secret(password.to_owned()));
-    Some(Store::File { path: property("javax.net.ssl.trustStore")?.into(), password })
-}
-
 /// Rejects a custom validator. Ignoring it could admit tokens that it would have refused.
 fn no_custom_validator(own: ListenerConfig<'_>) -> Result<(), Problem> {
     let class = find(own, keys::SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS)?;
@@ -145,6 +139,7 @@ fn rules(own: ListenerConfig<'_>) -> Result<TokenRules, Problem> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{Config, Secret, Store};
     use crate::{Sources, TlsVersion};
 
     fn sasl(pairs: &[&str]) -> Result<TokenConfig, String> {

@@ -189,8 +189,16 @@ fn keystore(own: ListenerConfig<'_>) -> Result<Option<Store>, Problem> {
 fn truststore(own: ListenerConfig<'_>) -> Result<Option<Store>, Problem> {
     match secret(own, keys::SSL_TRUSTSTORE_CERTIFICATES)? {
         Some(certificates) => Ok(Some(Store::Inline(certificates))),
-        None => file(own, keys::SSL_TRUSTSTORE_LOCATION, keys::SSL_TRUSTSTORE_PASSWORD),
+        None => Ok(file(own, keys::SSL_TRUSTSTORE_LOCATION, keys::SSL_TRUSTSTORE_PASSWORD)?
+            .or_else(|| jvm_truststore(own.config()))),
     }
+}
+
+/// Returns `-Djavax.net.ssl.trustStore`, which Kafka trusts when it has no truststore of its own.
+pub(super) fn jvm_truststore(config: &Config) -> Option<Store> {
+    let property = |name: &str| config.java_property(name).filter(|value| !value.is_empty());
+    let password = property("javax.net.ssl.trustStorePassword").map(|password| Secret(password.to_owned()));
+    Some(Store::File { path: property("javax.net.ssl.trustStore")?.into(), password })
 }
 
 fn file(

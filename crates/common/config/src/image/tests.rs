@@ -104,6 +104,8 @@ fn jvm_truststore_is_the_fallback() {
     assert_eq!(container.tls(&[], "SSL").truststore, Some(container.store("/jvm.jks", "pw")));
     let own = container.tls(&["KAFKA_SSL_TRUSTSTORE_LOCATION=/own.jks"], "SSL");
     assert_eq!(own.truststore, Some(container.store("/own.jks", "")));
+    let listeners = container.tls(&["KAFKA_LISTENER_NAME_SSL_SSL_TRUSTSTORE_LOCATION=/own.jks"], "SSL");
+    assert_eq!(listeners.truststore, own.truststore, "the JVM's password is not for this file");
 }
 
 #[test]

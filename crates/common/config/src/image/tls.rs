@@ -1,5 +1,4 @@
-//! Keystores and truststores: Apache's and Confluent's `/etc/kafka/secrets`, Bitnami's `certs` directory, and
-//! the JVM's default truststore.
+//! Keystores and truststores: Apache's and Confluent's `/etc/kafka/secrets`, and Bitnami's `certs` directory.
 
 use std::path::{Path, PathBuf};
 
@@ -22,7 +21,6 @@ pub(super) fn apply(target: &mut Target<'_>) {
     if listeners.iter().any(|listener| target.config.protocol_of(listener).has_tls()) {
         secrets_dir(target);
         bitnami_certs_dir(target);
-        jvm_truststore(target);
     }
 }
 
@@ -127,16 +125,5 @@ fn fill_from_file(target: &mut Target<'_>, key: &str, path: &Path) {
             format!("failed to read {}: {error}", path.display()),
             format!("{TLS_TYPE} = PEM needs kafka.keystore.key and kafka.keystore.pem, readable by the container's user"),
         ),
-    }
-}
-
-/// Applies `-Djavax.net.ssl.trustStore`, which Kafka trusts when it has no truststore of its own.
-fn jvm_truststore(target: &mut Target<'_>) {
-    if target.is_set(keys::SSL_TRUSTSTORE_LOCATION) || target.is_set(keys::SSL_TRUSTSTORE_CERTIFICATES) {
-        return;
-    }
-    let properties = target.config.java_properties.clone();
-    for (key, value, variable) in properties.truststore_settings() {
-        target.fill(key, value, variable);
     }
 }
