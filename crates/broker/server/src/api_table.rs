@@ -7,7 +7,7 @@ use node::api::{Api, ApiSpec};
 use node::context::RequestContext;
 use protocol::{ApiKey, Decoder};
 
-use crate::changes;
+use crate::changes::{self, Routed};
 use crate::gate;
 use crate::handlers::{self, ServedApis};
 
@@ -54,7 +54,11 @@ impl ApiTable {
         input: Decoder,
     ) -> protocol::wire::Result<Reply> {
         match changes::of(&context, &input)? {
-            None => self.authorize_and_handle(context, input),
+            None => {
+                let (Routed::Denied(reply) | Routed::Handled(reply)) =
+                    self.authorize_and_handle(context, input)?;
+                Ok(reply)
+            }
             Some(change) => {
                 let apis = Arc::clone(self);
                 change.audit(context, move |context| apis.authorize_and_handle(context, input))
@@ -62,13 +66,17 @@ impl ApiTable {
         }
     }
 
-    fn authorize_and_handle(&self, context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
+    fn authorize_and_handle(
+        &self,
+        context: RequestContext,
+        input: Decoder,
+    ) -> protocol::wire::Result<Routed> {
         if let Some(refused) = gate::refuse(&context, &input)? {
-            return Ok(refused);
+            return Ok(Routed::Denied(refused));
         }
         match self.get(context.api_key, context.on_controller) {
-            Some(api) => (api.handler)(context, input),
-            None => Ok(Reply::Close(format!("{} is not served", context.api_key.name()))),
+            Some(api) => (api.handler)(context, input).map(Routed::Handled),
+            None => Ok(Routed::Handled(Reply::Close(format!("{} is not served", context.api_key.name())))),
         }
     }
 

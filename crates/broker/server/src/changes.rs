@@ -104,6 +104,13 @@ audited! {
     WriteTxnMarkers => WriteTxnMarkersRequest;
 }
 
+/// The reply to a request, and whether it reached its handler.
+pub(crate) enum Routed {
+    /// The gate refused the whole request.
+    Denied(Reply),
+    Handled(Reply),
+}
+
 /// A request for a change, before it is handled.
 pub(crate) struct RequestedChange {
     trail: Arc<AuditTrail>,
@@ -137,11 +144,16 @@ impl RequestedChange {
     pub(crate) fn audit(
         self,
         context: RequestContext,
-        handle: impl FnOnce(RequestContext) -> protocol::wire::Result<Reply> + Send + 'static,
+        handle: impl FnOnce(RequestContext) -> protocol::wire::Result<Routed> + Send + 'static,
     ) -> protocol::wire::Result<Reply> {
+        // A broker forwards the requests of all its clients over one connection. That bounds them, and none may
+        // wait for a slot, because the others would wait behind it.
+        if context.is_forwarded {
+            return self.start(None, context, handle);
+        }
         let slots = self.trail.changes.slots(&context.principal);
         if let Ok(slot) = Arc::clone(&slots).try_acquire_owned() {
-            return self.start(slot, context, handle);
+            return self.start(Some(slot), context, handle);
         }
         Ok(Reply::Deferred(Box::pin(async move {
             let Ok(slot) = slots.acquire_owned().await else {
@@ -149,7 +161,8 @@ impl RequestedChange {
             };
             let scheduler = context.scheduler();
             let start = async move {
-                self.start(slot, context, handle).unwrap_or_else(|error| Reply::Close(error.to_string()))
+                self.start(Some(slot), context, handle)
+                    .unwrap_or_else(|error| Reply::Close(error.to_string()))
             };
             scheduler.defer(Lane::Heavy, Box::pin(start))
         })))
@@ -157,16 +170,18 @@ impl RequestedChange {
 
     fn start(
         self,
-        slot: OwnedSemaphorePermit,
+        slot: Option<OwnedSemaphorePermit>,
         mut context: RequestContext,
-        handle: impl FnOnce(RequestContext) -> protocol::wire::Result<Reply>,
+        handle: impl FnOnce(RequestContext) -> protocol::wire::Result<Routed>,
     ) -> protocol::wire::Result<Reply> {
         context.audits_outcome = self.replaces_decisions;
         let (image, scheduler) = (context.node.image(), context.scheduler());
         let reply = match handle(context.clone())? {
             // A handler closes the connection only before it has changed anything.
-            closed @ (Reply::Close(_) | Reply::CloseQuietly(_)) => return Ok(closed),
-            reply => reply,
+            Routed::Denied(reply) | Routed::Handled(reply @ (Reply::Close(_) | Reply::CloseQuietly(_))) => {
+                return Ok(reply);
+            }
+            Routed::Handled(reply) => reply,
         };
         let mut recorder = Recorder {
             trail: self.trail,
@@ -203,7 +218,7 @@ struct Recorder {
     items: std::vec::IntoIter<Item>,
     /// The entry that waits for room in the queue.
     next: Option<Entry>,
-    _slot: OwnedSemaphorePermit,
+    _slot: Option<OwnedSemaphorePermit>,
 }
 
 impl Recorder {

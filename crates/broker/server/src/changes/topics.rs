@@ -139,11 +139,12 @@ impl Audited for AlterReplicaLogDirsRequest {
         });
         let outcomes = Outcomes::new(0, results);
         for dir in &self.dirs {
-            for topic in &dir.topics {
+            let path = Text(&dir.path).to_string();
+            for topic in dir.topics.iter().filter(|topic| !topic.partitions.is_empty()) {
                 let partitions = topic.partitions.iter();
                 let partitions = partitions
                     .map(|index| (outcomes.get(&(&topic.name, *index)), format!("partition {index}")));
-                let heading = format!("move replicas of topic {} to {}", Text(&topic.name), Text(&dir.path));
+                let heading = format!("move replicas of topic {} to {path}", Text(&topic.name));
                 report.add_list(&Target::cluster(Operation::Alter), &heading, partitions);
             }
         }
@@ -180,9 +181,11 @@ impl Audited for ElectLeadersRequest {
 
 impl Audited for WriteTxnMarkersRequest {
     /// Coordinators end every transaction with this request; an administrator aborts a hanging one. Nodes
-    /// have ClusterAction, and do not report client software as the tools do.
+    /// use the inter-broker listener, have ClusterAction, and do not report client software as the tools do.
     fn is_change(&self, context: &RequestContext) -> bool {
-        context.origin.software.get().is_some() || !context.may_on_cluster(Operation::ClusterAction)
+        context.origin.software.get().is_some()
+            || !context.listener_name.eq_ignore_ascii_case(&context.node.config.inter_broker_listener_name())
+            || !context.may_on_cluster(Operation::ClusterAction)
     }
 
     fn describe(&self, response: &WriteTxnMarkersResponse, report: &mut Report<'_>) {
