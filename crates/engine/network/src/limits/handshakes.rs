@@ -35,12 +35,16 @@ impl Gate {
     }
 
     /// Frees a shared slot, if another listener has more unauthenticated connections than this one would have,
-    /// or this one is flooded.
+    /// or this one is flooded. Nodes connect in bursts, so their listeners lose connections only when flooded.
     pub(super) fn evict_unauthenticated(&self) {
         let own = self.registry.unauthenticated(&self.listener, self.share).count();
         let is_out_of_sockets = self.registry.len() >= self.registry.limits.load().sockets_max;
         let queues = self.registry.unauthenticated.lock();
-        let competing = queues.values().filter(|(share, _)| *share != Share::Uncounted || is_out_of_sockets);
+        let competing = queues.values().filter(|(share, queue)| match share {
+            Share::Common => true,
+            Share::Protected => queue.count() > FLOOD_MIN,
+            Share::Uncounted => queue.count() > FLOOD_MIN && is_out_of_sockets,
+        });
         let longest = competing.map(|(_, queue)| queue).max_by_key(|queue| queue.count()).cloned();
         drop(queues);
         if !longest.is_some_and(|longest| longest.evict_above(own + 1)) {
@@ -114,6 +118,14 @@ mod tests {
         silent(&other, 2).await;
         assert_eq!(flood.load(Ordering::Relaxed), 2);
         assert!(timeout(PROMPTLY, other.admit(LOCAL)).await.is_err(), "equal shares are kept");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_waiting_client_does_not_close_the_handshakes_of_nodes() {
+        let (nodes, clients) = gates(4, Share::Protected);
+        let handshakes = silent(&nodes, 4).await;
+        assert!(timeout(PROMPTLY, clients.admit(LOCAL)).await.is_err());
+        assert_eq!(handshakes.load(Ordering::Relaxed), 0);
     }
 
     #[tokio::test(start_paused = true)]
