@@ -31,6 +31,8 @@ const SESSIONS_MAX: usize = 200;
 const SWEEP_INTERVAL: Duration = Duration::from_mins(1);
 /// Maximum number of concurrent login attempts. Brokers delay their response to a failed one.
 const LOGINS_AT_ONCE: usize = 4;
+/// Maximum number of running and waiting login attempts. More would displace other users' HTTP connections.
+const LOGINS_PENDING_MAX: usize = 16;
 
 #[derive(Debug)]
 pub(crate) struct Sessions {
@@ -38,6 +40,7 @@ pub(crate) struct Sessions {
     /// By token. If no authentication is required, the browsers at one address share a session.
     open: Mutex<HashMap<String, Session>>,
     logins: Semaphore,
+    pending_logins: Semaphore,
 }
 
 #[derive(Debug)]
@@ -48,8 +51,12 @@ struct Session {
 
 impl Sessions {
     pub(crate) fn start(options: Arc<Options>) -> Arc<Self> {
-        let sessions =
-            Arc::new(Self { options, open: Mutex::default(), logins: Semaphore::new(LOGINS_AT_ONCE) });
+        let sessions = Arc::new(Self {
+            options,
+            open: Mutex::default(),
+            logins: Semaphore::new(LOGINS_AT_ONCE),
+            pending_logins: Semaphore::new(LOGINS_PENDING_MAX),
+        });
         tokio::spawn(sweep_periodically(Arc::downgrade(&sessions)));
         sessions
     }
@@ -93,6 +100,12 @@ impl Sessions {
         arrival: Arrival,
     ) -> Result<HeaderValue, Failure> {
         check_address(&self.options, browser)?;
+        let _pending = self.pending_logins.try_acquire().map_err(|_| {
+            Failure::new(
+                StatusCode::TOO_MANY_REQUESTS,
+                "too many logins are in progress; try again in a moment",
+            )
+        })?;
         let _turn = self.logins.acquire().await;
         let mut refusal = Failure::bad("this console does not require authentication");
         for &mechanism in &self.options.mechanisms {
@@ -256,6 +269,15 @@ mod tests {
         }
         assert_eq!(sessions.user(&busy, BROWSER).unwrap_err().status, StatusCode::UNAUTHORIZED);
         assert!(idle.upgrade().is_none(), "its password and connections are gone");
+    }
+
+    #[tokio::test]
+    async fn login_is_refused_while_too_many_are_pending() {
+        let sessions = sessions();
+        let _pending = sessions.pending_logins.try_acquire_many(LOGINS_PENDING_MAX as u32).unwrap();
+        let refused =
+            sessions.log_in("alice", &Secret("secret".to_owned()), BROWSER, Arrival::Encrypted).await;
+        assert_eq!(refused.unwrap_err().status, StatusCode::TOO_MANY_REQUESTS);
     }
 
     #[tokio::test]

@@ -24,6 +24,8 @@ use crate::stream::Stream;
 /// response between nodes has.
 const CORRELATION_ID_LEN: usize = 4;
 const SESSION_EXPIRING: &str = "the SASL session is about to expire";
+/// Lifetime of a connection whose ticket was not accepted. Its replacement presents a new one.
+const UNINTRODUCED_LIFETIME: Duration = Duration::from_secs(30);
 pub(super) const TIMED_OUT: &str = "timed out while connecting";
 
 #[derive(Debug)]
@@ -77,6 +79,9 @@ impl Connection {
         let entered = options.security.secure(socket, &options.host, &options.client_id).await?;
         let (stream, mut reader, session, unaccepted) = entered;
         verify(options, &stream, &mut reader).await?;
+        // Retire well before the peer ends the session.
+        let lifetimes =
+            [session.map(|session| session * 4 / 5), unaccepted.as_ref().map(|_| UNINTRODUCED_LIFETIME)];
         let connection = Arc::new(Self {
             stream,
             writing: Semaphore::new(1),
@@ -85,8 +90,7 @@ impl Connection {
             opened: Instant::now(),
             received_ms: AtomicU64::new(0),
             is_receiving: AtomicBool::new(false),
-            // Retire well before the peer ends the session.
-            retires_at: session.map(|lifetime| Instant::now() + lifetime * 4 / 5),
+            retires_at: lifetimes.into_iter().flatten().min().map(|lifetime| Instant::now() + lifetime),
             is_retired: AtomicBool::new(false),
             unaccepted,
         });
