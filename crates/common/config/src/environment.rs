@@ -5,9 +5,9 @@
 //! one does not.
 
 use super::error::Problem;
-use super::ignored_security::is_security_key;
 use super::image::is_image_variable;
 use super::origin::{Origin, Setting};
+use super::security_keys::is_security_key;
 use super::{keys, nearest};
 
 const PREFIX: &str = "KAFKA_";

@@ -7,44 +7,9 @@ use super::error::Problem;
 use super::listeners::parse_protocol_map;
 use super::nearest::{self, distance, nearest};
 use super::origin::Origin;
+use super::security_keys::is_security_key;
 use super::{BROKER, Config, Listener, environment, keys};
 
-/// A key that contains one of these words is about security.
-const SECURITY_WORDS: &[&str] = &[
-    "acl",
-    "acls",
-    "audit",
-    "auth",
-    "authentication",
-    "authorization",
-    "authorizer",
-    "callback",
-    "cert",
-    "certificate",
-    "certs",
-    "credentials",
-    "delegation",
-    "jaas",
-    "kerberos",
-    "keystore",
-    "keytab",
-    "krb5",
-    "ldap",
-    "mtls",
-    "oauth",
-    "oauthbearer",
-    "password",
-    "passwords",
-    "principal",
-    "reauth",
-    "sasl",
-    "scram",
-    "security",
-    "ssl",
-    "tls",
-    "truststore",
-    "users",
-];
 /// Prefixes of add-ons with their own client settings. They do not protect the broker's listeners.
 const ADD_ON_PREFIXES: [&str; 5] =
     ["confluent.", "cruise.control.", "kafka.rest.", "metric.", "remote.log.metadata."];
@@ -100,12 +65,6 @@ pub(super) fn check(config: &Config, is_container: bool) -> Vec<Problem> {
             .extend(TLS_PROPERTIES.iter().filter_map(|(name, key)| check_tls_property(config, name, key)));
     }
     problems
-}
-
-/// Returns whether `key`, which need not be declared, is about security.
-pub(super) fn is_security_key(key: &str) -> bool {
-    key == ALLOW_EVERYONE
-        || key.to_lowercase().split(['.', '_', '-']).any(|word| SECURITY_WORDS.contains(&word))
 }
 
 /// Returns the security key of which `name` is probably a misspelling.

@@ -33,6 +33,7 @@ pub mod reference;
 mod rules;
 mod sasl;
 mod secret;
+mod security_keys;
 mod text;
 mod tls;
 mod topic_config;
