@@ -197,6 +197,8 @@ fn changes_that_the_topic_rejects_are_logged_and_written_later() {
         String::from_utf8_lossy(&bytes).contains(text)
     };
     let create = |broker: &BrokerProcess, name: &str| {
+        // Once the first topic is served, the broker has applied the audit topic's new limit too.
+        broker.client().create_topic(requests::topic(&format!("first-{name}"), 1, 1));
         broker.client().create_topic(requests::topic(name, 1, 1));
         format!("{name}: create topic with partitions=1 replication.factor=1")
     };
