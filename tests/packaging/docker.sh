@@ -47,11 +47,16 @@ kerberos=$(docker run --rm --network none "$OTTLA_IMAGE" /usr/local/bin/ottla to
 [[ $kerberos == *'run kinit'* ]] || { echo "the image cannot use Kerberos: $kerberos" >&2; exit 1; }
 
 # The brokers advertise these free ports, so they must be the same inside and outside the container.
-read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 single < <(python3 -c '
-import socket
-sockets = [socket.socket() for _ in range(4)]
-for each in sockets: each.bind(("127.0.0.1", 0))
-print(*(each.getsockname()[1] for each in sockets))')
+# They stay reserved against other tests until this script closes the input of the process that allocated them.
+coproc ports {
+  exec python3 -B -c '
+import itertools, sys
+from tests.docs.ports import free_ports
+ports = free_ports()
+print(*itertools.islice(ports, 4), flush=True)
+sys.stdin.read()'
+}
+read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 single <&"${ports[0]}"
 export OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3
 
 # until WHAT COMMAND…: retries COMMAND, with a timeout that is generous even for a slow machine.
