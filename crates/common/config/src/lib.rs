@@ -3,6 +3,7 @@
 //! Sources in increasing precedence: defaults, file, environment, command line. All errors are reported
 //! together.
 
+mod allow_lists;
 mod authorizer;
 mod console;
 mod cordoned;

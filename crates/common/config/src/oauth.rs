@@ -11,7 +11,7 @@ use security::token::TokenRules;
 use super::error::Problem;
 use super::listener_config::{ListenerConfig, ResolvedValue};
 use super::tls::jvm_truststore;
-use super::{TlsConfig, keys, sasl};
+use super::{TlsConfig, allow_lists, keys, sasl};
 pub use options::provider_tls;
 
 /// Kafka's bundled validators that verify signatures. Their checks are built in here.
@@ -52,7 +52,9 @@ pub struct JwksSchedule {
 
 impl TokenConfig {
     pub(super) fn new(own: ListenerConfig<'_>) -> Result<Self, Problem> {
-        let jwks = JwksLocation::new(&find(own, keys::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL)?)?;
+        let url = find(own, keys::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL)?;
+        let jwks = JwksLocation::new(&url)?;
+        allow_lists::check_url(own.config(), url.text().unwrap_or_default(), &url.source_label)?;
         let schedule = JwksSchedule {
             refresh: duration(own, keys::SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS)?,
             backoff: duration(own, keys::SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS)?,

@@ -11,7 +11,7 @@ use super::error::Problem;
 use super::kerberos::{self, KerberosConfig, KerberosCredentials};
 use super::listener_config::{ListenerConfig, ResolvedValue};
 use super::oauth::TokenConfig;
-use super::{Config, Secret, jaas_file, keys};
+use super::{Config, Secret, allow_lists, jaas_file, keys};
 
 /// Size limit of SASL frames unless `sasl.server.max.receive.size` is set. Kafka's default lets any
 /// unauthenticated client use half a megabyte.
@@ -82,6 +82,7 @@ impl SaslConfig {
                 Mechanism::from_name(name).ok_or_else(|| unsupported_mechanism(listener, &enabled, name))?;
             no_callback_handler(own, mechanism)?;
             let module = login_module(own, mechanism)?;
+            module.iter().try_for_each(|module| allow_lists::check_login_module(config, module.class()))?;
             if mechanism == Mechanism::Gssapi {
                 kerberos = Some(KerberosConfig::new(own, module.as_ref())?);
             } else if let Some(module) = module.filter(|_| mechanism == Mechanism::Plain) {
