@@ -49,7 +49,7 @@ pub(super) fn check(config: &Config, is_container: bool) -> Vec<Problem> {
         }
         if name.starts_with(LISTENER_PREFIX) {
             problems.extend(check_listener_key(config, &listeners, name, value, origin));
-        } else {
+        } else if !is_harmless(config, name, value.trim()) {
             // Outside a container, the environment may hold the credentials of an application.
             let is_ours = is_container || !matches!(origin, Origin::Environment(_));
             problems.extend(check_unknown_key(name, origin, is_ours));
@@ -65,6 +65,18 @@ pub(super) fn check(config: &Config, is_container: bool) -> Vec<Problem> {
             .extend(TLS_PROPERTIES.iter().filter_map(|(name, key)| check_tls_property(config, name, key)));
     }
     problems
+}
+
+/// Returns whether an unknown key is a common leftover that asks for no more protection than the node has.
+fn is_harmless(config: &Config, name: &str, value: &str) -> bool {
+    let is_served = |listener: &Listener| listener.protocol.name().eq_ignore_ascii_case(value);
+    match name {
+        "security.protocol" => {
+            value.eq_ignore_ascii_case("PLAINTEXT") || config.listeners().iter().any(is_served)
+        }
+        "sasl.mechanism" | "delegation.token.enable" => true,
+        _ => false,
+    }
 }
 
 /// Returns the security key of which `name` is probably a misspelling.
@@ -107,8 +119,12 @@ fn check_listener_key(
     let intended = intended_listener_key(listeners, name);
     // The key is harmless if no listener here could have been meant. A dedicated controller, for example, may
     // share its settings with brokers, whose listeners it does not know.
-    let is_secured = |listener: &Listener| listener.protocol.has_tls() || listener.protocol.has_sasl();
-    let has_candidate = config.has_role(BROKER) && config.listeners().iter().any(is_secured);
+    let could_use_it = |Listener { name, protocol, .. }: &Listener| {
+        let applies = protocol.has_sasl() && !key.starts_with("ssl.")
+            || protocol.has_tls() && !key.starts_with("sasl.");
+        applies && config.extra(&format!("{LISTENER_PREFIX}{}.{suffix}", name.to_lowercase())).is_none()
+    };
+    let has_candidate = config.has_role(BROKER) && config.listeners().iter().any(could_use_it);
     if is_declared && intended.is_none() && !has_candidate {
         return None;
     }
@@ -173,7 +189,9 @@ fn check_class(name: &str, class: &str, origin: &Origin) -> Option<Problem> {
 
 fn check_tls_property(config: &Config, name: &str, key: &str) -> Option<Problem> {
     let variable = config.java_properties.variable(name)?;
-    (config.java_property(name) != Some("false")).then(|| {
+    let value = config.java_property(name)?;
+    let allows_all_versions = value.contains("TLSv1.2") && value.contains("TLSv1.3");
+    (value != "false" && !allows_all_versions).then(|| {
         Problem::with_remedy(
             format!("-D{name} in {variable} would have no effect: Ottla does not use Java's TLS"),
             format!("remove it; the closest setting is {key}"),
@@ -221,6 +239,7 @@ mod tests {
             ("KAFKA_SASL_LOGIN_CALLBACK_HANDLER_CLASS=a.B", "custom Java classes"),
             ("KAFKA_SSL_PROVIDER=BCJSSE", "custom Java classes"),
             ("KAFKA_OPTS=-Dcom.sun.net.ssl.checkRevocation=true", "ottla.ssl.crl.location"),
+            ("KAFKA_OPTS=-Djdk.tls.server.protocols=TLSv1.3", "ssl.enabled.protocols"),
             ("KAFKA_CFG_SSL_KEYSTORE_LOCATION=/sesame", "set ssl.keystore.location to different values"),
             ("kafka_ssl_client_auth=required", "write KAFKA_SSL_CLIENT_AUTH"),
         ] {
@@ -234,7 +253,7 @@ mod tests {
     #[test]
     fn variables_of_an_application_are_refused_only_in_a_container() {
         for variable in
-            ["KAFKA_SASL_PASSWORD=sesame", "KAFKA_SECURITY_PROTOCOL=SSL", "KAFKA_ENABLE_ACLS=true"]
+            ["KAFKA_SASL_PASSWORD=sesame", "KAFKA_SECURITY_PROTOCOL=SASL_SSL", "KAFKA_ENABLE_ACLS=true"]
         {
             assert!(load(variable, true).unwrap_err().contains("would have no effect"), "{variable}");
             assert_eq!(load(variable, false), Ok(()));
@@ -256,6 +275,11 @@ mod tests {
             "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/node.pem",
             "KAFKA_OTTLA_METRICS_SSL_LISTENER_NAME=METRICS\nKAFKA_LISTENER_NAME_METRICS_SSL_KEY_PASSWORD=a",
             "KAFKA_SSL_UNKNOWN=",
+            "KAFKA_SECURITY_PROTOCOL=PLAINTEXT\nKAFKA_SASL_MECHANISM=PLAIN",
+            "KAFKA_SECURITY_PROTOCOL=SSL",
+            "KAFKA_LISTENER_NAME_OTHER_PLAIN_SASL_JAAS_CONFIG=a",
+            "KAFKA_LISTENER_NAME_OTHER_SSL_KEY_PASSWORD=a\nKAFKA_LISTENER_NAME_SASL__HOST_SSL_KEY_PASSWORD=b",
+            "KAFKA_OPTS=-Djdk.tls.server.protocols=TLSv1.2,TLSv1.3",
             "KAFKA_LOG_RETENTOIN_MS=1",
             "KAFKA_OPTS=-Djava.security.egd=file:/dev/urandom -Dcom.sun.net.ssl.checkRevocation=false",
         ] {

@@ -21,6 +21,9 @@ use super::{Config, keys};
 /// Kafka's logger that records allowed requests from the level DEBUG.
 const AUTHORIZER_LOGGER: &str = "kafka.authorizer.logger";
 
+/// Prefixes of the JVM options that Ottla reads.
+const APPLIED_OPTIONS: [&str; 3] = ["-Djava.security.", "-Djavax.net.ssl.", "-Dorg.apache.kafka."];
+
 /// Adds the settings that the variables stand for.
 pub(super) fn apply(config: &mut Config, variables: &ImageVariables, problems: &mut Vec<Problem>) {
     let mut target = Target { config, variables, problems };
@@ -28,7 +31,7 @@ pub(super) fn apply(config: &mut Config, variables: &ImageVariables, problems: &
         let Some(value) = variables.get(name) else { continue };
         match effect {
             Effect::Alias(key) => target.fill(key, value, name),
-            Effect::Jvm if !value.contains("-Djava.security.") && !value.contains("-Djavax.net.ssl.") => {
+            Effect::Jvm if !APPLIED_OPTIONS.iter().any(|option| value.contains(option)) => {
                 target.config.advice.push(format!("{name} is ignored: Ottla does not use a JVM"));
             }
             Effect::Refused(remedy) => target.refuse(format!("{name} is not supported"), remedy),
@@ -68,6 +71,21 @@ impl Target<'_> {
                 value,
                 if is_default { Origin::Place } else { Origin::Environment(variable.to_owned()) },
             );
+        }
+    }
+
+    /// Like `fill`, for a variable that restricts access. Another value for `key` must not silently replace it.
+    fn require(&mut self, key: &str, value: &str, variable: &str) {
+        let current = self.config.static_value(key).map(ToString::to_string);
+        let current = current.or_else(|| self.config.extra(key).map(ToString::to_string));
+        match current {
+            Some(current) if !current.eq_ignore_ascii_case(value) => {
+                self.refuse(
+                    format!("{variable} = {value} contradicts {key} = {current}"),
+                    "remove one of them",
+                );
+            }
+            _ => self.fill(key, value, variable),
         }
     }
 

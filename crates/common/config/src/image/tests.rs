@@ -143,6 +143,8 @@ fn bitnami_certificates_require_client_certificates_by_default() {
     container.assert_refused(&["KAFKA_TLS_TYPE=DER"], "use JKS or PEM");
     container.assert_refused(&["KAFKA_TLS_CLIENT_AUTH=yes"], "KAFKA_TLS_CLIENT_AUTH");
     container
+        .assert_refused(&["KAFKA_TLS_CLIENT_AUTH=required", "KAFKA_CFG_SSL_CLIENT_AUTH=none"], "contradicts");
+    container
         .assert_refused(&["KAFKA_TLS_TYPE=JKS", "KAFKA_MOUNTED_CONF_DIR=/none"], "mount it in /none/certs");
     container
         .assert_refused(&["KAFKA_CERTIFICATE_PASSWORD_FILE=sesame"], "KAFKA_CERTIFICATE_PASSWORD_FILE names");

@@ -31,7 +31,7 @@ fn listener_client_auth(target: &mut Target<'_>, listeners: &[String]) {
         let Some(name) = client_auth_listener(variable) else { continue };
         let listener = listeners.iter().find(|listener| listener.replace('-', "_") == name);
         let own = ListenerConfig::new(target.config, listener.map_or(name, String::as_str));
-        target.fill(&own.name_of(keys::SSL_CLIENT_AUTH), value, variable);
+        target.require(&own.name_of(keys::SSL_CLIENT_AUTH), value, variable);
     }
 }
 
@@ -113,8 +113,10 @@ fn bitnami_certs_dir(target: &mut Target<'_>) {
     // Unlike Kafka, Bitnami's image requires client certificates by default, unless it is given a whole
     // configuration file.
     let is_required = keystore.is_some() && !conf_dirs[0].join("server.properties").exists();
-    if let Some(client_auth) = variables.get(CLIENT_AUTH).or(is_required.then_some("required")) {
-        target.fill(keys::SSL_CLIENT_AUTH, client_auth, CLIENT_AUTH);
+    match variables.get(CLIENT_AUTH) {
+        Some(client_auth) => target.require(keys::SSL_CLIENT_AUTH, client_auth, CLIENT_AUTH),
+        None if is_required => target.fill(keys::SSL_CLIENT_AUTH, "required", CLIENT_AUTH),
+        None => {}
     }
 }
 

@@ -76,8 +76,14 @@ impl<'a> Accounts<'a> {
 }
 
 pub(super) fn apply(target: &mut Target<'_>) {
+    let mut listeners = listener_names(target.config);
+    listeners.retain(|listener| target.config.protocol_of(listener).has_sasl());
     let accounts = match Accounts::read(target.variables) {
         Ok(accounts) => accounts,
+        Err(_) if listeners.is_empty() => {
+            let advice = "the variables that define users are ignored: no listener requires authentication";
+            return target.config.advice.push(advice.to_owned());
+        }
         Err(problem) => return target.problems.push(problem),
     };
     let has_jaas_file = target.variables.bitnami_jaas_file().is_some();
@@ -85,8 +91,6 @@ pub(super) fn apply(target: &mut Target<'_>) {
         return;
     }
     target.fill(keys::SASL_ENABLED_MECHANISMS, DEFAULT_MECHANISMS, "KAFKA_SASL_ENABLED_MECHANISMS");
-    let mut listeners = listener_names(target.config);
-    listeners.retain(|listener| target.config.protocol_of(listener).has_sasl());
     if listeners.is_empty() && target.config.has_role(BROKER) && !accounts.clients.is_empty() {
         // Bitnami's image starts with open listeners too.
         target
