@@ -1,8 +1,8 @@
 // Authenticates with GSSAPI as old clients do: with bare tokens. Uses the default ticket cache.
 // Usage: BareKerberos PORT AUTHORIZATION_ID TOPIC
 //
-// Connects to localhost twice: without a handshake, then with a version 0 handshake and mutual authentication. Each time, prints
-// the topic's error code in the metadata.
+// Authenticates to localhost without a handshake, then re-authenticates with a version 0 handshake and mutual authentication. Each
+// time, prints the topic's error code in the metadata.
 
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -26,8 +26,8 @@ import org.apache.kafka.common.utils.Utils;
 public class BareKerberos {
     public static void main(String[] arguments) throws Exception {
         System.setProperty("javax.security.auth.useSubjectCredsOnly", "false");
-        for (String mutual : List.of("false", "true")) {
-            try (Socket socket = new Socket("localhost", Integer.parseInt(arguments[0]))) {
+        try (Socket socket = new Socket("localhost", Integer.parseInt(arguments[0]))) {
+            for (String mutual : List.of("false", "true")) {
                 if (mutual.equals("true")) {
                     exchange(socket, new SaslHandshakeRequest(new SaslHandshakeRequestData().setMechanism("GSSAPI"), (short) 0));
                 }
