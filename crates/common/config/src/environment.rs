@@ -5,7 +5,6 @@
 //! one does not.
 
 use super::error::Problem;
-use super::image::is_image_variable;
 use super::origin::{Origin, Setting};
 use super::security_keys::is_security_key;
 use super::{keys, nearest};
@@ -31,7 +30,7 @@ pub(super) struct Read {
 
 pub(super) fn read(variables: &[(String, String)]) -> Read {
     let mut read = Read::default();
-    for (variable, value) in variables.iter().filter(|(variable, _)| !is_image_variable(variable)) {
+    for (variable, value) in variables {
         let Some(name) = key_of(variable) else {
             check_case(variable, &mut read);
             continue;
@@ -137,6 +136,7 @@ mod tests {
     fn settings(variables: &[(&str, &str)]) -> Vec<(String, String)> {
         let variables: Vec<_> =
             variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        let variables = crate::ImageVariables::read(&variables).unwrap().others();
         read(&variables).settings.into_iter().map(|setting| (setting.name, setting.value)).collect()
     }
 

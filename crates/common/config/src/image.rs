@@ -11,7 +11,6 @@ mod variables;
 
 pub use users::{ScramUser, scram_users};
 pub use variables::ImageVariables;
-pub(super) use variables::is_image_variable;
 use variables::{Effect, VARIABLES};
 
 use super::error::Problem;

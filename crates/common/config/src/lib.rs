@@ -23,6 +23,7 @@ pub mod key;
 pub mod keys;
 mod listener_config;
 pub mod listeners;
+mod login_module;
 mod metrics_access;
 mod nearest;
 mod oauth;
@@ -169,7 +170,7 @@ impl Config {
             problems.append(&mut errors.problems);
             ImageVariables::default()
         });
-        let mut from_environment = environment::read(variables.all());
+        let mut from_environment = environment::read(&variables.others());
         from_environment.settings.retain(|setting| !providers::is_only_referenced(setting, &settings));
         problems.append(&mut from_environment.problems);
         settings.append(&mut from_environment.settings);

@@ -10,8 +10,9 @@ use security::token::TokenRules;
 
 use super::error::Problem;
 use super::listener_config::{ListenerConfig, ResolvedValue};
+use super::login_module::login_module;
 use super::tls::jvm_truststore;
-use super::{TlsConfig, allow_lists, keys, sasl};
+use super::{TlsConfig, allow_lists, keys};
 pub use options::provider_tls;
 
 /// Kafka's bundled validators that verify signatures. Their checks are built in here.
@@ -61,7 +62,7 @@ impl TokenConfig {
             backoff_max: duration(own, keys::SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS)?,
         };
         no_custom_validator(own)?;
-        let module = sasl::login_module(own, Mechanism::OAuthBearer)?;
+        let module = login_module(own, Mechanism::OAuthBearer)?;
         let module = module.as_ref();
         module.map(options::no_validator_options).transpose()?;
         let is_https = matches!(&jwks, JwksLocation::Url(url) if url.starts_with("https:"));

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use security::kerberos::LOGIN_MODULE;
 use security::{LoginModule, Mechanism};
 
 use super::error::Problem;
 use super::kerberos::{self, KerberosConfig, KerberosCredentials};
 use super::listener_config::{ListenerConfig, ResolvedValue};
+use super::login_module::login_module;
 use super::oauth::TokenConfig;
-use super::{Config, Secret, allow_lists, jaas_file, keys};
+use super::{Config, Secret, allow_lists, keys};
 
 /// Size limit of SASL frames unless `sasl.server.max.receive.size` is set. Kafka's default lets any
 /// unauthenticated client use half a megabyte.
@@ -151,54 +151,6 @@ fn no_callback_handler(own: ListenerConfig<'_>, mechanism: Mechanism) -> Result<
     }
 }
 
-/// Parses `sasl.jaas.config` for this listener and mechanism.
-///
-/// # Errors
-/// The value is malformed, names another mechanism's module, or is missing for PLAIN.
-pub(super) fn login_module(
-    own: ListenerConfig<'_>,
-    mechanism: Mechanism,
-) -> Result<Option<LoginModule>, Problem> {
-    let key = format!("{}.{}", mechanism.name().to_lowercase(), keys::SASL_JAAS_CONFIG);
-    let Some(found) = own.find_only_for_mechanism(mechanism.name(), keys::SASL_JAAS_CONFIG)? else {
-        if let Some(module) = jaas_file::server_login_module(own, mechanism.name())? {
-            return Ok(Some(module));
-        }
-        // SCRAM credentials are stored in the cluster metadata.
-        return if mechanism == Mechanism::Plain { Err(no_users(own, &key)) } else { Ok(None) };
-    };
-    let module = LoginModule::parse(found.text().unwrap_or_default())
-        .map_err(|error| Problem::general(format!("{}: {error}", found.source_label)))?;
-    let (fits, wanted) = match mechanism {
-        Mechanism::Plain => (module.is_plain(), "org.apache.kafka.common.security.plain.PlainLoginModule"),
-        Mechanism::Scram(_) => (module.is_scram(), "org.apache.kafka.common.security.scram.ScramLoginModule"),
-        Mechanism::OAuthBearer => {
-            (module.is_bearer(), "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule")
-        }
-        Mechanism::Gssapi => (module.class() == LOGIN_MODULE, LOGIN_MODULE),
-    };
-    if fits {
-        return Ok(Some(module));
-    }
-    let what = format!("{}: {} is not the login module of {mechanism}", found.source_label, module.class());
-    Err(Problem::with_remedy(what, format!("use {wanted}")))
-}
-
-fn no_users(own: ListenerConfig<'_>, key: &str) -> Problem {
-    let set = if own.config().static_value(keys::SASL_JAAS_CONFIG).is_some() {
-        "; sasl.jaas.config without the prefix does not apply to listeners"
-    } else {
-        ""
-    };
-    let name = own.name_of(key);
-    Problem::with_remedy(
-        format!("{name} is not set: PLAIN has no users{set}"),
-        format!(
-            "set {name} = org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME=\"PASSWORD\";"
-        ),
-    )
-}
-
 /// The mechanism and credentials with which this node authenticates to other nodes.
 #[derive(Clone, Debug)]
 pub enum OutboundCredentials {
@@ -285,6 +237,8 @@ pub(super) fn between_controllers(config: &Config) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests {
+    use security::kerberos::LOGIN_MODULE;
+
     use super::*;
 
     const USERS: &str = "listener.name.clients.plain.sasl.jaas.config=\

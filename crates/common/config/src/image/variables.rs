@@ -99,7 +99,7 @@ const MOUNTED_CONF_DIR: &str = "/bitnami/kafka/config";
 const CONF_DIR: &str = "/opt/bitnami/kafka/config";
 
 /// Returns whether `name` is one of the images' own variables, as opposed to a configuration key.
-pub(crate) fn is_image_variable(name: &str) -> bool {
+fn is_image_variable(name: &str) -> bool {
     VARIABLES.iter().any(|(known, _)| *known == name) || client_auth_listener(name).is_some()
 }
 
@@ -145,6 +145,11 @@ impl ImageVariables {
 
     pub(crate) fn all(&self) -> &[(String, String)] {
         &self.0
+    }
+
+    /// Returns the variables that may name a configuration key: all but the images' own.
+    pub(crate) fn others(&self) -> Vec<(String, String)> {
+        self.0.iter().filter(|(name, _)| !is_image_variable(name)).cloned().collect()
     }
 
     /// Returns a non-empty variable by this name or its Bitnami equivalent, such as `KAFKA_CFG_LISTENERS` for
