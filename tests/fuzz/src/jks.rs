@@ -1,9 +1,10 @@
-//! Java keystores, and the X.509 parsing that orders their certificates.
+//! Java keystores, and the X.509 parsing that orders their certificates and converts a peer's.
 //!
 //! Input: a keystore with the password `changeit`. The target also wraps the input in a keystore of its own, as
-//! an encrypted key and as a certificate, and reads that back.
+//! an encrypted key and as a certificate, and reads that back. If the input is a certificate, it is converted.
 
 use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
+use security::certificate::X509;
 
 use crate::tls::read_jks;
 
@@ -34,6 +35,19 @@ pub fn run(input: &[u8]) {
     assert_eq!((store.keys, store.chain), (vec![key.to_vec()], vec![input.to_vec()]));
     assert!(read_jks(&written, "wrong").is_err());
     assert!(read_jks(&written[..written.len() - 1], PASSWORD).is_err());
+    if let Some(certificate) = X509::parse(input) {
+        check_conversion(&certificate);
+    }
+}
+
+/// Checks that the copy that webpki validates has the original's identity, and cannot issue certificates.
+fn check_conversion(original: &X509<'_>) {
+    for der in [false, true].into_iter().filter_map(|as_host| original.to_end_entity(as_host)) {
+        let Some(converted) = X509::parse(&der) else { continue };
+        assert!(!converted.is_ca() && converted.has_same_subject(original));
+        assert_eq!(converted.public_key(), original.public_key());
+        assert_eq!(converted.issuer_der(), original.issuer_der());
+    }
 }
 
 /// Encodes a keystore with one key and its certificate, without the trailing integrity hash.
