@@ -55,6 +55,8 @@ public final class ExternalCluster implements AutoCloseable {
     private static final long READY_MS = Long.getLong("ottla.test.ready.ms", 120_000);
     private static final long STOP_MS = Long.getLong("ottla.test.stop.ms", 45_000);
 
+    private static volatile String lastLogs = "";
+
     private final TestKitNodes nodes;
     private final String clusterId;
     private final Path base;
@@ -78,6 +80,11 @@ public final class ExternalCluster implements AutoCloseable {
     /** How many clusters this process has started so far. */
     public static int started() {
         return STARTED.get();
+    }
+
+    /** Returns the end of each node's log in the cluster that was closed last. */
+    static String lastLogs() {
+        return lastLogs;
     }
 
     /** Whether a cluster is running now. */
@@ -590,6 +597,8 @@ public final class ExternalCluster implements AutoCloseable {
             stopAll(all().stream().filter(node -> node.broker).collect(Collectors.toList()));
             stopAll(all().stream().filter(node -> !node.broker).collect(Collectors.toList()));
         } finally {
+            lastLogs = all().stream().filter(node -> node.handle != null)
+                    .map(node -> "node " + node.id + ": " + node.handle.lastWords()).collect(Collectors.joining("\n"));
             if (counted) {
                 counted = false;
                 LIVE.decrementAndGet();

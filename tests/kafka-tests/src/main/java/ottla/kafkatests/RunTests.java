@@ -143,6 +143,7 @@ public final class RunTests implements TestExecutionListener {
         if (!passed && asked == null && problem != null) {
             System.err.println("=== FAILED " + className(test) + " " + name(test));
             problem.printStackTrace();
+            System.err.println(ExternalCluster.lastLogs());
         }
     }
 

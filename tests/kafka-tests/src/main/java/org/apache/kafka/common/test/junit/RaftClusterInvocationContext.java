@@ -38,6 +38,7 @@ import org.junit.jupiter.api.extension.ConditionEvaluationResult;
 import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.Extension;
 import org.junit.jupiter.api.extension.TestTemplateInvocationContext;
+import ottla.kafkatests.AwaitingAdmin;
 import ottla.kafkatests.ExternalCluster;
 
 /**
@@ -131,6 +132,11 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
 
         private ExternalCluster external() {
             return kit.external();
+        }
+
+        @Override
+        public Admin admin() {
+            return AwaitingAdmin.wrapIfNeeded(ClusterInstance.super.admin());
         }
 
         @Override
