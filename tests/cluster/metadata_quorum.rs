@@ -56,6 +56,10 @@ fn dead_active_controller_is_replaced_regardless_of_the_fetch_timeout() {
     // A single voter also becomes active without waiting for a timeout.
     let mut cluster = Cluster::start_standalone(3, &settings);
     cluster.start_all(&[2, 3]);
+    // DescribeQuorum lists a voter while its addition is still in progress. Until that commits, a majority of the
+    // previous two voters is needed too, which includes node 1.
+    let has_joined = |id| cluster.log(id).contains("added this controller to the voter set");
+    wait::until("both additions have committed", || has_joined(2) && has_joined(3));
     wait::until("all vote", || caught_up_voters(&cluster, 1) == [1, 2, 3]);
     cluster.kill(1);
     cluster.submit_topic(2, topic("after", 3, 1));
