@@ -1,4 +1,4 @@
-//! What the console must learn from the broker that hosts it, because the Kafka protocol does not tell.
+//! Credential, ACL and address information that the console needs from its broker, and that the Kafka protocol lacks.
 
 use std::fmt;
 use std::net::IpAddr;

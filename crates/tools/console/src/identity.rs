@@ -1,4 +1,4 @@
-//! Who a user of the console is and where, and whether that still holds.
+//! A console user's principal and address, and the checks that end the session when they are no longer valid.
 
 use std::net::IpAddr;
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use crate::jaas_file::JAAS_FILE_PROPERTY;
 use crate::text::read_text;
 use crate::{environment, keys};
 
-/// What a variable does.
+/// The effect of an image variable on the configuration.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Effect {
     /// Names a file in `/etc/kafka/secrets`, whose path is the value of this key.
