@@ -31,6 +31,7 @@ const SERVER_CRATES: &[&str] = &[
     "monitoring",
     "node",
     "records",
+    "registry",
     "share",
     "tiering",
     "transactions",

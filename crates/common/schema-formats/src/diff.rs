@@ -1,0 +1,1 @@
+//! Line-by-line differences between two schemas, for people to read.

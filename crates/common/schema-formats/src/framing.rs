@@ -1,0 +1,1 @@
+//! Schema ids and Protobuf message paths in records.

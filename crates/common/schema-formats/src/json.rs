@@ -1,0 +1,1 @@
+//! A JSON tree that keeps the order of members and the digits of numbers.

@@ -1,0 +1,22 @@
+//! Avro, Protobuf and JSON Schema: parsing, printing, comparing, and converting payloads to and from JSON.
+//!
+//! The crate is pure: it has no clock and does no I/O, so a reference resolves only to a [`Dependency`] that the
+//! caller supplies. Every operation is bounded in time, memory and stack depth, whatever its input.
+//!
+//! [`Schema`] is the interface to all three formats. Each format's module implements it.
+
+mod avro;
+mod comparison;
+pub mod diff;
+mod error;
+pub mod framing;
+pub mod json;
+mod json_schema;
+mod protobuf;
+mod schema;
+mod source;
+
+pub use comparison::{Comparison, Difference, Policy};
+pub use error::{PayloadError, SchemaError};
+pub use schema::Schema;
+pub use source::{Dependency, Format, Rendering, SCHEMA_BYTES_MAX, Source, Strictness};

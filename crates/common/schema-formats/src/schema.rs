@@ -1,0 +1,168 @@
+//! A parsed schema of any format.
+
+use serde_json::Value;
+
+use crate::comparison::{Comparison, Difference, Policy};
+use crate::error::{PayloadError, SchemaError};
+use crate::source::{Format, Rendering, Source, Strictness};
+use crate::{avro, json_schema, protobuf};
+
+/// A parsed schema with its references resolved.
+///
+/// A Protobuf file can define several messages, so some methods take a `message_path`: the indexes that lead to the message, as
+/// stored after the schema id in a record. The other formats ignore it.
+#[derive(Debug)]
+pub struct Schema(Parsed);
+
+#[derive(Debug)]
+enum Parsed {
+    Avro(avro::Schema),
+    Json(json_schema::Schema),
+    Protobuf(protobuf::Schema),
+}
+
+/// Calls the method of the same name on the format's own type.
+macro_rules! dispatch {
+    ($self:ident.$method:ident($($argument:expr),*)) => {
+        match &$self.0 {
+            Parsed::Avro(schema) => schema.$method($($argument),*),
+            Parsed::Json(schema) => schema.$method($($argument),*),
+            Parsed::Protobuf(schema) => schema.$method($($argument),*),
+        }
+    };
+}
+
+impl Schema {
+    /// # Errors
+    /// The text is invalid, refers to something that is not among the dependencies, or exceeds a limit.
+    pub fn parse(source: Source<'_>, strictness: Strictness) -> Result<Self, SchemaError> {
+        let Source { format, text, dependencies } = source;
+        Ok(Self(match format {
+            Format::Avro => Parsed::Avro(avro::Schema::parse(text, dependencies, strictness)?),
+            Format::Json => Parsed::Json(json_schema::Schema::parse(text, dependencies, strictness)?),
+            Format::Protobuf => Parsed::Protobuf(protobuf::Schema::parse(text, dependencies, strictness)?),
+        }))
+    }
+
+    #[must_use]
+    pub fn format(&self) -> Format {
+        match self.0 {
+            Parsed::Avro(_) => Format::Avro,
+            Parsed::Json(_) => Format::Json,
+            Parsed::Protobuf(_) => Format::Protobuf,
+        }
+    }
+
+    /// Returns the text that a registry stores. The GUID is computed from it, so it equals Confluent's byte for byte.
+    #[must_use]
+    pub fn stored_text(&self) -> String {
+        dispatch!(self.stored_text())
+    }
+
+    /// Returns the text that a registry stores with `normalize=true`.
+    #[must_use]
+    pub fn normalized_text(&self) -> String {
+        dispatch!(self.normalized_text())
+    }
+
+    /// Returns a text that is equal for schemas that differ only in how a tool printed them. It is never stored.
+    #[must_use]
+    pub fn identity(&self) -> String {
+        dispatch!(self.identity())
+    }
+
+    /// Returns an alternative form, or `None` if it does not apply to this format.
+    #[must_use]
+    pub fn render(&self, rendering: Rendering) -> Option<String> {
+        match (&self.0, rendering) {
+            (Parsed::Avro(schema), Rendering::Resolved) => Some(schema.resolved_text()),
+            (Parsed::Protobuf(schema), Rendering::Serialized) => Some(schema.serialized()),
+            (Parsed::Protobuf(schema), Rendering::IgnoreExtensions) => Some(schema.text_without_extensions()),
+            _ => None,
+        }
+    }
+
+    /// Checks whether this schema can read what was written with `writer`.
+    #[must_use]
+    pub fn can_read(&self, writer: &Self, policy: Policy) -> Comparison {
+        match (&self.0, &writer.0) {
+            (Parsed::Avro(reader), Parsed::Avro(writer)) => reader.can_read(writer),
+            (Parsed::Json(reader), Parsed::Json(writer)) => reader.can_read(writer, policy),
+            (Parsed::Protobuf(reader), Parsed::Protobuf(writer)) => reader.can_read(writer),
+            _ => {
+                let difference = Difference {
+                    kind: "SCHEMA_TYPE_CHANGED",
+                    path: "schemaType".to_owned(),
+                    description: format!(
+                        "the reader is {} and the writer is {}",
+                        self.format(),
+                        writer.format()
+                    ),
+                    remedy: "keep the schema type, or use a new subject".to_owned(),
+                };
+                Comparison { errors: vec![difference], warnings: Vec::new() }
+            }
+        }
+    }
+
+    /// Returns the name that `RecordNameStrategy` uses: the full name of the Avro type or Protobuf message, or JSON Schema's `title`.
+    #[must_use]
+    pub fn record_name(&self, message_path: &[u32]) -> Option<String> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.record_name(),
+            Parsed::Json(schema) => schema.record_name(),
+            Parsed::Protobuf(schema) => schema.record_name(message_path),
+        }
+    }
+
+    /// Returns the path of a Protobuf message by its full or unqualified name, or of the first message.
+    ///
+    /// # Errors
+    /// There is no such message. The error lists the existing ones.
+    pub fn message_path(&self, name: Option<&str>) -> Result<Vec<u32>, SchemaError> {
+        match &self.0 {
+            Parsed::Protobuf(schema) => schema.message_path(name),
+            Parsed::Avro(_) | Parsed::Json(_) => Ok(Vec::new()),
+        }
+    }
+
+    /// Checks a payload without converting it.
+    ///
+    /// # Errors
+    /// The payload does not match.
+    pub fn validate(&self, message_path: &[u32], payload: &[u8]) -> Result<(), PayloadError> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.validate(payload),
+            Parsed::Json(schema) => schema.validate(payload),
+            Parsed::Protobuf(schema) => schema.validate(message_path, payload),
+        }
+    }
+
+    /// Converts a payload to one line of JSON.
+    ///
+    /// # Errors
+    /// The payload cannot be decoded.
+    pub fn decode(&self, message_path: &[u32], payload: &[u8]) -> Result<String, PayloadError> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.decode(payload),
+            Parsed::Json(_) => json_schema::decode(payload),
+            Parsed::Protobuf(schema) => schema.decode(message_path, payload),
+        }
+    }
+
+    /// Converts JSON text to a payload. A JSON Schema payload is the text itself.
+    ///
+    /// # Errors
+    /// The value does not match.
+    pub fn encode(&self, message_path: &[u32], json: &[u8]) -> Result<Vec<u8>, PayloadError> {
+        let value = || {
+            serde_json::from_slice::<Value>(json)
+                .map_err(|error| PayloadError(format!("not valid JSON: {error}")))
+        };
+        match &self.0 {
+            Parsed::Avro(schema) => schema.encode(&value()?),
+            Parsed::Json(schema) => schema.validate(json).map(|()| json.to_vec()),
+            Parsed::Protobuf(schema) => schema.encode(message_path, &value()?),
+        }
+    }
+}
