@@ -13,6 +13,7 @@ pub mod quorum;
 pub mod records;
 pub mod request;
 pub mod schema;
+pub mod schema_registry;
 pub mod wire;
 
 pub use api_key::ApiKey;

@@ -1,0 +1,144 @@
+//! Ottla's private API for its schema registry: one HTTP-like call in a Kafka frame, on a broker listener.
+//!
+//! Ottla's tools use it with the principal of their connection, and brokers use it to forward changes to the leader of
+//! `_schemas-0`. It is not listed in ApiVersions, and any other broker closes the connection when it receives it. So a
+//! client first sends ApiVersions with [`ask_for_support`], which other brokers ignore, and reads [`Support::of`].
+
+use bytes::Bytes;
+use model::Uuid;
+use protocol_derive::Wire;
+
+use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use crate::request::Request;
+use crate::wire::{Str, UnknownTags};
+
+/// The API key of [`SchemaRegistryRequest`], far above the keys that Kafka uses.
+pub const SCHEMA_REGISTRY_API_KEY: i16 = 20_001;
+/// The only version of the API. It grows by tagged fields.
+pub const VERSION: i16 = 0;
+/// Tagged field of ApiVersions, from version 3. It is empty in the request, and one byte in the response.
+const SUPPORT_TAG: u32 = 20_002;
+
+#[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(api_key = 20001, versions = "0", flexible = "0+")]
+pub struct SchemaRegistryRequest {
+    /// The HTTP method, in upper case.
+    #[kafka(versions = "0+")]
+    pub method: Str,
+    /// The percent-encoded path and query, such as `/subjects/a%2Fb/versions?normalize=true`.
+    #[kafka(versions = "0+")]
+    pub target: Str,
+    /// JSON, or empty.
+    #[kafka(versions = "0+")]
+    pub body: Bytes,
+    /// Set only by a broker that forwards a change. It needs ClusterAction.
+    #[kafka(versions = "0+", nullable = "0+")]
+    pub forwarded_for: Option<Box<ForwardedUser>>,
+    pub unknown_tags: UnknownTags,
+}
+
+/// The user for whom the leader authorizes and audits a forwarded change.
+#[derive(Wire, Clone, Debug, PartialEq)]
+pub struct ForwardedUser {
+    #[kafka(versions = "0+")]
+    pub principal_type: Str,
+    #[kafka(versions = "0+")]
+    pub principal_name: Str,
+    /// The user's IP address, as text.
+    #[kafka(versions = "0+")]
+    pub address: Str,
+    #[kafka(versions = "0+")]
+    pub client_id: Str,
+    /// The listener on which the user reached the forwarding broker.
+    #[kafka(versions = "0+")]
+    pub listener: Str,
+    pub unknown_tags: UnknownTags,
+}
+
+#[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(api_key = 20001, versions = "0", flexible = "0+")]
+pub struct SchemaRegistryResponse {
+    /// Always 0 for a client: every failure has a `status` and a `body`. A forwarding broker gets
+    /// NOT_LEADER_OR_FOLLOWER if nothing was written and it should try again, or CLUSTER_AUTHORIZATION_FAILED.
+    #[kafka(versions = "0+")]
+    pub error_code: i16,
+    /// Quota back-off for the client; 0 if not throttled.
+    #[kafka(versions = "0+")]
+    pub throttle_time_ms: i32,
+    /// The HTTP status.
+    #[kafka(versions = "0+")]
+    pub status: i16,
+    /// The HTTP body.
+    #[kafka(versions = "0+")]
+    pub body: Bytes,
+    /// For a forwarding broker: the id of `_schemas`, to which `end_offset` belongs.
+    #[kafka(versions = "0+")]
+    pub topic_id: Uuid,
+    /// For a forwarding broker: the offset up to which it must apply `_schemas-0` to see what the leader saw; else -1.
+    #[kafka(versions = "0+", default = -1)]
+    pub end_offset: i64,
+    pub unknown_tags: UnknownTags,
+}
+
+impl Request for SchemaRegistryRequest {
+    type Response = SchemaRegistryResponse;
+}
+
+/// Whom a broker serves with [`SchemaRegistryRequest`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Support {
+    /// Nobody: it is Apache Kafka, an older Ottla, or a controller listener. Do not send the request.
+    Absent,
+    /// Only other brokers, because it has `ottla.registry.listener=none`.
+    BrokersOnly,
+    Clients,
+}
+
+impl Support {
+    /// Reads the response to a request that went through [`ask_for_support`].
+    pub fn of(response: &ApiVersionsResponse) -> Self {
+        match response.unknown_tags.get(SUPPORT_TAG).and_then(|value| value.first()) {
+            None => Self::Absent,
+            Some(0) => Self::BrokersOnly,
+            Some(_) => Self::Clients,
+        }
+    }
+
+    /// Adds this value to a broker's response, if the request asked for it.
+    pub fn announce(self, request: &ApiVersionsRequest, response: &mut ApiVersionsResponse) {
+        let value: &'static [u8] = match self {
+            Self::Absent => return,
+            Self::BrokersOnly => &[0],
+            Self::Clients => &[1],
+        };
+        if request.unknown_tags.get(SUPPORT_TAG).is_some() {
+            response.unknown_tags.push(SUPPORT_TAG, Bytes::from_static(value));
+        }
+    }
+}
+
+/// Makes a request of version 3 or later ask for the broker's [`Support`]. Call it after adding any other tagged field.
+pub fn ask_for_support(request: &mut ApiVersionsRequest) {
+    request.unknown_tags.push(SUPPORT_TAG, Bytes::new());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn support_is_announced_only_to_a_client_that_asks() {
+        let answer = |request: &ApiVersionsRequest, support: Support| {
+            let mut response = ApiVersionsResponse::default();
+            support.announce(request, &mut response);
+            Support::of(&response)
+        };
+        let mut request = ApiVersionsRequest::default();
+        assert_eq!(answer(&request, Support::Clients), Support::Absent);
+        ask_for_support(&mut request);
+        for support in [Support::Absent, Support::BrokersOnly, Support::Clients] {
+            assert_eq!(answer(&request, support), support);
+        }
+    }
+}
