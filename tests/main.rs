@@ -7,6 +7,7 @@ mod clients;
 mod cluster;
 mod compare;
 mod layering;
+mod registry;
 
 /// Consumer groups, share groups and transactions.
 mod coordinators {

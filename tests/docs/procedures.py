@@ -28,6 +28,7 @@ def default_addresses(s: Session) -> dict[str, str]:
         "KAFKA_LISTENERS": s.localize("PLAINTEXT://localhost:9092"),
         "KAFKA_OTTLA_METRICS_LISTENER": s.address("localhost:9644"),
         "KAFKA_OTTLA_CONSOLE_LISTENER": s.address("localhost:9645"),
+        "KAFKA_OTTLA_REGISTRY_LISTENER": s.address("localhost:8081"),
     }
 
 

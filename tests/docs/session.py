@@ -117,6 +117,7 @@ class Session:
             "OTTLA_BROKERS": self.address("localhost:9092"),
             "KAFKA_OTTLA_METRICS_LISTENER": "localhost:0",
             "KAFKA_OTTLA_CONSOLE_LISTENER": "localhost:0",
+            "KAFKA_OTTLA_REGISTRY_LISTENER": "localhost:0",
         }
         # The shell is a child of the session leader, which would adopt any terminal that it opens and die with it.
         self.shell = self.open_terminal(["-c", "bash; exit"], directory, {})

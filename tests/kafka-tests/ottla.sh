@@ -38,5 +38,6 @@ if [ "$(property remote.log.storage.system.enable "$file")" = true ]; then
   # Local copies of tiered segments are deleted after seven session timeouts, and the tests wait only five seconds.
   export KAFKA_BROKER_SESSION_TIMEOUT_MS=500 KAFKA_BROKER_HEARTBEAT_INTERVAL_MS=100
 fi
+export KAFKA_OTTLA_REGISTRY_LISTENER=none
 "$binary" storage format --config "$file" "${format[@]}"
 exec "$binary" serve --config "$file"

@@ -104,6 +104,7 @@ class Cluster:
             "controller.listener.names": "CONTROLLER",
             "ottla.metrics.listener": "",
             "ottla.console.listener": "",
+            "ottla.registry.listener": "none",
             "log.dirs": self.directory / f"data-{node}",
             "num.partitions": 4,
             "offsets.topic.replication.factor": self.size,

@@ -29,7 +29,8 @@ impl Node {
         command.arg("docker").env_clear().env("KAFKA_LOG_DIRS", dir.path().join("data"));
         command
             .env("KAFKA_OTTLA_METRICS_LISTENER", "127.0.0.1:0")
-            .env("KAFKA_OTTLA_CONSOLE_LISTENER", "none");
+            .env("KAFKA_OTTLA_CONSOLE_LISTENER", "none")
+            .env("KAFKA_OTTLA_REGISTRY_LISTENER", "none");
         command.envs(variables.lines().filter_map(|line| line.trim().split_once('=')));
         Self { child: command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap(), dir }
     }

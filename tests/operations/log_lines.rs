@@ -32,6 +32,7 @@ fn burst_of_rejections_is_logged_once_and_then_counted() {
         .args(["serve", "--data-dir", &dir.path().join("data").display().to_string()])
         .args(["--override", &format!("listeners=PLAINTEXT://{address}")])
         .args(["--override", "ottla.metrics.listener=127.0.0.1:0"])
+        .args(["--override", "ottla.registry.listener=127.0.0.1:0"])
         .stdin(Stdio::null())
         .stdout(File::create(&log).unwrap())
         .stderr(Stdio::null())

@@ -10,7 +10,9 @@ use tests::tool::{Finished, Tool};
 use super::metrics::traffic::start_waiting_fetch;
 
 fn serve(data_dir: &Path, overrides: &[&str]) -> Finished {
-    let tool = Tool::new(binary()).args(["serve", "--data-dir"]).arg(data_dir);
+    let tool = Tool::new(binary())
+        .args(["serve", "--override", "ottla.registry.listener=none", "--data-dir"])
+        .arg(data_dir);
     overrides.iter().fold(tool, |tool, pair| tool.args(["--override", pair])).fails()
 }
 

@@ -51,7 +51,7 @@ start() {
   install -d -o ottla -g ottla -m 750 /var/lib/ottla
   : > "$work/told"
   env -C /var/lib/ottla NOTIFY_SOCKET="$work/notify" KAFKA_LISTENERS="PLAINTEXT://localhost:$port" \
-    KAFKA_OTTLA_METRICS_LISTENER=localhost:0 KAFKA_OTTLA_CONSOLE_LISTENER=localhost:0 \
+    KAFKA_OTTLA_METRICS_LISTENER=localhost:0 KAFKA_OTTLA_CONSOLE_LISTENER=localhost:0 KAFKA_OTTLA_REGISTRY_LISTENER=localhost:0 \
     setpriv --reuid ottla --regid ottla --init-groups --no-new-privs --bounding-set -all "${command[@]}" > "$work/log" 2>&1 &
   broker=$!
   until_so "systemd is told that the broker is ready" grep -x READY=1 "$work/told"

@@ -118,6 +118,7 @@ impl BrokerProcess {
         // Use a free port unless the test overrides this.
         command.arg("--override").arg("ottla.metrics.listener=127.0.0.1:0");
         command.arg("--override").arg("ottla.console.listener=none");
+        command.arg("--override").arg("ottla.registry.listener=none");
         for pair in &overrides {
             command.arg("--override").arg(pair);
         }

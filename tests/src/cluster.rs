@@ -450,6 +450,7 @@ impl Cluster {
             },
             METRICS.to_owned(),
             CONSOLE.to_owned(),
+            REGISTRY.to_owned(),
         ];
         if let Some(Proxies { internal, internal_proxy, .. }) = &node.proxies {
             settings.extend([
@@ -517,6 +518,8 @@ impl Drop for Cluster {
 const METRICS: &str = "ottla.metrics.listener=127.0.0.1:0";
 /// An Ottla-only setting.
 const CONSOLE: &str = "ottla.console.listener=none";
+/// An Ottla-only setting.
+const REGISTRY: &str = "ottla.registry.listener=none";
 const BROKER: &str = "broker";
 const CONTROLLER: &str = "controller";
 const COMBINED: &str = "broker,controller";

@@ -153,8 +153,12 @@ fn assert_both_refuse(dir: &Path, settings: &[&str], obstacle: &str) {
         names.collect::<BTreeSet<_>>()
     };
     let before = names();
-    let quiet =
-        ["listeners=PLAINTEXT://127.0.0.1:0", "ottla.metrics.listener=", "ottla.console.listener=none"];
+    let quiet = [
+        "listeners=PLAINTEXT://127.0.0.1:0",
+        "ottla.metrics.listener=",
+        "ottla.console.listener=none",
+        "ottla.registry.listener=none",
+    ];
     for verb in [&["storage", "info"][..], &["serve"]] {
         let overrides = quiet.iter().chain(settings).flat_map(|setting| ["--override", setting]);
         let refused = Tool::new(binary()).args(verb).args(overrides).fails();

@@ -338,6 +338,7 @@ fn a_disk_of_another_cluster_is_refused_by_name() {
     let list = format!("{},{}", own.display(), others[0].display());
     let output = std::process::Command::new(tests::broker_process::binary())
         .args(["serve", "--data-dir", &list, "--override", "listeners=PLAINTEXT://127.0.0.1:0"])
+        .args(["--override", "ottla.registry.listener=none"])
         .output()
         .unwrap();
     let printed = String::from_utf8_lossy(&output.stderr).into_owned();

@@ -150,6 +150,8 @@ impl ClusterServers {
             "ottla.metrics.listener=127.0.0.1:0".to_owned(),
         ];
         let mut command = Command::new(binary_of(self.system)?);
+        // A variable, because an older binary refuses an override that it does not know.
+        command.env("KAFKA_OTTLA_REGISTRY_LISTENER", "127.0.0.1:0");
         command.arg("serve").arg("--data-dir").arg(self.node_dir(id));
         for setting in settings {
             command.args(["--override", &setting]);

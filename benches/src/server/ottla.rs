@@ -104,6 +104,8 @@ fn spawn(binary: &PathBuf, dir: &TempDir, address: SocketAddr, config: &[String]
     }
     Command::new(binary)
         .arg("serve")
+        // A variable, because an older binary refuses an override that it does not know.
+        .env("KAFKA_OTTLA_REGISTRY_LISTENER", "127.0.0.1:0")
         // Matches the setting that `broker.sh` uses for Apache Kafka.
         .args(["--override", "group.initial.rebalance.delay.ms=0"])
         .args(["--override", "ottla.metrics.listener=127.0.0.1:0", "--data-dir"])

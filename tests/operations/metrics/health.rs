@@ -83,6 +83,7 @@ fn metrics_port_in_use_fails_startup_only_if_configured_explicitly() {
     let mut broker = Command::new(binary())
         .args(["serve", "--override", "listeners=PLAINTEXT://127.0.0.1:0", "--data-dir"])
         .arg(dir.path())
+        .args(["--override", "ottla.registry.listener=none"])
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()

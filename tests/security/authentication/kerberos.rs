@@ -209,6 +209,7 @@ fn serve(dir: &str, jaas: &str) -> Tool {
         "listeners=SASL_PLAINTEXT://127.0.0.1:0",
         "ottla.metrics.listener=",
         "ottla.console.listener=none",
+        "ottla.registry.listener=none",
         &format!("{JAAS_KEY}={jaas}"),
     ];
     let serve = Tool::new(binary()).args(["serve", "--data-dir", dir]);

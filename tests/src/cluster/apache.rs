@@ -24,7 +24,13 @@ pub(super) fn spawn(
     let dir = format!("log.dirs={}/log\n", data_dir.display());
     fs::write(
         &properties,
-        settings.join("\n").replace(super::METRICS, "").replace(super::CONSOLE, "") + "\n" + &dir,
+        settings
+            .join("\n")
+            .replace(super::METRICS, "")
+            .replace(super::CONSOLE, "")
+            .replace(super::REGISTRY, "")
+            + "\n"
+            + &dir,
     )
     .expect("server.properties");
     let bin = kafka_home().join("bin");

@@ -21,7 +21,8 @@ clients() { "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" "$here/../../cl
 start_ottla() {
   "$ottla" storage info --config "$properties" | tail -n +6
   rm -f "$dir/ottla.log"
-  "$ottla" serve --config "$properties" --override ottla.metrics.listener= --override ottla.console.listener=none > "$dir/ottla.log" 2>&1 &
+  "$ottla" serve --config "$properties" --override ottla.metrics.listener= --override ottla.console.listener=none \
+    --override ottla.registry.listener=none > "$dir/ottla.log" 2>&1 &
   pid=$!
   until grep -qs 'Kafka Server started' "$dir/ottla.log"; do kill -0 "$pid"; sleep 0.1; done
 }

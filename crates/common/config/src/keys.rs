@@ -47,6 +47,7 @@ mod log;
 mod metrics;
 mod quorum;
 mod quotas;
+mod registry;
 mod replication;
 mod security;
 mod server;
@@ -63,6 +64,7 @@ pub use log::*;
 pub use metrics::*;
 pub use quorum::*;
 pub use quotas::*;
+pub use registry::*;
 pub use replication::*;
 pub use security::*;
 pub use server::*;
@@ -85,6 +87,7 @@ static BROKER_TABLES: &[(&str, &[ConfigKey])] = &[
     ("Authentication and TLS", security::SECURITY),
     ("Quotas and throttles", quotas::QUOTAS),
     ("Metrics and console", metrics::METRICS),
+    ("Schema registry", registry::REGISTRY),
     ("Tiered storage", tiered::TIERED),
     ("Internal", internal::INTERNAL),
 ];

@@ -470,6 +470,12 @@ impl Config {
         listeners::split_address(&self.get_str(keys::OTTLA_CONSOLE_LISTENER))
     }
 
+    /// Returns the host and port of `ottla.registry.listener`, or `None` if it is disabled.
+    #[must_use]
+    pub fn registry_listener(&self) -> Option<(String, u16)> {
+        listeners::split_address(&self.get_str(keys::OTTLA_REGISTRY_LISTENER))
+    }
+
     /// Returns the broker listener that the console connects to. Prefers a SASL listener, so that console
     /// users must authenticate if clients do. Among those, avoids the inter-broker listener, which often
     /// knows no other users.

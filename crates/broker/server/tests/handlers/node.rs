@@ -15,11 +15,12 @@ use crate::client::Client;
 type Setting = (&'static str, &'static str);
 
 /// Settings that avoid fixed ports and needless waiting. A test's own settings override them.
-const SETTINGS: [Setting; 11] = [
+const SETTINGS: [Setting; 12] = [
     ("node.id", "1"),
     ("listeners", "PLAINTEXT://127.0.0.1:0"),
     ("ottla.metrics.listener", ""),
     ("ottla.console.listener", "none"),
+    ("ottla.registry.listener", "none"),
     // The tests' records have a fixed timestamp.
     ("log.retention.ms", "-1"),
     ("group.initial.rebalance.delay.ms", "0"),

@@ -1,0 +1,3 @@
+//! The schema registry, through its HTTP listener and its clients.
+
+pub(crate) mod harness;
