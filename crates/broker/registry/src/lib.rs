@@ -1,1 +1,7 @@
 //! The schema registry service.
+
+mod call;
+mod service;
+
+pub use call::{Caller, Response};
+pub use service::{Registry, Unavailable};
