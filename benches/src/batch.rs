@@ -74,19 +74,28 @@ pub fn stamp(batch: &mut [u8], producer_id: i64, producer_epoch: i16, base_seque
 /// Builds `count` records with the eight-byte keys `first_key`, `first_key + 1` and so on.
 #[must_use]
 pub fn keyed(first_key: u64, count: i32, record_bytes: usize, timestamp_ms: i64) -> Batch {
-    let mut records = Vec::with_capacity(count.unsigned_abs() as usize * (record_bytes + 32));
-    for (offset_delta, key) in (0..count).zip(first_key..) {
-        let unkeyed = record_body_len(offset_delta, record_bytes);
-        put_varint(&mut records, zigzag(unkeyed + 8));
-        records.extend([0, 0]); // attributes, timestamp delta
-        put_varint(&mut records, zigzag(offset_delta.unsigned_abs() as usize));
-        put_varint(&mut records, zigzag(8));
-        records.extend(key.to_be_bytes());
-        put_varint(&mut records, zigzag(record_bytes));
-        records.resize(records.len() + record_bytes, b'v');
-        records.push(0); // no headers
+    let keys: Vec<[u8; 8]> = (0..count).zip(first_key..).map(|(_, key)| key.to_be_bytes()).collect();
+    let value = vec![b'v'; record_bytes];
+    of(keys.iter().map(|key| (Some(&key[..]), &value[..])), timestamp_ms)
+}
+
+/// Builds a batch of the given keys and values.
+#[must_use]
+pub fn of<'a>(records: impl IntoIterator<Item = (Option<&'a [u8]>, &'a [u8])>, timestamp_ms: i64) -> Batch {
+    let (mut bytes, mut body, mut count) = (Vec::new(), Vec::new(), 0_i32);
+    for (key, value) in records {
+        body.extend([0, 0]); // attributes, timestamp delta
+        put_varint(&mut body, zigzag(count.unsigned_abs() as usize));
+        put_varint(&mut body, key.map_or(1, |key| zigzag(key.len()))); // 1 is the zigzag of -1
+        body.extend(key.unwrap_or_default());
+        put_varint(&mut body, zigzag(value.len()));
+        body.extend(value);
+        body.push(0); // no headers
+        put_varint(&mut bytes, zigzag(body.len()));
+        bytes.append(&mut body);
+        count += 1;
     }
-    Batch { bytes: with_header(&records, count, timestamp_ms), records: count }
+    Batch { bytes: with_header(&bytes, count, timestamp_ms), records: count }
 }
 
 /// Returns the longest value length for which record `offset_delta` takes at most `len` bytes.

@@ -8,6 +8,7 @@ mod echo;
 mod fdatasync;
 mod fetch;
 mod flushed;
+mod http;
 mod produce;
 mod tls;
 
@@ -34,6 +35,8 @@ pub enum Mode {
     TlsFetch,
     /// Receive and answer at once, on a runtime with two threads, as a broker's connections are served.
     Echo,
+    /// Answer HTTP requests with a constant body, on the same runtime.
+    Http,
 }
 
 impl Mode {
@@ -46,6 +49,7 @@ impl Mode {
             Self::Tls => "tls",
             Self::TlsFetch => "tls-fetch",
             Self::Echo => "echo",
+            Self::Http => "http",
         }
     }
 }
@@ -67,8 +71,26 @@ pub fn serve(mode: Mode, dir: &Path, fetch_bytes: usize) -> anyhow::Result<()> {
         Mode::TlsFetch => {
             announce(listener.local_addr()?).and_then(|()| tls::serve(&listener, dir, fetch_bytes))
         }
-        Mode::Echo => announce(listener.local_addr()?).and_then(|()| echo::serve(listener)),
+        Mode::Echo => announce(listener.local_addr()?).and_then(|()| serve_async(listener, echo::connection)),
+        Mode::Http => announce(listener.local_addr()?).and_then(|()| serve_async(listener, http::connection)),
     }
+}
+
+/// Runs a task for each connection, on a runtime with two threads.
+fn serve_async<F>(listener: TcpListener, connection: fn(tokio::net::TcpStream) -> F) -> anyhow::Result<()>
+where
+    F: Future<Output = io::Result<()>> + Send + 'static,
+{
+    listener.set_nonblocking(true)?;
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_io().build()?;
+    runtime.block_on(async {
+        let listener = tokio::net::TcpListener::from_std(listener)?;
+        loop {
+            let (stream, _) = listener.accept().await?;
+            stream.set_nodelay(true)?;
+            tokio::spawn(connection(stream));
+        }
+    })
 }
 
 fn announce(address: SocketAddr) -> anyhow::Result<()> {

@@ -13,6 +13,7 @@ pub mod consumer_group;
 pub mod floor;
 pub mod frame;
 pub mod group;
+pub mod http;
 pub mod load;
 pub mod measure;
 pub mod page_cache;

@@ -27,6 +27,8 @@ pub enum Group {
     LogLife,
     /// One broker: uploads to and reads from remote storage
     Tiered,
+    /// One broker: the schema registry, and validation of produced records
+    Registry,
     /// Three brokers: CPU of replication, latency of acknowledgements, end-to-end latency
     Cluster,
     /// Three brokers: leader and controller failover, and replica catch-up
@@ -48,6 +50,7 @@ impl Group {
             Self::Security => rows::SECURITY,
             Self::LogLife => rows::LOG_LIFE,
             Self::Tiered => rows::TIERED,
+            Self::Registry => rows::REGISTRY,
             Self::Cluster => rows::CLUSTER,
             Self::Failover => rows::FAILOVER,
             Self::Partitions => rows::PARTITIONS,
@@ -77,6 +80,7 @@ impl Group {
             Self::Single | Self::Security | Self::Librdkafka => true,
             // Apache Kafka ships without a remote storage implementation.
             Self::Tiered => system == System::Ottla,
+            Self::Registry => system != System::Kafka,
             _ => system != System::Floor,
         }
     }

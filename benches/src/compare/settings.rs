@@ -37,6 +37,8 @@ pub struct Settings {
     pub shared_records: u64,
     /// Number of groups with 1,000 committed offsets each.
     pub groups_with_offsets: usize,
+    /// Number of versions that the schema registry loads.
+    pub schema_versions: u64,
     /// Size of the compacted log, followed by that of the log compacted under load, whose compaction must
     /// outlast the load.
     pub compaction_bytes: u64,
@@ -77,6 +79,7 @@ impl Settings {
             groups: 10_000,
             shared_records: 5_000_000,
             groups_with_offsets: 1_000,
+            schema_versions: 100_000,
             compaction_bytes: 2 * GIB,
             compaction_beside_bytes: 8 * GIB,
             cluster_bytes: 2 * GIB,
@@ -130,6 +133,7 @@ impl Settings {
             groups: 100,
             shared_records: 20_000,
             groups_with_offsets: 10,
+            schema_versions: 1_000,
             compaction_bytes: 32 << 20,
             compaction_beside_bytes: 512 << 20,
             cluster_bytes: 32 << 20,

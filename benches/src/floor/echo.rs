@@ -1,30 +1,14 @@
 //! Responds to each frame immediately. This is the minimum cost of a request, including wake-ups.
 
-use std::net::TcpListener;
-
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use super::answer;
 
-const THREADS: usize = 2;
 const BUFFER_LEN: usize = 8 << 10;
 
-pub(super) fn serve(listener: TcpListener) -> anyhow::Result<()> {
-    listener.set_nonblocking(true)?;
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(THREADS).enable_io().build()?;
-    runtime.block_on(async {
-        let listener = tokio::net::TcpListener::from_std(listener)?;
-        loop {
-            let (stream, _) = listener.accept().await?;
-            stream.set_nodelay(true)?;
-            tokio::spawn(connection(stream));
-        }
-    })
-}
-
 /// A small frame takes one read. A longer one is read until it is complete.
-async fn connection(mut stream: TcpStream) -> std::io::Result<()> {
+pub(super) async fn connection(mut stream: TcpStream) -> std::io::Result<()> {
     let mut buffer = vec![0; BUFFER_LEN];
     let mut filled = 0;
     loop {

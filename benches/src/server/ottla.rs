@@ -55,6 +55,15 @@ impl OttlaServer {
         Ok(Self { binary, child, address, started, dir, config })
     }
 
+    /// Like `start_of`, with the schema registry on a free port. Also returns the registry's address.
+    ///
+    /// # Errors
+    /// When it does not come up.
+    pub fn start_with_registry(system: System) -> anyhow::Result<(Self, SocketAddr)> {
+        let registry = SocketAddr::from(([127, 0, 0, 1], free_port()?));
+        Ok((Self::start_of(system, &[&format!("ottla.registry.listener={registry}")])?, registry))
+    }
+
     #[must_use]
     pub fn pid(&self) -> u32 {
         self.child.id()
