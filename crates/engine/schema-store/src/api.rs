@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schema_formats::framing::SchemaId;
 use schema_formats::{Format, Schema, SchemaError};
 
 use crate::context::Context;
@@ -91,13 +92,13 @@ impl State {
     }
 
     /// Returns a version in the default context that has this schema. It neither allocates nor locks.
-    pub fn schema(&self, key: SchemaKey) -> Option<&Version> {
+    pub fn schema(&self, id: SchemaId) -> Option<&Version> {
         unimplemented!()
     }
 
     /// Returns whether a live or soft-deleted version of a subject in the default context has this schema. It neither allocates
     /// nor locks.
-    pub fn is_version_of(&self, key: SchemaKey, subject: &str) -> bool {
+    pub fn is_version_of(&self, id: SchemaId, subject: &str) -> bool {
         unimplemented!()
     }
 
@@ -108,13 +109,6 @@ impl State {
     pub fn parse(&self, version: &Version) -> Result<Arc<Schema>, SchemaError> {
         unimplemented!()
     }
-}
-
-/// How a record names its schema.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum SchemaKey {
-    Id(i32),
-    Guid([u8; 16]),
 }
 
 /// A version of a subject.

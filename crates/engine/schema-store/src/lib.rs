@@ -7,8 +7,7 @@ mod error;
 mod response;
 
 pub use api::{
-    BODY_BYTES_MAX, Call, Counts, Malformed, RECORD_BYTES_MAX, SchemaKey, State, Version, decide, read,
-    try_read,
+    BODY_BYTES_MAX, Call, Counts, Malformed, RECORD_BYTES_MAX, State, Version, decide, read, try_read,
 };
 pub use context::{AllowAll, Context, Permissions, Resource};
 pub use error::Error;
