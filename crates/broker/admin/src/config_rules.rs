@@ -42,7 +42,8 @@ impl ConfigRules for KeyRules {
                     let settings = TopicConfig::new(&self.config, &dynamic, &overrides);
                     remote_log_metadata::check_settings(&settings)?;
                 }
-                config::validate_topic_configs(&self.config, &dynamic, overrides)
+                config::validate_topic_configs(&self.config, &dynamic, overrides)?;
+                check_schema_validation(&self.config, &dynamic, &resource.name, before, overrides)
             }
             ConfigResourceKind::Group => config::validate_group_configs(&self.config, overrides),
             ConfigResourceKind::Broker => {
@@ -99,6 +100,27 @@ impl ConfigRules for KeyRules {
             file_delete_delay_ms: config.long(keys::topic::FILE_DELETE_DELAY_MS).max(tiered_delete_delay_ms),
         }
     }
+}
+
+/// Rejects schema validation settings that would have no effect.
+fn check_schema_validation(
+    config: &Config,
+    dynamic: &DynamicBrokerConfigs,
+    topic: &str,
+    before: Option<&ConfigImage>,
+    after: &[(&str, &str)],
+) -> Result<(), ApiError> {
+    let (none, after): (_, ConfigImage) = (ConfigImage::default(), after.iter().copied().collect());
+    let before = TopicConfig::new(config, dynamic, before.unwrap_or(&none));
+    let after = TopicConfig::new(config, dynamic, &after);
+    let is_changed = after.schema_validation().is_some_and(|new| Some(new) != before.schema_validation());
+    if is_changed && !node::topics::may_validate_schemas(config, topic) {
+        let message = format!(
+            "Topic {topic} cannot validate schemas, because the brokers write their own records to it"
+        );
+        return Err(ApiError::new(ErrorCode::InvalidConfig, message));
+    }
+    config::validate_schema_change(&before, &after)
 }
 
 /// Rejects keys and certificates that a listener could not load, before they are stored.

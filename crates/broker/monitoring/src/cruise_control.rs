@@ -20,7 +20,7 @@ use crate::Monitoring;
 use crate::scrape::Scraper;
 use records::{Record, Reporter};
 
-const TOPIC: &str = "__CruiseControlMetrics";
+const TOPIC: &str = node::topics::CRUISE_CONTROL_METRICS;
 /// The same retention as Cruise Control's reporter uses. Only recent records are read.
 const RETENTION_MS: &str = "18000000";
 const BATCH_BYTES_MAX: usize = 500_000;

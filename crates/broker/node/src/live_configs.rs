@@ -21,7 +21,7 @@ use crate::client_telemetry::ClientTelemetry;
 use crate::delegation_tokens::DelegationTokens;
 use crate::peers::Peers;
 use crate::remote_log_metadata;
-use crate::topics::{REMOTE_LOG_METADATA, may_be_tiered};
+use crate::topics::{REMOTE_LOG_METADATA, may_be_tiered, may_validate_schemas};
 
 /// The configuration of this broker and of its topics, as of the current image.
 #[derive(Debug)]
@@ -114,6 +114,8 @@ impl TopicConfigs for LiveConfigs {
         let dynamic = DynamicBrokerConfigs::of(&image, BrokerId(self.config.node_id()));
         let mut config = topic_log_config(&self.config, &dynamic, overrides);
         config.tiered = config.tiered.filter(|_| may_be_tiered(topic));
+        config.schema_validation =
+            config.schema_validation.filter(|_| may_validate_schemas(&self.config, topic));
         if topic == REMOTE_LOG_METADATA {
             remote_log_metadata::force_infinite_retention(&mut config);
         }

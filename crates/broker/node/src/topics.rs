@@ -1,5 +1,7 @@
 //! Topic name validation, and the names of internal topics.
 
+use config::{Config, keys};
+
 /// Longest topic name, in bytes: with `-<partition>` and a suffix it must fit into a file name.
 const TOPIC_NAME_LEN_MAX: usize = 249;
 /// Topics that clients may read but not write.
@@ -14,6 +16,8 @@ pub const SHARE_GROUP_STATE: &str = "__share_group_state";
 /// The topic that describes remote storage. Clients may write to it, since brokers may write to it as
 /// ordinary clients.
 pub const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
+/// The topic to which brokers write their metrics for Cruise Control.
+pub const CRUISE_CONTROL_METRICS: &str = "__CruiseControlMetrics";
 /// The controllers' metadata log, which is not a regular topic.
 pub const CLUSTER_METADATA: &str = "__cluster_metadata";
 
@@ -27,6 +31,16 @@ pub fn is_internal(name: &str) -> bool {
 #[must_use]
 pub fn may_be_tiered(name: &str) -> bool {
     name != REMOTE_LOG_METADATA && !is_internal(name)
+}
+
+/// Returns whether a topic may validate its records against the schema registry. Those that brokers write to may not.
+#[must_use]
+pub fn may_validate_schemas(config: &Config, name: &str) -> bool {
+    let is_audit_log =
+        config.get_str(keys::OTTLA_AUDIT) == "topic" && config.get_str(keys::OTTLA_AUDIT_TOPIC) == name;
+    !is_audit_log
+        && !is_internal(name)
+        && !["_schemas", REMOTE_LOG_METADATA, CRUISE_CONTROL_METRICS].contains(&name)
 }
 
 /// # Errors

@@ -80,8 +80,8 @@ pub use typed_key::{GroupKey, Integer, Key, TopicKey, scope};
 pub use url_secrets::redact_urls;
 pub use validate::{
     LOG_LEVELS, default_value, is_list, validate, validate_broker_config, validate_broker_configs,
-    validate_group_configs, validate_log_level, validate_tiered_before, validate_topic_config,
-    validate_topic_configs,
+    validate_group_configs, validate_log_level, validate_schema_change, validate_tiered_before,
+    validate_topic_config, validate_topic_configs,
 };
 pub use value::{InvalidValue, Value};
 pub use voters::Voter;

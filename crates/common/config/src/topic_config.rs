@@ -1,6 +1,8 @@
 //! A topic's effective configuration: its overrides, then the broker's layers, then the defaults.
 
-use log_config::{CleanupPolicy, LogConfig, TieredConfig, TopicCompression};
+use log_config::{
+    CleanupPolicy, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig, TopicCompression,
+};
 use metadata::ConfigImage;
 use model::batch::TimestampType;
 use model::compression::Compression;
@@ -55,6 +57,7 @@ pub fn topic_log_config(
         verifies_transactions: topic.broker_value(keys::TRANSACTION_PARTITION_VERIFICATION_ENABLE)
             == Value::Boolean(true),
         tiered: topic.tiered(),
+        schema_validation: topic.schema_validation(),
     }
 }
 
@@ -81,6 +84,11 @@ impl<'a> TopicConfig<'a> {
             Some(broker_key) => broker_value_of_synonyms(self.config, self.dynamic, broker_key),
             None => Value::default_of(key),
         }
+    }
+
+    /// Returns the topic's override, as it is stored.
+    pub(crate) fn own(&self, name: &str) -> Option<&'a str> {
+        self.overrides.get(name)
     }
 
     #[must_use]
@@ -157,6 +165,31 @@ impl<'a> TopicConfig<'a> {
             local_retention_bytes,
             copy_lag_ms: or(topic::REMOTE_COPY_LAG_MS, -1, local_retention_ms),
             copy_lag_bytes: or(topic::REMOTE_COPY_LAG_BYTES, -1, local_retention_bytes),
+        })
+    }
+
+    /// Returns `None` if records are not validated against the schema registry. Dead letters never are.
+    #[must_use]
+    pub fn schema_validation(&self) -> Option<SchemaValidation> {
+        let strategy = |switch: &TopicKey<bool>, strategy: &TopicKey<String>| {
+            self.boolean(switch).then(|| match self.text(strategy).as_str() {
+                topic::RECORD_NAME_STRATEGY => SubjectStrategy::RecordName,
+                topic::TOPIC_RECORD_NAME_STRATEGY => SubjectStrategy::TopicRecordName,
+                _ => SubjectStrategy::TopicName,
+            })
+        };
+        let key =
+            strategy(topic::CONFLUENT_KEY_SCHEMA_VALIDATION, topic::CONFLUENT_KEY_SUBJECT_NAME_STRATEGY);
+        let value =
+            strategy(topic::CONFLUENT_VALUE_SCHEMA_VALIDATION, topic::CONFLUENT_VALUE_SUBJECT_NAME_STRATEGY);
+        if key.or(value).is_none() || self.boolean(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE) {
+            return None;
+        }
+        Some(SchemaValidation {
+            key,
+            value,
+            checks_payloads: self.boolean(topic::OTTLA_SCHEMA_VALIDATION_PAYLOAD),
+            is_audit: self.text(topic::OTTLA_SCHEMA_VALIDATION_MODE) == "audit",
         })
     }
 
@@ -263,6 +296,20 @@ mod tests {
         assert_eq!((tiered.copy_lag_ms, tiered.copy_lag_bytes), (0, 9));
         let tiered = of(&[on, ("local.retention.ms", "5"), ("remote.copy.lag.ms", "-1")]).unwrap();
         assert_eq!((tiered.local_retention_ms, tiered.copy_lag_ms), (5, 5));
+    }
+
+    #[test]
+    fn schema_validation_needs_a_switch_and_skips_dead_letters() {
+        let of = |overrides: &[(&str, &str)]| resolve(&[], [&[], &[]], overrides).schema_validation;
+        let (on, audit) =
+            (("confluent.key.schema.validation", "TRUE"), ("ottla.schema.validation.mode", "audit"));
+        assert_eq!(of(&[audit]), None);
+        assert_eq!(of(&[on, ("errors.deadletterqueue.group.enable", "true")]), None);
+        let key = Some(SubjectStrategy::RecordName);
+        assert_eq!(
+            of(&[on, audit, ("confluent.key.subject.name.strategy", topic::RECORD_NAME_STRATEGY)]),
+            Some(SchemaValidation { key, value: None, checks_payloads: false, is_audit: true })
+        );
     }
 
     #[test]

@@ -3,6 +3,7 @@
 mod broker;
 mod client_metrics;
 mod group;
+mod schemas;
 mod tiered;
 
 use metadata::{ConfigResource, ConfigResourceKind};
@@ -15,6 +16,7 @@ pub use broker::{validate_broker_config, validate_broker_configs};
 use client_metrics::validate_client_metrics_config;
 use group::validate_group_config;
 pub use group::validate_group_configs;
+pub use schemas::validate_schema_change;
 use tiered::validate_tiered;
 pub use tiered::validate_tiered_before;
 

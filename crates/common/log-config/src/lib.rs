@@ -39,6 +39,32 @@ pub struct LogConfig {
     pub verifies_transactions: bool,
     /// `None` if all records are on local disk.
     pub tiered: Option<TieredConfig>,
+    /// Not used by the log itself, only by the produce handler. `None` if records need no schema.
+    pub schema_validation: Option<SchemaValidation>,
+}
+
+/// Settings of a topic whose records are validated against the schema registry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SchemaValidation {
+    /// `None` if keys are not validated.
+    pub key: Option<SubjectStrategy>,
+    /// `None` if values are not validated.
+    pub value: Option<SubjectStrategy>,
+    /// Whether payloads must match their schema, in addition to naming it.
+    pub checks_payloads: bool,
+    /// Whether invalid records are only counted, not rejected.
+    pub is_audit: bool,
+}
+
+/// The subject under which a record's schema must be registered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SubjectStrategy {
+    /// `TOPIC-key` or `TOPIC-value`.
+    TopicName,
+    /// The full name of the record's type.
+    RecordName,
+    /// `TOPIC-` and the full name of the record's type.
+    TopicRecordName,
 }
 
 /// Settings of a topic whose sealed segments are copied to remote storage. Sentinels that defer to other keys
@@ -127,6 +153,7 @@ impl Default for LogConfig {
             min_insync_replicas: 1,
             verifies_transactions: true,
             tiered: None,
+            schema_validation: None,
         }
     }
 }

@@ -38,7 +38,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 
-pub use log_config::{CleanupPolicy, LogConfig, TieredConfig};
+pub use log_config::{CleanupPolicy, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig};
 use model::{LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 
 use crate::epoch_cache::LeaderEpochCache;

@@ -24,7 +24,7 @@ use model::compression::{CompressionError, DECOMPRESSED_BYTES_MAX, decompress};
 use model::{BATCH_HEADER_LEN, BatchError, BatchHeader, Compression, LOG_OVERHEAD, Millis, TimestampType};
 
 pub use error::InvalidBatch;
-pub use records::NO_KEY;
+pub use records::{NO_KEY, RECORD_ERRORS_MAX, RecordObserver};
 use records::{check_records, check_sizes};
 use rewrite::Stored;
 
@@ -118,7 +118,18 @@ pub fn validate_within(
     now: Millis,
     allowance: &mut Allowance,
 ) -> Option<Result<ValidBatch, InvalidBatch>> {
-    try_validate(records, rules, now, allowance).transpose()
+    validate_observed(records, rules, now, allowance, &mut ())
+}
+
+/// Like [`validate_within`], and shows the records to `observer` in the same pass.
+pub fn validate_observed(
+    records: &Bytes,
+    rules: &ValidationRules,
+    now: Millis,
+    allowance: &mut Allowance,
+    observer: &mut impl RecordObserver,
+) -> Option<Result<ValidBatch, InvalidBatch>> {
+    try_validate(records, rules, now, allowance, observer).transpose()
 }
 
 fn try_validate(
@@ -126,6 +137,7 @@ fn try_validate(
     rules: &ValidationRules,
     now: Millis,
     allowance: &mut Allowance,
+    observer: &mut impl RecordObserver,
 ) -> Result<Option<ValidBatch>, InvalidBatch> {
     let (header, codec) = only_batch(records, rules)?;
     let batch = records.slice(..header.size());
@@ -151,7 +163,7 @@ fn try_validate(
         check_sizes(&plain, header.records_count, rules.max_decompressed_message_bytes)?;
         &plain
     };
-    let max_timestamp = check_records(&header, block, rules, now)?;
+    let max_timestamp = check_records(&header, block, rules, now, observer)?;
     let stored = Stored::new(rules, now, codec, max_timestamp);
     if stored.recompresses() {
         let Some(left) = allowance.recompressed_bytes.checked_sub(block.len()) else { return Ok(None) };

@@ -3,6 +3,12 @@
 use super::ConfigKey;
 use crate::key::{boolean, double, int, list, long, string};
 
+pub(crate) const TOPIC_NAME_STRATEGY: &str = "io.confluent.kafka.serializers.subject.TopicNameStrategy";
+pub(crate) const RECORD_NAME_STRATEGY: &str = "io.confluent.kafka.serializers.subject.RecordNameStrategy";
+pub(crate) const TOPIC_RECORD_NAME_STRATEGY: &str =
+    "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy";
+const STRATEGIES: &[&str] = &[TOPIC_NAME_STRATEGY, RECORD_NAME_STRATEGY, TOPIC_RECORD_NAME_STRATEGY];
+
 config_keys! {
     TOPIC for Topic
 
@@ -140,6 +146,25 @@ config_keys! {
     MAX_DECOMPRESSED_MESSAGE_BYTES = "max.decompressed.message.bytes",
         int().default("2147483639").between(1, 2147483639).per_entity()
             .broker_key("max.decompressed.message.bytes").medium();
+    // Apache Kafka lacks the remaining keys. They are `internal`, so that DescribeConfigs omits them unless they are set.
+    /// Whether each key must carry the id of a schema that is registered under the topic's subject.
+    CONFLUENT_KEY_SCHEMA_VALIDATION = "confluent.key.schema.validation",
+        boolean().default("false").per_entity().medium().internal();
+    /// Whether each value must carry the id of a schema that is registered under the topic's subject.
+    CONFLUENT_VALUE_SCHEMA_VALIDATION = "confluent.value.schema.validation",
+        boolean().default("false").per_entity().medium().internal();
+    /// How schema validation names the subject of a key. It must match the producers' key.subject.name.strategy.
+    CONFLUENT_KEY_SUBJECT_NAME_STRATEGY = "confluent.key.subject.name.strategy",
+        string().default(TOPIC_NAME_STRATEGY).one_of(STRATEGIES).per_entity().medium().internal();
+    /// How schema validation names the subject of a value. It must match the producers' value.subject.name.strategy.
+    CONFLUENT_VALUE_SUBJECT_NAME_STRATEGY = "confluent.value.subject.name.strategy",
+        string().default(TOPIC_NAME_STRATEGY).one_of(STRATEGIES).per_entity().medium().internal();
+    /// Whether schema validation also checks that each payload matches its schema.
+    OTTLA_SCHEMA_VALIDATION_PAYLOAD = "ottla.schema.validation.payload",
+        boolean().default("false").per_entity().medium().internal();
+    /// What schema validation does with an invalid record: enforce rejects its batch; audit only counts and logs it.
+    OTTLA_SCHEMA_VALIDATION_MODE = "ottla.schema.validation.mode",
+        string().default("enforce").one_of(&["enforce", "audit"]).per_entity().medium().internal();
     /// Id of the topic that `ottla import` copies into this one. DescribeConfigs returns it only when asked for it by name,
     /// so that tools which mirror settings do not send it to Apache Kafka.
     OTTLA_IMPORT_SOURCE_TOPIC_ID = "ottla.import.source.topic.id",

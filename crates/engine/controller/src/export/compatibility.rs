@@ -48,7 +48,7 @@ impl Compatibility {
             Some(ConfigResourceKind::Topic) => {
                 let is_tiered = *config.name == *REMOTE_STORAGE
                     && config.value.as_deref().is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
-                !is_tiered && !config.name.starts_with("ottla.")
+                !is_tiered && !["ottla.", "confluent."].iter().any(|prefix| config.name.starts_with(prefix))
             }
             Some(ConfigResourceKind::Group) => self.has_group_configs(),
             _ => true,
@@ -104,6 +104,7 @@ mod tests {
         assert!(allows(33, Kind::Topic, REMOTE_STORAGE, "false"));
         assert!(!allows(33, Kind::Topic, REMOTE_STORAGE, "TRUE"));
         assert!(!allows(33, Kind::Topic, "ottla.import.source.topic.id", "x"));
+        assert!(!allows(33, Kind::Topic, "confluent.value.schema.validation", "true"));
         assert!(allows(25, Kind::Group, "ottla.share.order", "key"));
         assert!(!allows(21, Kind::Group, "consumer.session.timeout.ms", "50000"));
     }

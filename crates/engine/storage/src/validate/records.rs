@@ -10,11 +10,27 @@ use super::{InvalidBatch, ValidationRules};
 const NO_TIMESTAMP: i64 = -1;
 /// Maximum number of invalid records listed in the response, which a client could otherwise inflate a
 /// thousandfold.
-const RECORD_ERRORS_MAX: usize = 1000;
+pub const RECORD_ERRORS_MAX: usize = 1000;
 /// Number of invalid records listed in the error message, as in Kafka.
 const RECORD_ERRORS_SHOWN: usize = 3;
 /// The error for a record without a key in a compacted topic. The caller appends the partition's name.
 pub const NO_KEY: &str = "Compacted topic cannot accept message without key";
+
+/// Sees the records of a batch while it is validated, so that further checks need no pass of their own.
+pub trait RecordObserver {
+    /// Starts a pass over records of `block_bytes` in total. A batch that exceeds its allowance may get several passes.
+    fn begin(&mut self, block_bytes: usize);
+
+    fn observe(&mut self, record: &Record<'_>);
+}
+
+impl RecordObserver for () {
+    #[inline]
+    fn begin(&mut self, _: usize) {}
+
+    #[inline]
+    fn observe(&mut self, _: &Record<'_>) {}
+}
 
 /// Walks the records of the uncompressed `block`. Returns the maximum of their timestamps.
 pub(super) fn check_records(
@@ -22,7 +38,9 @@ pub(super) fn check_records(
     block: &[u8],
     rules: &ValidationRules,
     now: Millis,
+    observer: &mut impl RecordObserver,
 ) -> Result<i64, InvalidBatch> {
+    observer.begin(block.len());
     let checks = Checks::new(header, rules, now);
     let mut max_timestamp = NO_TIMESTAMP;
     let mut wrong = WrongRecords::default();
@@ -33,6 +51,7 @@ pub(super) fn check_records(
             wrong.add(index, checks.fault(index, &record, timestamp));
         }
         max_timestamp = max_timestamp.max(timestamp);
+        observer.observe(&record);
     }
     wrong.into_result().map(|()| max_timestamp)
 }
@@ -79,6 +98,7 @@ impl Checks {
         }
     }
 
+    #[inline]
     fn pass(&self, index: i32, record: &Record<'_>, timestamp: i64) -> bool {
         record.offset_delta == index
             && (!self.needs_key || record.key.is_some())
