@@ -26,7 +26,7 @@ pub mod producer;
 mod properties;
 mod reader;
 mod record;
-mod schema_registry;
+pub mod schema_registry;
 pub mod text;
 mod tls;
 

@@ -9,7 +9,7 @@ use transport::tls::{ClientTls, TlsError};
 
 use super::{Properties, PropertyError};
 
-/// Builds the TLS settings for connections to brokers.
+/// Builds the TLS settings from the `ssl.*` properties. Without a truststore, the system's CAs are trusted.
 pub(super) fn tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyError> {
     if properties.get("enable.ssl.certificate.verification").is_some_and(|value| value.trim() == "false") {
         return Err(PropertyError(
@@ -32,11 +32,6 @@ pub(super) fn tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyErr
         checks_host_names: !matches!(names.trim(), "" | "none"),
         ..tls_config(truststore(properties))?
     })
-}
-
-/// Builds TLS settings without a client certificate. Without a truststore, the system's CAs are trusted.
-pub(super) fn client_tls(truststore: Option<Store>) -> Result<Arc<ClientTls>, PropertyError> {
-    build_tls(tls_config(truststore)?)
 }
 
 fn tls_config(truststore: Option<Store>) -> Result<TlsConfig, PropertyError> {

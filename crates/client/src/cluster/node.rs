@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use model::ErrorCode;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use protocol::schema_registry::{self, SCHEMA_REGISTRY_API_KEY, Support};
 use tokio::sync::OnceCell;
 use transport::peer::{PeerClient, PeerError, PeerOptions};
 
@@ -14,6 +16,9 @@ use crate::ClientOptions;
 /// ApiVersions versions to try, newest first. A broker that does not support the requested one responds in
 /// version 0.
 const API_VERSIONS_TRIED: [i16; 3] = [4, 3, 0];
+const API_VERSIONS_KEY: i16 = 18;
+/// The first version of ApiVersions with tagged fields.
+const TAGGED_API_VERSIONS: i16 = 3;
 /// Time limit for opening a connection, as in the Java client. TLS and SASL take several round trips, and a busy or distant broker needs seconds.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -31,6 +36,8 @@ pub(super) struct Node {
     quick: PeerClient,
     waiting: PeerClient,
     versions: OnceCell<ApiVersionsResponse>,
+    /// Set once the broker has said that it serves the schema registry. A refusal is not kept: an upgrade ends it.
+    has_registry: OnceCell<()>,
 }
 
 impl Node {
@@ -48,6 +55,7 @@ impl Node {
             quick: PeerClient::new(options.clone()),
             waiting: PeerClient::new(options),
             versions: OnceCell::new(),
+            has_registry: OnceCell::new(),
         }
     }
 
@@ -64,12 +72,30 @@ impl Node {
         self.versions.get_or_try_init(|| self.ask_versions()).await
     }
 
-    async fn ask_versions(&self) -> Result<ApiVersionsResponse, ClientError> {
-        let request = ApiVersionsRequest {
-            client_software_name: "ottla".into(),
-            client_software_version: env!("CARGO_PKG_VERSION").into(),
-            ..ApiVersionsRequest::default()
+    /// Checks that the broker serves the schema registry's private API. Others close the connection when they receive it.
+    async fn check_registry(&self) -> Result<(), ClientError> {
+        let api_versions =
+            self.versions().await?.api_keys.iter().find(|known| known.api_key == API_VERSIONS_KEY);
+        let mut support = Support::Absent;
+        if api_versions.is_some_and(|known| known.max_version >= TAGGED_API_VERSIONS) {
+            let mut request = versions_request();
+            schema_registry::ask_for_support(&mut request);
+            let response = self.quick.send(TAGGED_API_VERSIONS, &request).await;
+            support =
+                Support::of(&response.map_err(|error| ClientError::from_peer_error(error, self.address()))?);
+        }
+        let reason = match support {
+            Support::Clients => return Ok(()),
+            Support::BrokersOnly => "has its schema registry turned off (ottla.registry.listener=none)",
+            _ => "has no built-in schema registry",
         };
+        let (message, what) =
+            (Some(format!("the broker at {} {reason}", self.address())), "schema registry".to_owned());
+        Err(ClientError::Refused { code: ErrorCode::UnsupportedVersion, message, what })
+    }
+
+    async fn ask_versions(&self) -> Result<ApiVersionsResponse, ClientError> {
+        let request = versions_request();
         let mut failed = None;
         for version in API_VERSIONS_TRIED {
             match self.quick.send(version, &request).await {
@@ -101,7 +127,11 @@ impl Node {
         let api = erased_request.api();
         let versions = self.versions().await?;
         let theirs = versions.api_keys.iter().find(|known| known.api_key == api.key);
-        let theirs = theirs.map(|api| (api.min_version, api.max_version));
+        let mut theirs = theirs.map(|api| (api.min_version, api.max_version));
+        if api.key == SCHEMA_REGISTRY_API_KEY {
+            self.has_registry.get_or_try_init(|| Box::pin(self.check_registry())).await?;
+            theirs = Some((schema_registry::VERSION, schema_registry::VERSION));
+        }
         let (min, max) = theirs.unwrap_or((0, -1));
         let client = if call_options.lane == Lane::Quick { &self.quick } else { &self.waiting };
         for version in
@@ -118,5 +148,13 @@ impl Node {
             }
         }
         Err(ClientError::UnsupportedVersion { api: api.name, address: self.address().to_owned(), theirs })
+    }
+}
+
+fn versions_request() -> ApiVersionsRequest {
+    ApiVersionsRequest {
+        client_software_name: "ottla".into(),
+        client_software_version: env!("CARGO_PKG_VERSION").into(),
+        ..ApiVersionsRequest::default()
     }
 }

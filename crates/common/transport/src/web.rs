@@ -1,7 +1,7 @@
 //! An HTTP client for small documents, such as an identity provider's keys and tokens.
 //!
-//! A request has ten seconds, redirects included, and its response at most 1 MiB. `HTTP_PROXY`, `HTTPS_PROXY`,
-//! `ALL_PROXY` and `NO_PROXY` are honoured, except for loopback addresses. `route` has the redirect rules.
+//! By default, a request has ten seconds, redirects included, and its response at most 1 MiB. `HTTP_PROXY`,
+//! `HTTPS_PROXY`, `ALL_PROXY` and `NO_PROXY` are honoured, except for loopback addresses. `route` has the redirect rules.
 
 mod request;
 mod route;
@@ -15,14 +15,15 @@ use std::time::Duration;
 
 use ::url::Url;
 use config::Secret;
-use reqwest::Response;
 use reqwest::header::LOCATION;
+use reqwest::{Method, Response};
 
 use crate::tls::ClientTls;
 use request::{Request, read_body};
 pub use url::{basic, encoded, without_user};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
+const BODY_MIB_MAX: usize = 1;
 const REDIRECTS_MAX: usize = 5;
 
 /// An `http` or `https` URL.
@@ -38,6 +39,15 @@ pub struct WebRequest<'a> {
     pub body: Option<(&'a str, &'a str)>,
 }
 
+/// The method and the limits of a request to an API.
+#[derive(Clone, Copy, Debug)]
+pub struct WebCall<'a> {
+    pub method: &'a str,
+    pub timeout: Duration,
+    /// Maximum size of the response's body, in MiB.
+    pub body_mib_max: usize,
+}
+
 /// An HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WebResponse {
@@ -47,9 +57,9 @@ pub struct WebResponse {
 }
 
 impl WebResponse {
-    async fn read(response: Response) -> io::Result<Self> {
+    async fn read(response: Response, body_mib_max: usize) -> io::Result<Self> {
         let status = format!("{:?} {}", response.version(), response.status());
-        Ok(Self { status, body: read_body(response).await? })
+        Ok(Self { status, body: read_body(response, body_mib_max).await? })
     }
 
     /// Returns the status code, such as `404`.
@@ -100,10 +110,14 @@ impl WebAddress {
         self.0.scheme() == "https"
     }
 
-    /// Returns this address with `path` appended.
+    /// Returns this address with a path and an optional query appended.
     #[must_use]
-    pub fn below(&self, path: &str) -> Self {
+    pub fn below(&self, target: &str) -> Self {
         let mut url = self.0.clone();
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        if !query.is_empty() {
+            url.query_pairs_mut().extend_pairs(::url::form_urlencoded::parse(query.as_bytes()));
+        }
         url.set_path(&format!("{}{path}", self.0.path().trim_end_matches('/')));
         Self(url)
     }
@@ -119,7 +133,21 @@ impl WebAddress {
         tls: Option<&Arc<ClientTls>>,
         question: &WebRequest<'_>,
     ) -> io::Result<WebResponse> {
-        within(TIMEOUT, self.follow(tls.map(Arc::as_ref), question)).await
+        let method = if question.body.is_some() { "POST" } else { "GET" };
+        self.call(tls, question, WebCall { method, timeout: TIMEOUT, body_mib_max: BODY_MIB_MAX }).await
+    }
+
+    /// Like [`Self::ask`], with any method and other limits.
+    ///
+    /// # Errors
+    /// See [`Self::ask`].
+    pub async fn call(
+        &self,
+        tls: Option<&Arc<ClientTls>>,
+        question: &WebRequest<'_>,
+        call: WebCall<'_>,
+    ) -> io::Result<WebResponse> {
+        within(call.timeout, self.follow(tls.map(Arc::as_ref), question, call)).await
     }
 
     /// Sends one GET request for a health check, which must reach this very server: it uses no proxy and
@@ -128,23 +156,43 @@ impl WebAddress {
     /// # Errors
     /// The server does not respond within `timeout`, or sends invalid HTTP or more than 1 MiB.
     pub async fn probe(&self, timeout: Duration) -> io::Result<WebResponse> {
-        let request =
-            Request { url: self.0.clone(), tls: None, authorization: None, body: None, may_use_proxy: false };
-        within(timeout, async { WebResponse::read(request.send().await?).await }).await
+        let request = Request {
+            method: Method::GET,
+            url: self.0.clone(),
+            tls: None,
+            authorization: None,
+            body: None,
+            may_use_proxy: false,
+        };
+        within(timeout, async { WebResponse::read(request.send().await?, BODY_MIB_MAX).await }).await
     }
 
     /// Follows redirects here and not in `reqwest`, because whether to use the proxy depends on each target.
-    async fn follow(&self, tls: Option<&ClientTls>, question: &WebRequest<'_>) -> io::Result<WebResponse> {
+    async fn follow(
+        &self,
+        tls: Option<&ClientTls>,
+        question: &WebRequest<'_>,
+        call: WebCall<'_>,
+    ) -> io::Result<WebResponse> {
+        let method = Method::from_bytes(call.method.as_bytes()).map_err(io::Error::other)?;
         let mut url = self.0.clone();
         let mut authorization = question.authorization.as_ref().map(|secret| &*secret.0);
-        let is_post = question.body.is_some();
+        // PUT and DELETE follow the redirect rules of POST.
+        let is_post = method != Method::GET;
         for _ in 0..=REDIRECTS_MAX {
             let may_use_proxy = !route::is_loopback(&url);
-            let request = Request { url, tls, authorization, body: question.body, may_use_proxy };
+            let request = Request {
+                method: method.clone(),
+                url,
+                tls,
+                authorization,
+                body: question.body,
+                may_use_proxy,
+            };
             let response = request.send().await?;
             let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
             let Some(location) = location.filter(|_| route::is_redirect(response.status(), is_post)) else {
-                return WebResponse::read(response).await;
+                return WebResponse::read(response, call.body_mib_max).await;
             };
             url = route::redirect_target(&request.url, location, is_post).map_err(io::Error::other)?;
             authorization = authorization.filter(|_| route::shares_credentials(&request.url, &url));

@@ -5,22 +5,22 @@ use std::io;
 
 use reqwest::header::{AUTHORIZATION, CONNECTION, CONTENT_TYPE, HeaderValue, TRANSFER_ENCODING};
 use reqwest::redirect::Policy;
-use reqwest::{Client, Response};
+use reqwest::{Client, Method, Response};
 use url::Url;
 
 use crate::tls::{ClientTls, describe_wrapped};
 
-const BODY_BYTES_MAX: usize = 1 << 20;
 /// The variables from which `reqwest` takes a proxy, in upper or lower case.
 const PROXY_VARIABLES: [&str; 3] = ["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"];
 
 /// A request to one server. Redirects are left to the caller.
 pub(super) struct Request<'a> {
+    pub(super) method: Method,
     pub(super) url: Url,
     /// `None` selects the system's CAs.
     pub(super) tls: Option<&'a ClientTls>,
     pub(super) authorization: Option<&'a str>,
-    /// Content type and content of a POST.
+    /// Content type and content.
     pub(super) body: Option<(&'a str, &'a str)>,
     pub(super) may_use_proxy: bool,
 }
@@ -28,12 +28,10 @@ pub(super) struct Request<'a> {
 impl Request<'_> {
     pub(super) async fn send(&self) -> io::Result<Response> {
         let client = self.client().map_err(|error| root_cause(&error))?;
-        let mut request = match self.body {
-            Some((kind, content)) => {
-                client.post(self.url.clone()).header(CONTENT_TYPE, kind).body(content.to_owned())
-            }
-            None => client.get(self.url.clone()),
-        };
+        let mut request = client.request(self.method.clone(), self.url.clone());
+        if let Some((kind, content)) = self.body {
+            request = request.header(CONTENT_TYPE, kind).body(content.to_owned());
+        }
         if let Some(authorization) = self.authorization {
             let mut value = HeaderValue::from_str(authorization).map_err(io::Error::other)?;
             value.set_sensitive(true);
@@ -70,15 +68,15 @@ impl Request<'_> {
     }
 }
 
-/// Reads a response body of at most 1 MiB.
-pub(super) async fn read_body(mut response: Response) -> io::Result<Vec<u8>> {
+/// Reads a response body of at most `mib_max` MiB.
+pub(super) async fn read_body(mut response: Response, mib_max: usize) -> io::Result<Vec<u8>> {
     let ends_at_close =
         response.content_length().is_none() && !response.headers().contains_key(TRANSFER_ENCODING);
     let mut body = Vec::new();
     loop {
         match response.chunk().await.map_err(|error| root_cause(&error)) {
-            Ok(Some(chunk)) if body.len() + chunk.len() > BODY_BYTES_MAX => {
-                return Err(io::Error::other("the response is larger than 1 MiB"));
+            Ok(Some(chunk)) if body.len() + chunk.len() > mib_max << 20 => {
+                return Err(io::Error::other(format!("the response is larger than {mib_max} MiB")));
             }
             Ok(Some(chunk)) => body.extend_from_slice(&chunk),
             Ok(None) => return Ok(body),
