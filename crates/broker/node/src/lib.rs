@@ -17,6 +17,7 @@ pub mod counters;
 pub mod delegation_tokens;
 pub mod descriptors;
 pub mod end_offsets;
+pub mod http;
 pub mod live_configs;
 pub mod memory;
 mod node;

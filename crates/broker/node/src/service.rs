@@ -13,6 +13,7 @@ use tokio::runtime::Handle;
 use tokio_util::task::TaskTracker;
 
 use crate::api::Api;
+use crate::http::Endpoint;
 
 /// How long a past event stays among the findings of a service.
 pub const RECENT: Duration = Duration::from_secs(600);
@@ -28,6 +29,11 @@ pub trait Service: fmt::Debug + Send + Sync {
     /// Returns the APIs that the service handles.
     fn apis(self: Arc<Self>) -> Vec<Api> {
         Vec::new()
+    }
+
+    /// Returns the service's HTTP API, which brokers serve on the [`config::HttpEndpoint`] of the same name.
+    fn endpoint(self: Arc<Self>) -> Option<Arc<dyn Endpoint>> {
+        None
     }
 
     /// Returns whether a controller-only node calls [`Self::load`] and [`Self::run`] too.

@@ -1,6 +1,7 @@
 //! The schema registry service.
 
 mod call;
+mod http;
 mod service;
 
 pub use call::{Caller, Response};

@@ -13,11 +13,15 @@ mod auth_log;
 mod credentials;
 mod encrypted;
 mod exchange;
+mod http;
 mod renewal;
 mod serving;
 mod tokens;
 
-pub(crate) use serving::{Authenticator, serve, serve_unauthenticated};
+pub(crate) use http::{Denial, HttpAuthenticator, HttpSession};
+pub(crate) use serving::{
+    AUTHENTICATION_TIMEOUT, Authenticator, ListenerSecurity, serve, serve_unauthenticated,
+};
 
 use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;

@@ -1,6 +1,7 @@
 //! The startup banner, printed once the node accepts connections: a few lines on a terminal, otherwise one
 //! JSON line.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -21,6 +22,8 @@ pub(crate) struct ReadyInfo {
     pub metrics: Option<String>,
     /// URL of the console, if enabled.
     pub console: Option<String>,
+    /// URLs of the services' HTTP endpoints by name; `None` if disabled.
+    pub endpoints: BTreeMap<&'static str, Option<String>>,
     pub data_dir: PathBuf,
     pub cluster_id: String,
     pub node_id: i32,
@@ -38,6 +41,8 @@ struct ReadyLine<'a> {
     advertised: &'a [String],
     metrics: Option<&'a str>,
     console: Option<&'a str>,
+    #[serde(flatten)]
+    endpoints: &'a BTreeMap<&'static str, Option<String>>,
     node_id: i32,
     cluster_id: &'a str,
     data_dir: String,
@@ -68,6 +73,7 @@ fn json_line(info: &ReadyInfo) -> String {
         advertised: &info.advertised,
         metrics: info.metrics.as_deref(),
         console: info.console.as_deref(),
+        endpoints: &info.endpoints,
         node_id: info.node_id,
         cluster_id: &info.cluster_id,
         data_dir: info.data_dir.to_string_lossy().into_owned(),
@@ -98,6 +104,9 @@ fn banner(info: &ReadyInfo) -> String {
     if let Some(url) = &info.console {
         text.push_str(&format!("  console    {url}\n"));
     }
+    for (name, url) in info.endpoints.iter().filter_map(|(name, url)| Some((name, url.as_ref()?))) {
+        text.push_str(&format!("  {name:<10} {url}\n"));
+    }
     text.push_str(&format!(
         "  ready in {} ms                      Ctrl-C to stop, data is kept\n",
         info.started_in_ms
@@ -125,6 +134,7 @@ mod tests {
             advertised: vec!["localhost:9092".to_owned()],
             metrics: Some("http://127.0.0.1:9644/metrics".to_owned()),
             console: Some("http://localhost:9645".to_owned()),
+            endpoints: [("registry", Some("http://localhost:8081".to_owned())), ("other", None)].into(),
             data_dir: PathBuf::from("./ottla-data"),
             cluster_id: "7Qx".to_owned(),
             node_id: 1,
@@ -140,6 +150,8 @@ mod tests {
         let value: serde_json::Value = serde_json::from_str(line.trim_end()).unwrap();
         assert_eq!(value["kafka"], "127.0.0.1:9092");
         assert_eq!(value["metrics"], "http://127.0.0.1:9644/metrics");
+        assert_eq!(value["registry"], "http://localhost:8081");
+        assert_eq!(value.get("other"), Some(&serde_json::Value::Null));
         assert_eq!(line.matches('\n').count(), 1);
     }
 
@@ -149,6 +161,7 @@ mod tests {
         assert!(text.contains("kafka      127.0.0.1:9092"), "{text}");
         assert!(text.contains("metrics    http://127.0.0.1:9644/metrics"), "{text}");
         assert!(text.contains("console    http://localhost:9645"), "{text}");
+        assert!(text.contains("registry   http://localhost:8081") && !text.contains("other"), "{text}");
         assert!(text.contains("--bootstrap-server localhost:9092"), "{text}");
     }
 }

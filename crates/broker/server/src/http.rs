@@ -119,9 +119,15 @@ pub(crate) async fn listen(
 ) -> Result<Option<(TcpListener, SocketAddr)>, HttpBindError> {
     let Some((host, port)) = bind_address else { return Ok(None) };
     let address = host_and_port(&host, port);
+    let is_optional = match config.origin(key) {
+        Origin::Default => true,
+        // The container's health check needs the metrics port.
+        Origin::Place => key != keys::OTTLA_METRICS_LISTENER.name(),
+        _ => false,
+    };
     match open(&host, port).await {
         Ok(opened) => Ok(Some(opened)),
-        Err(source) if *config.origin(key) == Origin::Default => {
+        Err(source) if is_optional => {
             let holder =
                 port_holder::find(port).map(|holder| format!(" (in use by {holder})")).unwrap_or_default();
             tracing::warn!(

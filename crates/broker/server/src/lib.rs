@@ -8,6 +8,7 @@ mod broker;
 mod changes;
 mod console;
 mod dispatch;
+mod endpoints;
 mod forwarding;
 mod gate;
 mod handlers;

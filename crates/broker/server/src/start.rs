@@ -23,6 +23,7 @@ mod takeover;
 #[cfg(test)]
 pub(crate) mod test_node;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,6 +43,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::banner::{ReadyInfo, announce_ready};
 use crate::console::{BoundListener, ConsoleListener};
+use crate::endpoints::EndpointListeners;
 use crate::http::{HttpBindError, HttpServer, load_access};
 use components::{NodeComponents, open};
 use joining::join;
@@ -111,6 +113,7 @@ async fn serve(config: Config, control: &Handle, embedding: Option<&Embedding>) 
     let access = load_access(&config).map_err(StartError::Failed)?;
     let (http, console) =
         tokio::try_join!(HttpServer::start(&config, access), ConsoleListener::open(&config))?;
+    let endpoints = EndpointListeners::open(&config).await?;
     let stop = match embedding {
         Some(embedding) => Either::Left(embedding.stop.cancelled()),
         None => Either::Right(stop_signal()?),
@@ -140,8 +143,10 @@ async fn serve(config: Config, control: &Handle, embedding: Option<&Embedding>) 
             return Ok(());
         }
     };
-    let bound_listeners = brokers.iter().map(bound_listener).collect();
-    accept_brokers(&broker, &authenticator, brokers, &connections)?;
+    let bound_listeners: Vec<BoundListener> = brokers.iter().map(bound_listener).collect();
+    ready.endpoints = endpoints.urls(&config, &bound_listeners);
+    let security = accept_brokers(&broker, &authenticator, brokers, &connections)?;
+    endpoints.serve(&broker, &security, &bound_listeners, &connections);
     // The console presents a listener's certificate, and those are loaded by now.
     if let Some(console) = console {
         console.serve(&broker, bound_listeners);
@@ -215,6 +220,7 @@ fn ready_info(
             .collect(),
         metrics: http.map(HttpServer::metrics_url),
         console: console.map(ConsoleListener::url),
+        endpoints: BTreeMap::new(),
         data_dir: components.log_manager.dirs().first().map(|dir| dir.path().to_owned()).unwrap_or_default(),
         cluster_id: components.log_manager.cluster_id().to_owned(),
         node_id: components.config.node_id(),

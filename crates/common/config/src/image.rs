@@ -15,7 +15,7 @@ use variables::{Effect, VARIABLES};
 
 use super::error::Problem;
 use super::origin::{Origin, Setting};
-use super::{Config, keys};
+use super::{Config, HttpEndpoint, keys};
 
 /// Kafka's logger that records allowed requests from the level DEBUG.
 const AUTHORIZER_LOGGER: &str = "kafka.authorizer.logger";
@@ -43,6 +43,19 @@ pub(super) fn apply(config: &mut Config, variables: &ImageVariables, problems: &
     }
     tls::apply(&mut target);
     users::apply(&mut target);
+}
+
+/// Moves each HTTP endpoint that has no configured address to where a published port can reach it.
+pub(super) fn place_http_endpoints(config: &mut Config, problems: &mut Vec<Problem>) {
+    for endpoint in HttpEndpoint::ALL {
+        let is_set = config.static_value(endpoint.address_key).is_some();
+        if let Some(value) = endpoint.container_address(config).filter(|_| !is_set) {
+            config.set(
+                Setting { name: endpoint.address_key.to_string(), value, origin: Origin::Place },
+                problems,
+            );
+        }
+    }
 }
 
 /// The configuration that is being completed.

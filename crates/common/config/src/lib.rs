@@ -14,6 +14,7 @@ mod environment;
 mod error;
 mod exposure;
 mod file;
+mod http_endpoint;
 mod ignored_security;
 mod image;
 mod jaas_file;
@@ -59,6 +60,7 @@ pub use describe::{
 pub use duration::parse_duration_ms;
 pub use dynamic::{DynamicBrokerConfigs, broker_synonyms, broker_value};
 pub use error::{ConfigErrors, Problem, expected_value};
+pub use http_endpoint::HttpEndpoint;
 pub use image::{ImageVariables, ScramUser, scram_users};
 pub use jaas_file::{JAAS_FILE_PROPERTY, client_login_module};
 pub use java_properties::JavaProperties;
@@ -190,6 +192,9 @@ impl Config {
         config.jaas_file = jaas_file::load(&config.java_properties);
         config.warnings.append(&mut from_environment.warnings);
         image::apply(&mut config, &variables, &mut problems);
+        if sources.is_container {
+            image::place_http_endpoints(&mut config, &mut problems);
+        }
         config.advice.extend(empty_file);
         if problems.is_empty() {
             Ok(config)
@@ -473,7 +478,7 @@ impl Config {
     /// Returns the host and port of `ottla.registry.listener`, or `None` if it is disabled.
     #[must_use]
     pub fn registry_listener(&self) -> Option<(String, u16)> {
-        listeners::split_address(&self.get_str(keys::OTTLA_REGISTRY_LISTENER))
+        HttpEndpoint::REGISTRY.address(self)
     }
 
     /// Returns the broker listener that the console connects to. Prefers a SASL listener, so that console

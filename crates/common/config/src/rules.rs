@@ -6,8 +6,8 @@ use super::error::Problem;
 use super::value::parse_list;
 use super::value_rules::{self, Violation};
 use super::{
-    BROKER, CONTROLLER, Config, CordonedLogDirs, DynamicBrokerConfigs, Listener, SaslConfig, TlsConfig,
-    Value, Voter, keys, listeners, sasl,
+    BROKER, CONTROLLER, Config, CordonedLogDirs, DynamicBrokerConfigs, HttpEndpoint, Listener, SaslConfig,
+    TlsConfig, Value, Voter, keys, listeners, sasl,
 };
 
 /// The supported values of `replica.selector.class`.
@@ -26,6 +26,7 @@ pub(super) fn check(config: &Config) -> Vec<Problem> {
     problems.extend(super::MetricsAccess::new(config).err());
     check_console_exposure(config, &mut problems);
     problems.extend(config.console_trusted_proxies().err());
+    problems.extend(HttpEndpoint::ALL.iter().filter_map(|endpoint| http_endpoint_problem(config, endpoint)));
     check_fetch_wait(config, &mut problems);
     let nothing_dynamic = DynamicBrokerConfigs::default();
     problems.extend(
@@ -211,6 +212,37 @@ fn check_console_exposure(config: &Config, problems: &mut Vec<Problem>) {
              docs/security.md",
         ));
     }
+}
+
+fn http_endpoint_problem(config: &Config, endpoint: &HttpEndpoint) -> Option<Problem> {
+    let (name, address) = (endpoint.name, named(config, endpoint.address_key));
+    let Some((_, port)) = endpoint.address(config) else {
+        let is_disabled = ["", "none"].contains(&config.get_str(endpoint.address_key).trim());
+        let remedy = format!("write it as localhost:PORT, or set it to none to serve no {name}");
+        return (!is_disabled).then(|| Problem::with_remedy(format!("{address} is not host:port"), remedy));
+    };
+    let names: Vec<String> = config.broker_listeners().into_iter().map(|listener| listener.name).collect();
+    if !config.has_role(BROKER) || names.is_empty() {
+        return None;
+    }
+    let Some(listener) = endpoint.security_listener(config) else {
+        return Some(Problem::with_remedy(
+            format!("{} is not a broker listener", named(config, endpoint.security_key)),
+            format!("set it to one of {}", names.join(", ")),
+        ));
+    };
+    endpoint.is_more_exposed_than(config, &listener).then(|| {
+        Problem::with_remedy(
+            format!(
+                "{address} would let clients that cannot reach listener {listener} read and change the {name} \
+                 without authentication"
+            ),
+            format!(
+                "set it to {}, or require authentication with SASL or client certificates; see docs/security.md",
+                listeners::host_and_port(&listener.host, port)
+            ),
+        )
+    })
 }
 
 fn check_listeners(config: &Config, problems: &mut Vec<Problem>) {

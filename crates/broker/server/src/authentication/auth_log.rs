@@ -25,6 +25,8 @@ const DETAIL_MAX: usize = 512;
 #[derive(Debug)]
 pub(crate) struct AuthenticationLog {
     listener: Listener,
+    /// The name in log lines and audit events.
+    name: String,
     traffic: Option<Arc<ListenerTraffic>>,
     audit: Option<Arc<AuditTrail>>,
     last_logged: Mutex<HashMap<Cause, LastLogged>>,
@@ -82,6 +84,10 @@ impl Client {
         Self { peer, software: String::new() }
     }
 
+    pub(super) fn with_software(peer: SocketAddr, software: &str) -> Self {
+        Self { peer, software: sanitize(software) }
+    }
+
     pub(super) fn set_software(&mut self, request: &ApiVersionsRequest) {
         let (name, version) = (&request.client_software_name, &request.client_software_version);
         self.software = sanitize(&format!("{name} {version}")).trim().to_owned();
@@ -95,7 +101,15 @@ impl AuthenticationLog {
         traffic: Option<Arc<ListenerTraffic>>,
         audit: Option<Arc<AuditTrail>>,
     ) -> Self {
-        Self { listener, traffic, audit, last_logged: Mutex::default() }
+        Self { name: listener.name.clone(), listener, traffic, audit, last_logged: Mutex::default() }
+    }
+
+    /// Returns the log of an HTTP listener that has this listener's users. Its attempts count in the same metrics.
+    pub(super) fn renamed(&self, name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            ..Self::new(self.listener.clone(), self.traffic.clone(), self.audit.clone())
+        }
     }
 
     /// Records a successful authentication. `how` names the mechanism.
@@ -112,7 +126,7 @@ impl AuthenticationLog {
             principal,
             host: &host,
             client_id: "",
-            listener: &self.listener.name,
+            listener: &self.name,
             api: "",
             operation: "Login",
             resource: ("", ""),
@@ -195,6 +209,23 @@ impl AuthenticationLog {
         self.log_limited(Cause::PlainToTls, client, "", &description);
     }
 
+    pub(super) fn plain_http(&self, client: &Client) {
+        self.log_limited(
+            Cause::PlainToTls,
+            client,
+            "",
+            "the client sent a request without TLS; it needs https://",
+        );
+    }
+
+    pub(super) fn missing_credentials(&self, client: &Client) {
+        let description = format!(
+            "the client sent a request without credentials that listener {} accepts",
+            self.listener.name
+        );
+        self.log_limited(Cause::UnauthenticatedRequest, client, "", &description);
+    }
+
     pub(super) fn tls_to_plain(&self, peer: SocketAddr) {
         let protocol = self.listener.protocol.name();
         let description = format!(
@@ -231,7 +262,7 @@ impl AuthenticationLog {
         self.note(client.peer, [kind, user], Err(cause.reason()));
         let Some(more) = self.is_due(cause, Instant::now()) else { return };
         let Client { peer, software } = client;
-        let listener = &self.listener.name;
+        let listener = &self.name;
         tracing::warn!(%peer, client = software, listener, user, more, "{description}");
     }
 

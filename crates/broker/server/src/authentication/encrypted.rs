@@ -26,8 +26,23 @@ const API_VERSIONS_KNOWN: RangeInclusive<i16> = 0..=5;
 /// Size limit for the first request of a client that does not use TLS.
 const REQUEST_BYTES_MAX: usize = 4096;
 
-/// Performs the TLS handshake. Logs the reason and returns `None` if it fails.
+/// Like [`handshake`], but refuses a Kafka client that does not use TLS.
 pub(super) async fn accept(
+    tls: &ServerTls,
+    socket: TcpStream,
+    peer: SocketAddr,
+    auth_log: &AuthenticationLog,
+) -> Option<Stream> {
+    let stream = handshake(tls, socket, peer, auth_log).await?;
+    if matches!(stream, Stream::Tls(_)) {
+        return Some(stream);
+    }
+    auth_log.plain_to_tls(&send_plaintext_error(stream, peer).await);
+    None
+}
+
+/// Performs the TLS handshake if the client begins one. Logs the reason and returns `None` if it fails.
+pub(super) async fn handshake(
     tls: &ServerTls,
     socket: TcpStream,
     peer: SocketAddr,
@@ -42,11 +57,7 @@ pub(super) async fn accept(
     });
     match shaken.await {
         Ok(Ok(Ok(stream))) => Some(Stream::Tls(Box::new(stream))),
-        Ok(Ok(Err(socket))) => {
-            let client = send_plaintext_error(Stream::Plain(socket), peer).await;
-            auth_log.plain_to_tls(&client);
-            None
-        }
+        Ok(Ok(Err(socket))) => Some(Stream::Plain(socket)),
         Ok(Err(HandshakeError::Io(error))) => {
             tracing::debug!(%peer, %error, "connection closed during the TLS handshake");
             None

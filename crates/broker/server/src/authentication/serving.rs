@@ -23,7 +23,7 @@ use super::tokens::Tokens;
 use super::{Identified, SaslService, SaslState, encrypted};
 
 /// Timeout for the TLS handshake and SASL together, counted from the accept.
-const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sets up authentication for all listeners.
 #[derive(Clone, Debug)]
@@ -36,9 +36,9 @@ pub(crate) struct Authenticator {
 /// The TLS and SASL setup of one listener.
 #[derive(Clone, Debug)]
 pub(crate) struct ListenerSecurity {
-    tls: Option<Arc<ServerTls>>,
-    sasl_state: Option<Arc<SaslState>>,
-    auth_log: Arc<AuthenticationLog>,
+    pub(super) tls: Option<Arc<ServerTls>>,
+    pub(super) sasl_state: Option<Arc<SaslState>>,
+    pub(super) auth_log: Arc<AuthenticationLog>,
 }
 
 impl Authenticator {

@@ -67,8 +67,13 @@ impl Tokens {
     /// Fresh keys are needed, but did not arrive in time.
     pub(super) async fn await_keys(&self, message: &[u8]) -> Result<(), Refused> {
         let Some(token) = bearer_token(message) else { return Ok(()) };
+        self.await_keys_for(token, message.len()).await
+    }
+
+    /// Like [`Self::await_keys`], for a token that keeps `held_bytes` in memory while it waits.
+    pub(super) async fn await_keys_for(&self, token: &str, held_bytes: usize) -> Result<(), Refused> {
         let suffice = |keys: &KeySet| !self.validate(keys, token).is_err_and(TokenFault::depends_on_keys);
-        match self.cache.await_keys(message.len(), suffice).await {
+        match self.cache.await_keys(held_bytes, suffice).await {
             true => Ok(()),
             false => Err(Refused { user: None, why: Refusal::SigningKeysUnavailable }),
         }

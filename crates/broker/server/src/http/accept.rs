@@ -25,7 +25,7 @@ use super::occupancy::{Occupancy, Occupant};
 /// Limit on evicted connections that have not closed their sockets yet.
 const CLOSING_MAX: usize = 8;
 /// Size limit for a request's headers.
-const HEAD_BYTES_MAX: usize = 128 << 10;
+pub(crate) const HEAD_BYTES_MAX: usize = 128 << 10;
 /// Timeout for receiving a request's headers, including on a keep-alive connection.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// A peer that reads nothing of a response for this long is disconnected.
@@ -96,27 +96,36 @@ async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: Router, occu
         let occupant = Arc::clone(occupant);
         router.call(request).map_ok(|response| response.map(|body| occupant.watch(body)))
     });
-    let stream = TokioIo::new(WriteTimeoutStream { stream, stall: None, occupant: Arc::clone(occupant) });
-    let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(HEAD_TIMEOUT)
-        .max_buf_size(HEAD_BYTES_MAX)
-        .serve_connection(stream, service);
+    let stream =
+        TokioIo::new(WriteTimeoutStream { stream, stall: None, occupant: Some(Arc::clone(occupant)) });
+    let connection = http1_builder(HEAD_BYTES_MAX).serve_connection(stream, service);
     if let Err(error) = connection.await {
         tracing::debug!(%error, "HTTP connection ended");
     }
 }
 
+/// Returns the protocol settings, with limits on the size and duration of a request's headers.
+pub(crate) fn http1_builder(head_bytes_max: usize) -> http1::Builder {
+    let mut builder = http1::Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(head_bytes_max);
+    builder
+}
+
 /// A stream that fails if its peer reads nothing for [`WRITE_STALL`]. There is no limit on a response's total
 /// time.
-struct WriteTimeoutStream<S> {
+pub(crate) struct WriteTimeoutStream<S> {
     stream: S,
     /// Timer that runs while writes are blocked.
     stall: Option<Pin<Box<Sleep>>>,
-    occupant: Arc<Occupant>,
+    /// Notified of each flush.
+    occupant: Option<Arc<Occupant>>,
 }
 
 impl<S: Unpin> WriteTimeoutStream<S> {
+    pub(crate) fn new(stream: S) -> Self {
+        Self { stream, stall: None, occupant: None }
+    }
+
     fn poll<T>(
         &mut self,
         context: &mut Context<'_>,
@@ -152,7 +161,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeoutStream<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.poll(context, S::poll_flush).map_ok(|()| self.occupant.flushed())
+        self.poll(context, S::poll_flush)
+            .map_ok(|()| self.occupant.iter().for_each(|occupant| occupant.flushed()))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -1,5 +1,6 @@
 //! The node's listeners. They are bound first, and accept connections once the node can serve them.
 
+use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::{Arc, OnceLock};
 
@@ -18,7 +19,7 @@ use super::StartError;
 use super::controller_access::ControllerAccess;
 use super::controller_service::ControllerService;
 use super::hostname::hostname;
-use crate::authentication::{self, Authenticator};
+use crate::authentication::{self, Authenticator, ListenerSecurity};
 use crate::broker::Broker;
 use crate::dispatch::ClientService;
 
@@ -133,12 +134,14 @@ pub(super) fn accept_controllers(
     Ok(serving)
 }
 
+/// Starts accepting on the broker listeners, and returns the security setup of each by its name.
 pub(super) fn accept_brokers(
     broker: &Arc<Broker>,
     authenticator: &Authenticator,
     listeners: Vec<BoundSocket>,
     connections: &TaskTracker,
-) -> Result<(), StartError> {
+) -> Result<BTreeMap<Arc<str>, ListenerSecurity>, StartError> {
+    let mut security = BTreeMap::new();
     // Do not protect a sole listener: no other listener has connections that could be closed to make room.
     let protected = (listeners.len() > 1).then(|| broker.node.config.inter_broker_listener_name());
     for bound in listeners {
@@ -147,6 +150,7 @@ pub(super) fn accept_brokers(
         let share = if is_protected { Share::Protected } else { Share::Common };
         let gate = broker.node.connections.gate(&bound.name, share);
         let entrance = authenticator.gate(&bound.name).map_err(StartError::Failed)?;
+        security.insert(Arc::clone(&bound.name), entrance.clone());
         let (broker, connections) = (Arc::clone(broker), connections.clone());
         let shutdown = broker.node.shutdown.clone();
         let accept = accept_loop(listener, gate, move |stream, peer, slot| {
@@ -172,5 +176,5 @@ pub(super) fn accept_brokers(
             }
         });
     }
-    Ok(())
+    Ok(security)
 }

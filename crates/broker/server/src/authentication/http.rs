@@ -1,0 +1,177 @@
+//! Authenticates HTTP callers with the TLS and SASL setup of a Kafka listener.
+//!
+//! | Kafka listener | Caller |
+//! |---|---|
+//! | SASL with PLAIN or SCRAM | `Authorization: Basic` in every request |
+//! | SASL with OAUTHBEARER | `Authorization: Bearer` in every request |
+//! | TLS without SASL | The client certificate's principal, or anonymous if the listener allows that |
+//! | Neither | Anonymous |
+//!
+//! If the listener has TLS, plain HTTP is limited to loopback connections, and refused if it requires certificates.
+
+mod cache;
+mod verifier;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use config::ClientAuth;
+use network::stream::Stream;
+use network::tls::ServerTls;
+use parking_lot::Mutex;
+use security::{Mechanism, Principal};
+use tokio::net::TcpStream;
+
+use super::auth_log::{AuthenticationLog, Client};
+use super::encrypted;
+use super::serving::ListenerSecurity;
+use verifier::{Scheme, Verifier};
+
+/// The authentication state of one HTTP listener.
+#[derive(Debug)]
+pub(crate) struct HttpAuthenticator {
+    tls: Option<Arc<ServerTls>>,
+    verifier: Option<Verifier>,
+    auth_log: AuthenticationLog,
+}
+
+/// The authentication state of one connection.
+#[derive(Debug)]
+pub(crate) struct HttpSession {
+    peer: SocketAddr,
+    identity: Identity,
+}
+
+#[derive(Debug)]
+enum Identity {
+    /// The connection should use TLS and does not.
+    Unencrypted,
+    Fixed(Arc<Principal>),
+    /// Each request has credentials. A login is recorded when the principal differs from the previous one.
+    PerRequest(Mutex<Option<Arc<Principal>>>),
+}
+
+/// The reason why a request has no principal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Denial {
+    Unencrypted,
+    /// The request has no credentials of an enabled scheme.
+    Missing,
+    Invalid,
+    /// The credentials cannot be verified now.
+    Unavailable,
+}
+
+impl HttpAuthenticator {
+    /// `name` stands for the HTTP listener in the log and the audit log.
+    pub(crate) fn new(security: &ListenerSecurity, name: &str) -> Self {
+        Self {
+            tls: security.tls.clone(),
+            verifier: security.sasl_state.clone().map(Verifier::new),
+            auth_log: security.auth_log.renamed(name),
+        }
+    }
+
+    /// Returns whether every request needs an `Authorization` header.
+    pub(crate) fn needs_credentials(&self) -> bool {
+        self.verifier.is_some()
+    }
+
+    pub(crate) fn accepts_tokens(&self) -> bool {
+        self.schemes().any(|scheme| scheme == Scheme::Bearer)
+    }
+
+    /// Returns the values of `WWW-Authenticate`. There are none if the listener has only Kerberos.
+    pub(crate) fn challenges(&self) -> impl Iterator<Item = &'static str> {
+        self.schemes().map(Scheme::challenge)
+    }
+
+    fn schemes(&self) -> impl Iterator<Item = Scheme> {
+        let is_enabled = |scheme: &Scheme| self.verifier.as_ref().is_some_and(|it| it.accepts(*scheme));
+        Scheme::ALL.into_iter().filter(is_enabled)
+    }
+
+    /// Performs the TLS handshake if the client begins one. Logs the reason and returns `None` if it fails.
+    pub(crate) async fn accept(&self, socket: TcpStream, peer: SocketAddr) -> Option<(Stream, HttpSession)> {
+        let stream = match &self.tls {
+            Some(tls) => encrypted::handshake(tls, socket, peer, &self.auth_log).await?,
+            None => Stream::Plain(socket),
+        };
+        let is_encrypted = matches!(stream, Stream::Tls(_));
+        let needs_tls = |tls: &Arc<ServerTls>| {
+            !peer.ip().to_canonical().is_loopback() || tls.config().client_auth == ClientAuth::Required
+        };
+        let identity = if !is_encrypted && self.tls.as_ref().is_some_and(needs_tls) {
+            Identity::Unencrypted
+        } else if self.needs_credentials() {
+            Identity::PerRequest(Mutex::default())
+        } else {
+            let principal = encrypted::principal(&stream, self.tls.as_deref(), peer, &self.auth_log)?;
+            if is_encrypted {
+                self.auth_log.record_success(peer, &principal, "TLS");
+            }
+            Identity::Fixed(principal)
+        };
+        Some((stream, HttpSession { peer, identity }))
+    }
+
+    /// Returns the principal of a request with this `Authorization` header. A failure is logged, and delayed if the
+    /// credentials are wrong.
+    pub(crate) async fn authenticate(
+        &self,
+        session: &HttpSession,
+        authorization: Option<&[u8]>,
+        user_agent: &str,
+    ) -> Result<Arc<Principal>, Denial> {
+        let client = || Client::with_software(session.peer, user_agent);
+        let (verifier, previous) = match (&session.identity, &self.verifier) {
+            (Identity::Fixed(principal), _) => return Ok(Arc::clone(principal)),
+            (Identity::PerRequest(previous), Some(verifier)) => (verifier, previous),
+            (Identity::Unencrypted, _) | (Identity::PerRequest(_), None) => {
+                self.auth_log.plain_http(&client());
+                return Err(Denial::Unencrypted);
+            }
+        };
+        let given = authorization.and_then(Scheme::split).filter(|(scheme, _)| verifier.accepts(*scheme));
+        let Some((scheme, credentials)) = given else {
+            self.auth_log.missing_credentials(&client());
+            return Err(Denial::Missing);
+        };
+        let verified = match verifier.cached(scheme, credentials) {
+            Some(login) => Ok(login),
+            // Boxed, to keep the future of every request small.
+            None => Box::pin(verifier.verify(scheme, credentials)).await,
+        };
+        match verified {
+            Ok((principal, mechanism)) => {
+                self.note_login(session.peer, &mut previous.lock(), &principal, mechanism);
+                Ok(principal)
+            }
+            Err((mechanism, refused)) => {
+                self.auth_log.refused(&client(), mechanism, &refused, "");
+                tokio::time::sleep(verifier.failure_delay()).await;
+                Err(if refused.why.is_transient() { Denial::Unavailable } else { Denial::Invalid })
+            }
+        }
+    }
+
+    fn note_login(
+        &self,
+        peer: SocketAddr,
+        previous: &mut Option<Arc<Principal>>,
+        principal: &Arc<Principal>,
+        mechanism: Mechanism,
+    ) {
+        if previous.as_ref() != Some(principal) {
+            self.auth_log.record_success(peer, principal, mechanism.name());
+            *previous = Some(Arc::clone(principal));
+        }
+    }
+}
+
+impl HttpSession {
+    /// Returns whether the connection's principal is known before its first request.
+    pub(crate) fn is_identified(&self) -> bool {
+        matches!(self.identity, Identity::Fixed(_))
+    }
+}

@@ -1,0 +1,188 @@
+//! The HTTP endpoints that services offer.
+//!
+//! An endpoint has no security settings of its own. It takes those of one Kafka listener, so that it never admits
+//! a caller whom every Kafka listener would refuse.
+
+use security::Mechanism;
+
+use super::exposure::is_loopback;
+use super::listeners::{host_and_port, split_address};
+use super::{ClientAuth, Config, Key, Listener, SaslConfig, TlsConfig, keys};
+
+/// The name and the keys of an HTTP endpoint.
+#[derive(Clone, Copy, Debug)]
+pub struct HttpEndpoint {
+    /// The name in the banner, the log and the audit log. It is in lower case, unlike a Kafka listener's.
+    pub name: &'static str,
+    /// `HOST:PORT` or `none`.
+    pub address_key: &'static Key<String>,
+    /// The Kafka listener whose security applies.
+    pub security_key: &'static Key<Option<String>>,
+    /// Further host names by which unauthenticated callers may reach the endpoint.
+    pub hosts_key: &'static Key<Vec<String>>,
+}
+
+impl HttpEndpoint {
+    pub const REGISTRY: Self = Self {
+        name: "registry",
+        address_key: keys::OTTLA_REGISTRY_LISTENER,
+        security_key: keys::OTTLA_REGISTRY_SECURITY_LISTENER_NAME,
+        hosts_key: keys::OTTLA_REGISTRY_ALLOWED_HOSTS,
+    };
+    pub const ALL: [Self; 1] = [Self::REGISTRY];
+
+    /// Returns the host and port, or `None` if the endpoint is disabled.
+    #[must_use]
+    pub fn address(&self, config: &Config) -> Option<(String, u16)> {
+        split_address(&config.get_str(self.address_key))
+    }
+
+    /// Returns the broker listener whose TLS and SASL settings apply. Unless one is named, this prefers a listener
+    /// that authenticates. Among those it avoids the inter-broker listener, which often knows no other users.
+    #[must_use]
+    pub fn security_listener(&self, config: &Config) -> Option<Listener> {
+        let mut listeners = config.broker_listeners().into_iter();
+        if let Some(name) = config.get_optional_str(self.security_key).filter(|name| !name.is_empty()) {
+            return listeners.find(|listener| listener.name.eq_ignore_ascii_case(&name));
+        }
+        let (host, _) = self.address(config)?;
+        let inter_broker = config.inter_broker_listener_name();
+        listeners.min_by_key(|listener| {
+            let is_anonymous = !authenticates(config, listener);
+            [
+                is_anonymous,
+                is_anonymous && !covers(listener, &host),
+                listener.name.eq_ignore_ascii_case(&inter_broker),
+                has_only_kerberos(config, listener),
+                !listener.protocol.has_tls(),
+                !listener.protocol.has_sasl(),
+            ]
+        })
+    }
+
+    /// Returns whether anonymous callers could reach the endpoint from where they cannot reach `listener`.
+    pub(super) fn is_more_exposed_than(&self, config: &Config, listener: &Listener) -> bool {
+        !authenticates(config, listener)
+            && self.address(config).is_some_and(|(host, _)| !covers(listener, &host))
+    }
+
+    /// Returns the default address in a container, where no published port leads to loopback: the default port on
+    /// the Kafka listener's host.
+    pub(super) fn container_address(&self, config: &Config) -> Option<String> {
+        Some(host_and_port(&self.security_listener(config)?.host, self.address(config)?.1))
+    }
+}
+
+fn authenticates(config: &Config, listener: &Listener) -> bool {
+    let needs_certificate = |tls: TlsConfig| tls.client_auth == ClientAuth::Required;
+    listener.protocol.has_sasl()
+        || listener.protocol.has_tls()
+            && TlsConfig::of_server(config, &listener.name).is_ok_and(needs_certificate)
+}
+
+/// HTTP callers cannot use Kerberos.
+fn has_only_kerberos(config: &Config, listener: &Listener) -> bool {
+    listener.protocol.has_sasl()
+        && SaslConfig::new(config, &listener.name)
+            .is_ok_and(|sasl| sasl.mechanisms.iter().all(|known| known.mechanism == Mechanism::Gssapi))
+}
+
+/// Returns whether everyone who can connect to a socket on `host` can also connect to `listener`.
+fn covers(listener: &Listener, host: &str) -> bool {
+    let includes_ipv6 = host.is_empty() || host.contains(':');
+    match &*listener.host {
+        _ if is_loopback(host) => true,
+        "" | "::" => true,
+        "0.0.0.0" => !includes_ipv6,
+        own => own.eq_ignore_ascii_case(host),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Origin, Sources};
+
+    const PROTOCOLS: &str =
+        "OPEN:PLAINTEXT,WIDE:PLAINTEXT,TLS:SSL,MTLS:SSL,USERS:SASL_PLAINTEXT,NODES:SASL_PLAINTEXT";
+
+    /// Loads a configuration whose first listener is the inter-broker one.
+    fn load(listeners: &str, more: &[&str], is_container: bool) -> Result<Config, String> {
+        let advertised = listeners.replace("0.0.0.0", "kafka");
+        let fixed = [
+            &format!("listeners={listeners}"),
+            &format!("advertised.listeners={advertised}"),
+            &format!("listener.security.protocol.map={PROTOCOLS}"),
+            &format!("inter.broker.listener.name={}", listeners.split(':').next().unwrap()),
+            "sasl.enabled.mechanisms=SCRAM-SHA-512",
+            "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512",
+            "ssl.keystore.location=node.pem",
+            "ssl.truststore.location=ca.pem",
+        ];
+        let certificates =
+            listeners.contains("MTLS").then_some("listener.name.mtls.ssl.client.auth=required");
+        let overrides = fixed.iter().chain(&certificates).chain(more).map(ToString::to_string).collect();
+        Config::load(&Sources { overrides, is_container, ..Sources::default() })
+            .map_err(|errors| errors.to_string())
+    }
+
+    fn chosen(listeners: &str, more: &[&str]) -> String {
+        HttpEndpoint::REGISTRY.security_listener(&load(listeners, more, false).unwrap()).unwrap().name
+    }
+
+    #[test]
+    fn authentication_is_required_if_any_listener_requires_it() {
+        assert_eq!(chosen("OPEN://:1,TLS://:2,USERS://:3", &[]), "USERS");
+        assert_eq!(chosen("OPEN://:1,TLS://:2,MTLS://:3", &[]), "MTLS");
+        assert_eq!(chosen("USERS://localhost:1,OPEN://:2", &[]), "USERS");
+        assert_eq!(chosen("NODES://:1,MTLS://:2", &[]), "MTLS");
+        assert_eq!(chosen("OPEN://:1,WIDE://:2,TLS://:3", &[]), "TLS");
+        assert_eq!(chosen("OPEN://:1,USERS://:2", &["ottla.registry.security.listener.name=open"]), "OPEN");
+        let error = load("OPEN://:1", &["ottla.registry.security.listener.name=USERS"], false).unwrap_err();
+        assert!(error.contains("is not a broker listener") && error.contains("OPEN"), "{error}");
+    }
+
+    #[test]
+    fn anonymous_access_reaches_no_further_than_a_kafka_listener() {
+        for (listeners, address, is_allowed) in [
+            ("OPEN://localhost:1", "127.0.0.2:8081", true),
+            ("OPEN://localhost:1", "0.0.0.0:8081", false),
+            ("OPEN://10.0.0.1:1", "10.0.0.1:8081", true),
+            ("OPEN://10.0.0.1:1", "10.0.0.2:8081", false),
+            ("OPEN://10.0.0.1:1", "0.0.0.0:8081", false),
+            ("OPEN://0.0.0.0:1", "0.0.0.0:8081", true),
+            ("OPEN://0.0.0.0:1", ":8081", false),
+            ("OPEN://:1", "[::]:8081", true),
+            ("WIDE://:1,TLS://localhost:2", "0.0.0.0:8081", true),
+            ("TLS://localhost:1", "0.0.0.0:8081", false),
+            ("MTLS://localhost:1", "0.0.0.0:8081", true),
+            ("USERS://localhost:1", "0.0.0.0:8081", true),
+            ("OPEN://localhost:1", "none", true),
+        ] {
+            let loaded = load(listeners, &[&format!("ottla.registry.listener={address}")], false);
+            let is_refused = |error: &String| error.contains("without authentication");
+            assert!(
+                loaded.as_ref().map_or_else(|error| !is_allowed && is_refused(error), |_| is_allowed),
+                "{listeners} {address}: {:?}",
+                loaded.as_ref().err()
+            );
+        }
+        let named = ["ottla.registry.listener=:8081", "ottla.registry.security.listener.name=OPEN"];
+        assert!(load("OPEN://localhost:1,USERS://:2", &named, false).is_err());
+        let error = load("OPEN://:1", &["ottla.registry.listener=8081"], false).unwrap_err();
+        assert!(error.contains("is not host:port"), "{error}");
+    }
+
+    #[test]
+    fn a_container_listens_on_the_host_of_its_kafka_listener() {
+        let address = |listeners: &str, more: &[&str]| {
+            load(listeners, more, true).unwrap().get_str(keys::OTTLA_REGISTRY_LISTENER)
+        };
+        assert_eq!(address("OPEN://0.0.0.0:1", &[]), "0.0.0.0:8081");
+        assert_eq!(address("OPEN://localhost:1", &[]), "localhost:8081");
+        assert_eq!(address("OPEN://localhost:1,USERS://kafka:2", &[]), "kafka:8081");
+        assert_eq!(address("OPEN://:1", &["ottla.registry.listener=none"]), "none");
+        let config = load("OPEN://:1", &[], true).unwrap();
+        assert_eq!(*config.origin(keys::OTTLA_REGISTRY_LISTENER), Origin::Place);
+    }
+}
