@@ -13,6 +13,7 @@
 # The certificates expire after a year. To renew them, run "down", then docker volume rm docker_secrets, then "up".
 #
 # From other containers: broker-1:9092 and so on.
+# The schema registry: https://localhost:28081, :38081 and :48081, or https://broker-1:8081 and so on, with the same user and CA.
 version: "3.8"
 
 x-ottla: &ottla
@@ -58,7 +59,7 @@ services:
 
   broker-1:
     <<: *broker
-    ports: ["127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}", "127.0.0.1:${OTTLA_REGISTRY_PORT_1:-28081}:8081"]
     volumes: ["broker-1:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
     environment:
       <<: *cluster
@@ -68,7 +69,7 @@ services:
 
   broker-2:
     <<: *broker
-    ports: ["127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}", "127.0.0.1:${OTTLA_REGISTRY_PORT_2:-38081}:8081"]
     volumes: ["broker-2:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
     environment:
       <<: *cluster
@@ -78,7 +79,7 @@ services:
 
   broker-3:
     <<: *broker
-    ports: ["127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}", "127.0.0.1:${OTTLA_REGISTRY_PORT_3:-48081}:8081"]
     volumes: ["broker-3:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
     environment:
       <<: *cluster

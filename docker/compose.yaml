@@ -3,6 +3,7 @@
 #   docker compose -f docker/compose.yaml up
 #
 # From this host only: localhost:29092,localhost:39092,localhost:49092. From other containers: broker-1:9092 and so on.
+# The schema registry: http://localhost:28081, :38081 and :48081, or http://broker-1:8081 and so on.
 version: "3.8"
 
 x-broker: &broker
@@ -19,7 +20,7 @@ x-cluster: &cluster
 services:
   broker-1:
     <<: *broker
-    ports: ["127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}", "127.0.0.1:${OTTLA_REGISTRY_PORT_1:-28081}:8081"]
     volumes: ["broker-1:/var/lib/kafka/data"]
     environment:
       <<: *cluster
@@ -29,7 +30,7 @@ services:
 
   broker-2:
     <<: *broker
-    ports: ["127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}", "127.0.0.1:${OTTLA_REGISTRY_PORT_2:-38081}:8081"]
     volumes: ["broker-2:/var/lib/kafka/data"]
     environment:
       <<: *cluster
@@ -39,7 +40,7 @@ services:
 
   broker-3:
     <<: *broker
-    ports: ["127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"]
+    ports: ["127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}", "127.0.0.1:${OTTLA_REGISTRY_PORT_3:-48081}:8081"]
     volumes: ["broker-3:/var/lib/kafka/data"]
     environment:
       <<: *cluster

@@ -53,11 +53,11 @@ coproc ports {
 import itertools, sys
 from tests.docs.ports import free_ports
 ports = free_ports()
-print(*itertools.islice(ports, 4), flush=True)
+print(*itertools.islice(ports, 7), flush=True)
 sys.stdin.read()'
 }
-read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 single <&"${ports[0]}"
-export OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3
+read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 OTTLA_REGISTRY_PORT_1 OTTLA_REGISTRY_PORT_2 OTTLA_REGISTRY_PORT_3 single <&"${ports[0]}"
+export OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 OTTLA_REGISTRY_PORT_1 OTTLA_REGISTRY_PORT_2 OTTLA_REGISTRY_PORT_3
 
 # until WHAT COMMAND…: retries COMMAND, with a timeout that is generous even for a slow machine.
 until_so() { what=$1; shift; for _ in $(seq 600); do "$@" > /dev/null 2>&1 && return; sleep 0.2; done; echo "never: $what" >&2; return 1; }
@@ -65,13 +65,17 @@ until_so() { what=$1; shift; for _ in $(seq 600); do "$@" > /dev/null 2>&1 && re
 numbers() { timeout 120 kcat -b "$1" -C -q -c "$3" -t "$2" -o beginning -X topic.metadata.refresh.interval.ms=1000 | sort -n | paste -sd ' '; }
 healthy() { until_so "$1 is healthy" sh -c "[ \"\$(docker inspect -f '{{.State.Health.Status}}' ottla-test_${1}_1)\" = healthy ]"; }
 produce() { seq "$3" "$4" | kcat -b "$1" -P -t "$2" -X acks=all -X message.timeout.ms=60000; }
+# subjects SCHEME PORT OPTIONS…: prints the HTTP status with which the schema registry on this port lists its subjects.
+subjects() { curl --silent --noproxy '*' --output /dev/null --write-out '%{http_code}' "${@:3}" "$1://localhost:$2/subjects"; }
 expect() { [ "$2" = "$3" ] || { printf '%s\n  expected %s\n  found    %s\n' "$1" "$2" "$3" >&2; exit 1; }; }
 
 echo "one container, as apache/kafka is started"
-docker run -d --name single -p "127.0.0.1:$single:$single" -e KAFKA_LISTENERS="PLAINTEXT://0.0.0.0:$single" "$OTTLA_IMAGE" > /dev/null
+docker run -d --name single -p "127.0.0.1:$single:$single" -p "127.0.0.1:$OTTLA_REGISTRY_PORT_1:8081" \
+  -e KAFKA_LISTENERS="PLAINTEXT://0.0.0.0:$single" "$OTTLA_IMAGE" > /dev/null
 until_so "Kafka Server started" sh -c 'docker logs single 2>&1 | grep -q "Kafka Server started"'
 until_so "the single broker is healthy" sh -c '[ "$(docker inspect -f "{{.State.Health.Status}}" single)" = healthy ]'
 produce "localhost:$single" hello 1 5
+expect "the registry answers on a published port" 200 "$(subjects http "$OTTLA_REGISTRY_PORT_1")"
 docker restart single > /dev/null
 until_so "it is back with its records" sh -c "[ \"\$(kcat -b localhost:$single -C -q -e -t hello -o beginning | wc -l)\" = 5 ]"
 docker cp single:/usr/share/doc/ottla "$work/notices"
@@ -185,6 +189,7 @@ brokers=localhost:$OTTLA_PORT_1,localhost:$OTTLA_PORT_2,localhost:$OTTLA_PORT_3
 for n in 1 2 3; do healthy "broker-$n"; done
 until_so "three brokers know of each other" sh -c "[ \"\$(kcat -b $brokers -L | grep -c '^  broker')\" = 3 ]"
 expect "the port is published on loopback only" "127.0.0.1:$OTTLA_PORT_1" "$(docker port ottla-test_broker-1_1 "$OTTLA_PORT_1")"
+expect "the registry answers" 200 "$(subjects http "$OTTLA_REGISTRY_PORT_2")"
 produce "$brokers" orders 1 50
 expect "what was acknowledged is read" "$(seq 50 | paste -sd ' ')" "$(numbers "$brokers" orders 50)"
 docker kill -s KILL ottla-test_broker-1_1 > /dev/null
@@ -221,6 +226,9 @@ printf '%s\n' security.protocol=SASL_SSL "ssl.ca.location=$work/ca.pem" sasl.mec
 until_so "three brokers know of each other" sh -c "[ \"\$(kcat -b $brokers -L | grep -c '^  broker')\" = 3 ]"
 produce "$brokers" secret 1 50
 expect "who logs in reads what was written" "$(seq 50 | paste -sd ' ')" "$(numbers "$brokers" secret 50)"
+expect "the registry needs a password" 401 "$(subjects https "$OTTLA_REGISTRY_PORT_1" --cacert "$work/ca.pem")"
+expect "the registry needs TLS" 403 "$(subjects http "$OTTLA_REGISTRY_PORT_1" --user admin:admin-secret)"
+expect "the registry knows the users" 200 "$(subjects https "$OTTLA_REGISTRY_PORT_1" --cacert "$work/ca.pem" --user admin:admin-secret)"
 sed -i s/admin-secret/wrong/ "$KCAT_CONFIG"
 ! kcat -b "$brokers" -L -m 5 > /dev/null 2>&1 || { echo "a wrong password lets in" >&2; exit 1; }
 echo "the image and the clusters of containers work"

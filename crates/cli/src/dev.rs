@@ -42,8 +42,8 @@ pub(super) struct DevArgs {
     /// The data directory of the cluster
     #[arg(long, short, value_name = "DIR", default_value = "./ottla-dev")]
     data_dir: PathBuf,
-    /// Port of the first broker, the others follow; controllers add 100, metrics add 200; 0 picks free ports
-    /// [default: 9092, or the port that the data directory was created with]
+    /// Port of the first broker, the others follow; controllers add 100, metrics add 200, registries add 300
+    /// (8081 for 9092); 0 picks free ports [default: 9092, or the port that the data directory was created with]
     #[arg(long, short, value_name = "PORT")]
     port: Option<u16>,
     /// Set a configuration key on every node; repeatable
@@ -55,8 +55,8 @@ pub(super) struct DevArgs {
 enum Event {
     /// A node printed a line.
     Line(usize, String),
-    /// A node accepts connections.
-    Ready(usize),
+    /// A node accepts connections, and serves the schema registry at this URL.
+    Ready(usize, Option<String>),
     /// The user typed a command.
     Command(String),
     Signal,
@@ -171,9 +171,9 @@ impl Cluster {
                     print_node_line(node, &line);
                 }
             }
-            Event::Ready(index) => {
+            Event::Ready(index, registry) => {
                 if let Some(process) = self.nodes.get_mut(index) {
-                    process.is_ready = true;
+                    (process.is_ready, process.registry) = (true, registry);
                 }
                 if self.is_announced {
                     self.plan.nodes.get(index).into_iter().for_each(|node| print_node_line(node, "ready"));
@@ -240,6 +240,12 @@ impl Cluster {
         drop(output::stdout().write_all(text.as_bytes()));
     }
 
+    /// Returns the URLs of all registries, as a value of `schema.registry.url`. Clients fail over among them.
+    fn registry_urls(&self) -> Option<String> {
+        let urls: Vec<&str> = self.nodes.iter().filter_map(|node| node.registry.as_deref()).collect();
+        (!urls.is_empty()).then(|| urls.join(","))
+    }
+
     fn banner(&self, took_ms: u128) -> String {
         let bootstrap = self.plan.bootstrap();
         let mut text = format!(
@@ -257,8 +263,9 @@ impl Cluster {
                 process.pid()
             ));
         }
+        let registry = self.registry_urls().map(|urls| format!("  registry   {urls}\n")).unwrap_or_default();
         text.push_str(&format!(
-            "  bootstrap  {bootstrap}\n  ready in {took_ms} ms\n\nCtrl-C stops all nodes and keeps the data. \
+            "  bootstrap  {bootstrap}\n{registry}  ready in {took_ms} ms\n\nCtrl-C stops all nodes and keeps the data. \
              Type: stop N, kill N, start N\n\nTry:  ottla topic create orders --brokers {bootstrap}\n\n"
         ));
         text
@@ -270,23 +277,27 @@ impl Cluster {
             node_id: u16,
             kafka: String,
             metrics: String,
+            registry: Option<String>,
             pid: u32,
             data_dir: String,
         }
         #[derive(Serialize)]
         struct Ready {
             bootstrap: String,
+            registry: Option<String>,
             nodes: Vec<ReadyNode>,
         }
         let of = |(node, process): (&Node, &NodeProcess)| ReadyNode {
             node_id: node.id,
             kafka: node.address(),
             metrics: node.metrics_url(),
+            registry: process.registry.clone(),
             pid: process.pid(),
             data_dir: node.dir.to_string_lossy().into_owned(),
         };
         let nodes = self.plan.nodes.iter().zip(&self.nodes).map(of).collect();
-        serde_json::to_string(&Ready { bootstrap: self.plan.bootstrap(), nodes }).unwrap_or_default() + "\n"
+        let ready = Ready { bootstrap: self.plan.bootstrap(), registry: self.registry_urls(), nodes };
+        serde_json::to_string(&ready).unwrap_or_default() + "\n"
     }
 }
 

@@ -23,6 +23,8 @@ pub(super) struct NodeProcess {
     /// The child stops when this is closed.
     stdin: Option<ChildStdin>,
     pub(super) is_ready: bool,
+    /// URL of the schema registry, as the node last reported it.
+    pub(super) registry: Option<String>,
 }
 
 impl NodeProcess {
@@ -50,7 +52,7 @@ impl NodeProcess {
         self.is_ready = false;
         if let Some(stdout) = child.stdout.take() {
             read_lines(stdout, events.clone(), move |line| {
-                if is_ready_line(&line) { Event::Ready(index) } else { Event::Line(index, line) }
+                ready_event(index, &line).unwrap_or(Event::Line(index, line))
             });
         }
         if let Some(stderr) = child.stderr.take() {
@@ -101,8 +103,9 @@ fn read_lines(
     });
 }
 
-/// Returns whether this is the JSON line that a node prints when it accepts connections.
-fn is_ready_line(line: &str) -> bool {
-    let value: Option<serde_json::Value> = serde_json::from_str(line).ok();
-    value.is_some_and(|value| value.get("kafka").is_some_and(serde_json::Value::is_string))
+/// Parses the JSON line that a node prints when it accepts connections.
+fn ready_event(index: usize, line: &str) -> Option<Event> {
+    let ready: serde_json::Value = serde_json::from_str(line).ok()?;
+    let registry = ready.get("registry").and_then(serde_json::Value::as_str).map(str::to_owned);
+    ready.get("kafka")?.is_string().then_some(Event::Ready(index, registry))
 }

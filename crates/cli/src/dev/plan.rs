@@ -3,10 +3,11 @@
 //! Ports are chosen when the directory is created and saved in its `dev.json`, because the nodes address each
 //! other by port.
 
-use std::net::TcpListener;
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
-use config::{Config, Sources};
+use config::{Config, Sources, keys};
+use logging::output::complain;
 use platform::port_holder;
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +18,8 @@ const FILE: &str = "dev.json";
 const PORT_DEFAULT: u16 = 9092;
 const CONTROLLER_PORT_OFFSET: u16 = 100;
 const METRICS_PORT_OFFSET: u16 = 200;
+const REGISTRY_PORT_OFFSET: u16 = 300;
+const REGISTRY_PORT_DEFAULT: u16 = 8081;
 
 /// The cluster stored in one directory.
 #[derive(Debug)]
@@ -38,6 +41,9 @@ struct Ports {
     kafka: u16,
     controller: u16,
     metrics: u16,
+    /// 0 in the file of a release without a schema registry.
+    #[serde(default)]
+    registry: u16,
 }
 
 impl Node {
@@ -80,8 +86,10 @@ impl Plan {
             let dir = dir.join(format!("node-{id}"));
             Node { id, ports, dir }
         });
-        let plan = Self { dir: dir.to_owned(), nodes: nodes.collect(), overrides: overrides.to_vec() };
+        let mut plan = Self { dir: dir.to_owned(), nodes: nodes.collect(), overrides: overrides.to_vec() };
         plan.check_ports()?;
+        plan.place_registries()
+            .map_err(|error| format!("failed to find a port for the schema registry: {error}"))?;
         plan.format_directories()?;
         Ok(plan)
     }
@@ -103,11 +111,12 @@ impl Plan {
 
     /// Returns a node's settings. The user's overrides come last and so take precedence.
     fn settings(&self, node: &Node) -> Vec<String> {
-        let Ports { kafka, controller, metrics } = node.ports;
+        let Ports { kafka, controller, metrics, registry } = node.ports;
         let mut settings = vec![
             format!("node.id={}", node.id),
             format!("advertised.listeners=PLAINTEXT://localhost:{kafka}"),
             format!("ottla.metrics.listener=localhost:{metrics}"),
+            format!("ottla.registry.listener=localhost:{registry}"),
         ];
         // Only the first node runs a console, which shows the whole cluster.
         if self.nodes.first().is_some_and(|first| first.id != node.id) {
@@ -136,7 +145,7 @@ impl Plan {
 
     fn check_ports(&self) -> Result<(), String> {
         for node in &self.nodes {
-            let Ports { kafka, controller, metrics } = node.ports;
+            let Ports { kafka, controller, metrics, .. } = node.ports;
             for port in [kafka, controller, metrics] {
                 if TcpListener::bind(("localhost", port)).is_err() {
                     let holder =
@@ -146,6 +155,33 @@ impl Plan {
                     ));
                 }
             }
+        }
+        Ok(())
+    }
+
+    /// Moves each registry whose port is in use to a free one, for this run only. Flink and other registries use 8081
+    /// too, and that must not keep the cluster from starting.
+    fn place_registries(&mut self) -> std::io::Result<()> {
+        let key = keys::OTTLA_REGISTRY_LISTENER.name();
+        if self.overrides.iter().any(|pair| pair.split('=').next().map(str::trim) == Some(key)) {
+            return Ok(());
+        }
+        // Keep the ports bound until the last is chosen, so that no free port is one that a node needs.
+        let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
+        let others =
+            self.nodes.iter().flat_map(|node| [node.ports.kafka, node.ports.controller, node.ports.metrics]);
+        let mut held: Vec<TcpListener> = others.flat_map(bind).collect();
+        for Node { id, ports, .. } in &mut self.nodes {
+            let wanted = if ports.registry == 0 { registry_port(ports.kafka) } else { ports.registry };
+            let listener = bind(wanted).or_else(|_| bind(0))?;
+            ports.registry = listener.local_addr()?.port();
+            if ports.registry != wanted {
+                complain(&format!(
+                    "warning: port {wanted} is in use; node {id} serves the schema registry on port {}",
+                    ports.registry
+                ));
+            }
+            held.push(listener);
         }
         Ok(())
     }
@@ -195,12 +231,22 @@ fn check_saved_ports(ports: &[Ports], count: u16, port: Option<u16>, dir: &Path)
     }
 }
 
+/// Only the default broker gets the registry's usual port. The next two belong to REST proxies and Kafka Connect.
+fn registry_port(kafka: u16) -> u16 {
+    if kafka == PORT_DEFAULT { REGISTRY_PORT_DEFAULT } else { kafka.saturating_add(REGISTRY_PORT_OFFSET) }
+}
+
 fn choose_ports(count: u16, first: u16) -> std::io::Result<Vec<Ports>> {
     if first != 0 {
         let of = |index: u16| {
             let kafka = first.saturating_add(index);
             let controller = kafka.saturating_add(CONTROLLER_PORT_OFFSET);
-            Ports { kafka, controller, metrics: kafka.saturating_add(METRICS_PORT_OFFSET) }
+            Ports {
+                kafka,
+                controller,
+                metrics: kafka.saturating_add(METRICS_PORT_OFFSET),
+                registry: registry_port(kafka),
+            }
         };
         return Ok((0..count).map(of).collect());
     }
@@ -212,7 +258,9 @@ fn choose_ports(count: u16, first: u16) -> std::io::Result<Vec<Ports>> {
         held.push(listener);
         Ok(port)
     };
-    (0..count).map(|_| Ok(Ports { kafka: free()?, controller: free()?, metrics: free()? })).collect()
+    (0..count)
+        .map(|_| Ok(Ports { kafka: free()?, controller: free()?, metrics: free()?, registry: free()? }))
+        .collect()
 }
 
 #[cfg(test)]
@@ -223,7 +271,8 @@ mod tests {
     fn ports_are_consecutive_and_saved_in_the_directory() {
         let dir = tempfile::tempdir().unwrap();
         let ports = choose_ports(3, 9092).unwrap();
-        assert_eq!(ports[2], Ports { kafka: 9094, controller: 9194, metrics: 9294 });
+        assert_eq!(ports[2], Ports { kafka: 9094, controller: 9194, metrics: 9294, registry: 9394 });
+        assert_eq!(ports[0].registry, 8081);
         let make = |count, port| Plan::make(count, port, dir.path(), &[]);
         let first = make(1, Some(0)).unwrap();
         let again = make(1, None).unwrap();
@@ -232,6 +281,18 @@ mod tests {
         assert!(make(1, Some(1)).unwrap_err().contains("first port"));
         let _taken = TcpListener::bind(("localhost", first.nodes[0].ports.kafka)).unwrap();
         assert!(make(1, None).unwrap_err().contains("is in use"));
+    }
+
+    #[test]
+    fn a_registry_whose_port_is_in_use_moves() {
+        let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = taken.local_addr().unwrap().port();
+        // An older file has no registry port.
+        let older = format!(r#"{{"kafka":{},"controller":0,"metrics":0}}"#, port - REGISTRY_PORT_OFFSET);
+        let node = Node { id: 1, ports: serde_json::from_str(&older).unwrap(), dir: "/d".into() };
+        let mut plan = Plan { dir: "/d".into(), nodes: vec![node], overrides: Vec::new() };
+        plan.place_registries().unwrap();
+        assert!(![0, port].contains(&plan.nodes[0].ports.registry));
     }
 
     #[test]

@@ -107,6 +107,7 @@ mod tests {
         assert_eq!(value(&[], &[], keys::LOG_DIR), DATA_DIR);
         assert_eq!(value(&[], &[APACHE_DATA_DIR], keys::LOG_DIR), APACHE_DATA_DIR);
         assert_eq!(value(&[], &[], keys::OTTLA_METRICS_LISTENER), "0.0.0.0:9644");
+        assert_eq!(value(&[], &[], keys::OTTLA_REGISTRY_LISTENER), "0.0.0.0:8081");
     }
 
     #[test]
