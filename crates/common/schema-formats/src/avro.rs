@@ -1,43 +1,82 @@
-//! Avro.
-#![allow(unused)]
-use crate::comparison::{Comparison, Policy};
+//! Avro (specification 1.12). Where the specification leaves a choice, this follows the Java library, which other registries use.
+//!
+//! Payloads are converted with the writer's schema alone: there are no container files and no reader schemas. In JSON, a
+//! union is its bare value, a decimal is a string, and bytes are `{"base64": …}` as elsewhere in `ottla`.
+
+mod compare;
+mod cursor;
+mod decode;
+mod defaults;
+mod encode;
+mod java;
+mod name;
+mod parse;
+mod print;
+mod report;
+mod rules;
+mod short;
+mod types;
+mod validate;
+
+use serde_json::Value;
+
+use self::print::Form;
+use self::types::Graph;
+use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
 use crate::source::{Dependency, Strictness};
+
 #[derive(Debug)]
-pub(crate) struct Schema;
+pub(crate) struct Schema(Graph);
+
 impl Schema {
     pub(crate) fn parse(
         text: &str,
         dependencies: &[Dependency],
         strictness: Strictness,
     ) -> Result<Self, SchemaError> {
-        unimplemented!()
+        parse::parse(text, dependencies, strictness).map(Self).map_err(SchemaError)
     }
+
     pub(crate) fn stored_text(&self) -> String {
-        unimplemented!()
+        print::print(&self.0, self.0.root, Form::Stored)
     }
+
     pub(crate) fn normalized_text(&self) -> String {
-        unimplemented!()
+        print::print(&self.0, self.0.root, Form::Normalized)
     }
+
     pub(crate) fn identity(&self) -> String {
-        unimplemented!()
+        print::print(&self.0, self.0.root, Form::Identity)
     }
+
     pub(crate) fn resolved_text(&self) -> String {
-        unimplemented!()
+        print::print(&self.0, self.0.root, Form::Resolved)
     }
+
     pub(crate) fn can_read(&self, writer: &Self) -> Comparison {
-        unimplemented!()
+        match compare::compare(&self.0, &writer.0) {
+            Ok(verdicts) => report::differences(&verdicts),
+            Err(compare::TooComplex) => report::too_complex(&self.0),
+        }
     }
+
     pub(crate) fn record_name(&self) -> Option<String> {
-        unimplemented!()
+        self.0[self.0.root].named.as_ref().map(|named| named.full_name.clone())
     }
+
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), PayloadError> {
-        unimplemented!()
+        validate::validate(&self.0, payload).map_err(PayloadError)
     }
+
     pub(crate) fn decode(&self, payload: &[u8]) -> Result<String, PayloadError> {
-        unimplemented!()
+        decode::decode(&self.0, payload).map_err(PayloadError)
     }
-    pub(crate) fn encode(&self, value: &serde_json::Value) -> Result<Vec<u8>, PayloadError> {
-        unimplemented!()
+
+    pub(crate) fn encode(&self, value: &Value) -> Result<Vec<u8>, PayloadError> {
+        encode::encode(&self.0, value).map_err(PayloadError)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// Differences beyond this number are not recorded.
-const DIFFERENCES_MAX: usize = 100;
+pub(crate) const DIFFERENCES_MAX: usize = 100;
 
 /// The `compatibilityPolicy` setting. It affects only JSON Schema.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
