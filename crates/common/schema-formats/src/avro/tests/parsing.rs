@@ -82,6 +82,21 @@ fn normalized_text_sorts_aliases_and_converts_nested_defaults() {
 }
 
 #[test]
+fn floating_point_default_may_be_a_string() {
+    for (sent, stored, decoded) in [
+        (r#""1e1""#, "10.0", "10"),
+        (r#""NaN""#, r#""NaN""#, r#""NaN""#),
+        (r#""-Infinity""#, r#""-Infinity""#, r#""-inf""#),
+    ] {
+        let text = |default: &str| record("R", &[("a", format!(r#""double","default":{default}"#))]);
+        let schema = parse(&text(sent));
+        assert_eq!(schema.stored_text(), text(stored));
+        let payload = schema.encode(&serde_json::json!({})).unwrap();
+        assert_eq!(schema.decode(&payload).unwrap(), format!(r#"{{"a":{decoded}}}"#));
+    }
+}
+
+#[test]
 fn new_schemas_are_checked_more_than_stored_ones() {
     let field = |of: &str| record("R", &[("a", of)]);
     for (text, expected) in [
