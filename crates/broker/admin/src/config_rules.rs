@@ -7,8 +7,8 @@ use controller::{ConfigRules, TopicRules};
 use metadata::{ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode};
 use network::tls::ServerTls;
-use node::topics::REMOTE_LOG_METADATA;
-use node::{clock, remote_log_metadata};
+use node::topics::{REMOTE_LOG_METADATA, SCHEMAS};
+use node::{clock, remote_log_metadata, schemas_topic};
 use storage::fs::serving::run_blocking;
 
 /// Validation rules from the table of keys, combined with this broker's defaults.
@@ -42,6 +42,9 @@ impl ConfigRules for KeyRules {
                     let settings = TopicConfig::new(&self.config, &dynamic, &overrides);
                     remote_log_metadata::check_settings(&settings)?;
                 }
+                if *resource.name == *SCHEMAS {
+                    schemas_topic::check_settings(&self.config, image, &overrides.iter().copied().collect())?;
+                }
                 config::validate_topic_configs(&self.config, &dynamic, overrides)?;
                 check_schema_validation(&self.config, &dynamic, &resource.name, before, overrides)
             }
@@ -72,10 +75,12 @@ impl ConfigRules for KeyRules {
     }
 
     fn check_deletion(&self, image: &MetadataImage, topic: &str) -> Result<(), ApiError> {
+        schemas_topic::check_deletion(image, topic)?;
         if topic == REMOTE_LOG_METADATA { remote_log_metadata::check_deletion(image) } else { Ok(()) }
     }
 
-    fn check_growth(&self, topic: &str) -> Result<(), ApiError> {
+    fn check_growth(&self, image: &MetadataImage, topic: &str) -> Result<(), ApiError> {
+        schemas_topic::check_growth(image, topic)?;
         if topic == REMOTE_LOG_METADATA { remote_log_metadata::check_growth() } else { Ok(()) }
     }
 
@@ -95,6 +100,7 @@ impl ConfigRules for KeyRules {
             min_insync_replicas: usize::try_from(min_insync_replicas).unwrap_or(1),
             // An unclean election here would lose other topics' records, so it is only ever manual.
             unclean_leader_election: topic != REMOTE_LOG_METADATA
+                && !schemas_topic::is_protected(image, topic)
                 && config.value(keys::topic::UNCLEAN_LEADER_ELECTION_ENABLE) == Value::Boolean(true),
             acks_are_durable: config.long(keys::topic::FLUSH_MESSAGES) == 1,
             file_delete_delay_ms: config.long(keys::topic::FILE_DELETE_DELAY_MS).max(tiered_delete_delay_ms),

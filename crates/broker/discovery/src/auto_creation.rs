@@ -7,6 +7,8 @@ use config::keys;
 use controller::NewTopic;
 use model::ErrorCode;
 use node::context::RequestContext;
+use node::schemas_topic;
+use node::topics::SCHEMAS;
 
 /// Auto-creates topics for the client, with the broker's defaults, and returns the errors by topic name.
 ///
@@ -21,10 +23,14 @@ pub(crate) async fn create_missing_topics(
     let configured = |key: &config::Key<i32>| node.config.static_value(key).map(|_| node.config.get_int(key));
     let partitions = configured(keys::NUM_PARTITIONS).unwrap_or(-1);
     let factor = configured(keys::DEFAULT_REPLICATION_FACTOR).and_then(|factor| i16::try_from(factor).ok());
-    let topic = |name: &Arc<str>| NewTopic {
-        partitions,
-        replication_factor: factor.unwrap_or(-1),
-        ..NewTopic::with_defaults(Arc::clone(name))
+    let topic = |name: &Arc<str>| match &**name {
+        // With the defaults, retention would delete the schemas that a mirror writes.
+        SCHEMAS => schemas_topic::new_topic(&node.image()),
+        _ => NewTopic {
+            partitions,
+            replication_factor: factor.unwrap_or(-1),
+            ..NewTopic::with_defaults(Arc::clone(name))
+        },
     };
     let topics: Vec<NewTopic> = names.iter().map(topic).collect();
     let created = node.controller_channel.create_topics_for(&context.requester(), &topics).await;

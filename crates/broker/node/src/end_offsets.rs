@@ -43,6 +43,15 @@ impl EndOffsets {
 
     /// Returns the partitions' high watermarks, with one request per leader.
     pub async fn get(&self, partitions: Vec<TopicPartition>) -> Ends {
+        self.visible(partitions, FetchIsolation::HighWatermark).await
+    }
+
+    /// Like [`Self::get`], for the last stable offsets.
+    pub async fn stable(&self, partitions: Vec<TopicPartition>) -> Ends {
+        self.visible(partitions, FetchIsolation::TxnCommitted).await
+    }
+
+    async fn visible(&self, partitions: Vec<TopicPartition>, isolation: FetchIsolation) -> Ends {
         let image = self.live.image();
         let mut ends = Ends::new();
         let mut by_leader: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
@@ -50,29 +59,35 @@ impl EndOffsets {
             let leader = image.topic(&id.topic).and_then(|topic| topic.partition(id.partition)?.leader);
             match leader {
                 Some(leader) if leader == self.replicas.host().node_id => {
-                    let end = self.end_offset(&id);
+                    let end = self.end_offset(&id, isolation);
                     ends.insert(id, end);
                 }
                 Some(leader) => by_leader.entry(leader).or_default().push(id),
                 None => drop(ends.insert(id, Err(ErrorCode::LeaderNotAvailable))),
             }
         }
-        let requested =
-            by_leader.into_iter().map(|(leader, partitions)| self.query_leader(leader, partitions));
+        let requested = by_leader
+            .into_iter()
+            .map(|(leader, partitions)| self.query_leader(leader, partitions, isolation));
         ends.extend(join_all(requested).await.into_iter().flatten());
         ends
     }
 
-    fn end_offset(&self, id: &TopicPartition) -> Result<Offset, ErrorCode> {
+    fn end_offset(&self, id: &TopicPartition, isolation: FetchIsolation) -> Result<Offset, ErrorCode> {
         let topic = self.replicas.topic(&id.topic);
         let partition = topic.and_then(|topic| topic.partition(id.partition));
         let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let offsets = partition.offsets(LeaderEpoch::NONE, clock::now());
-        let end = offsets.and_then(|offsets| offsets.known_upper_bound(FetchIsolation::HighWatermark));
+        let end = offsets.and_then(|offsets| offsets.known_upper_bound(isolation));
         end.map_err(|error| error.error_code())
     }
 
-    async fn query_leader(&self, leader: BrokerId, partitions: Vec<TopicPartition>) -> Ends {
+    async fn query_leader(
+        &self,
+        leader: BrokerId,
+        partitions: Vec<TopicPartition>,
+        isolation: FetchIsolation,
+    ) -> Ends {
         let mut topics: BTreeMap<Str, Vec<ListOffsetsPartition>> = BTreeMap::new();
         for id in &partitions {
             topics.entry(Str::from(&*id.topic)).or_default().push(ListOffsetsPartition {
@@ -85,6 +100,7 @@ impl EndOffsets {
         let topic = |(name, partitions)| ListOffsetsTopic { name, partitions, ..ListOffsetsTopic::default() };
         let request = ListOffsetsRequest {
             replica_id: CONSUMER,
+            isolation_level: i8::from(isolation == FetchIsolation::TxnCommitted),
             topics: topics.into_iter().map(topic).collect(),
             ..ListOffsetsRequest::default()
         };

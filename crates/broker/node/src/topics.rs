@@ -18,6 +18,8 @@ pub const SHARE_GROUP_STATE: &str = "__share_group_state";
 pub const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 /// The topic to which brokers write their metrics for Cruise Control.
 pub const CRUISE_CONTROL_METRICS: &str = "__CruiseControlMetrics";
+/// The topic of the schema registry. Clients may write to it, since mirrors and other registries do.
+pub const SCHEMAS: &str = "_schemas";
 /// The controllers' metadata log, which is not a regular topic.
 pub const CLUSTER_METADATA: &str = "__cluster_metadata";
 
@@ -40,7 +42,7 @@ pub fn may_validate_schemas(config: &Config, name: &str) -> bool {
         config.get_str(keys::OTTLA_AUDIT) == "topic" && config.get_str(keys::OTTLA_AUDIT_TOPIC) == name;
     !is_audit_log
         && !is_internal(name)
-        && !["_schemas", REMOTE_LOG_METADATA, CRUISE_CONTROL_METRICS].contains(&name)
+        && ![SCHEMAS, REMOTE_LOG_METADATA, CRUISE_CONTROL_METRICS].contains(&name)
 }
 
 /// # Errors

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use config::{Config, DynamicBrokerConfigs, TopicConfig, keys};
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 use model::{BrokerId, Uuid};
+use node::newest_image::newest_image;
 use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, clock};
 use remote::{
@@ -21,7 +22,6 @@ use remote::{
 
 use crate::Tiering;
 use crate::failure::Failure;
-use crate::newest_image::newest_image;
 
 impl Tiering {
     pub(super) async fn delete(

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use metadata::MetadataImage;
 use model::{BrokerId, LeaderEpoch, Offset};
 use network::file_work;
+use node::newest_image::newest_image;
 use node::{Node, clock};
 use remote::TopicIdPartition;
 use replication::{Partition, TopicConfigs as _};
 use storage::log::LogConfig;
 
 use crate::failure::Failure;
-use crate::newest_image::newest_image;
 
 /// Returns whether this broker still leads the partition in this epoch, and the topic's `retention.*`
 /// settings still match `config`. Checks with the controller, because an isolated broker may have stale

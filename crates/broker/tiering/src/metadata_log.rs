@@ -12,31 +12,22 @@ use std::time::Duration;
 
 use config::Config;
 use metadata::TopicImage;
-use model::batch::{BATCH_HEADER_LEN, BatchHeader, Batches};
-use model::compression::{Compression, DECOMPRESSED_BYTES_MAX, decompress};
-use model::record::Records;
 use model::{ApiError, BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Offset, TopicPartition};
 use network::file_work;
+use node::leader_offsets::earliest_offset;
+use node::log_tail::{Chunk, Entry, FETCH_VERSION, Position, Tail, fetch_request};
 use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, clock};
-use protocol::Records as WireRecords;
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use protocol::messages::fetch::FetchPartition;
 use remote::{RemoteEvent, RemoteMetadataRecord, TopicIdPartition};
-use replication::{FetchIsolation, PartitionError, ReadRequest, Watch, Watching};
+use replication::{FetchIsolation, Watch, Watching};
 use tokio::time::Instant;
 
-use crate::leader_offsets::earliest_offset;
 use crate::metadata_topic::new_topic;
 use crate::{Tiering, tiered_partitions};
 
-/// The session epoch of a fetch that uses no session.
-const NO_SESSION_EPOCH: i32 = -1;
 /// Longest interval between polls.
 const WAIT_MAX: Duration = Duration::from_secs(1);
-const READ_BYTES: usize = 1 << 20;
-pub(super) const FETCH_BYTES: i32 = 4 << 20;
-/// The first Fetch version with topic ids.
-pub(super) const FETCH_VERSION: i16 = 13;
 
 /// The partitions of the topic that this broker leads.
 #[derive(Debug, Default)]
@@ -109,22 +100,17 @@ impl Tiering {
         let (_, epoch) = leader_of(topic, index);
         let mut has_new_records = false;
         loop {
-            let progress = self.position.of(index);
-            watching.arm(progress.next, FetchIsolation::HighWatermark);
-            let request = ReadRequest {
-                isolation: FetchIsolation::HighWatermark,
-                current_leader_epoch: epoch,
-                last_fetched_epoch: progress.last_epoch,
-                ..ReadRequest::by_leader(progress.next, READ_BYTES)
-            };
-            let read = match partition.read(request, clock::now()) {
-                Ok(read) if read.diverging_epoch.is_none() => read,
-                Ok(_) => {
-                    self.forget(topic, index);
+            let position = self.position_of(index);
+            watching.arm(position.next, FetchIsolation::HighWatermark);
+            let request = position.read_request(epoch, FetchIsolation::HighWatermark);
+            let chunk = match Tail::of_read(partition.read(request, clock::now())) {
+                Ok(Tail::Batches(chunk)) => chunk,
+                Ok(Tail::OutOfRange(Some(log_start_offset))) => {
+                    self.recover_position(topic, index, log_start_offset);
                     continue;
                 }
-                Err(PartitionError::OffsetOutOfRange { log_start_offset, .. }) => {
-                    self.recover_position(topic, index, log_start_offset);
+                Ok(Tail::Diverged | Tail::OutOfRange(None)) => {
+                    self.forget(topic, index);
                     continue;
                 }
                 Err(error) => {
@@ -132,11 +118,7 @@ impl Tiering {
                     break;
                 }
             };
-            let mut bytes = Vec::new();
-            if read.slice.is_some_and(|slice| slice.read_to(&mut bytes).is_err()) {
-                break;
-            }
-            let has_more = self.replay(index, &bytes);
+            let has_more = self.replay(index, chunk);
             self.position.agrees(index, epoch);
             if !has_more {
                 break;
@@ -151,15 +133,10 @@ impl Tiering {
         let mut by_leader: BTreeMap<BrokerId, Vec<FetchPartition>> = BTreeMap::new();
         for index in indexes {
             let (Some(leader), epoch) = leader_of(topic, *index) else { continue };
-            let progress = self.position.of(*index);
-            by_leader.entry(leader).or_default().push(FetchPartition {
-                partition: *index,
-                current_leader_epoch: epoch.0,
-                last_fetched_epoch: progress.last_epoch.0,
-                fetch_offset: progress.next.0,
-                partition_max_bytes: FETCH_BYTES,
-                ..FetchPartition::default()
-            });
+            by_leader
+                .entry(leader)
+                .or_default()
+                .push(self.position_of(*index).fetch_partition(*index, epoch));
         }
         let mut has_new_records = false;
         for (leader, partitions) in by_leader {
@@ -176,34 +153,21 @@ impl Tiering {
         partitions: Vec<FetchPartition>,
     ) -> bool {
         let Some(client) = self.position.leader(&node.image(), leader) else { return false };
-        let request = FetchRequest {
-            max_wait_ms: 0,
-            max_bytes: FETCH_BYTES,
-            session_epoch: NO_SESSION_EPOCH,
-            topics: vec![FetchTopic {
-                topic: REMOTE_LOG_METADATA.into(),
-                topic_id: topic.id,
-                partitions,
-                ..FetchTopic::default()
-            }],
-            ..FetchRequest::default()
-        };
+        let request = fetch_request(topic, partitions);
         let Ok(response) = client.send(FETCH_VERSION, &request).await else { return false };
         let mut has_new_records = false;
         for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             let index = data.partition_index;
-            match ErrorCode::from_code(data.error_code) {
-                ErrorCode::None if data.diverging_epoch.end_offset >= 0 => {
+            match Tail::of_fetch(data) {
+                Ok(Tail::Diverged) => {
                     self.forget(topic, index);
                     has_new_records = true;
                 }
-                ErrorCode::None => {
-                    if let WireRecords::Bytes(bytes) = data.records {
-                        has_new_records |= self.replay(index, &bytes);
-                    }
+                Ok(Tail::Batches(chunk)) => {
+                    has_new_records |= self.replay(index, chunk);
                     self.position.agrees(index, leader_of(topic, index).1);
                 }
-                ErrorCode::OffsetOutOfRange => {
+                Ok(Tail::OutOfRange(_)) => {
                     let partition = TopicPartition { topic: REMOTE_LOG_METADATA.into(), partition: index };
                     let start = earliest_offset(&client, node.node_id, &partition).await;
                     if let Ok(start) = start {
@@ -211,7 +175,7 @@ impl Tiering {
                         has_new_records = true;
                     }
                 }
-                error => {
+                Err(error) => {
                     tracing::debug!(partition = index, %error, "failed to read remote segment metadata; will retry");
                 }
             }
@@ -242,38 +206,32 @@ impl Tiering {
         self.remote_state.forget(|id| id.metadata_partition(count_of(topic)) == index);
     }
 
+    fn position_of(&self, index: i32) -> Position {
+        let progress = self.position.of(index);
+        Position { next: progress.next, last_epoch: progress.last_epoch }
+    }
+
     /// Replays whole batches of one partition. Returns false if there were none.
-    fn replay(&self, index: i32, bytes: &[u8]) -> bool {
-        let mut last = None;
-        for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
-            if header.next_offset() > self.position.of(index).next && !header.attributes.is_control() {
-                self.replay_batch(index, &header, batch);
-            }
-            last = Some(header);
-        }
-        let Some(last) = last else { return false };
-        self.position.set(index, last.next_offset(), last.partition_leader_epoch);
+    fn replay(&self, index: i32, chunk: Chunk) -> bool {
+        let replayed =
+            chunk.replay(self.position.of(index).next, &mut |entry| self.replay_entry(index, entry));
+        let Some(Position { next, last_epoch }) = replayed else { return false };
+        self.position.set(index, next, last_epoch);
         true
     }
 
     /// Skips records that are not in Kafka's format, so that one stray record does not hide all the others.
-    fn replay_batch(&self, index: i32, header: &BatchHeader, batch: &[u8]) {
-        let mut plain = Vec::new();
-        let stored = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
-        let block = match header.attributes.compression() {
-            Ok(Compression::None) => stored,
-            Ok(codec) if decompress(codec, stored, DECOMPRESSED_BYTES_MAX, &mut plain).is_ok() => &*plain,
-            _ => &[],
-        };
-        for record in Records::new(block, header.records_count).map_while(Result::ok) {
-            let value = bytes::Bytes::copy_from_slice(record.value.unwrap_or_default());
-            match RemoteMetadataRecord::decode(value) {
-                Ok(record) => self.remote_state.replay(&record),
-                Err(error) => {
-                    tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, offset = %header.base_offset, %error, "skipped an unreadable remote segment metadata record");
+    fn replay_entry(&self, index: i32, entry: Entry<'_>) {
+        let (offset, error) = match entry {
+            Entry::Record { offset, value, .. } => {
+                match RemoteMetadataRecord::decode(bytes::Bytes::copy_from_slice(value.unwrap_or_default())) {
+                    Ok(record) => return self.remote_state.replay(&record),
+                    Err(error) => (offset, error.to_string()),
                 }
             }
-        }
+            Entry::Unreadable { base_offset } => (base_offset, "its batch cannot be decoded".to_owned()),
+        };
+        tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, %offset, %error, "skipped an unreadable remote segment metadata record");
     }
 
     /// Writes a record and waits until it is committed. It may be written twice, which is harmless.

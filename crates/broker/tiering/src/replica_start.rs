@@ -13,6 +13,7 @@ use std::time::Duration;
 use model::{ApiError, BrokerId, ErrorCode, LeaderEpoch, Offset};
 use network::peer::PeerClient;
 use network::task;
+use node::leader_offsets::{EARLIEST, EARLIEST_LOCAL, offset};
 use node::{Node, clock};
 use protocol::messages::list_offsets::ListOffsetsPartition;
 use protocol::messages::offset_for_leader_epoch::{
@@ -25,7 +26,6 @@ use storage::log::TieredStart;
 use storage::producer_state::ProducerState;
 
 use crate::failure::Failure;
-use crate::leader_offsets::{EARLIEST, EARLIEST_LOCAL, offset};
 use crate::{Tiering, id_of, key_of};
 
 const EPOCH_VERSION: i16 = 4;

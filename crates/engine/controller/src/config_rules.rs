@@ -34,7 +34,7 @@ pub trait ConfigRules: Send + Sync {
     }
     /// # Errors
     /// Partitions must not be added to the topic.
-    fn check_growth(&self, _topic: &str) -> Result<(), ApiError> {
+    fn check_growth(&self, _image: &MetadataImage, _topic: &str) -> Result<(), ApiError> {
         Ok(())
     }
     /// Returns whether the key is a list, which APPEND and SUBTRACT require.

@@ -213,6 +213,27 @@ impl Partition {
         appended.map(|(info, _)| info)
     }
 
+    /// Like [`Self::append_as_leader`] with `is_awaited`, but only if the leader epoch and the log end offset are still
+    /// `expected`, so that the batch follows the records that it was derived from.
+    ///
+    /// # Errors
+    /// `OffsetTaken` if they are not; otherwise the same as [`Self::append_as_leader`].
+    pub fn append_at(
+        &self,
+        batch: &ValidBatch,
+        expected: (LeaderEpoch, Offset),
+        now: Millis,
+    ) -> Result<AppendInfo, PartitionError> {
+        let appended = self.append_with(&batch.bytes, true, now, |log, leader_epoch| {
+            let log_end_offset = log.log_end_offset();
+            if (leader_epoch, log_end_offset) != expected {
+                return Err(AppendError::OffsetTaken { base_offset: expected.1, log_end_offset });
+            }
+            Ok((log.append_as_leader(batch, leader_epoch, now)?, batch.bytes.len() as u64))
+        });
+        appended.map(|(info, _)| info)
+    }
+
     /// Calls `append` to write `batches` to the log of a partition that this broker leads. `append` returns
     /// the number of bytes written.
     fn append_with(

@@ -2,7 +2,7 @@
 //!
 //! Offset −1 means the high watermark. Records already acknowledged to an `acks=1` producer are included, and
 //! their commit is awaited. The response is sent once all live replicas have followed, so that none of them
-//! can bring the records back as leader. Compact-only topics and `__remote_log_metadata` do not allow it.
+//! can bring the records back as leader. Compact-only topics, `__remote_log_metadata` and `_schemas` do not allow it.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use model::{ErrorCode, Offset};
 use network::file_work;
-use node::clock;
 use node::context::RequestContext;
 use node::topics::{REMOTE_LOG_METADATA, is_internal};
+use node::{clock, schemas_topic};
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse,
     DeleteRecordsTopicResult,
@@ -34,9 +34,14 @@ pub(super) async fn handle(context: RequestContext, request: DeleteRecordsReques
     let partition_params = topics.map(|topic| {
         let local = context.node.replicas.topic(&topic.name);
         let is_allowed = context.may(ResourceType::Topic, &topic.name);
+        let is_protected = local.is_some() && schemas_topic::is_protected(&context.node.image(), &topic.name);
         let find = |requested: &DeleteRecordsPartition| {
-            let denied = || Err(ErrorCode::TopicAuthorizationFailed);
-            (requested.partition_index, if is_allowed { find(local.as_deref(), requested) } else { denied() })
+            let deletion = match (is_allowed, is_protected) {
+                (false, _) => Err(ErrorCode::TopicAuthorizationFailed),
+                (true, true) => Err(ErrorCode::PolicyViolation),
+                (true, false) => find(local.as_deref(), requested),
+            };
+            (requested.partition_index, deletion)
         };
         (topic.name, topic.partitions.iter().map(find).collect::<Vec<_>>())
     });

@@ -83,6 +83,11 @@ fn internal_topics(config: &Config) -> Vec<InternalTopic> {
             keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR,
             Some(keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR),
         ),
+        InternalTopic {
+            name: topics::SCHEMAS,
+            replication_factor: node::schemas_topic::REPLICATION_FACTOR,
+            min_insync_replicas: None,
+        },
     ];
     if config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
         let replication_factor = metadata_topic::replication_factor(config);

@@ -165,6 +165,10 @@ config_keys! {
     /// What schema validation does with an invalid record: enforce rejects its batch; audit only counts and logs it.
     OTTLA_SCHEMA_VALIDATION_MODE = "ottla.schema.validation.mode",
         string().default("enforce").one_of(&["enforce", "audit"]).per_entity().medium().internal();
+    /// Whether `_schemas` is protected from deletion, from more partitions and from another cleanup.policy than compact. It has no
+    /// effect on other topics.
+    OTTLA_REGISTRY_PROTECT = "ottla.registry.protect",
+        boolean().default("true").per_entity().low().internal();
     /// Id of the topic that `ottla import` copies into this one. DescribeConfigs returns it only when asked for it by name,
     /// so that tools which mirror settings do not send it to Apache Kafka.
     OTTLA_IMPORT_SOURCE_TOPIC_ID = "ottla.import.source.topic.id",

@@ -29,7 +29,7 @@ pub(crate) fn decide(
     let mut records = Vec::new();
     let grown = topics.iter().map(|wanted| {
         let topic = image.topic(&wanted.topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        rules.check_growth(&topic.name)?;
+        rules.check_growth(image, &topic.name)?;
         let added = usize::try_from(wanted.count).unwrap_or(0).saturating_sub(topic.partitions.len());
         if records.len() + added > PARTITIONS_MAX {
             return Err(too_many_partitions());

@@ -159,6 +159,25 @@ impl Partition {
         }
     }
 
+    /// Like [`Self::read_local`], in any role and also while the partition has no leader. It ignores the request's
+    /// leader epoch, and never creates a log.
+    ///
+    /// # Errors
+    /// `NotReplica` if this broker has no log of the partition; the offset is out of range; the disk fails.
+    pub fn read_replica(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
+        let mut state = self.lock();
+        if state.closed.is_some() || !state.image.replicas.contains(&self.host.node_id) {
+            return Err(PartitionError::NotReplica(self.host.node_id));
+        }
+        if state.open.is_none() {
+            if !self.host.log_manager.has_log(&self.id) {
+                return Err(PartitionError::NotReplica(self.host.node_id));
+            }
+            state.open = Some(self.open_log(&state, now)?);
+        }
+        self.read_open(&mut state, request)
+    }
+
     /// If this broker leads and another replica that satisfies `is_near` has `offset`, returns that preferred
     /// read replica without records.
     #[must_use]

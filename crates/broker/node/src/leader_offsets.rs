@@ -5,14 +5,14 @@ use network::peer::PeerClient;
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 
 const LIST_OFFSETS_VERSION: i16 = 8;
-pub(super) const EARLIEST: i64 = -2;
-pub(super) const EARLIEST_LOCAL: i64 = -4;
+pub const EARLIEST: i64 = -2;
+pub const EARLIEST_LOCAL: i64 = -4;
 
 /// Returns the leader's log start offset, including records in remote storage.
 ///
 /// # Errors
 /// See [`offset`].
-pub(super) async fn earliest_offset(
+pub async fn earliest_offset(
     leader: &PeerClient,
     node_id: BrokerId,
     id: &TopicPartition,
@@ -28,7 +28,7 @@ pub(super) async fn earliest_offset(
 
 /// # Errors
 /// The leader returned an error or did not respond.
-pub(super) async fn offset(
+pub async fn offset(
     leader: &PeerClient,
     node_id: BrokerId,
     topic: &str,

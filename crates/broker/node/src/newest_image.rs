@@ -1,14 +1,14 @@
-//! Synchronizes with the active controller's metadata before deleting data that a recent change may have made
-//! necessary again.
+//! Synchronizes with the active controller's metadata, before a decision that a recent change would make wrong.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::MetadataImage;
 use model::{ApiError, ErrorCode, Offset};
-use node::Node;
-use node::topics::CLUSTER_METADATA;
 use protocol::messages::describe_quorum::{DescribeQuorumRequest, RequestPartitionData, RequestTopicData};
+
+use crate::node::Node;
+use crate::topics::CLUSTER_METADATA;
 
 const VERSION: i16 = 0;
 /// Timeout for the controller's response, and for the metadata to reach this broker.
@@ -18,7 +18,7 @@ const WAIT_MAX: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// No controller responded, or this broker did not catch up in time.
-pub(super) async fn newest_image(node: &Node) -> Result<Arc<MetadataImage>, ApiError> {
+pub async fn newest_image(node: &Node) -> Result<Arc<MetadataImage>, ApiError> {
     let partition = RequestPartitionData::default();
     let topic = RequestTopicData {
         topic_name: CLUSTER_METADATA.into(),
