@@ -41,7 +41,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("cluster", &["metrics", "node"]),
     ("groups", &["metrics", "node"]),
     ("monitoring", &["metrics", "node"]),
-    ("registry", &["metrics", "node"]),
+    ("registry", &["metrics", "node", "groups"]),
     ("tiering", &["metrics", "node"]),
     ("share", &["metrics", "node", "groups"]),
     ("transactions", &["metrics", "node", "groups"]),

@@ -58,13 +58,11 @@ pub struct ForwardedUser {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 20001, versions = "0", flexible = "0+")]
 pub struct SchemaRegistryResponse {
-    /// Always 0 for a client: every failure has a `status` and a `body`. A forwarding broker gets
-    /// NOT_LEADER_OR_FOLLOWER if nothing was written and it should try again, or CLUSTER_AUTHORIZATION_FAILED.
+    /// Always 0 for a client: every failure has a `status` and a `body`. A forwarding broker also gets
+    /// NOT_LEADER_OR_FOLLOWER if nothing was written and a retry may succeed, REQUEST_TIMED_OUT if the change may or may
+    /// not take effect, and CLUSTER_AUTHORIZATION_FAILED.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// Quota back-off for the client; 0 if not throttled.
-    #[kafka(versions = "0+")]
-    pub throttle_time_ms: i32,
     /// The HTTP status.
     #[kafka(versions = "0+")]
     pub status: i16,

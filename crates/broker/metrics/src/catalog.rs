@@ -8,6 +8,7 @@
 mod cluster;
 mod groups;
 mod process;
+mod registry;
 mod replicas;
 mod requests;
 mod resources;
@@ -17,6 +18,7 @@ mod traffic;
 pub use cluster::*;
 pub use groups::*;
 pub use process::*;
+pub use registry::*;
 pub use replicas::*;
 pub use requests::*;
 pub use resources::*;
@@ -54,6 +56,7 @@ pub fn all() -> impl Iterator<Item = &'static Metric> {
         PROCESS,
         TIERED,
         RESOURCES,
+        REGISTRY,
     ];
     lists.into_iter().flatten().copied()
 }

@@ -1,9 +1,9 @@
-//! A call to the registry: who makes it, and what it returns.
+//! The maker of a call, and the ways in which a change can fail.
 
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use bytes::Bytes;
+use schema_store::Error;
 use security::Principal;
 
 /// The user who makes a call, for authorization and the audit log.
@@ -17,9 +17,30 @@ pub struct Caller {
     pub listener: Arc<str>,
 }
 
-/// An HTTP status and a JSON body. An error has Confluent's format.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Response {
-    pub status: u16,
-    pub body: Bytes,
+/// A failed attempt at a change.
+#[derive(Debug)]
+pub(crate) enum Failure {
+    /// Nothing was written, and another attempt may succeed.
+    Transient(Error),
+    /// The change may or may not take effect.
+    Uncertain(Error),
+    /// Nothing was written, and another attempt would fail too.
+    Permanent(Error),
+}
+
+impl Failure {
+    pub(crate) fn no_leader() -> Self {
+        Self::Transient(Error::no_leader(
+            "failed to reach a leader of _schemas-0: retry, and run `ottla doctor` if this persists",
+        ))
+    }
+
+    pub(crate) fn queued_too_long() -> Self {
+        Self::Transient(Error::timed_out("timed out behind other changes; nothing was written: retry"))
+    }
+
+    pub(crate) fn into_error(self) -> Error {
+        let (Self::Transient(error) | Self::Uncertain(error) | Self::Permanent(error)) = self;
+        error
+    }
 }

@@ -1,36 +1,112 @@
-//! The registry's public methods.
+//! Answers calls: reads from this broker's view, and changes through the leader.
 
+mod private_api;
+mod reports;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
-use node::Node;
+use futures_util::future::BoxFuture;
+use groups::Groups;
+use health::Finding;
+use metadata::{MetadataDelta, MetadataImage};
+use metrics::Collector;
+use model::Offset;
+use network::task;
+use node::service::{Service, Tasks, Tick};
+use node::topics::SCHEMAS;
+use node::{Node, shards};
+use parking_lot::Mutex;
+use schema_store::{Call, Error, Response, State};
+use tokio::time::{Instant, sleep};
 
-use crate::call::{Caller, Response};
+use crate::access::Access;
+use crate::call::{Caller, Failure};
+use crate::catch_up::CatchUp;
+use crate::follower::Follower;
+use crate::forwarder::Forwarder;
+use crate::topic;
+use crate::workers::{Decided, Job, Workers};
+use crate::writer::{Writer, Written};
+
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time after which a registration that already exists is answered without the leader.
+const LEADERLESS_TIMEOUT: Duration = Duration::from_secs(1);
+/// Time in which attempts at a change are started.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
+/// First pause between attempts; it doubles.
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
+const BACKOFF_MAX: Duration = Duration::from_millis(500);
+/// Ticks between checks for ids that only foreign records have.
+const SAVE_IDS_TICKS: u32 = 5;
 
 /// The registry has not been loaded, or the leader of `_schemas-0` did not respond. A retry may succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unavailable;
 
-/// The schema registry of one broker. `server` has it as `Services::registry`.
+/// The schema registry of one broker.
 #[derive(Debug)]
-pub struct Registry {}
+pub struct Registry {
+    node: Arc<Node>,
+    follower: Arc<Follower>,
+    catch_up: Arc<CatchUp>,
+    workers: Arc<Workers>,
+    writer: Arc<Writer>,
+    forwarder: Forwarder,
+    /// Answered calls by operation and status.
+    requests: Mutex<BTreeMap<(&'static str, u16), u64>>,
+}
+
+/// A call as it arrived.
+#[derive(Clone, Copy)]
+struct Request<'a> {
+    method: &'a str,
+    target: &'a str,
+    body: &'a Bytes,
+}
+
+impl Request<'_> {
+    fn size_bytes(&self) -> usize {
+        self.target.len() + self.body.len()
+    }
+}
 
 impl Registry {
     #[must_use]
-    pub fn new(_node: &Arc<Node>) -> Arc<Self> {
-        Arc::new(Self {})
+    pub fn new(node: &Arc<Node>, groups: &Arc<Groups>) -> Arc<Self> {
+        let (follower, workers) = (Follower::new(node), Arc::new(Workers::default()));
+        Arc::new(Self {
+            node: Arc::clone(node),
+            catch_up: CatchUp::new(node, &follower),
+            writer: Writer::new(node, groups, &follower, &workers),
+            forwarder: Forwarder::new(node, &follower),
+            follower,
+            workers,
+            requests: Mutex::default(),
+        })
     }
 
     /// Authorizes and answers one call. `method` is in upper case, and `target` is the percent-encoded path and query.
-    /// It never blocks its thread, and ends within 30 seconds. A change continues if the future is dropped.
-    pub async fn call(
-        self: &Arc<Self>,
-        _method: &str,
-        _target: &str,
-        _body: Bytes,
-        _caller: Caller,
-    ) -> Response {
-        unimplemented!()
+    /// It never blocks its thread, and every wait for another broker has a timeout. A change that has begun continues if
+    /// the future is dropped.
+    pub async fn call(self: &Arc<Self>, method: &str, target: &str, body: Bytes, caller: Caller) -> Response {
+        let request = Request { method, target, body: &body };
+        let (operation, response) = match Call::parse(method, target, &body) {
+            Err(error) => ("invalid", Err(error)),
+            Ok(call) if call.is_write() => (call.name(), Box::pin(self.change(call, request, caller)).await),
+            Ok(call) => (call.name(), self.read(&call, request, &caller).await),
+        };
+        let response = response.unwrap_or_else(Response::from);
+        *self.requests.lock().entry((operation, response.status)).or_default() += 1;
+        response
+    }
+
+    /// Returns the state that this broker has now, or `None` until it is loaded. It may lack the latest changes.
+    #[must_use]
+    pub fn snapshot(&self) -> Option<Arc<State>> {
+        self.follower.view().map(|view| view.state)
     }
 
     /// Loads the registry if this is its first use, and waits until this broker has applied everything that was
@@ -39,6 +115,178 @@ impl Registry {
     /// # Errors
     /// See [`Unavailable`].
     pub async fn catch_up(self: &Arc<Self>) -> Result<(), Unavailable> {
-        unimplemented!()
+        self.catch_up.view(Instant::now() + CATCH_UP_TIMEOUT).await.map(drop).ok_or(Unavailable)
+    }
+
+    async fn read(&self, call: &Call, request: Request<'_>, caller: &Caller) -> Result<Response, Error> {
+        if !call.needs_state() {
+            return self.read_from(Arc::default(), call, request, caller).await;
+        }
+        let view =
+            self.follower.view().filter(|view| call.is_lookup_by_id() || self.catch_up.is_recent(view));
+        let mut missed = None;
+        if let Some(view) = view {
+            let response = self.read_from(Arc::clone(&view.state), call, request, caller).await?;
+            if !response.is_miss() {
+                return Ok(response);
+            }
+            missed = Some((view.state, response));
+        }
+        let state = match Box::pin(self.catch_up.view(Instant::now() + CATCH_UP_TIMEOUT)).await {
+            Some(view) => view.state,
+            None => return self.read_from_replica(call, request, caller).await,
+        };
+        match missed.filter(|(earlier, _)| Arc::ptr_eq(earlier, &state)) {
+            Some((_, response)) => Ok(response),
+            None => self.read_from(state, call, request, caller).await,
+        }
+    }
+
+    /// Answers a look-up by id from what was loaded while the leader did not respond. A miss proves nothing there.
+    async fn read_from_replica(
+        &self,
+        call: &Call,
+        request: Request<'_>,
+        caller: &Caller,
+    ) -> Result<Response, Error> {
+        let state = self.snapshot().filter(|_| call.is_lookup_by_id()).ok_or_else(|| self.unavailable())?;
+        let response = self.read_from(state, call, request, caller).await?;
+        if response.is_miss() { Err(self.unavailable()) } else { Ok(response) }
+    }
+
+    async fn read_from(
+        &self,
+        state: Arc<State>,
+        call: &Call,
+        request: Request<'_>,
+        caller: &Caller,
+    ) -> Result<Response, Error> {
+        let quick = Access::new(&self.node, caller)
+            .with_context(false, |context| schema_store::try_read(&state, call, context));
+        if let Some(response) = quick {
+            return Ok(response);
+        }
+        let job = self.workers.admit(call.clone(), caller.clone(), request.size_bytes())?;
+        Box::pin(self.workers.read(&self.node, job, state)).await
+    }
+
+    /// Decides a change here first. Most registrations exist already, and a call that is invalid or denied must neither
+    /// create the topic nor occupy the leader.
+    async fn change(&self, call: Call, request: Request<'_>, caller: Caller) -> Result<Response, Error> {
+        let job = Arc::new(self.workers.admit(call, caller, request.size_bytes())?);
+        let deadline = Instant::now() + CHANGE_TIMEOUT;
+        let recent =
+            self.follower.view().filter(|view| self.catch_up.is_recent(view) && !view.topic_id.is_zero());
+        let timeout = if recent.is_some() { LEADERLESS_TIMEOUT } else { CHANGE_TIMEOUT };
+        let current = self.catch_up.view(Instant::now() + timeout).await;
+        let is_current = current.is_some();
+        let view = current.or(recent).ok_or_else(|| self.unavailable())?;
+        let decided = self.workers.decide(&self.node, &job, view.state, false).await?;
+        let exists = request.method == "POST" && decided.decision.response.is_success();
+        let is_denied = decided.decision.response.status == 403;
+        if decided.decision.records.is_empty() && (is_current || exists || is_denied) {
+            return Ok(decided.decision.response);
+        }
+        let (response, position) = self.write(&job, request, &decided, deadline).await?;
+        // A refusal by the leader may come without a position.
+        if position.1 != Offset::NONE {
+            self.catch_up.include(position, Instant::now() + CATCH_UP_TIMEOUT).await;
+        }
+        Ok(response)
+    }
+
+    /// Repeats attempts through a change of the leader.
+    async fn write(
+        &self,
+        job: &Arc<Job>,
+        request: Request<'_>,
+        decided: &Decided,
+        deadline: Instant,
+    ) -> Result<Written, Error> {
+        // A repeated deletion would report that there is nothing to delete, or would delete the next `latest`.
+        let is_repeatable = request.method != "DELETE";
+        let (mut backoff, mut uncertain) = (BACKOFF_MIN, None);
+        loop {
+            let error = match self.attempt(job, request, decided, deadline).await {
+                Ok(written) => return Ok(written),
+                Err(Failure::Transient(error)) => error,
+                Err(Failure::Uncertain(error)) if is_repeatable => uncertain.insert(error).clone(),
+                Err(failure) => return Err(uncertain.unwrap_or_else(|| failure.into_error())),
+            };
+            if Instant::now() + backoff >= deadline || self.node.shutdown.is_cancelled() {
+                // A later attempt's error would claim that nothing was written.
+                return Err(uncertain.unwrap_or(error));
+            }
+            sleep(backoff).await;
+            backoff = (backoff * 2).min(BACKOFF_MAX);
+        }
+    }
+
+    async fn attempt(
+        &self,
+        job: &Arc<Job>,
+        request: Request<'_>,
+        decided: &Decided,
+        deadline: Instant,
+    ) -> Result<Written, Failure> {
+        if self.node.image().topic(SCHEMAS).is_none() && !decided.decision.records.is_empty() {
+            topic::create(&self.node, deadline).await?;
+        }
+        let image = self.node.image();
+        let partition = image.topic(SCHEMAS).and_then(|topic| topic.partition(0));
+        let leader = partition.and_then(|partition| Some((partition.leader?, partition.leader_epoch)));
+        let leader = leader.ok_or_else(Failure::no_leader)?;
+        if leader.0 == self.node.node_id {
+            self.writer.write(job, Some(decided.clone()), deadline).await
+        } else {
+            self.forwarder.forward(leader, &private_api::forwarded(request, &job.caller), deadline).await
+        }
+    }
+
+    fn unavailable(&self) -> Error {
+        let has_leader =
+            self.node.image().topic(SCHEMAS).and_then(|topic| topic.partition(0)?.leader).is_some();
+        if has_leader {
+            Error::timed_out(format!(
+                "timed out reading topic {SCHEMAS}: retry, and run `ottla doctor` if this persists"
+            ))
+        } else {
+            Failure::no_leader().into_error()
+        }
+    }
+
+    fn is_leader(&self) -> bool {
+        self.node.image().topic(SCHEMAS).and_then(|topic| topic.partition(0)?.leader)
+            == Some(self.node.node_id)
+    }
+}
+
+impl Service for Registry {
+    fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        let (is_deleted, changed) = shards::change_of(delta, SCHEMAS);
+        if is_deleted || changed.is_some() {
+            self.follower.topic_changed();
+        }
+    }
+
+    fn run(self: Arc<Self>, _: &Tasks) {
+        self.follower.topic_changed();
+    }
+
+    fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
+        let has_unsaved_ids = || self.snapshot().is_some_and(|state| !state.unsaved_ids().is_empty());
+        if tick.every(SAVE_IDS_TICKS) && self.is_leader() && has_unsaved_ids() {
+            let writer = Arc::clone(&self.writer);
+            task::spawn(async move { writer.save_ids().await });
+        }
+        Box::pin(async {})
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        reports::findings(self)
+    }
+
+    fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {
+        Some(Box::new(reports::RegistryCollector(self)))
     }
 }

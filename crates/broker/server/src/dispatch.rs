@@ -7,6 +7,7 @@
 //! (`cost.rs`).
 
 mod cost;
+mod schema_registry;
 
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
@@ -29,6 +30,7 @@ use node::authorization::Authorization;
 use node::authorization::audit::AuditTrail;
 use node::context::{Origin, RequestContext, Resources, Scheduler, Usage, settle};
 use node::controller_channel::{Caller, InProcessHandler};
+use protocol::schema_registry::SCHEMA_REGISTRY_API_KEY;
 use protocol::{ApiKey, Decoder, RequestPrefix};
 use security::Principal;
 use tokio::time::Instant;
@@ -328,6 +330,10 @@ impl Service for ClientService {
         }
         if let Some(address) = self.introduction.address().filter(|address| *address != self.peer) {
             (self.peer, self.origin) = (address, Origin::new((address, self.origin.port).into()));
+        }
+        // This API is Ottla's own, so it has no `ApiKey` and no row in the table.
+        if !self.on_controller && frame.starts_with(&SCHEMA_REGISTRY_API_KEY.to_be_bytes()) {
+            return self.call_registry(frame).unwrap_or_else(Reply::Close);
         }
         self.start(frame).unwrap_or_else(Reply::Close)
     }

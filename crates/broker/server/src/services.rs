@@ -10,6 +10,7 @@ use monitoring::Monitoring;
 use node::Node;
 use node::service::{Service, ServiceRegistry};
 use records::Records;
+use registry::Registry;
 use share::Share;
 use tiering::Tiering;
 use transactions::Transactions;
@@ -22,29 +23,33 @@ pub(crate) struct Services {
     pub(crate) membership: Arc<Membership>,
     /// The HTTP listener uses this one directly.
     pub(crate) monitoring: Arc<Monitoring>,
+    /// The schema registry. Its listener and its private API use it directly.
+    pub(crate) registry: Arc<Registry>,
 }
 
 impl Services {
     /// # Errors
     /// A service cannot work with this node's configuration. The message names the fix.
-    pub(crate) fn new(node: &Arc<Node>, registry: &Arc<ServiceRegistry>) -> Result<Self, String> {
+    pub(crate) fn new(node: &Arc<Node>, services: &Arc<ServiceRegistry>) -> Result<Self, String> {
         let membership = Membership::new(node);
-        let monitoring = Monitoring::new(node, registry);
+        let monitoring = Monitoring::new(node, services);
         let groups = Groups::new(node);
         let transactions = Transactions::new(node, &groups);
         let share = Share::new(node, &groups);
+        let registry = Registry::new(node, &groups);
         let mut all: Vec<Arc<dyn Service>> = vec![
             membership.clone(),
             Records::new(node, &transactions),
-            LogMaintenance::new(node, &membership, registry),
+            LogMaintenance::new(node, &membership, services),
             groups.clone(),
             transactions.clone(),
             share.clone(),
             Discovery::new(node, &groups, &transactions, &share),
             Admin::new(&groups, &share),
+            registry.clone(),
             monitoring.clone(),
         ];
         all.extend(Tiering::open(node)?.map(|tiering| tiering as _));
-        Ok(Self { all: all.into(), membership, monitoring })
+        Ok(Self { all: all.into(), membership, monitoring, registry })
     }
 }

@@ -210,6 +210,24 @@ checks! {
             "0m",
             "Share group {{ $labels.group }} has dropped dead letters"
         );
+    SCHEMAS_UNREADABLE = "KafkaSchemaRegistryStalled", Degraded, Clients,
+        "The broker's log gives the cause. With ACLs, the brokers' principals must be in super.users.",
+        alert(
+            "ottla_registry_stalled_seconds > 30",
+            "1m",
+            "The schema registry of {{ $labels.instance }} cannot read _schemas"
+        );
+    SCHEMAS_MALFORMED = "KafkaSchemaRecordsMalformed", Warning, Clients,
+        "Read the records with `ottla consume _schemas`, and register any missing schema again. Grant Write on _schemas only to mirrors.",
+        alert(
+            "max by (kafka_cluster) (ottla_registry_malformed_records) > 0",
+            "15m",
+            "The schema registry of cluster {{ $labels.kafka_cluster }} has skipped {{ $value }} malformed records"
+        );
+    SCHEMAS_TOPIC = "KafkaSchemasTopicUnsafe", Warning, Clients,
+        "Run `ottla config set topic:_schemas cleanup.policy=compact ottla.registry.protect=true`.";
+    SCHEMAS_OTHER_WRITER = "KafkaOtherSchemaRegistry", Warning, Clients,
+        "Stop the other registry servers, which `ottla group describe schema-registry` lists, or send changes to them.";
     AUTHENTICATION_FAILURES = "KafkaLoginsFail", Warning, Clients,
         "The broker's log names each client and the reason.",
         alert(

@@ -42,6 +42,24 @@ impl Permission {
     }
 }
 
+/// The permissions of Ottla's private API for its schema registry, which has no [`ApiKey`]. The route of a call selects
+/// among them, and a subject counts as its topic.
+pub const SCHEMA_REGISTRY_PERMISSIONS: &[Permission] = &[
+    permission(Operation::ClusterAction, ResourceType::Cluster, Refused)
+        .when("for a change that a broker forwards"),
+    permission(Operation::Read, ResourceType::Topic, PerResource)
+        .when("to read its schemas; Write also suffices"),
+    permission(Operation::Write, ResourceType::Topic, PerResource).when("to register"),
+    permission(Operation::Delete, ResourceType::Topic, PerResource).when("to delete"),
+    permission(Operation::DescribeConfigs, ResourceType::Topic, PerResource).when("to read settings"),
+    permission(Operation::DescribeConfigs, ResourceType::Cluster, Other)
+        .when("for global settings and contexts"),
+    permission(Operation::AlterConfigs, ResourceType::Topic, PerResource).when("to change settings"),
+    permission(Operation::AlterConfigs, ResourceType::Cluster, Other)
+        .when("for global settings, contexts and IMPORT"),
+    permission(Operation::Describe, ResourceType::Topic, Hidden),
+];
+
 macro_rules! table {
     ($($($api:ident)|+ => [$($operation:ident $type:ident $on_denial:ident $($condition:literal)?),*];)*) => {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if

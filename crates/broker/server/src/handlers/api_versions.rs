@@ -20,6 +20,7 @@ use node::context::RequestContext;
 use protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
+use protocol::schema_registry::Support;
 use protocol::{ApiKey, Decoder, UnknownTags};
 
 use super::Context;
@@ -73,13 +74,22 @@ fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsRespon
         .filter(|api| has_telemetry || !TELEMETRY.contains(&api.key))
         .map(|api| advertised(api.key, api.versions.clone()))
         .collect();
-    ApiVersionsResponse {
+    let mut response = ApiVersionsResponse {
         api_keys,
         supported_features: supported(context.api_version, context.node.config.feature_levels()),
         finalized_features_epoch: image.offset().0,
         finalized_features: finalized(&image, context.node.controller.kraft_version()),
         ..ApiVersionsResponse::default()
+    };
+    if !context.on_controller {
+        context
+            .node
+            .config
+            .registry_listener()
+            .map_or(Support::BrokersOnly, |_| Support::Clients)
+            .announce(request, &mut response);
     }
+    response
 }
 
 /// Checks that the software name and version are valid, and that the client meant to reach this node.

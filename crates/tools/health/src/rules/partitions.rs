@@ -11,7 +11,9 @@ use crate::finding::Finding;
 use crate::snapshot::Snapshot;
 
 const NAMES_MAX: usize = 5;
-const INTERNAL_TOPICS: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
+const SCHEMAS: &str = "_schemas";
+const INTERNAL_TOPICS: [&str; 4] =
+    ["__consumer_offsets", "__transaction_state", "__share_group_state", SCHEMAS];
 const INTERNAL_REPLICAS: usize = 3;
 
 /// Returns the names (`topic-0`) of the partitions without a leader.
@@ -90,8 +92,9 @@ pub(crate) fn topic_settings(snapshot: &Snapshot, min_isr: &BTreeMap<String, usi
         let min_isr = min_isr.get(name).copied().unwrap_or(1);
         if INTERNAL_TOPICS.contains(&name) && replicas < wanted {
             let ids: Vec<String> = brokers.iter().take(wanted).map(|broker| broker.id.to_string()).collect();
+            let users = if name == SCHEMAS { "the schema registry" } else { "groups or transactions" };
             let message = format!(
-                "Topic {name} has {} in a cluster of {} brokers: a failure can stop groups or transactions",
+                "Topic {name} has {} in a cluster of {} brokers: a failure can stop {users}",
                 plural(replicas, "replica"),
                 brokers.len()
             );

@@ -1,0 +1,136 @@
+//! Waits until this broker has applied everything that was committed before a call began.
+//!
+//! The end of the log is requested in rounds. A caller waits for the first round that starts after it arrived, so any
+//! number of callers need at most two requests to the leader.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::{Offset, TopicPartition, Uuid};
+use network::task;
+use node::Node;
+use node::newest_image::newest_image;
+use node::topics::SCHEMAS;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use crate::follower::{Follower, View};
+
+/// Timeout of a request to the leader or the controller.
+const ROUND_TIMEOUT: Duration = Duration::from_secs(3);
+/// Pause after a failed round.
+const BACKOFF: Duration = Duration::from_millis(50);
+
+#[derive(Debug)]
+pub(crate) struct CatchUp {
+    node: Arc<Node>,
+    follower: Arc<Follower>,
+    rounds: Mutex<Rounds>,
+    /// The number and result of the last successful round.
+    finished: watch::Sender<(u64, End)>,
+    /// The topic whose end this broker has reached, and since then has not been seen to lag behind.
+    reached: Mutex<Option<Uuid>>,
+}
+
+#[derive(Debug, Default)]
+struct Rounds {
+    started: u64,
+    /// The round that the latest caller waits for, and the latest deadline of any caller. Set while a task runs rounds.
+    wanted: Option<(u64, Instant)>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum End {
+    NoTopic,
+    At(Uuid, Offset),
+}
+
+impl CatchUp {
+    pub(crate) fn new(node: &Arc<Node>, follower: &Arc<Follower>) -> Arc<Self> {
+        Arc::new(Self {
+            node: Arc::clone(node),
+            follower: Arc::clone(follower),
+            rounds: Mutex::default(),
+            finished: watch::Sender::new((0, End::NoTopic)),
+            reached: Mutex::default(),
+        })
+    }
+
+    /// Returns whether a view is as recent as following the leader makes it. One that was loaded from a replica, or
+    /// from a leader that was just elected, may be much older.
+    pub(crate) fn is_recent(&self, view: &View) -> bool {
+        view.topic_id.is_zero() || *self.reached.lock() == Some(view.topic_id)
+    }
+
+    /// Returns a view with everything that is committed now, or `None` if there is none by the deadline.
+    pub(crate) async fn view(self: &Arc<Self>, deadline: Instant) -> Option<View> {
+        self.follower.demand();
+        match self.end(deadline).await? {
+            End::NoTopic => self.follower.view(),
+            End::At(topic_id, end) => {
+                let view = self
+                    .follower
+                    .wait_for(deadline, |view| view.topic_id == topic_id && view.end >= end)
+                    .await?;
+                *self.reached.lock() = Some(topic_id);
+                Some(view)
+            }
+        }
+    }
+
+    /// Waits until a committed change is applied here. If it is not by the deadline, later reads catch up first.
+    pub(crate) async fn include(&self, (topic_id, end): (Uuid, Offset), deadline: Instant) {
+        let view =
+            self.follower.wait_for(deadline, |view| view.topic_id == topic_id && view.end >= end).await;
+        *self.reached.lock() = view.map(|view| view.topic_id);
+    }
+
+    async fn end(self: &Arc<Self>, deadline: Instant) -> Option<End> {
+        let (round, is_running) = {
+            let mut rounds = self.rounds.lock();
+            let (round, until) =
+                (rounds.started + 1, rounds.wanted.map_or(deadline, |(_, until)| until.max(deadline)));
+            (round, rounds.wanted.replace((round, until)).is_some())
+        };
+        if !is_running {
+            task::spawn(Arc::clone(self).run_rounds());
+        }
+        let mut finished = self.finished.subscribe();
+        let end =
+            async { finished.wait_for(|(finished, _)| *finished >= round).await.ok().map(|result| result.1) };
+        self.node.shutdown.run_until_cancelled(timeout_at(deadline, end)).await?.ok()?
+    }
+
+    async fn run_rounds(self: Arc<Self>) {
+        while let Some(round) = self.next_round() {
+            match self.request_end().await {
+                Some(end) => self.finished.send_modify(|finished| *finished = (round, end)),
+                None => sleep(BACKOFF).await,
+            }
+        }
+    }
+
+    /// Starts a round, unless no caller is waiting.
+    fn next_round(&self) -> Option<u64> {
+        let finished = self.finished.borrow().0;
+        let mut rounds = self.rounds.lock();
+        rounds.wanted = rounds.wanted.filter(|(round, until)| *round > finished && Instant::now() < *until);
+        rounds.wanted?;
+        rounds.started += 1;
+        Some(rounds.started)
+    }
+
+    async fn request_end(&self) -> Option<End> {
+        // Another broker may have just created the topic. Without a controller, nobody can.
+        if self.node.image().topic(SCHEMAS).is_none() {
+            timeout(ROUND_TIMEOUT, newest_image(&self.node)).await.ok();
+        }
+        let Some(topic_id) = self.node.image().topic(SCHEMAS).map(|topic| topic.id) else {
+            return Some(End::NoTopic);
+        };
+        let ends = self.node.end_offsets.stable(vec![TopicPartition::new(SCHEMAS, 0)]);
+        let end = timeout(ROUND_TIMEOUT, ends).await.ok()?.into_values().next()?.ok()?;
+        Some(End::At(topic_id, end))
+    }
+}

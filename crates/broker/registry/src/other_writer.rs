@@ -1,0 +1,65 @@
+//! Detects another registry server. Confluent's and Karapace elect their writer through a group, and would assign the
+//! same ids as this broker.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordinator::group::{GroupRequest, GroupResponse};
+use groups::Groups;
+use model::ErrorCode;
+use network::peer::PeerPool;
+use node::Node;
+use node::topics::CONSUMER_OFFSETS;
+use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroup};
+
+pub(crate) const GROUP: &str = "schema-registry";
+const TIMEOUT_MS: u64 = 5_000;
+/// The last version in which an unknown group is not an error.
+const DESCRIBE_GROUPS_VERSION: i16 = 5;
+
+#[derive(Debug)]
+pub(crate) struct OtherWriter {
+    node: Arc<Node>,
+    groups: Arc<Groups>,
+    coordinators: PeerPool,
+}
+
+impl OtherWriter {
+    pub(crate) fn new(node: &Arc<Node>, groups: &Arc<Groups>) -> Self {
+        let coordinators = node.live.broker_pool("schema-registry-groups", Duration::from_millis(TIMEOUT_MS));
+        Self { node: Arc::clone(node), groups: Arc::clone(groups), coordinators }
+    }
+
+    /// Returns whether the group has members.
+    ///
+    /// # Errors
+    /// Its coordinator is unavailable.
+    pub(crate) async fn is_active(&self) -> Result<bool, ErrorCode> {
+        let image = self.node.image();
+        let Some(offsets) = image.topic(CONSUMER_OFFSETS) else { return Ok(false) };
+        let partition = offsets.partition(self.groups.coordinator.partition_for(GROUP));
+        let coordinator = partition.and_then(|it| it.leader).ok_or(ErrorCode::CoordinatorNotAvailable)?;
+        let group = if coordinator == self.node.node_id {
+            self.describe_here().await?
+        } else {
+            let client =
+                self.coordinators.broker(&image, coordinator).ok_or(ErrorCode::CoordinatorNotAvailable)?;
+            let request =
+                DescribeGroupsRequest { groups: vec![GROUP.into()], ..DescribeGroupsRequest::default() };
+            let response = client.send(DESCRIBE_GROUPS_VERSION, &request).await;
+            response.ok().and_then(|mut it| it.groups.pop()).ok_or(ErrorCode::CoordinatorNotAvailable)?
+        };
+        match ErrorCode::from_code(group.error_code) {
+            ErrorCode::None => Ok(!group.members.is_empty()),
+            error => Err(error),
+        }
+    }
+
+    async fn describe_here(&self) -> Result<DescribedGroup, ErrorCode> {
+        let request = GroupRequest::DescribeGroup { group_id: GROUP.into(), reports_unknown_group: false };
+        match self.groups.coordinator.submit(GROUP, request).outcome(TIMEOUT_MS).await? {
+            GroupResponse::DescribeGroup(group) => Ok(group),
+            other => Err(groups::replies::unexpected(&other)),
+        }
+    }
+}

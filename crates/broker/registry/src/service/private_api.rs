@@ -1,0 +1,116 @@
+//! Serves the private Kafka API, for Ottla's tools and for brokers that forward a change.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::{ErrorCode, Offset, Uuid};
+use protocol::schema_registry::{ForwardedUser, SchemaRegistryRequest, SchemaRegistryResponse};
+use schema_store::{Call, Error, Permissions as _, Resource, Response};
+use security::Principal;
+use security::acl::Operation;
+use tokio::time::Instant;
+
+use super::{Registry, Request};
+use crate::access::Access;
+use crate::call::{Caller, Failure};
+use crate::writer::Written;
+
+/// Time in which a forwarded change must get its turn. The forwarding broker retries.
+const TURN_TIMEOUT: Duration = Duration::from_secs(5);
+const NO_POSITION: (Uuid, Offset) = (Uuid::ZERO, Offset::NONE);
+/// The audit log keeps no more of a client id.
+const CLIENT_ID_BYTES_MAX: usize = 256;
+
+impl Registry {
+    /// Authorizes and answers a request that arrived on a connection of `peer`.
+    pub async fn serve(
+        self: &Arc<Self>,
+        request: SchemaRegistryRequest,
+        peer: Caller,
+    ) -> SchemaRegistryResponse {
+        let Some(user) = &request.forwarded_for else {
+            let answer = if self.node.config.registry_listener().is_some() {
+                self.call(&request.method, &request.target, request.body.clone(), peer).await
+            } else {
+                let id = self.node.node_id;
+                Error::forbidden(format!(
+                    "the schema registry is disabled on broker {id}: set ottla.registry.listener"
+                ))
+                .into()
+            };
+            return response(ErrorCode::None, (answer, NO_POSITION));
+        };
+        if !Access::new(&self.node, &peer).allows(Operation::ClusterAction, Resource::Cluster) {
+            let denied = Error::forbidden("forwarding a change needs ClusterAction on the cluster");
+            return response(ErrorCode::ClusterAuthorizationFailed, (denied.into(), NO_POSITION));
+        }
+        let (code, error) = match self.write_forwarded(&request, user, &peer).await {
+            Ok(written) => return response(ErrorCode::None, written),
+            Err(Failure::Transient(error)) => (ErrorCode::NotLeaderOrFollower, error),
+            Err(Failure::Uncertain(error)) => (ErrorCode::RequestTimedOut, error),
+            Err(Failure::Permanent(error)) => (ErrorCode::None, error),
+        };
+        response(code, (error.into(), NO_POSITION))
+    }
+
+    async fn write_forwarded(
+        &self,
+        request: &SchemaRegistryRequest,
+        user: &ForwardedUser,
+        peer: &Caller,
+    ) -> Result<Written, Failure> {
+        let address = user.address.parse();
+        let caller = Caller {
+            principal: Arc::new(Principal::new(&user.principal_type, &user.principal_name)),
+            address: address.map_err(|_| {
+                Failure::Permanent(Error::new(400, "the user's address is not an IP address"))
+            })?,
+            client_id: Arc::from(&*user.client_id),
+            listener: Arc::from(&*user.listener),
+        };
+        let call =
+            Call::parse(&request.method, &request.target, &request.body).map_err(Failure::Permanent)?;
+        if !self.is_leader() {
+            return Err(Failure::no_leader());
+        }
+        let bytes = request.target.len() + request.body.len();
+        let mut job = self.workers.admit(call, caller, bytes).map_err(Failure::Transient)?;
+        // Without an authorizer, any client can claim to forward. The audit log shows who did.
+        job.forwarded_by = Some(format!("{} at {}", peer.principal, peer.address));
+        self.writer.write(&Arc::new(job), None, Instant::now() + TURN_TIMEOUT).await
+    }
+}
+
+/// Returns the request that has the leader make a user's change.
+pub(super) fn forwarded(request: Request<'_>, caller: &Caller) -> SchemaRegistryRequest {
+    let client_id = &caller.client_id[..caller.client_id.floor_char_boundary(CLIENT_ID_BYTES_MAX)];
+    let user = ForwardedUser {
+        principal_type: (&*caller.principal.kind).into(),
+        principal_name: (&*caller.principal.name).into(),
+        address: caller.address.to_string().as_str().into(),
+        client_id: client_id.into(),
+        listener: (&*caller.listener).into(),
+        ..ForwardedUser::default()
+    };
+    SchemaRegistryRequest {
+        method: request.method.into(),
+        target: request.target.into(),
+        body: request.body.clone(),
+        forwarded_for: Some(Box::new(user)),
+        ..SchemaRegistryRequest::default()
+    }
+}
+
+fn response(
+    code: ErrorCode,
+    (answer, (topic_id, end)): (Response, (Uuid, Offset)),
+) -> SchemaRegistryResponse {
+    SchemaRegistryResponse {
+        error_code: code.code(),
+        status: i16::try_from(answer.status).unwrap_or(i16::MAX),
+        body: answer.body,
+        topic_id,
+        end_offset: end.0,
+        ..SchemaRegistryResponse::default()
+    }
+}

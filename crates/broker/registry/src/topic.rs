@@ -1,0 +1,71 @@
+//! Prepares `_schemas` for the first change, through the controller.
+
+use std::time::Duration;
+
+use config::keys::topic::CLEANUP_POLICY;
+use metadata::ConfigResourceKind;
+use model::ErrorCode;
+use node::topic_writer::is_transient;
+use node::topics::SCHEMAS;
+use node::{Node, schemas_topic, shards};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
+use schema_store::Error;
+use tokio::time::{Instant, timeout_at};
+
+use crate::call::Failure;
+
+const ALTER_TIMEOUT: Duration = Duration::from_secs(5);
+const ALTER_VERSION: i16 = 1;
+
+/// Creates the topic unless it exists.
+pub(crate) async fn create(node: &Node, deadline: Instant) -> Result<(), Failure> {
+    let created = shards::create(&node.controller_channel, schemas_topic::new_topic(&node.image()));
+    let created =
+        timeout_at(deadline, created).await.unwrap_or_else(|_| Err(ErrorCode::NotController.into()));
+    created.map_err(|error| failure(error.code, format!("failed to create topic {SCHEMAS}: {error}")))
+}
+
+/// Sets `cleanup.policy=compact` on a topic that a client created without it, unless its protection is off.
+pub(crate) async fn pin_compaction(node: &Node) -> Result<(), Failure> {
+    let image = node.image();
+    if schemas_topic::is_compaction_pinned(&image) || !schemas_topic::is_protected(&image, SCHEMAS) {
+        return Ok(());
+    }
+    let setting = AlterableConfig {
+        name: CLEANUP_POLICY.name().into(),
+        value: Some("compact".into()),
+        ..Default::default()
+    };
+    let resource = AlterConfigsResource {
+        resource_type: ConfigResourceKind::Topic.id(),
+        resource_name: SCHEMAS.into(),
+        configs: vec![setting],
+        ..AlterConfigsResource::default()
+    };
+    let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
+    let failed = |code: ErrorCode, cause: &str| {
+        failure(code, format!("failed to set cleanup.policy=compact on topic {SCHEMAS}: {code} {cause}"))
+    };
+    let response = node.controller_channel.send(ALTER_TIMEOUT, ALTER_VERSION, &request).await;
+    let response =
+        response.map_err(|error| failed(error.code, error.message.as_deref().unwrap_or_default()))?;
+    if let Some(refused) = response.responses.iter().find(|result| result.error_code != 0) {
+        return Err(failed(
+            ErrorCode::from_code(refused.error_code),
+            refused.error_message.as_deref().unwrap_or_default(),
+        ));
+    }
+    tracing::info!(topic = SCHEMAS, "set cleanup.policy=compact, so that retention never deletes schemas");
+    Ok(())
+}
+
+fn failure(code: ErrorCode, message: String) -> Failure {
+    let error = Error::store_failed(message);
+    if is_transient(code) || code == ErrorCode::RequestTimedOut {
+        Failure::Transient(error)
+    } else {
+        Failure::Permanent(error)
+    }
+}
