@@ -169,7 +169,7 @@ mod tests {
             std::thread::spawn(move || match mode {
                 Mode::Produce => produce::serve(&listener, &path),
                 Mode::Flushed => flushed::serve(&listener, &path),
-                _ => echo::serve(listener),
+                _ => serve_async(listener, echo::connection),
             });
             let report = load(address).run().unwrap();
             assert_eq!((report.requests, report.bytes), (20, 20 * 4000), "{mode:?}");
