@@ -1,6 +1,6 @@
 //! Simulated brokers register with a real controller, heartbeat, shut down, time out and return.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::thread;
 
 use model::{ErrorCode, Uuid};
@@ -21,6 +21,8 @@ struct Cluster {
     broker: BrokerProcess,
     controller: SocketAddr,
     cluster_id: String,
+    /// The address of every simulated broker. The controller would fence a broker whose host refuses connections.
+    fake_listener: TcpListener,
 }
 
 /// A simulated broker that only registers and sends heartbeats.
@@ -41,7 +43,8 @@ impl Cluster {
         let controller = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let mut client = broker.connect();
         let described = client.answer(&DescribeClusterRequest::default(), 0);
-        Self { broker, controller, cluster_id: described.cluster_id.to_string() }
+        let fake_listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        Self { broker, controller, cluster_id: described.cluster_id.to_string(), fake_listener }
     }
 
     fn client(&self) -> RawClient {
@@ -56,7 +59,7 @@ impl Cluster {
         let listener = Listener {
             name: "PLAINTEXT".into(),
             host: "127.0.0.1".into(),
-            port: 1,
+            port: self.fake_listener.local_addr().unwrap().port(),
             security_protocol: 0,
             ..Listener::default()
         };
