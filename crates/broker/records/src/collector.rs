@@ -1,4 +1,4 @@
-//! Metrics of fetch sessions and replica fetchers.
+//! Metrics of fetch sessions, replica fetchers and schema validation.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -52,6 +52,7 @@ impl Collector for FetchCollector {
         families.set(catalog::FETCH_SESSION_PARTITIONS, &[], sessions.partition_count());
         let evictions = sessions.evictions.load(Ordering::Relaxed);
         families.set(catalog::FETCH_SESSION_EVICTIONS, &[], evictions);
+        self.service.validator.collect(families);
         if families.has_details() {
             self.collect_fetchers(now.monotonic, families);
         }

@@ -20,6 +20,7 @@ use node::clock;
 use node::context::ServiceContext;
 use node::service::{Service, Tick};
 use platform::allocator::release_free_memory;
+use registry::{Registry, Validator};
 use transactions::Transactions;
 
 use collector::FetchCollector;
@@ -38,18 +39,21 @@ pub struct Records {
     node: Arc<Node>,
     /// Verifies a transaction before its first append to a partition.
     transactions: Arc<Transactions>,
+    /// Checks produced records against the schema registry.
+    validator: Arc<Validator>,
     fetch_sessions: Arc<FetchSessionCache>,
     fetchers: ReplicaFetchers,
 }
 
 impl Records {
     #[must_use]
-    pub fn new(node: &Arc<Node>, transactions: &Arc<Transactions>) -> Arc<Self> {
+    pub fn new(node: &Arc<Node>, transactions: &Arc<Transactions>, registry: &Arc<Registry>) -> Arc<Self> {
         let slots = node.config.get_int(keys::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
         let sessions = FetchSessionCache::new(usize::try_from(slots).unwrap_or(0), node.connections.budget());
         Arc::new(Self {
             node: Arc::clone(node),
             transactions: Arc::clone(transactions),
+            validator: Validator::new(node, registry),
             fetch_sessions: Arc::new(sessions),
             fetchers: ReplicaFetchers::new(&node.config, Arc::clone(&node.replicas), Arc::clone(&node.live)),
         })
@@ -86,6 +90,7 @@ impl Service for Records {
         Box::pin(async move {
             if tick.every(RELEASE_TICKS) {
                 self.release_unused_memory();
+                self.validator.forget_deleted_topics();
             }
         })
     }

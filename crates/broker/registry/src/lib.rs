@@ -16,9 +16,11 @@ mod http;
 mod other_writer;
 mod service;
 mod topic;
+mod validation;
 mod workers;
 mod writer;
 
 pub use call::Caller;
 pub use schema_store::Response;
 pub use service::{Registry, Unavailable};
+pub use validation::{CatchUp, Rejection, Screen, SuspectBatch, Validator};

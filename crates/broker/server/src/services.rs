@@ -39,7 +39,7 @@ impl Services {
         let registry = Registry::new(node, &groups);
         let mut all: Vec<Arc<dyn Service>> = vec![
             membership.clone(),
-            Records::new(node, &transactions),
+            Records::new(node, &transactions, &registry),
             LogMaintenance::new(node, &membership, services),
             groups.clone(),
             transactions.clone(),

@@ -21,4 +21,8 @@ metrics! {
     REGISTRY_APPLIED_OFFSET = Gauge "ottla_registry_applied_offset" [];
     /// Seconds for which this broker has failed to read `_schemas` although it has a leader, or 0.
     REGISTRY_STALLED = Gauge "ottla_registry_stalled_seconds" [];
+    /// Produced records that failed the topic's schema validation. In `enforce` mode their batches were rejected.
+    SCHEMA_INVALID_RECORDS = Counter "ottla_schema_validation_invalid_records_total" ["topic", "mode", "reason"];
+    /// Produced records that could not be validated while the registry was unavailable. In `enforce` mode their producers were told to retry.
+    SCHEMA_UNCHECKED_RECORDS = Counter "ottla_schema_validation_unchecked_records_total" ["topic", "mode"];
 }

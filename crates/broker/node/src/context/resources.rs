@@ -42,6 +42,11 @@ impl Resources {
         Arc::new(Self { tenant: Arc::clone(tenant), memory, is_offloaded })
     }
 
+    /// Returns empty resources of the same connection, for work that outlives this request.
+    pub fn detached(&self) -> Arc<Self> {
+        Self::new(&self.tenant)
+    }
+
     /// Sets the memory held for handling the request to `bytes`. Waits for it if none is held yet; otherwise it can only shrink, because
     /// waiting while holding some could deadlock.
     pub async fn hold(&self, bytes: usize) {

@@ -1,7 +1,8 @@
 //! Produce, versions 3 to 13.
 //!
 //! Stage 1 validates and appends each partition's batch, in connection order. It moves to the compute pool if
-//! decompression is slow (`validation.rs`). With `acks=all`, stage 2 waits until the high watermark has
+//! decompression is slow (`validation.rs`), or records need more than a look-up in the schema registry (`schemas.rs`).
+//! With `acks=all`, stage 2 waits until the high watermark has
 //! passed the records; the connection's later requests may start meanwhile. With `acks=0` there is no
 //! response, so an error is signalled by closing the connection.
 //!
@@ -17,6 +18,7 @@
 //! (`copies.rs`).
 
 mod copies;
+mod schemas;
 mod validation;
 mod verification;
 
@@ -40,9 +42,10 @@ use protocol::messages::produce::{
     PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceResponse,
 };
 use protocol::{Decoder, Records, UnknownTags};
+use registry::{CatchUp, Validator};
 use replication::{Partition, PartitionError, Topic};
 use security::acl::ResourceType;
-use storage::log::AppendError;
+use storage::log::{AppendError, SchemaValidation};
 use storage::validate::{Allowance, InvalidBatch, NO_KEY, ValidationRules};
 use tokio::time::Instant;
 
@@ -59,7 +62,7 @@ const ENTRY_BYTES: usize = 384;
 const FREE_BYTES_MAX: usize = 8 << 10;
 /// A response with more entries than this is built in the compute pool.
 const INLINE_ENTRIES_MAX: usize = 2000;
-/// Memory for the error message of one record.
+/// Minimum memory for the error message of one record, which exists in the error, the response and its encoding.
 const RECORD_ERROR_BYTES: usize = 640;
 
 pub(super) fn handle(context: crate::Context, input: Decoder) -> protocol::wire::Result<Reply> {
@@ -67,21 +70,26 @@ pub(super) fn handle(context: crate::Context, input: Decoder) -> protocol::wire:
     let request: ProduceRequest = context.decode(input)?;
     let refused = refuse_all(&context, &request);
     let Some(to_verify) = refused.is_none().then(|| ToVerify::of(&context, &request)).flatten() else {
-        return Ok(start(context, request, refused.map_or_else(|| Ok(Refused::new()), Err)));
+        return Ok(start(context, service, request, refused.map_or_else(|| Ok(Refused::new()), Err)));
     };
     if request.acks == 0 {
         return Ok(Reply::Close("a transactional produce request must not use acks=0".to_owned()));
     }
     Ok(Reply::Deferred(context.scheduler().timed(Box::pin(async move {
         let not_verified = to_verify.verify(&service).await;
-        start(context, request, Ok(not_verified))
+        start(context, service, request, Ok(not_verified))
     }))))
 }
 
 /// Runs stage 1 on this thread for as long as it does not yield, and the rest in the compute pool.
-fn start(context: RequestContext, request: ProduceRequest, refused: Result<Refused, ErrorCode>) -> Reply {
+fn start(
+    context: RequestContext,
+    service: Arc<crate::Records>,
+    request: ProduceRequest,
+    refused: Result<Refused, ErrorCode>,
+) -> Reply {
     let scheduler = context.scheduler();
-    let mut stage = Box::pin(first_stage(context, request, refused));
+    let mut stage = Box::pin(first_stage(context, service, request, refused));
     match stage.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(reply) => reply,
         Poll::Pending => scheduler.defer(Lane::Heavy, stage),
@@ -90,6 +98,7 @@ fn start(context: RequestContext, request: ProduceRequest, refused: Result<Refus
 
 async fn first_stage(
     mut context: RequestContext,
+    service: Arc<crate::Records>,
     request: ProduceRequest,
     refused: Result<Refused, ErrorCode>,
 ) -> Reply {
@@ -100,7 +109,7 @@ async fn first_stage(
     let bytes = entries * ENTRY_BYTES + name_bytes + context.client_id.len();
     context.resources.hold(if bytes > FREE_BYTES_MAX { bytes } else { 0 }).await;
     let (mut response, pending) =
-        append_all(&context, request, refused.as_ref().map_err(|error| *error)).await;
+        append_all(&context, &service.validator, request, refused.as_ref().map_err(|error| *error)).await;
     fill_endpoints(&context, &mut response);
     if acks == 0 {
         context.count_errors(&response);
@@ -156,20 +165,28 @@ struct Pending {
     end: (LeaderEpoch, Offset),
 }
 
+/// The state that a request carries from one batch to the next.
+struct Progress {
+    allowance: Allowance,
+    catch_up: CatchUp,
+}
+
 /// Appends all acceptable batches. The response is final except for the pending partitions.
 async fn append_all(
     context: &RequestContext,
+    validator: &Arc<Validator>,
     request: ProduceRequest,
     refused: Result<&Refused, ErrorCode>,
 ) -> (ProduceResponse, Vec<Pending>) {
-    let (mut pending, mut allowance) = (Vec::new(), validation::TURN);
+    let mut pending = Vec::new();
+    let mut progress = Progress { allowance: validation::TURN, catch_up: CatchUp::default() };
     let mut responses = Vec::with_capacity(request.topic_data.len());
     // Like Kafka, omit topics without partitions from the response.
     let requested = request.topic_data.into_iter().filter(|topic| !topic.partition_data.is_empty());
     for (topic_index, data) in requested.enumerate() {
         let found = refused.and_then(|_| find_topic(context, &data.name, data.topic_id));
         let appender = match &found {
-            Ok(topic) => Ok(Appender::new(context, topic, request.acks == -1)),
+            Ok(topic) => Ok(Appender::new(context, validator, topic, request.acks == -1)),
             Err(error) => Err(*error),
         };
         let mut partition_responses = Vec::with_capacity(data.partition_data.len());
@@ -179,7 +196,7 @@ async fn append_all(
             let refusal = refused.and_then(|refused| refused.get(&partition_ref()));
             let appended = match &appender {
                 Ok(_) if let Some(refusal) = refusal => Err(not_verified(partition_data.index, refusal)),
-                Ok(appender) => appender.append(&partition_data, &mut allowance).await,
+                Ok(appender) => appender.append(&partition_data, &mut progress).await,
                 Err(error) => {
                     context.node.metrics.unknown_partitions.produce.add(1);
                     Err(failed(partition_data.index, *error))
@@ -246,28 +263,36 @@ fn find_topic(context: &RequestContext, name: &str, id: model::Uuid) -> Result<A
 struct Appender<'a> {
     topic: &'a Topic,
     rules: ValidationRules,
+    schema_validation: Option<SchemaValidation>,
     is_awaited: bool,
     context: &'a RequestContext,
+    validator: &'a Arc<Validator>,
 }
 
 type Appended = (PartitionProduceResponse, Option<(Arc<Partition>, (LeaderEpoch, Offset))>);
 
 impl<'a> Appender<'a> {
-    fn new(context: &'a RequestContext, topic: &'a Topic, is_awaited: bool) -> Self {
-        let rules = ValidationRules::of(&topic.config(), context.api_version >= ZSTD_SINCE);
-        Self { topic, rules, is_awaited, context }
+    fn new(
+        context: &'a RequestContext,
+        validator: &'a Arc<Validator>,
+        topic: &'a Topic,
+        is_awaited: bool,
+    ) -> Self {
+        let config = topic.config();
+        let rules = ValidationRules::of(&config, context.api_version >= ZSTD_SINCE);
+        Self { topic, rules, schema_validation: config.schema_validation, is_awaited, context, validator }
     }
 
     async fn append(
         &self,
         data: &PartitionProduceData,
-        allowance: &mut Allowance,
+        progress: &mut Progress,
     ) -> Result<Appended, PartitionProduceResponse> {
         let Some(partition) = self.topic.partition(data.index) else {
             self.context.node.metrics.unknown_partitions.produce.add(1);
             return Err(failed(data.index, ErrorCode::UnknownTopicOrPartition));
         };
-        let appended = self.append_to(&partition, data, allowance).await;
+        let appended = self.append_to(&partition, data, progress).await;
         let counters = &partition.counters;
         counters.produce_requests.add(1);
         counters.failed_produce_requests.add(u64::from(appended.is_err()));
@@ -278,7 +303,7 @@ impl<'a> Appender<'a> {
         &self,
         partition: &Arc<Partition>,
         data: &PartitionProduceData,
-        allowance: &mut Allowance,
+        progress: &mut Progress,
     ) -> Result<Appended, PartitionProduceResponse> {
         let no_records = Bytes::new();
         let records = match &data.records {
@@ -289,9 +314,17 @@ impl<'a> Appender<'a> {
         if let Some(log_start_offset) = copies::log_start_offset(data) {
             return copies::append(partition, data.index, records.clone(), log_start_offset);
         }
-        let validated = validation::validate(self.context, records, &self.rules, allowance).await;
+        let batch = if let Some(settings) = self.schema_validation {
+            // Boxed, so that the future of every produce request is not as large as this one.
+            Box::pin(schemas::validate(self, settings, (partition.as_ref(), data.index), records, progress))
+                .await?
+        } else {
+            let validated =
+                validation::validate(self.context, records, &self.rules, &mut progress.allowance, &mut ())
+                    .await;
+            validated.map_err(|invalid| self.refused(partition, data.index, &invalid, clock::now()))?
+        };
         let now = clock::now();
-        let batch = validated.map_err(|invalid| self.refused(partition, data.index, &invalid, now))?;
         let info = partition
             .append_as_leader(&batch, self.is_awaited, now)
             .map_err(|error| not_appended(partition, data.index, &error, now))?;
@@ -328,8 +361,10 @@ impl<'a> Appender<'a> {
             InvalidBatch::BaseOffset(_) | InvalidBatch::InvalidRecord(_) | InvalidBatch::Records { .. }
         );
         // A few compressed bytes can hold a thousand invalid records. The error code and message stand without the details.
-        let record_errors =
-            invalid.record_errors().iter().take_while(|_| self.context.reserve(RECORD_ERROR_BYTES));
+        let record_errors = invalid
+            .record_errors()
+            .iter()
+            .take_while(|(_, message)| self.context.reserve(RECORD_ERROR_BYTES.max(3 * message.len())));
         let record_errors = record_errors.map(|(batch_index, message)| {
             let message = match message.as_str() {
                 NO_KEY => format!("{NO_KEY} in topic partition {}-{index}", self.topic.name).into(),

@@ -9,7 +9,9 @@ use network::compute::end_turn;
 use network::memory::Kind;
 use node::clock;
 use node::context::RequestContext;
-use storage::validate::{Allowance, InvalidBatch, ValidBatch, ValidationRules, validate_within};
+use storage::validate::{
+    Allowance, InvalidBatch, RecordObserver, ValidBatch, ValidationRules, validate_observed,
+};
 
 /// Work per turn: a few milliseconds with the slowest codec.
 pub(super) const TURN: Allowance = Allowance { decompressed_bytes: 1 << 20, recompressed_bytes: 64 << 10 };
@@ -23,19 +25,21 @@ pub(super) async fn validate(
     records: &Bytes,
     rules: &ValidationRules,
     allowance: &mut Allowance,
+    observer: &mut impl RecordObserver,
 ) -> Result<ValidBatch, InvalidBatch> {
-    if let Some(validated) = validate_within(records, rules, clock::now(), allowance) {
+    if let Some(validated) = validate_observed(records, rules, clock::now(), allowance, observer) {
         return validated;
     }
     *allowance = TURN;
     // Boxed, so that the future of every produce request is not as large as this one.
-    Box::pin(validate_in_steps(context, records, rules)).await
+    Box::pin(validate_in_steps(context, records, rules, observer)).await
 }
 
 async fn validate_in_steps(
     context: &RequestContext,
     records: &Bytes,
     rules: &ValidationRules,
+    observer: &mut impl RecordObserver,
 ) -> Result<ValidBatch, InvalidBatch> {
     let mut step_bytes = records.len().saturating_mul(STEP_FACTOR).max(FIRST_STEP_BYTES_MIN);
     loop {
@@ -45,7 +49,7 @@ async fn validate_in_steps(
         memory.grow(bytes, bytes).await;
         end_turn().await;
         let mut allowance = Allowance { decompressed_bytes, ..Allowance::UNLIMITED };
-        if let Some(validated) = validate_within(records, rules, clock::now(), &mut allowance) {
+        if let Some(validated) = validate_observed(records, rules, clock::now(), &mut allowance, observer) {
             return validated;
         }
         step_bytes = step_bytes.saturating_mul(STEP_FACTOR);
