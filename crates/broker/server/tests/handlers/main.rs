@@ -11,5 +11,6 @@ mod cluster;
 mod groups;
 mod node;
 mod records;
+mod schema_validation;
 mod share;
 mod transactions;
