@@ -18,6 +18,7 @@ mod share_groups;
 mod startup;
 mod tiered;
 mod transactions;
+mod validation;
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -49,6 +50,7 @@ pub use share_groups::{share_latency, share_throughput};
 pub use startup::{first_acknowledged_produce, startup};
 pub use tiered::{TieredReport, Transfer, produce_beside_copy, tiered};
 pub use transactions::{IsolationReport, TransactionPlan, isolation, transactions};
+pub use validation::{ValidationCost, schema_validation};
 
 /// A running server.
 #[derive(Clone, Copy, Debug)]

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 
 use super::{Latencies, Peer, Report, Route, join, latencies, record};
-use crate::batch::BatchShape;
+use crate::batch::{Batch, BatchShape};
 use crate::clock;
 use crate::connection::{Connection, read_i16, read_i32};
 use crate::frame::{self, Frame};
@@ -33,8 +33,16 @@ impl ProduceLoad {
     /// # Errors
     /// When a connection breaks or a partition answers with an error.
     pub fn run(&self) -> anyhow::Result<Report> {
+        self.run_with(&self.shape.build(clock::unix_ms()))
+    }
+
+    /// Runs the load with this batch, ignoring `shape`.
+    ///
+    /// # Errors
+    /// When a connection breaks or a partition answers with an error.
+    pub fn run_with(&self, batch: &Batch) -> anyhow::Result<Report> {
         let route = |index| Route { address: self.address, partitions: self.partitions_of(index) };
-        self.run_on((0..self.connections).map(route).collect())
+        self.send((0..self.connections).map(route).collect(), batch)
     }
 
     /// Runs the load on these routes, ignoring `address`, `connections` and `partitions`.
@@ -42,8 +50,11 @@ impl ProduceLoad {
     /// # Errors
     /// When a connection breaks or a partition answers with an error.
     pub fn run_on(&self, routes: Vec<Route>) -> anyhow::Result<Report> {
+        self.send(routes, &self.shape.build(clock::unix_ms()))
+    }
+
+    fn send(&self, routes: Vec<Route>, batch: &Batch) -> anyhow::Result<Report> {
         let requests = self.requests / routes.len().max(1) as u64;
-        let batch = self.shape.build(clock::unix_ms());
         let frame = frame::produce(&self.topic, self.acks, &batch.bytes)?;
         let last = frame::produce(&self.topic, 1, &batch.bytes)?;
         let error_at = frame::produce_error_at(&self.topic)?;
