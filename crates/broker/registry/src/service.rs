@@ -15,6 +15,7 @@ use metadata::{MetadataDelta, MetadataImage};
 use metrics::Collector;
 use model::Offset;
 use network::task;
+use node::http::Endpoint;
 use node::service::{Service, Tasks, Tick};
 use node::topics::SCHEMAS;
 use node::{Node, shards};
@@ -262,6 +263,10 @@ impl Registry {
 }
 
 impl Service for Registry {
+    fn endpoint(self: Arc<Self>) -> Option<Arc<dyn Endpoint>> {
+        Some(self)
+    }
+
     fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
         let (is_deleted, changed) = shards::change_of(delta, SCHEMAS);
         if is_deleted || changed.is_some() {
