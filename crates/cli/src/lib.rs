@@ -112,6 +112,9 @@ enum Verb {
     /// Inspect Kafka Streams groups
     #[command(disable_help_flag = true)]
     Streams(Rest),
+    /// Register, check and compare schemas in a schema registry
+    #[command(alias = "schemas", disable_help_flag = true)]
+    Schema(Rest),
     /// Measure produce and consume performance
     #[command(disable_help_flag = true)]
     Bench(Rest),
@@ -290,6 +293,7 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::Txn(_)) => command("txn"),
         Some(Verb::Share(_)) => command("share"),
         Some(Verb::Streams(_)) => command("streams"),
+        Some(Verb::Schema(_)) => command("schema"),
         Some(Verb::Bench(_)) => command("bench"),
         Some(Verb::Import(_)) => command("import"),
         Some(Verb::Profile(_)) => command("profile"),

@@ -116,7 +116,7 @@ impl SchemaRegistry {
         match status {
             204 => Ok(Value::Null),
             200..300 => json.map_err(|_| RegistryError::unexpected("JSON")),
-            _ => Err(RegistryError::refused(status, &json.unwrap_or_default())),
+            _ => Err(RegistryError::refused(target, status, &json.unwrap_or_default())),
         }
     }
 }

@@ -25,9 +25,12 @@ fn registry() -> String {
                 Some("/schemas/guids/6f9619ff-8b86-d011-b42d-00cf4fc964ff") => {
                     ("200 OK", format!(r#"{{"schemaType": "AVRO", "schema": "{ORDER}"}}"#))
                 }
-                Some("/schemas/ids/6") => {
-                    ("200 OK", r#"{"schemaType": "PROTOBUF", "schema": "message Order {}"}"#.to_owned())
-                }
+                Some("/schemas/ids/6") => (
+                    "200 OK",
+                    r#"{"schemaType": "PROTOBUF", "schema": "message Order { optional int32 id = 1; }"}"#
+                        .to_owned(),
+                ),
+                Some("/schemas/ids/5") => ("200 OK", r#"{"schemaType": "XML", "schema": "<a/>"}"#.to_owned()),
                 Some("/schemas/ids/8") => ("200 OK", r#"{"schemaType": "JSON", "schema": "{}"}"#.to_owned()),
                 _ => ("404 Not Found", r#"{"error_code": 40403, "message": "Schema not found"}"#.to_owned()),
             };
@@ -84,15 +87,20 @@ fn the_schema_may_be_named_by_a_header() {
 }
 
 #[test]
-fn protobuf_records_are_left_undecoded_with_an_explanation() {
+fn protobuf_is_decoded_and_an_unknown_type_is_explained() {
     let fixture = Fixture::new(&[]);
     let url = format!("schema.registry.url={}", registry());
     fixture.stdout_of(&["topic", "create", "orders"]);
-    let line = r#"{"key": null, "value": {"base64": "AAAAAAYACAE="}}"#;
+    let line = r#"{"key": {"base64": "AAAAAAUB"}, "value": {"base64": "AAAAAAYACAE="}}"#;
     fixture.tool(&["produce", "orders", "--json"]).stdin(line).succeeds();
-    let read = fixture.tool(&["consume", "orders", "-X", &url, "-f", "%v{hex}"]).run();
-    assert_eq!(read.stdout, "0000000006000801");
-    assert!(read.stderr.contains("schema 6 are printed undecoded: schema type PROTOBUF"), "{read}");
+    let read = fixture.tool(&["consume", "orders", "-X", &url, "-f", "%k{hex} %v"]).run();
+    assert_eq!(read.stdout, "000000000501 {\"id\":1}");
+    assert!(read.stderr.contains("schema 5 are printed undecoded: unknown schema type XML"), "{read}");
+    // An invalid URL may be meant for another program, so it is no error.
+    let raw = fixture
+        .tool(&["consume", "orders", "-X", "schema.registry.url=mock://a", "-f", "%v{hex}"])
+        .succeeds();
+    assert!(raw.stdout == "0000000006000801" && raw.stderr.contains("expected http://"), "{raw}");
 }
 
 #[test]

@@ -20,8 +20,10 @@ pub enum RegistryError {
     #[error("failed to reach the schema registry at {url}: {reason}")]
     Unreachable { url: String, reason: String },
     /// The registry responded with an error.
-    #[error("{message} (schema registry error {code})")]
+    #[error("schema registry {path}: {message}")]
     Refused {
+        /// The path of the call, without its query.
+        path: String,
         /// The HTTP status.
         status: u16,
         /// The `error_code`, such as 40401, or else the status.
@@ -52,9 +54,10 @@ impl RegistryError {
         }
     }
 
-    pub(super) fn refused(status: u16, body: &Value) -> Self {
+    pub(super) fn refused(target: &str, status: u16, body: &Value) -> Self {
         let message = body["message"].as_str().map_or_else(|| format!("HTTP status {status}"), str::to_owned);
-        Self::Refused { status, code: body["error_code"].as_i64().unwrap_or(status.into()), message }
+        let path = target.split('?').next().unwrap_or_default().to_owned();
+        Self::Refused { path, status, code: body["error_code"].as_i64().unwrap_or(status.into()), message }
     }
 
     pub(super) fn from_broker(error: ClientError) -> Self {

@@ -38,12 +38,13 @@ impl SchemaRegistry {
                 Some(referrer) => (referrer.pending.next(), referrer.subject.as_str()),
                 None => (direct.next(), subject.unwrap_or_default()),
             };
-            let Some(Reference { name, subject, version }) = next else {
+            let Some(reference) = next else {
                 let Some(done) = chain.pop() else { return Ok(fetched) };
                 fetched.push(done.schema);
                 continue;
             };
-            let subject = in_context_of(parent, subject);
+            let subject = reference.subject_in_context_of(parent);
+            let Reference { name, version, .. } = reference;
             if chain.iter().any(|referrer| referrer.version == version && referrer.subject == subject) {
                 return Err(RegistryError::Invalid(format!(
                     "the references form a cycle through version {version} of {subject:.200}"
@@ -81,19 +82,14 @@ impl SchemaRegistry {
     }
 }
 
-/// Puts a subject without a context into the context of `parent`.
-fn in_context_of(parent: &str, subject: String) -> String {
-    match parent.strip_prefix(":.").and_then(|rest| rest.split_once(':')) {
-        Some((context, _)) if !subject.starts_with(":.") => format!(":.{context}:{subject}"),
-        _ => subject,
-    }
-}
-
 fn explain(error: RegistryError, name: &str) -> RegistryError {
     match error {
-        RegistryError::Refused { status, code, message } => {
-            RegistryError::Refused { status, code, message: format!("reference {name:.200}: {message}") }
-        }
+        RegistryError::Refused { path, status, code, message } => RegistryError::Refused {
+            path,
+            status,
+            code,
+            message: format!("reference {name:.200}: {message}"),
+        },
         other => other,
     }
 }

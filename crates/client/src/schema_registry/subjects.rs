@@ -69,8 +69,34 @@ impl SchemaRegistry {
         schema: &Definition,
         normalize: bool,
     ) -> Result<Registration, RegistryError> {
+        self.add_version(subject, &schema.to_json(), normalize).await
+    }
+
+    /// Registers a schema with a given id and, optionally, version. The subject must be in `IMPORT` mode.
+    pub async fn import(
+        &self,
+        subject: &str,
+        schema: &Definition,
+        normalize: bool,
+        id: i32,
+        version: Option<i32>,
+    ) -> Result<Registration, RegistryError> {
+        let mut body = schema.to_json();
+        body["id"] = id.into();
+        if let Some(version) = version {
+            body["version"] = version.into();
+        }
+        self.add_version(subject, &body, normalize).await
+    }
+
+    async fn add_version(
+        &self,
+        subject: &str,
+        body: &Value,
+        normalize: bool,
+    ) -> Result<Registration, RegistryError> {
         let path = format!("/subjects/{}/versions", segment(subject)?);
-        let response = self.post(&target(&path, &[("normalize", normalize)]), schema).await?;
+        let response = self.call("POST", &target(&path, &[("normalize", normalize)]), Some(body)).await?;
         let id = number(&response["id"]).ok_or_else(|| RegistryError::unexpected("a schema id"))?;
         Ok(Registration { id, version: number(&response["version"]), guid: text(&response["guid"]) })
     }
@@ -90,7 +116,8 @@ impl SchemaRegistry {
         }
     }
 
-    /// Checks a schema against one version, or without `version` as registering it would.
+    /// Checks a schema against one version, or without `version` as registering it would. An invalid schema is an
+    /// error.
     pub async fn check(
         &self,
         subject: &str,
@@ -99,14 +126,14 @@ impl SchemaRegistry {
         normalize: bool,
     ) -> Result<Verdict, RegistryError> {
         let versions = format!("/compatibility/subjects/{}/versions", segment(subject)?);
+        let mut path = version.map_or_else(|| versions.clone(), |version| format!("{versions}/{version}"));
         let flags = [("verbose", true), ("normalize", normalize)];
-        let against = |version: Version| target(&format!("{versions}/{version}"), &flags);
-        let mut response =
-            self.post(&version.map_or_else(|| target(&versions, &flags), against), schema).await;
+        let mut response = self.post(&target(&path, &flags), schema).await;
         if version.is_none() {
             // Older registries have only the route with a version.
             if response.as_ref().is_err_and(|error| matches!(error.code(), Some(404 | 405))) {
-                response = self.post(&against(Version::Latest), schema).await;
+                path = format!("{versions}/latest");
+                response = self.post(&target(&path, &flags), schema).await;
             }
             // They also report a subject without versions as an error.
             if response
@@ -119,6 +146,13 @@ impl SchemaRegistry {
         let response = response?;
         let is_compatible =
             response["is_compatible"].as_bool().ok_or_else(|| RegistryError::unexpected("is_compatible"))?;
+        // With `verbose`, an invalid schema is reported as incompatible.
+        if !is_compatible
+            && let Err(error) = self.post(&target(&path, &[("normalize", normalize)]), schema).await
+            && error.status() == Some(422)
+        {
+            return Err(error);
+        }
         let messages = response["messages"].as_array().into_iter().flatten().filter_map(text).collect();
         Ok(Verdict { is_compatible, messages })
     }

@@ -68,6 +68,15 @@ pub struct Reference {
 }
 
 impl Reference {
+    /// Returns the subject to ask for. One without a context is in the context of `referrer`, a subject.
+    #[must_use]
+    pub fn subject_in_context_of(&self, referrer: &str) -> String {
+        match referrer.strip_prefix(":.").and_then(|rest| rest.split_once(':')) {
+            Some((context, _)) if !self.subject.starts_with(":.") => format!(":.{context}:{}", self.subject),
+            _ => self.subject.clone(),
+        }
+    }
+
     /// Returns the reference as the registry's API spells it.
     #[must_use]
     pub fn to_json(&self) -> Value {

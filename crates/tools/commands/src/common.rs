@@ -14,7 +14,7 @@ use super::profile;
 use super::ui::{Failure, Outcome, Output, clear_screen, confirm};
 use super::words::parse_span;
 
-const CONNECTION_HEADING: &str = "Connection";
+pub(crate) const CONNECTION_HEADING: &str = "Connection";
 const OUTPUT_HEADING: &str = "Output";
 const WATCH_PAUSE_MIN: Duration = Duration::from_millis(100);
 

@@ -1,6 +1,7 @@
 //! `ottla consume`
 
 mod format;
+mod schemas;
 mod source;
 
 use std::process::ExitCode;
@@ -11,13 +12,13 @@ use serde_json::json;
 
 use super::common::{Common, Session};
 use super::expression::Expression;
-use super::schemas::Schemas;
 use super::ui::{Failure, Outcome, Output, write_out};
 use super::words::{Position, parse_partitions};
 use format::Format;
+use schemas::{Row, SchemaArgs, Schemas};
 use source::Source;
 
-const HELP: &str = "Examples:\n  ottla consume orders                                     read to the end, then stop\n  ottla consume orders --follow                            read new records as they arrive\n  ottla consume orders --tail 20 -o wide                   the last 20, with partition, offset, time and key\n  ottla consume orders --from '5m ago' -n 100 -o json      one JSON object per line\n  ottla consume orders --filter 'value.amount > 100 and not (key contains \"test\")'\n  ottla consume orders -f '%p %o %k %v\\n'\n  ottla consume orders -X schema.registry.url=http://localhost:8081   decode Avro and JSON Schema\n\nExpressions: ==, !=, <, <=, >, >=, contains, matches (a regular expression), and, or, not, parentheses.\n  value and key are parsed as JSON if possible: value.items[0].id; header.NAME, topic, partition, offset,\n  timestamp (which may be compared with a time: timestamp > \"5m ago\").\n\nFormats: %t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %d time, %T timestamp,\n  %K and %S lengths of key and value, %% a percent sign, \\n, \\t; %v{hex} and %v{base64} for binary data.";
+const HELP: &str = "Examples:\n  ottla consume orders                                     read to the end, then stop\n  ottla consume orders --follow                            read new records as they arrive\n  ottla consume orders --tail 20 -o wide                   the last 20, with partition, offset, time and key\n  ottla consume orders --from '5m ago' -n 100 -o json      one JSON object per line\n  ottla consume orders --filter 'value.amount > 100 and not (key contains \"test\")'\n  ottla consume orders -f '%p %o %k %v\\n'\n  ottla consume orders --registry http://localhost:8081    decode with a registry other than the built-in one\n\nExpressions: ==, !=, <, <=, >, >=, contains, matches (a regular expression), and, or, not, parentheses.\n  value and key are parsed as JSON if possible: value.items[0].id; header.NAME, topic, partition, offset,\n  timestamp (which may be compared with a time: timestamp > \"5m ago\").\n\nFormats: %t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %d time, %T timestamp,\n  %K and %S lengths of key and value, %% a percent sign, \\n, \\t; %v{hex} and %v{base64} for binary data.";
 
 #[derive(Args, Debug)]
 #[command(about = "Read records", after_help = HELP)]
@@ -53,6 +54,8 @@ pub(crate) struct ConsumeArgs {
     #[arg(long)]
     committed: bool,
     #[command(flatten)]
+    schemas: SchemaArgs,
+    #[command(flatten)]
     common: Common,
 }
 
@@ -73,7 +76,7 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
             ));
         }
     };
-    let mut schemas = Schemas::new(session)?;
+    let mut schemas = Schemas::new(session, &args.schemas)?;
     let mut source = Source::open(session, args).await?;
     let read = tokio::select! {
         read = print_records(&mut source, &mut schemas, args, &format) => read,
@@ -89,18 +92,16 @@ async fn print_records(
     args: &ConsumeArgs,
     format: &Format,
 ) -> Result<(), Failure> {
-    let is_wanted = |record: &Record| args.filter.as_ref().is_none_or(|filter| filter.is_true(record));
+    let is_wanted = |row: &Row| args.filter.as_ref().is_none_or(|filter| filter.is_true(&row.record));
     if let Some(count) = args.tail {
         let mut last = Vec::new();
         while !source.is_at_end().await? {
-            let mut records = source.next().await?;
-            let mut ready = 0;
-            while ready < records.len() {
-                ready += schemas.decode(&mut records[ready..]).await;
+            let mut coming = source.next().await?.into_iter();
+            while coming.len() > 0 {
+                last.extend(schemas.decode(&mut coming).await.into_iter().filter(is_wanted));
             }
-            last.extend(records.into_iter().filter(is_wanted));
         }
-        last.sort_by_key(|record| record.timestamp);
+        last.sort_by_key(|row| row.record.timestamp);
         write(&last[last.len().saturating_sub(count)..], format)?;
         if !args.follow {
             return Ok(());
@@ -109,20 +110,18 @@ async fn print_records(
     }
     let mut left = args.count.unwrap_or(u64::MAX);
     while left > 0 && !source.is_at_end().await? {
-        let mut coming = source.next().await?;
-        while !coming.is_empty() {
-            let ready = schemas.decode(&mut coming).await;
-            let later = coming.split_off(ready);
-            let mut records = std::mem::replace(&mut coming, later);
+        let mut coming = source.next().await?.into_iter();
+        while coming.len() > 0 {
+            let mut records = schemas.decode(&mut coming).await;
             records.retain(is_wanted);
             let taken = records.len().min(usize::try_from(left).unwrap_or(usize::MAX));
-            records.drain(taken..).for_each(|record| source.give_back(&record));
+            records.drain(taken..).for_each(|row| source.give_back(&row.record));
             left -= records.len() as u64;
             if !write(&records, format)? {
                 return Ok(());
             }
             if left == 0 {
-                coming.drain(..).for_each(|record| source.give_back(&record));
+                coming.by_ref().for_each(|record| source.give_back(&record));
             }
         }
         // Mark records only after writing them, so that an interruption leaves them for the group to read
@@ -133,9 +132,9 @@ async fn print_records(
 }
 
 /// Writes records to stdout. Returns false if the reader has closed the pipe.
-fn write(records: &[Record], format: &Format) -> Result<bool, Failure> {
+fn write(records: &[Row], format: &Format) -> Result<bool, Failure> {
     let mut out = Vec::with_capacity(records.len() * 64);
-    records.iter().for_each(|record| format.write(record, &mut out));
+    records.iter().for_each(|row| format.write(row, &mut out));
     if out.is_empty() {
         return Ok(true);
     }

@@ -9,7 +9,6 @@
 //! crate runs earlier.
 
 mod acl;
-mod avro;
 mod bench;
 mod broker;
 mod cluster;
@@ -25,7 +24,8 @@ mod partition;
 mod produce;
 mod profile;
 mod quota;
-mod schemas;
+mod registry;
+mod schema;
 mod share;
 mod streams;
 mod token;
@@ -44,7 +44,7 @@ pub use common::{Common, Session};
 use ui::Output;
 pub use ui::{Column, Failure, Outcome, col};
 
-const NOUNS: [&str; 19] = [
+const NOUNS: [&str; 20] = [
     "topic",
     "produce",
     "consume",
@@ -61,6 +61,7 @@ const NOUNS: [&str; 19] = [
     "txn",
     "share",
     "streams",
+    "schema",
     "bench",
     "profile",
     "import",
@@ -72,8 +73,8 @@ pub fn noun(name: &str) -> Option<&'static str> {
     NOUNS.into_iter().find(|noun| *noun == name)
 }
 
-/// Runs `ottla NOUN …` with the `arguments` that follow the noun. The exit code is 0 on success, 1 on failure
-/// and 2 on a usage error.
+/// Runs `ottla NOUN …` with the `arguments` that follow the noun. The exit code is 0 on success, 1 on failure,
+/// 2 on a usage error and 3 for an incompatible schema.
 #[must_use]
 pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
@@ -94,6 +95,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "txn" => verbs(noun, &arguments, txn::run),
         "share" => verbs(noun, &arguments, share::run),
         "streams" => verbs(noun, &arguments, streams::run),
+        "schema" => verbs(noun, &arguments, schema::run),
         "bench" => verbs(noun, &arguments, bench::run),
         "profile" => verbs(noun, &arguments, profile::run),
         "import" => verb(noun, &arguments, import::run),
@@ -126,6 +128,7 @@ pub fn command(noun: &str) -> Option<Command> {
         "txn" => txn::TxnVerb::augment_subcommands(command),
         "share" => share::ShareVerb::augment_subcommands(command),
         "streams" => streams::StreamsVerb::augment_subcommands(command),
+        "schema" => schema::SchemaVerb::augment_subcommands(command),
         "bench" => bench::BenchVerb::augment_subcommands(command),
         "profile" => profile::ProfileVerb::augment_subcommands(command),
         "import" => import::ImportArgs::augment_args(command),

@@ -1,6 +1,7 @@
 //! `ottla produce`
 
 mod lines;
+mod schemas;
 
 use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
@@ -12,15 +13,16 @@ use bytes::Bytes;
 use clap::Args;
 use client::{ClientError, Delivery, NewRecord, Producer, ProducerOptions};
 use model::Compression;
+use record_codec::Encoder;
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::common::{Common, Session};
-use super::schemas::NewSchemas;
 use super::ui::{Failure, Outcome, Progress, print_stderr};
 use super::words::{count, parse_assignment, parse_time};
 use lines::{Input, Lines};
+use schemas::SchemaArgs;
 
 /// Number of input records read ahead of the producer.
 const READ_AHEAD: usize = 1_024;
@@ -30,7 +32,8 @@ const DELIVERIES_MAX: usize = 20_000;
 const HELP: &str = "Examples:\n  echo hello | ottla produce orders                        one record per line\n  ottla \
      produce orders -k customer-7 --value '{\"amount\": 5}'\n  ottla produce orders --key-delimiter : < \
      lines.txt       the text before the first : is the key\n  ottla consume orders -o json | ottla \
-     produce copy --json  records with keys and headers";
+     produce copy --json  records with keys and headers\n  ottla produce orders --value-schema latest < orders.jsonl  \
+     encode JSON as Avro, Protobuf or JSON Schema";
 
 #[derive(Args, Debug)]
 #[command(about = "Write records", after_help = HELP)]
@@ -66,12 +69,6 @@ pub(crate) struct ProduceArgs {
     /// With --json: ignore the partition in each line, and partition by key
     #[arg(long, requires = "json")]
     repartition: bool,
-    /// Encode JSON values with this schema from schema.registry.url: an id, a GUID (sent in a header), or latest
-    #[arg(long, value_name = "ID")]
-    value_schema: Option<String>,
-    /// Encode JSON keys with this schema, given in the same way
-    #[arg(long, value_name = "ID")]
-    key_schema: Option<String>,
     /// The compression codec: none, gzip, snappy, lz4 or zstd
     #[arg(short = 'z', long, value_name = "CODEC", default_value = "none", value_parser = codec)]
     compression: Compression,
@@ -87,6 +84,8 @@ pub(crate) struct ProduceArgs {
     /// Create the topic with the brokers' defaults if it does not exist
     #[arg(long)]
     create: bool,
+    #[command(flatten)]
+    schemas: SchemaArgs,
     #[command(flatten)]
     common: Common,
 }
@@ -134,16 +133,15 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Outcome, Failu
         // Check that the topic exists before the user types any input.
         session.cluster.topic(&args.topic).await?;
     }
-    let wanted = [args.key_schema.as_deref(), args.value_schema.as_deref()];
-    let schemas = NewSchemas::new(session, &args.topic, wanted).await?;
+    let encoders = args.schemas.encoders(session, &args.topic).await?;
     let producer = Producer::new(Arc::clone(&session.cluster), options);
     let mut sent = Sent { outcome: Outcome::default(), deliveries: Vec::new(), written: 0, failed: None };
     let taken = if args.value.is_some() || args.tombstone {
         let mut record = NewRecord { value: args.value.clone().map(Bytes::from), ..template };
-        schemas.encode(&mut record)?;
+        encode(&encoders, &mut record).map_err(Failure::usage)?;
         send(session, &producer, record, &mut sent).await
     } else {
-        produce_input(session, args, &producer, (template, &schemas), &mut sent).await
+        produce_input(session, args, &producer, (template, &encoders), &mut sent).await
     };
     // Records accepted before an error are still written.
     producer.flush().await;
@@ -155,6 +153,10 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Outcome, Failu
         return Err(failure);
     }
     finish(session, args, &producer, sent).await
+}
+
+fn encode(encoders: &[Encoder], record: &mut NewRecord) -> Result<(), String> {
+    encoders.iter().try_for_each(|encoder| encoder.encode(record)).map_err(|error| error.0)
 }
 
 struct Sent {
@@ -205,7 +207,7 @@ async fn produce_input(
     session: &Session,
     args: &ProduceArgs,
     producer: &Producer,
-    (template, schemas): (NewRecord, &NewSchemas),
+    (template, encoders): (NewRecord, &[Encoder]),
     sent: &mut Sent,
 ) -> Result<(), Failure> {
     if args.file.is_none() && io::stdin().is_terminal() && !args.common.quiet {
@@ -225,7 +227,8 @@ async fn produce_input(
     let (started, mut read, mut bytes) = (Instant::now(), 0, 0);
     while let Some(record) = records.recv().await {
         let mut record = record?;
-        schemas.encode(&mut record)?;
+        encode(encoders, &mut record)
+            .map_err(|reason| Failure::usage(format!("line {}: {reason}", read + 1)))?;
         bytes += record.value.as_ref().map_or(0, Bytes::len) as u64;
         if let Some(rate) = args.rate.filter(|rate| *rate > 0) {
             tokio::time::sleep_until(started + Duration::from_secs_f64(read as f64 / rate as f64)).await;

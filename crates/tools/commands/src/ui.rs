@@ -10,6 +10,7 @@ mod terminal;
 mod yaml;
 
 pub use failure::Failure;
+pub(crate) use failure::INCOMPATIBLE_SCHEMA;
 pub use outcome::Outcome;
 pub(crate) use output::Output;
 pub(crate) use progress::Progress;
@@ -22,3 +23,5 @@ pub(crate) use terminal::{clear_screen, escape, print_stderr, write_out};
 pub(crate) const EXIT_FAILED: u8 = 1;
 /// Exit code for a usage error.
 pub(crate) const EXIT_USAGE: u8 = 2;
+/// Exit code for a schema that the registry finds incompatible.
+pub(crate) const EXIT_INCOMPATIBLE: u8 = 3;

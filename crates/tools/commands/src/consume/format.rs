@@ -6,6 +6,7 @@ use bytes::Bytes;
 use client::Record;
 
 use super::json_of;
+use super::schemas::Row;
 use crate::ui::escape;
 use crate::words::iso;
 
@@ -93,7 +94,8 @@ impl Format {
         Ok(Self(parts))
     }
 
-    pub(crate) fn write(&self, record: &Record, out: &mut Vec<u8>) {
+    pub(crate) fn write(&self, row: &Row, out: &mut Vec<u8>) {
+        let record = row.stored.as_deref().unwrap_or(&row.record);
         for part in &self.0 {
             match part {
                 Part::Text(text) => out.extend_from_slice(text.as_bytes()),
@@ -107,8 +109,11 @@ impl Format {
                     let length = bytes_of(record, *is_key).map_or(-1, |bytes| bytes.len() as i64);
                     out.extend_from_slice(length.to_string().as_bytes());
                 }
+                Part::Bytes { is_key, encoding: Encoding::Plain } => {
+                    write_bytes(bytes_of(&row.record, *is_key), Encoding::Plain, out)
+                }
                 Part::Bytes { is_key, encoding } => write_bytes(bytes_of(record, *is_key), *encoding, out),
-                Part::Json => out.extend_from_slice(json_of(record).to_string().as_bytes()),
+                Part::Json => write_json(record, &row.record, out),
             }
         }
     }
@@ -144,6 +149,31 @@ fn write_bytes(bytes: Option<&Bytes>, encoding: Encoding, out: &mut Vec<u8>) {
         }
         Encoding::Base64 => out.extend_from_slice(STANDARD.encode(bytes).as_bytes()),
     }
+}
+
+/// Writes the stored record, so that `ottla produce --json` copies it exactly, and adds the member `decoded` if its key or
+/// value was decoded.
+fn write_json(stored: &Record, decoded: &Record, out: &mut Vec<u8>) {
+    out.extend_from_slice(json_of(stored).to_string().as_bytes());
+    if std::ptr::eq(stored, decoded) {
+        return;
+    }
+    out.pop();
+    out.extend_from_slice(b",\"decoded\":{");
+    let parts = record_codec::Part::ALL.into_iter();
+    // With the id in a header, a JSON payload is its own decoded form, and only the header is gone.
+    let has_header =
+        |record: &Record, name: &str| record.headers.iter().any(|(known, _)| **known == *name.as_bytes());
+    let parts = parts.filter(|part| {
+        part.of(stored) != part.of(decoded)
+            || has_header(stored, part.header()) != has_header(decoded, part.header())
+    });
+    for (at, part) in parts.enumerate() {
+        out.extend_from_slice(format!("{}\"{}\":", if at > 0 { "," } else { "" }, part.name()).as_bytes());
+        // The text is copied, because parsing would round numbers. In JSON, line endings are only white space.
+        out.extend(part.of(decoded).into_iter().flatten().filter(|byte| !matches!(byte, b'\n' | b'\r')));
+    }
+    out.extend_from_slice(b"}}");
 }
 
 fn write_headers(record: &Record, out: &mut Vec<u8>) {
@@ -184,10 +214,21 @@ mod tests {
     }
 
     #[test]
+    fn exact_formats_keep_the_bytes_of_a_record_that_was_decoded_unasked() {
+        let decoded = Record { value: Some(Bytes::from_static(b"{\n\"a\":1.50}")), ..record() };
+        let row = Row { record: decoded, stored: Some(Box::new(record())) };
+        let mut out = Vec::new();
+        Format::parse("%v %v{hex} %S %j").unwrap().write(&row, &mut out);
+        let text = String::from_utf8(out).unwrap();
+        assert!(text.starts_with("{\n\"a\":1.50} ff00 2 {"), "{text}");
+        assert!(text.ends_with(r#""value":{"base64":"/wA="},"decoded":{"value":{"a":1.50}}}"#), "{text}");
+    }
+
+    #[test]
     fn format_specifiers_expand_to_record_fields() {
         let written = |format: &str| {
             let mut out = Vec::new();
-            Format::parse(format).unwrap().write(&record(), &mut out);
+            Format::parse(format).unwrap().write(&Row { record: record(), stored: None }, &mut out);
             String::from_utf8_lossy(&out).into_owned()
         };
         assert_eq!(written("%t-%p@%o %k\\t%v{hex} %S %K %T 100%%\\n"), "orders-2@7 k\tff00 2 1 0 100%\n");

@@ -4,7 +4,7 @@ use client::ClientError;
 use model::ErrorCode;
 use serde_json::{Value, json};
 
-use super::{EXIT_FAILED, EXIT_USAGE, escape, print_stderr};
+use super::{EXIT_FAILED, EXIT_INCOMPATIBLE, EXIT_USAGE, escape, print_stderr};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
@@ -15,6 +15,7 @@ pub struct Failure {
 }
 
 const USAGE: &str = "USAGE";
+pub(crate) const INCOMPATIBLE_SCHEMA: &str = "INCOMPATIBLE_SCHEMA";
 
 impl Failure {
     pub fn new(code: &str, message: String) -> Self {
@@ -31,7 +32,11 @@ impl Failure {
     }
 
     pub(crate) fn exit_code(&self) -> u8 {
-        if self.code == USAGE { EXIT_USAGE } else { EXIT_FAILED }
+        match &*self.code {
+            USAGE => EXIT_USAGE,
+            INCOMPATIBLE_SCHEMA => EXIT_INCOMPATIBLE,
+            _ => EXIT_FAILED,
+        }
     }
 
     pub(crate) fn json(&self) -> Value {
@@ -98,6 +103,16 @@ impl From<ClientError> for Failure {
             ClientError::TimedOut { .. } => ("TIMED_OUT", Some("to wait longer, pass --timeout 2m")),
             ClientError::UnsupportedVersion { .. } => ("UNSUPPORTED_VERSION", None),
             ClientError::Invalid(_) => ("INVALID", None),
+            ClientError::Refused { code: ErrorCode::InvalidRecord, message: Some(reason), .. }
+                if reason.contains("schema") =>
+            {
+                (
+                    ErrorCode::InvalidRecord.name(),
+                    Some(
+                        "the topic validates records: ottla produce encodes JSON with --value-schema latest and --key-schema latest",
+                    ),
+                )
+            }
             ClientError::Refused { code, .. } => (code.name(), hint(*code)),
         };
         Self { code: code.to_owned(), message: error.to_string(), hint }

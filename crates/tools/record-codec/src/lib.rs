@@ -1,0 +1,17 @@
+//! Converts the keys and values of records to and from JSON, with schemas from a registry. The commands and the
+//! console share it.
+//!
+//! ```text
+//! record ──id or GUID──▶ Decoder ──cache, or client::SchemaRegistry──▶ Encoded ──schema-formats──▶ JSON
+//! ```
+
+mod cache;
+mod decoder;
+mod encoder;
+mod load;
+mod part;
+
+pub use decoder::{Decoder, Encoded, Mode, Reason, Undecoded};
+pub use encoder::Encoder;
+pub use load::{LoadError, load};
+pub use part::Part;
