@@ -1,37 +1,83 @@
-//! JSON Schema.
-#![allow(unused)]
+//! JSON Schema, drafts 4, 6, 7, 2019-09 and 2020-12.
+//!
+//! `loader` turns a document and its dependencies into a `graph` of subschemas in which every `$ref` is an edge. The compatibility
+//! check (`comparer` and the `…_rules`) and payload `validation` walk that graph within limits on work and depth.
+
+mod array_rules;
+mod assertions;
+mod combinator_rules;
+mod comparer;
+mod failure;
+mod graph;
+mod keywords;
+mod loader;
+mod number;
+mod object_rules;
+mod pattern;
+mod pattern_syntax;
+mod payload;
+mod resolver;
+mod scalar_rules;
+mod shape;
+mod validation;
+
 use crate::comparison::{Comparison, Policy};
 use crate::error::{PayloadError, SchemaError};
+use crate::json::Json;
 use crate::source::{Dependency, Strictness};
+use graph::Graph;
+use number::Decimal;
+pub(crate) use payload::decode;
+
 #[derive(Debug)]
-pub(crate) struct Schema;
+pub(crate) struct Schema {
+    document: Json,
+    graph: Graph,
+}
+
 impl Schema {
     pub(crate) fn parse(
         text: &str,
         dependencies: &[Dependency],
         strictness: Strictness,
     ) -> Result<Self, SchemaError> {
-        unimplemented!()
+        let mut document = Json::parse(text)
+            .map_err(|error| SchemaError(format!("the schema is not valid JSON: {error}")))?;
+        number::rewrite(&mut document, Decimal::java_text);
+        let parse = |Dependency { name, text }: &Dependency| {
+            Json::parse(text)
+                .map_err(|error| SchemaError(format!("reference {name:.100} is not valid JSON: {error}")))
+        };
+        let parsed = dependencies.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
+        let named: Vec<_> = dependencies.iter().map(|dependency| &*dependency.name).zip(&parsed).collect();
+        let graph = loader::load(&document, &named, strictness)?;
+        Ok(Self { document, graph })
     }
+
     pub(crate) fn stored_text(&self) -> String {
-        unimplemented!()
+        self.document.to_string()
     }
+
     pub(crate) fn normalized_text(&self) -> String {
-        unimplemented!()
+        self.document.sorted().to_string()
     }
+
     pub(crate) fn identity(&self) -> String {
-        unimplemented!()
+        number::canonical_text(&self.document)
     }
+
     pub(crate) fn can_read(&self, writer: &Self, policy: Policy) -> Comparison {
-        unimplemented!()
+        comparer::compare(&self.graph, &writer.graph, policy)
     }
+
     pub(crate) fn record_name(&self) -> Option<String> {
-        unimplemented!()
+        self.document.get("title")?.as_str().map(str::to_owned)
     }
+
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), PayloadError> {
-        unimplemented!()
+        validation::validate(&self.graph, &payload::parse(payload)?, payload.len())
     }
 }
-pub(crate) fn decode(payload: &[u8]) -> Result<String, PayloadError> {
-    unimplemented!()
-}
+
+#[cfg(test)]
+mod tests;

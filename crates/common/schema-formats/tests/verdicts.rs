@@ -17,7 +17,8 @@ fn protobuf_agrees_with_confluent() {
 
 #[test]
 fn json_schema_agrees_with_confluent() {
-    check(Format::Json, &[]);
+    // The reader lowers `exclusiveMaximum` from 9 to 5.
+    check(Format::Json, &[(18, 19, false)]);
 }
 
 /// `own_verdicts` has the writer, the reader and the correct verdict of each pair on which Confluent fails.

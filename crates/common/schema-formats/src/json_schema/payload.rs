@@ -1,0 +1,50 @@
+//! Parses payloads.
+
+use serde_json::Value;
+
+use crate::error::PayloadError;
+use crate::json::Json;
+
+/// Maximum estimated memory of a parsed payload, apart from its strings.
+const TREE_BYTES_MAX: usize = 128 << 20;
+const VALUE_BYTES: usize = 64;
+/// The smallest allocation of a `BTreeMap` of values.
+const OBJECT_BYTES: usize = 640;
+
+pub(super) fn parse(payload: &[u8]) -> Result<Value, PayloadError> {
+    check_size(payload)?;
+    serde_json::from_slice(payload).map_err(|error| PayloadError(format!("not valid JSON: {error}")))
+}
+
+/// Returns the payload on one line, with its order of members and its digits.
+pub(crate) fn decode(payload: &[u8]) -> Result<String, PayloadError> {
+    check_size(payload)?;
+    let text = str::from_utf8(payload).map_err(|error| PayloadError(format!("not valid JSON: {error}")))?;
+    let json = Json::parse(text).map_err(|error| PayloadError(format!("not valid JSON: {error}")))?;
+    Ok(json.to_string())
+}
+
+/// Refuses a payload whose tree would be too large. A tree can take a hundred times the memory of its text.
+fn check_size(payload: &[u8]) -> Result<(), PayloadError> {
+    if payload.len() <= TREE_BYTES_MAX / OBJECT_BYTES {
+        return Ok(());
+    }
+    let (mut tree_bytes, mut is_in_string) = (0, false);
+    let mut bytes = payload.iter();
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_in_string = !is_in_string,
+            b'\\' => _ = bytes.next(),
+            _ if is_in_string => {}
+            b'{' => tree_bytes += OBJECT_BYTES,
+            b'[' | b',' | b':' => tree_bytes += VALUE_BYTES,
+            _ => {}
+        }
+        if tree_bytes > TREE_BYTES_MAX {
+            return Err(PayloadError(
+                "the payload has too many JSON values: split it into several records".into(),
+            ));
+        }
+    }
+    Ok(())
+}
