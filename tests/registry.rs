@@ -1,4 +1,5 @@
 //! The schema registry, through its HTTP listener and its clients.
 
+mod commands;
 pub(crate) mod harness;
 mod validation;

@@ -98,7 +98,13 @@ impl SchemaRegistry {
         let path = format!("/subjects/{}/versions", segment(subject)?);
         let response = self.call("POST", &target(&path, &[("normalize", normalize)]), Some(body)).await?;
         let id = number(&response["id"]).ok_or_else(|| RegistryError::unexpected("a schema id"))?;
-        Ok(Registration { id, version: number(&response["version"]), guid: text(&response["guid"]) })
+        let warnings = response["warnings"].as_array().into_iter().flatten().filter_map(text).collect();
+        Ok(Registration {
+            id,
+            version: number(&response["version"]),
+            guid: text(&response["guid"]),
+            warnings,
+        })
     }
 
     /// Returns the live version of a subject that has this schema, if there is one.

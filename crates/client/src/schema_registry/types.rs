@@ -147,6 +147,8 @@ pub struct Registration {
     pub id: i32,
     pub version: Option<i32>,
     pub guid: Option<String>,
+    /// Changes that are compatible but may harm data. Only Ottla reports them.
+    pub warnings: Vec<String>,
 }
 
 /// The result of a compatibility check.

@@ -128,17 +128,18 @@ pub(super) async fn register(session: &Session, args: &RegisterArgs) -> Result<O
                 warnings: &[String]| {
         json!({ "subject": subject, "version": version, "id": id, "guid": guid, "created": is_created, "warnings": warnings })
     };
-    // The look-up and the check only explain the result. Unless this is a dry run, registering decides.
-    let mut checked = Ok((true, Findings::default()));
-    if args.id.is_none() {
-        if let Ok(Some(found)) = registry.look_up(subject, &schema, normalize).await {
-            let line = format!("{subject} already has this schema{}", numbers(found.version, found.id));
-            return Ok(report(line, item(found.version, found.id, found.guid.as_deref(), false, &[])));
-        }
-        checked = proposal.check(&registry, &schema, None).await;
+    // The look-up only words the result, so its errors are left to the calls below.
+    if args.id.is_none()
+        && let Ok(Some(found)) = registry.look_up(subject, &schema, normalize).await
+    {
+        let line = format!("{subject} already has this schema{}", numbers(found.version, found.id));
+        return Ok(report(line, item(found.version, found.id, found.guid.as_deref(), false, &[])));
     }
     if args.common.dry_run {
-        let (is_compatible, findings) = checked?;
+        let (is_compatible, findings) = match args.id {
+            Some(_) => (true, Findings::default()),
+            None => proposal.check(&registry, &schema, None).await?,
+        };
         if !is_compatible {
             return Ok(proposal.refusal(&findings));
         }
@@ -148,17 +149,18 @@ pub(super) async fn register(session: &Session, args: &RegisterArgs) -> Result<O
             item(args.version, args.id, None, false, &findings.warnings),
         ));
     }
-    let findings = checked.map(|(_, findings)| findings).unwrap_or_default();
     let registered = match args.id {
         Some(id) => registry.import(subject, &schema, normalize, id, args.version).await,
         None => registry.register(subject, &schema, normalize).await,
     };
-    let mut registered = match registered {
-        Err(error) if error.status() == Some(409) && !findings.differences.is_empty() => {
-            return Ok(proposal.refusal(&findings));
-        }
-        other => other?,
-    };
+    // The refusal has all differences in one text, whereas a check lists them.
+    if registered.as_ref().is_err_and(|error| error.status() == Some(409))
+        && let Ok((false, findings)) = proposal.check(&registry, &schema, None).await
+    {
+        return Ok(proposal.refusal(&findings));
+    }
+    let mut registered = registered?;
+    let findings = Findings::new(true, &registered.warnings);
     if registered.version.is_none() {
         let found = registry.look_up(subject, &schema, normalize).await;
         registered.version = found.ok().flatten().and_then(|found| found.version);
