@@ -145,8 +145,11 @@ impl<'a> Resolver<'a> {
     fn scan(&mut self, schema: &'a Json, mut id: ResourceId) -> Result<(), SchemaError> {
         let Json::Object(members) = schema else { return Ok(()) };
         let outer = &self.resources[id];
-        let (name, fragment) = declared_id(schema, Draft::declared_in(schema).unwrap_or(outer.draft));
-        if !name.is_empty() && address(schema) != address(outer.root) {
+        let draft = Draft::declared_in(schema).unwrap_or(outer.draft);
+        let (name, fragment) = declared_id(schema, draft);
+        // Before draft 2019-09, `$ref` replaces the other keywords, including `$id`.
+        let is_replaced = draft < Draft::V2019 && schema.get("$ref").is_some();
+        if !name.is_empty() && !is_replaced && address(schema) != address(outer.root) {
             id = self.add_resource(Resource { root: schema, uri: outer.uri.clone(), name, ..*outer })?;
         }
         let text = |keyword| schema.get(keyword).and_then(Json::as_str);

@@ -71,6 +71,7 @@ fn references_resolve_to_pointers_anchors_and_bundled_ids() {
         json!({"$ref": "#a", "definitions": {"x": {"$id": "#a", "type": "string"}}}),
         json!({"$schema": DRAFT_4, "$ref": "#a", "definitions": {"x": {"id": "#a", "type": "string"}}}),
         json!({"$schema": DRAFT_2019, "$ref": "#a", "$defs": {"x": {"$anchor": "a", "type": "string"}}}),
+        json!({"allOf": [{"$id": "ignored", "$ref": "#/definitions/x"}], "definitions": {"x": {"type": "string"}}}),
         json!({"$id": "urn:a:b", "$ref": "urn:a:b#/$defs/x", "$defs": {"x": {"type": "string"}}}),
         json!({"$schema": DRAFT_2020, "$id": "https://example.invalid/a/main", "$ref": "../b/x", "$defs": {
             "y": {"type": "integer"},
