@@ -1,5 +1,8 @@
 //! The schema registry, through its HTTP listener and its clients.
 
 mod commands;
+mod failover;
+mod forwarding;
 pub(crate) mod harness;
+mod topic;
 mod validation;

@@ -13,5 +13,6 @@ mod cases;
 mod fixture;
 mod on_behalf;
 mod restrictions;
+mod schema_registry;
 mod secured;
 mod table;

@@ -11,6 +11,7 @@ mod cluster;
 mod groups;
 mod node;
 mod records;
+mod schema_registry;
 mod schema_validation;
 mod share;
 mod transactions;

@@ -244,6 +244,18 @@ mod tests {
     }
 
     #[test]
+    fn conditional_append_needs_the_expected_epoch_and_log_end() {
+        let config = LogConfig::default();
+        let leader = partition_led_by(BrokerId(1), &SimFs::new(), &config);
+        let valid = validate(&batch(0), &ValidationRules::of(&config, true), NOW).unwrap();
+        let append = |epoch, end| leader.append_at(&valid, (LeaderEpoch(epoch), Offset(end)), NOW).is_ok();
+        assert_eq!(
+            [append(0, 0), append(0, 0), append(1, 1), append(0, 2), append(0, 1)],
+            [true, false, false, false, true]
+        );
+    }
+
+    #[test]
     fn the_high_watermark_of_a_replica_that_was_killed_does_not_go_back_when_it_is_elected() {
         let (fs, config) = (SimFs::new(), LogConfig { flush_messages: 1, ..LogConfig::default() });
         fs.set_flushes_manually(true);

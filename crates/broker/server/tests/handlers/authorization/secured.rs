@@ -59,7 +59,11 @@ pub(super) struct Secured {
 
 impl Secured {
     pub(super) fn start() -> Self {
-        let node = Node::start_with(&[&SECURITY[..], &SETTINGS].concat());
+        Self::start_with(&[])
+    }
+
+    pub(super) fn start_with(settings: &[(&'static str, &'static str)]) -> Self {
+        let node = Node::start_with(&[&SECURITY[..], &SETTINGS, settings].concat());
         let mut admin = Client::connect_as(node.address(), "admin");
         let port = admin.ok(&describe_quorum()).nodes[0].listeners[0].port;
         Self { admin, controller_address: SocketAddr::new(node.address().ip(), port), node }
