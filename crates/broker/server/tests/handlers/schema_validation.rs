@@ -90,7 +90,7 @@ fn a_rejection_names_each_invalid_record_and_no_other_subject() {
     assert!(message.contains("schema id 2, which is not registered under subject t-value"), "{message}");
     assert!(!format!("{response:?}").contains("payroll"));
 
-    assert_eq!(rejected(&mut client, &topic, &batch(&["plain"; 1500])).record_errors.len(), 1000);
+    assert_eq!(rejected(&mut client, &topic, &batch(&vec!["plain"; 1500])).record_errors.len(), 1000);
     assert_eq!(client.produce(&topic, &batch(&[VALID, TRUNCATED])), 0);
 }
 
