@@ -1,53 +1,171 @@
 //! Protobuf.
-#![allow(unused)]
-use crate::comparison::{Comparison, Policy};
+//!
+//! A schema passes through these steps:
+//!
+//! 1. `input` parses the text with `protox`, or decodes the base64 descriptor.
+//! 2. `link` loads the imports and has `prost-reflect` resolve the type names. `check` guards that step.
+//! 3. `types` flattens the result into the tables that payloads and compatibility checks use.
+//! 4. `build` produces the `tree`, which keeps the file's spelling for `print` and `serialize`.
+//!
+//! `prost-reflect` is not safe on hostile input: it parses option values and `Any` with unlimited recursion, is quadratic in reserved
+//! ranges and option locations, and panics on some invalid descriptors. So it sees only checked files without options, and never a
+//! payload.
+
+mod build;
+mod builtin;
+mod check;
+mod compare;
+mod decode;
+mod encode;
+mod input;
+mod lexer;
+mod link;
+mod literal;
+mod normalize;
+mod options;
+mod print;
+mod serialize;
+#[cfg(test)]
+mod tests;
+mod tree;
+mod types;
+mod validate;
+mod wire;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+
+use self::input::{Input, Origin};
+use self::types::Types;
+use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
 use crate::source::{Dependency, Strictness};
+
+/// Number of message names that an error lists.
+const NAMES_LISTED_MAX: usize = 20;
+
+/// A `.proto` file with its imports.
 #[derive(Debug)]
-pub(crate) struct Schema;
+pub(crate) struct Schema {
+    file: Box<tree::File>,
+    types: Types,
+}
+
 impl Schema {
     pub(crate) fn parse(
         text: &str,
         dependencies: &[Dependency],
         strictness: Strictness,
     ) -> Result<Self, SchemaError> {
-        unimplemented!()
+        let input = Input::read(text, strictness)?;
+        let linked = link::link(&input.file, dependencies, strictness)?;
+        let types = Types::new(linked.parent_pool().clone());
+        let file = build::build(&input, linked.file_descriptor_proto(), &types)?;
+        match input.origin {
+            Origin::Text(_) => Ok(Self { file: Box::new(file), types }),
+            // A registry stores text, so a descriptor is accepted only if its text is. That text is never base64.
+            Origin::Descriptor(_) => Self::parse(&print::print(&file), dependencies, strictness)
+                .map_err(|cause| SchemaError(format!("in the text form of the descriptor: {cause}"))),
+        }
     }
+
     pub(crate) fn stored_text(&self) -> String {
-        unimplemented!()
+        print::print(&self.file)
     }
+
     pub(crate) fn normalized_text(&self) -> String {
-        unimplemented!()
+        print::print(&normalize::normalized(&self.file))
     }
+
     pub(crate) fn identity(&self) -> String {
-        unimplemented!()
+        print::print(&normalize::canonical(&self.file, &self.types))
     }
+
     pub(crate) fn serialized(&self) -> String {
-        unimplemented!()
+        BASE64_STANDARD.encode(serialize::serialize(&self.file))
     }
+
     pub(crate) fn text_without_extensions(&self) -> String {
-        unimplemented!()
+        print::print(&normalize::without_extensions(&self.file))
     }
+
     pub(crate) fn can_read(&self, writer: &Self) -> Comparison {
-        unimplemented!()
+        compare::compare((&self.file, &self.types), (&writer.file, &writer.types))
     }
+
     pub(crate) fn record_name(&self, message_path: &[u32]) -> Option<String> {
-        unimplemented!()
+        self.message(message_path).ok().map(|message| message.name().to_owned())
     }
+
     pub(crate) fn message_path(&self, name: Option<&str>) -> Result<Vec<u32>, SchemaError> {
-        unimplemented!()
+        let mut all = Vec::new();
+        self.collect_paths(&self.file.definitions, &[], &mut all);
+        let Some((_, first)) = all.first() else {
+            return Err(SchemaError("the schema defines no message: use a schema that does".to_owned()));
+        };
+        let Some(name) = name else { return Ok(first.clone()) };
+        let name = name.trim_start_matches('.');
+        if let Some((_, path)) = all.iter().find(|(full_name, _)| *full_name == name) {
+            return Ok(path.clone());
+        }
+        let suffix = format!(".{name}");
+        let matching: Vec<_> = all.iter().filter(|(full_name, _)| full_name.ends_with(&suffix)).collect();
+        let (problem, choices) = match matching.as_slice() {
+            [(_, path)] => return Ok(path.clone()),
+            [] => ("no message", all.iter().collect()),
+            _ => ("more than one message", matching),
+        };
+        let names: Vec<_> = choices.iter().take(NAMES_LISTED_MAX).map(|(full_name, _)| *full_name).collect();
+        let more = if choices.len() > names.len() { ", ..." } else { "" };
+        Err(SchemaError(format!(
+            "the schema has {problem} named {name:.100}: use one of {}{more}",
+            names.join(", ")
+        )))
     }
+
     pub(crate) fn validate(&self, message_path: &[u32], payload: &[u8]) -> Result<(), PayloadError> {
-        unimplemented!()
+        validate::validate(&self.types, self.message(message_path)?, payload)
     }
+
     pub(crate) fn decode(&self, message_path: &[u32], payload: &[u8]) -> Result<String, PayloadError> {
-        unimplemented!()
+        decode::decode(&self.types, self.message(message_path)?, payload)
     }
+
     pub(crate) fn encode(
         &self,
         message_path: &[u32],
         value: &serde_json::Value,
     ) -> Result<Vec<u8>, PayloadError> {
-        unimplemented!()
+        encode::encode(&self.types, self.message(message_path)?, value)
+    }
+
+    /// Returns the message at `path`, or the first one for an empty path.
+    fn message(&self, path: &[u32]) -> Result<&types::Message, PayloadError> {
+        let (first, rest) = path.split_first().unwrap_or((&0, &[]));
+        let top = self.file.definitions.messages.get(*first as usize);
+        let found =
+            top.and_then(|top| rest.iter().try_fold(top, |outer, index| outer.nested(*index as usize)));
+        found.map(|message| &self.types.messages[message.index]).ok_or_else(|| {
+            let shown = &path[..path.len().min(10)];
+            PayloadError(format!(
+                "the schema has no message at index path {shown:?}: check that the record was written with this schema"
+            ))
+        })
+    }
+
+    /// Appends the full name and the path of every message that can be the type of a record.
+    fn collect_paths<'a>(
+        &'a self,
+        definitions: &tree::Definitions,
+        prefix: &[u32],
+        all: &mut Vec<(&'a str, Vec<u32>)>,
+    ) {
+        for (position, message) in (0..).zip(&definitions.messages) {
+            if !message.is_map_entry {
+                let path = [prefix, &[position]].concat();
+                all.push((self.types.messages[message.index].name(), path.clone()));
+                self.collect_paths(&message.definitions, &path, all);
+            }
+        }
     }
 }
