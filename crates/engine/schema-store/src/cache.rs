@@ -1,0 +1,89 @@
+//! Bounds the memory of parsed schemas.
+//!
+//! A parsed schema is attached to its [`StoredSchema`], so that reading it needs no lock. The cache only decides when to detach
+//! it, with the CLOCK algorithm.
+
+use std::collections::VecDeque;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use schema_formats::{Schema, SchemaError};
+
+use crate::version::StoredSchema;
+
+const CACHE_BYTES_MAX: usize = 128 << 20;
+/// Estimated size of a parsed schema: a fixed part, and a multiple of its text and its dependencies' texts.
+const ENTRY_BYTES: usize = 4096;
+const BYTES_PER_TEXT_BYTE: usize = 12;
+
+#[derive(Debug, Default)]
+pub(crate) struct Cache(Mutex<Entries>);
+
+#[derive(Debug, Default)]
+struct Entries {
+    /// Schemas with their estimated sizes. The front is the next candidate for eviction.
+    queue: VecDeque<(Weak<StoredSchema>, usize)>,
+    bytes: usize,
+}
+
+impl Cache {
+    pub(crate) fn insert(
+        &self,
+        schema: &Arc<StoredSchema>,
+        parsed: Result<Arc<Schema>, SchemaError>,
+        text_bytes: usize,
+    ) {
+        let bytes = ENTRY_BYTES + text_bytes * BYTES_PER_TEXT_BYTE;
+        // Declared before the guard, so that the evicted schemas are freed after the lock is released.
+        let mut evicted = Vec::new();
+        let mut entries = self.0.lock();
+        if schema.parsed.load().is_some() {
+            return;
+        }
+        let mut second_chances = entries.queue.len();
+        while entries.bytes + bytes > CACHE_BYTES_MAX {
+            let Some((candidate, candidate_bytes)) = entries.queue.pop_front() else { break };
+            if let Some(old) = candidate.upgrade() {
+                if second_chances > 0 && old.is_used.swap(false, Ordering::Relaxed) {
+                    second_chances -= 1;
+                    entries.queue.push_back((candidate, candidate_bytes));
+                    continue;
+                }
+                evicted.push(old.parsed.swap(None));
+            }
+            entries.bytes -= candidate_bytes;
+        }
+        schema.parsed.store(Some(Arc::new(parsed)));
+        entries.queue.push_back((Arc::downgrade(schema), bytes));
+        entries.bytes += bytes;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::content::Content;
+    use crate::json::Members;
+
+    #[test]
+    fn evicts_the_oldest_unused_schema_when_full() {
+        let content = Content::read(&Members::parse("test", b"{}").unwrap()).unwrap();
+        let schemas: Vec<_> = (0..4).map(|_| StoredSchema::new(content.clone())).collect();
+        let cache = Cache::default();
+        schemas[0].is_used.store(true, Ordering::Relaxed);
+        for schema in &schemas {
+            // The second insertion stands for another thread that parsed the same schema.
+            for _ in 0..2 {
+                cache.insert(
+                    schema,
+                    Err(SchemaError(String::new())),
+                    CACHE_BYTES_MAX / BYTES_PER_TEXT_BYTE / 4,
+                );
+            }
+        }
+        let cached: Vec<_> = schemas.iter().map(|schema| schema.parsed.load().is_some()).collect();
+        assert_eq!(cached, [true, false, true, true]);
+        assert!(cache.0.lock().bytes <= CACHE_BYTES_MAX);
+    }
+}

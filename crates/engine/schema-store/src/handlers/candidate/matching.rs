@@ -1,0 +1,135 @@
+//! Finds the version that has a request's schema.
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use schema_formats::Schema;
+
+use super::{Candidate, LATEST, Visibility};
+use crate::content::{Metadata, Reference, RuleSet, VERSION_PROPERTY};
+use crate::handlers::request::Request;
+use crate::version::Version;
+
+/// Number of a subject's latest versions that are compared by identity, for which each is parsed once.
+const IDENTITY_VERSIONS_MAX: usize = 1000;
+
+impl<'a> Candidate<'a> {
+    /// Returns the version that has this schema: by the text as it would be stored, by the text as sent, or by identity.
+    pub(crate) fn find(&self, include_deleted: bool) -> Option<&'a Arc<Version>> {
+        let request = self.request;
+        let pattern = Pattern::new(self);
+        let is_visible = |version: &'a Arc<Version>| {
+            self.visibility == Visibility::All || request.access.first_referred([version]).is_some()
+        };
+        let versions = request.index.of_subject(self.subject, include_deleted).rev();
+        let versions =
+            versions.take(if self.version == Some(LATEST) { 1 } else { usize::MAX }).filter(|it| {
+                self.id.is_none_or(|id| id == it.id)
+                    && self.version.is_none_or(|number| number == LATEST || number == it.number)
+            });
+        let by_text = |text: &str| {
+            let matching =
+                versions.clone().filter(|it| *it.content().text == *text && pattern.matches(it, true));
+            let rank = |it: &&Arc<Version>| {
+                (!it.is_deleted, it.content().extras() == self.content.extras(), it.number)
+            };
+            matching.filter(|it| is_visible(it)).max_by_key(rank)
+        };
+        by_text(&self.content.text).or_else(|| by_text(&self.sent_text)).or_else(|| {
+            let mut similar = versions
+                .clone()
+                .take(IDENTITY_VERSIONS_MAX)
+                .filter(|it| pattern.matches(it, false))
+                .peekable();
+            similar.peek()?;
+            let identity = Identity::of(self.parsed.as_ref().ok()?);
+            similar.find(|it| identity.is_that_of(request, it) && is_visible(it))
+        })
+    }
+
+    /// Returns whether a version has exactly this schema, apart from how its text is printed.
+    pub(crate) fn is_same_as(&self, version: &Version) -> bool {
+        let content = version.content();
+        let has_identity = |schema| Identity::of(schema).is_that_of(self.request, version);
+        (content.format, content.extras()) == (self.content.format, self.content.extras())
+            && (content.text == self.content.text || self.parsed.as_ref().is_ok_and(has_identity))
+    }
+}
+
+/// What a version must have, apart from the text, to match a request. Whatever the request leaves out matches anything.
+struct Pattern<'a> {
+    type_name: &'static str,
+    /// Sorted.
+    references: Vec<&'a Reference>,
+    /// As sent, and with the config's defaults and overrides.
+    metadata: Vec<Metadata>,
+    rule_sets: Vec<RuleSet>,
+}
+
+impl<'a> Pattern<'a> {
+    fn new(candidate: &'a Candidate<'_>) -> Self {
+        let (own, config) = (candidate.content.extras(), &candidate.config);
+        let metadata = own.metadata.iter().flat_map(|it| [Some(it.clone()), config.metadata_for(Some(it))]);
+        let mut metadata: Vec<_> = metadata.flatten().collect();
+        if candidate.version.is_some() {
+            // The registry replaces the property with the number of the version.
+            for metadata in &mut metadata {
+                metadata.properties.remove(VERSION_PROPERTY);
+            }
+        }
+        let rule_sets = own.rule_set.iter().flat_map(|it| [Some(it.clone()), config.rule_set_for(Some(it))]);
+        let type_name = candidate.content.format.name();
+        Self {
+            type_name,
+            references: sorted(&own.references),
+            metadata,
+            rule_sets: rule_sets.flatten().collect(),
+        }
+    }
+
+    fn matches(&self, version: &Version, has_same_text: bool) -> bool {
+        let stored = version.content().extras();
+        let (no_metadata, no_rules) = (Metadata::default(), RuleSet::default());
+        let metadata = stored.metadata.as_ref().unwrap_or(&no_metadata);
+        version.content().type_name() == self.type_name
+            && ((has_same_text && self.references.is_empty())
+                || sorted(&stored.references) == self.references)
+            && (self.metadata.is_empty() || self.metadata.iter().any(|it| it.matches(metadata)))
+            && (self.rule_sets.is_empty()
+                || self.rule_sets.contains(stored.rule_set.as_ref().unwrap_or(&no_rules)))
+    }
+}
+
+fn sorted(references: &[Reference]) -> Vec<&Reference> {
+    let mut sorted: Vec<_> = references.iter().collect();
+    sorted.sort();
+    sorted
+}
+
+/// The form in which differently printed texts of a schema are equal.
+struct Identity {
+    text: String,
+    /// Never 0.
+    hash: u64,
+}
+
+impl Identity {
+    fn of(schema: &Schema) -> Self {
+        let text = schema.identity();
+        let mut hasher = DefaultHasher::new();
+        text.hash(&mut hasher);
+        Self { text, hash: hasher.finish().max(1) }
+    }
+
+    fn is_that_of(&self, request: &Request<'_>, version: &Version) -> bool {
+        let known_hash = version.schema.identity_hash.load(Ordering::Relaxed);
+        if known_hash != 0 && known_hash != self.hash {
+            return false;
+        }
+        let Ok(schema) = request.state.parse(version) else { return false };
+        let identity = Self::of(&schema);
+        version.schema.identity_hash.store(identity.hash, Ordering::Relaxed);
+        identity.text == self.text
+    }
+}

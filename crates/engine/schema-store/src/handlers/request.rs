@@ -1,0 +1,119 @@
+//! What the handlers have in common: their input, the errors for missing subjects, and the JSON of a version.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use schema_formats::framing::SchemaId;
+
+use crate::access::Access;
+use crate::call::{Call, Parameters, Selector};
+use crate::context::Context;
+use crate::error::{Error, code};
+use crate::index::Index;
+use crate::json::{Members, Object, ToJson};
+use crate::response::Response;
+use crate::state::State;
+use crate::subject::Subject;
+use crate::version::Version;
+
+pub(super) struct Request<'a> {
+    pub(super) state: &'a State,
+    pub(super) index: &'a Index,
+    pub(super) parameters: &'a Parameters,
+    pub(super) access: Access<'a>,
+    body: &'a [u8],
+}
+
+impl<'a> Request<'a> {
+    pub(super) fn new(state: &'a State, call: &'a Call, context: &Context<'a>) -> Self {
+        let index = &state.index;
+        let access = Access { index, permissions: context.permissions };
+        Self { state, index, parameters: &call.parameters, access, body: &call.body }
+    }
+
+    pub(super) fn body(&self) -> Result<Members<'a>, Error> {
+        if matches!(self.body.trim_ascii(), b"" | b"null") {
+            return Err(Error::new(code::UNPROCESSABLE, "the request has no body: send a JSON object"));
+        }
+        Members::parse("the body", self.body)
+    }
+
+    /// Fails if the mode forbids changes.
+    pub(super) fn require_writable(&self, scope: &Subject) -> Result<(), Error> {
+        let mode = self.state.mode(scope);
+        if !mode.is_read_only() {
+            return Ok(());
+        }
+        let message =
+            format!("{scope} is in read-only mode ({}): set the mode to READWRITE first", mode.name());
+        Err(Error::new(code::NOT_PERMITTED, message))
+    }
+
+    /// Returns a subject's latest version.
+    pub(super) fn require_subject(
+        &self,
+        subject: &Subject,
+        include_deleted: bool,
+    ) -> Result<&'a Arc<Version>, Error> {
+        self.index.latest(subject, include_deleted).ok_or_else(|| {
+            let hint = if self.index.latest(subject, true).is_some() { ": it is soft-deleted" } else { "" };
+            Error::new(code::SUBJECT_NOT_FOUND, format!("{subject} not found{hint}")).miss()
+        })
+    }
+
+    /// Returns a version. The latest is a soft-deleted one only if the subject has no live version.
+    pub(super) fn version(
+        &self,
+        subject: &Subject,
+        selector: Selector,
+        include_deleted: bool,
+    ) -> Result<&'a Arc<Version>, Error> {
+        let last = self.require_subject(subject, include_deleted)?;
+        let Selector::Number(number) = selector else {
+            return Ok(self.index.latest(subject, false).unwrap_or(last));
+        };
+        let version = self.index.get(subject, number);
+        version.filter(|it| include_deleted || !it.is_deleted).ok_or_else(|| {
+            let hint = if version.is_some() { ": it is soft-deleted" } else { "" };
+            Error::new(code::VERSION_NOT_FOUND, format!("version {number} of {subject} not found{hint}"))
+                .miss()
+        })
+    }
+
+    /// Returns a version's text in the form that the parameter `format` asks for. An unparsable one is returned as stored.
+    pub(super) fn text<'v>(&self, version: &'v Version) -> Cow<'v, str> {
+        let rendering = self.parameters.rendering(version.format());
+        let rendered = rendering.and_then(|rendering| self.state.parse(version).ok()?.render(rendering));
+        rendered.map_or(Cow::Borrowed(&*version.content().text), Cow::Owned)
+    }
+
+    /// Returns all members that describe a version.
+    pub(super) fn describe(&self, version: &Version) -> Object {
+        let object = object_for(version).with("subject", &version.subject).with("version", &version.number);
+        let object = self.with_schema(object.with("id", &version.id), version);
+        object.with("ts", &version.timestamp_ms).with("deleted", &version.is_deleted)
+    }
+
+    /// Adds the members from `guid` to `schema`.
+    pub(super) fn with_schema(&self, object: Object, version: &Version) -> Object {
+        version.content().write(object.with("guid", &Guid(version.schema.guid)), &self.text(version))
+    }
+
+    /// Responds with the requested page of a list.
+    pub(super) fn list(&self, items: impl Iterator<Item = impl ToJson>) -> Result<Response, Error> {
+        Ok(Response::ok(self.parameters.page(items)?.collect::<Vec<_>>().to_json()))
+    }
+}
+
+/// Returns an object that usually has room for a version's members.
+pub(super) fn object_for(version: &Version) -> Object {
+    Object::with_capacity(version.content().text.len() * 3 / 2 + 256)
+}
+
+pub(super) struct Guid(pub(super) [u8; 16]);
+
+impl ToJson for Guid {
+    fn write_json(&self, out: &mut Vec<u8>) {
+        SchemaId::Guid(u128::from_be_bytes(self.0)).to_string().write_json(out);
+    }
+}

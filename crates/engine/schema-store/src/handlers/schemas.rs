@@ -1,0 +1,189 @@
+//! The routes below `/schemas`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use schema_formats::framing::SchemaId;
+
+use super::request::{Request, object_for};
+use crate::call::Prefix;
+use crate::error::{Error, Quoted, code};
+use crate::index::Versions;
+use crate::json::{Object, ToJson as _};
+use crate::response::Response;
+use crate::subject::{DEFAULT_CONTEXT, Subject, is_qualified};
+use crate::version::Version;
+
+/// Limits of a look-up on a serving thread: the size of the text, and the number of versions tried for a permission.
+const CHEAP_TEXT_BYTES_MAX: usize = 64 << 10;
+const CHEAP_VERSIONS_MAX: usize = 8;
+/// Maximum size of the response of `GET /schemas`.
+const LIST_BYTES_MAX: usize = 64 << 20;
+
+/// The versions that have an id or GUID.
+struct Holders<'a> {
+    /// The version whose schema the id stands for.
+    owner: &'a Version,
+    /// A version of the subject that the caller named.
+    preferred: Option<&'a Arc<Version>>,
+    all: Versions<'a>,
+}
+
+impl<'a> Holders<'a> {
+    fn find(request: &Request<'a>, id: SchemaId) -> Result<Self, Error> {
+        let (index, parameters) = (request.index, request.parameters);
+        let mut context = parameters.context();
+        let given = parameters.text("subject");
+        let subject = given.map(|name| request.state.resolve_alias(&Subject::parse(name, context)));
+        let (all, preferred) = match (id, &subject) {
+            (SchemaId::Guid(guid), _) => (index.with_guid(guid), None),
+            (SchemaId::Number(id), None) => (index.with_id(context, id), None),
+            (SchemaId::Number(id), Some(subject)) => {
+                context = subject.context();
+                let in_subject = |context| index.with_id_in_subject((context, subject.name()), id);
+                let is_plain = !parameters.has_context() && !given.is_some_and(is_qualified);
+                if is_plain && context == DEFAULT_CONTEXT && index.owner_of_id(context, id).is_none() {
+                    context =
+                        index.contexts_with_id(id).find(|it| in_subject(it).is_some()).unwrap_or(context);
+                }
+                (index.with_id(context, id), in_subject(context))
+            }
+        };
+        let Some(owner) = all.clone().next() else {
+            let place = if context == DEFAULT_CONTEXT {
+                String::new()
+            } else {
+                format!(" in context {}", Quoted(context))
+            };
+            return Err(Error::new(code::SCHEMA_NOT_FOUND, format!("schema {id} not found{place}")).miss());
+        };
+        Ok(Self { owner, preferred, all })
+    }
+
+    fn candidates(&self) -> impl Iterator<Item = &'a Arc<Version>> + Clone + use<'a> {
+        self.preferred.into_iter().chain(self.all.clone())
+    }
+
+    /// Responds with the schema. The subject and version in the response are those of `readable`.
+    fn respond(&self, request: &Request<'_>, id: SchemaId, readable: &Version, is_bare: bool) -> Response {
+        if is_bare {
+            return Response::ok(request.text(self.owner).into_owned());
+        }
+        let mut object = object_for(self.owner);
+        if let SchemaId::Number(_) = id {
+            object = object.with("subject", &readable.subject).with("version", &readable.number);
+        }
+        let highest_id = || request.state.context(self.owner.subject.context()).highest_id;
+        let object = request
+            .with_schema(object, self.owner)
+            .with("ts", &readable.timestamp_ms)
+            .with("deleted", &readable.is_deleted)
+            .optional("maxId", request.parameters.flag("fetchMaxId").then(highest_id).as_ref());
+        Response::ok(object.finish())
+    }
+}
+
+pub(super) fn get(request: &Request<'_>, id: SchemaId, is_bare: bool) -> Result<Response, Error> {
+    let holders = Holders::find(request, id)?;
+    let readable = request.access.require_any(holders.owner, holders.candidates())?;
+    Ok(holders.respond(request, id, readable, is_bare))
+}
+
+/// Answers like [`get`], unless that needs parsing, a long search for a permission, or a large copy.
+pub(super) fn try_get(request: &Request<'_>, id: SchemaId, is_bare: bool) -> Option<Response> {
+    let holders = match Holders::find(request, id) {
+        Ok(holders) => holders,
+        Err(error) => return Some(error.into()),
+    };
+    let content = holders.owner.content();
+    if content.text.len() > CHEAP_TEXT_BYTES_MAX || request.parameters.rendering(content.format).is_some() {
+        return None;
+    }
+    let readable =
+        holders.candidates().take(CHEAP_VERSIONS_MAX).find(|it| request.access.may_read(&it.subject))?;
+    request.access.require_read(&readable.subject).ok()?;
+    Some(holders.respond(request, id, readable, is_bare))
+}
+
+/// Returns the versions with a schema that the caller may list.
+fn listed<'a>(
+    request: &Request<'a>,
+    id: SchemaId,
+    include_deleted: bool,
+) -> Result<Vec<&'a Arc<Version>>, Error> {
+    let holders = Holders::find(request, id)?;
+    let access = request.access;
+    let mut listed: Vec<_> = holders.all.clone().filter(|it| access.may_describe(&it.subject)).collect();
+    if listed.is_empty() {
+        access.require_any(holders.owner, holders.all)?;
+    }
+    listed.retain(|it| include_deleted || !it.is_deleted);
+    Ok(listed)
+}
+
+pub(super) fn subjects(request: &Request<'_>, id: SchemaId) -> Result<Response, Error> {
+    let versions = listed(request, id, request.parameters.flag("deleted"))?;
+    request.list(versions.iter().map(|it| &it.subject).collect::<BTreeSet<_>>().into_iter())
+}
+
+pub(super) fn versions(request: &Request<'_>, id: SchemaId) -> Result<Response, Error> {
+    let versions = listed(request, id, request.parameters.flag("deleted"))?;
+    request.list(
+        versions.iter().map(|it| Object::new().with("subject", &it.subject).with("version", &it.number)),
+    )
+}
+
+pub(super) fn ids(request: &Request<'_>, guid: SchemaId) -> Result<Response, Error> {
+    let ids: BTreeSet<_> =
+        listed(request, guid, true)?.into_iter().map(|it| (it.subject.context(), it.id)).collect();
+    request.list(ids.into_iter().map(|(context, id)| Object::new().with("context", context).with("id", &id)))
+}
+
+/// Lists versions with their texts, so it needs the permission to read them and not only Describe.
+pub(super) fn list(request: &Request<'_>) -> Result<Response, Error> {
+    let (index, parameters) = (request.index, request.parameters);
+    let prefix = parameters.subject_prefix("");
+    let (include_deleted, latest_only) = (parameters.flag("deleted"), parameters.flag("latestOnly"));
+    let aliases = if parameters.flag("aliases") { aliases(request, &prefix) } else { BTreeMap::new() };
+    let rule_type = parameters.text("ruleType");
+    let has_rule_type = |version: &&Arc<Version>| {
+        let rule_set = version.content().extras().rule_set.as_ref();
+        rule_type.is_none_or(|name| rule_set.is_some_and(|rules| rules.has_type(name)))
+    };
+    let versions = index
+        .subjects(include_deleted)
+        .filter(|it| (prefix.matches(it) || aliases.contains_key(it)) && request.access.may_read(it))
+        .flat_map(|subject| {
+            let mut versions = index.of_subject(subject, include_deleted);
+            let latest = versions.next_back();
+            versions.take(if latest_only { 0 } else { usize::MAX }).chain(latest)
+        })
+        .filter(has_rule_type);
+    let mut body = vec![b'['];
+    for (position, version) in parameters.page(versions)?.enumerate() {
+        if body.len() > LIST_BYTES_MAX {
+            let message =
+                format!("the list exceeds {LIST_BYTES_MAX} bytes: request pages with offset and limit");
+            return Err(Error::new(code::UNPROCESSABLE, message));
+        }
+        if position > 0 {
+            body.push(b',');
+        }
+        request.describe(version).optional("aliases", aliases.get(&version.subject)).write_json(&mut body);
+    }
+    body.push(b']');
+    Ok(Response::ok(body))
+}
+
+/// Returns the aliases that match a prefix, by their target.
+fn aliases(request: &Request<'_>, prefix: &Prefix) -> BTreeMap<Subject, Vec<Subject>> {
+    let mut aliases = BTreeMap::<_, Vec<_>>::new();
+    for name in request.state.configs.keys() {
+        let alias = Subject::parse(name, DEFAULT_CONTEXT);
+        let target = request.state.resolve_alias(&alias);
+        if target != alias && prefix.matches(&alias) && request.access.may_describe(&alias) {
+            aliases.entry(target).or_default().push(alias);
+        }
+    }
+    aliases
+}

@@ -1,0 +1,120 @@
+//! The routes that read subjects, their versions, and contexts.
+
+use std::collections::BTreeSet;
+
+use security::acl::Operation;
+
+use super::candidate::{Candidate, Visibility};
+use super::request::Request;
+use crate::call::Selector;
+use crate::error::{Error, code};
+use crate::response::Response;
+use crate::subject::{ANY_CONTEXT_PREFIX, DEFAULT_CONTEXT, Subject};
+
+pub(super) fn list(request: &Request<'_>) -> Result<Response, Error> {
+    let prefix = request.parameters.subject_prefix(ANY_CONTEXT_PREFIX);
+    let deleted_only = request.parameters.flag("deletedOnly");
+    let subjects = request.index.subjects(deleted_only || request.parameters.flag("deleted"));
+    request.list(subjects.filter(|subject| {
+        prefix.matches(subject)
+            && !(deleted_only && request.index.is_live(subject))
+            && request.access.may_describe(subject)
+    }))
+}
+
+/// Lists the default context, and those in which the caller may list a subject. Describe on the cluster shows all.
+pub(super) fn list_contexts(request: &Request<'_>) -> Result<Response, Error> {
+    let access = request.access;
+    let mut names = BTreeSet::from([DEFAULT_CONTEXT]);
+    let sees_all = access.may_describe(&Subject::new(DEFAULT_CONTEXT, ""));
+    for (name, context) in &request.state.contexts {
+        let mut versions = request.index.in_scope(&Subject::new(name, ""), true);
+        if (sees_all && context.is_declared)
+            || versions.any(|it| sees_all || access.may_describe(&it.subject))
+        {
+            names.insert(name);
+        }
+    }
+    let prefix = request.parameters.text("contextPrefix").unwrap_or_default();
+    request.list(names.into_iter().filter(|name| name.starts_with(prefix)))
+}
+
+pub(super) fn list_versions(request: &Request<'_>, subject: &Subject) -> Result<Response, Error> {
+    request.access.require(Operation::Describe, subject)?;
+    let parameters = request.parameters;
+    let (deleted_only, as_negative) = (parameters.flag("deletedOnly"), parameters.flag("deletedAsNegative"));
+    let include_deleted = deleted_only || as_negative || parameters.flag("deleted");
+    request.require_subject(subject, include_deleted)?;
+    let versions =
+        request.index.of_subject(subject, include_deleted).filter(|it| it.is_deleted || !deleted_only);
+    request.list(versions.map(|it| if as_negative && it.is_deleted { -it.number } else { it.number }))
+}
+
+pub(super) fn get(
+    request: &Request<'_>,
+    subject: &Subject,
+    selector: Selector,
+    is_bare: bool,
+) -> Result<Response, Error> {
+    let version = request.version(subject, selector, request.parameters.flag("deleted"));
+    request.access.require_version(subject, version.as_ref().ok().copied())?;
+    let version = version?;
+    Ok(if is_bare {
+        Response::ok(request.text(version).into_owned())
+    } else {
+        Response::ok(request.describe(version).finish())
+    })
+}
+
+/// Lists the ids of the live versions that refer to a version.
+pub(super) fn referenced_by(
+    request: &Request<'_>,
+    subject: &Subject,
+    selector: Selector,
+) -> Result<Response, Error> {
+    request.access.require(Operation::Describe, subject)?;
+    let referrers = request.index.referrers(request.version(subject, selector, true)?);
+    let listed = referrers.filter(|it| !it.is_deleted && request.access.may_describe(&it.subject));
+    request.list(listed.map(|it| it.id).collect::<BTreeSet<_>>().into_iter())
+}
+
+/// Returns the latest version that has the given metadata properties.
+pub(super) fn by_metadata(request: &Request<'_>, subject: &Subject) -> Result<Response, Error> {
+    request.access.require_read(subject)?;
+    let parameters = request.parameters;
+    let include_deleted = parameters.flag("deleted");
+    request.require_subject(subject, include_deleted)?;
+    let properties: BTreeSet<_> = parameters.all("key").zip(parameters.all("value")).collect();
+    let mut versions = request.index.of_subject(subject, include_deleted);
+    let found =
+        versions.rfind(|it| properties.iter().all(|(key, value)| it.content().property(key) == Some(value)));
+    let version = found.ok_or_else(|| {
+        Error::new(code::SCHEMA_NOT_FOUND, format!("no version of {subject} has these metadata properties"))
+            .miss()
+    })?;
+    Ok(Response::ok(request.describe(version).finish()))
+}
+
+/// Finds the version that has the schema in the body.
+pub(super) fn look_up(request: &Request<'_>, subject: &Subject) -> Result<Response, Error> {
+    let visibility = Visibility::of(request, subject);
+    if visibility != Visibility::Referenced {
+        request.access.require_read(subject)?;
+    }
+    let include_deleted = request.parameters.flag("deleted");
+    let candidate = Candidate::read(request, subject, visibility, false)?;
+    if let Some(version) = candidate.find(include_deleted) {
+        if visibility == Visibility::Referenced {
+            request.access.require_version(subject, Some(version))?;
+        }
+        return Ok(Response::ok(request.describe(version).finish()));
+    }
+    if visibility == Visibility::Referenced {
+        request.access.require_read(subject)?;
+    }
+    request.require_subject(subject, include_deleted)?;
+    candidate.parsed()?;
+    let message =
+        format!("schema not found in {subject}: register it, or compare it with the subject's versions");
+    Err(Error::new(code::SCHEMA_NOT_FOUND, message).miss())
+}

@@ -1,0 +1,178 @@
+//! All versions, indexed by subject, id, GUID and the targets of their references.
+
+use std::sync::Arc;
+
+use crate::sorted::{Range, SortedList};
+use crate::subject::Subject;
+use crate::version::Version;
+
+pub(crate) type Versions<'a> = Range<'a, Arc<Version>>;
+
+/// Every query takes logarithmic time, plus the length of its result, and does not allocate.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Index {
+    by_subject: SortedList<Arc<Version>>,
+    /// The part of `by_subject` that is not soft-deleted.
+    live: SortedList<Arc<Version>>,
+    by_id: SortedList<Arc<Version>>,
+    by_guid: SortedList<Arc<Version>>,
+    links: SortedList<Link>,
+    pub(crate) live_subjects: usize,
+    pub(crate) ids: usize,
+    pub(crate) text_bytes: usize,
+}
+
+/// A reference. Its target need not exist.
+#[derive(Clone, Debug)]
+struct Link {
+    target: (Subject, i32),
+    referrer: Arc<Version>,
+}
+
+fn subject_order(version: &Version) -> (&Subject, i32) {
+    (&version.subject, version.number)
+}
+
+fn id_order(version: &Version) -> (i32, &str, bool, &str, i32) {
+    (version.id, version.subject.context(), version.is_shadowed, version.subject.name(), version.number)
+}
+
+fn guid_order(version: &Version) -> (u128, &Subject, i32) {
+    (guid(version), &version.subject, version.number)
+}
+
+fn link_order(link: &Link) -> (&(Subject, i32), (&Subject, i32)) {
+    (&link.target, subject_order(&link.referrer))
+}
+
+fn guid(version: &Version) -> u128 {
+    u128::from_be_bytes(version.schema.guid)
+}
+
+impl Index {
+    /// Adds a version that does not exist.
+    pub(crate) fn insert(&mut self, mut version: Version) {
+        if let Some(sibling) = self.by_subject.first(|it| it.subject.cmp(&version.subject)) {
+            // The versions of a subject share one copy of its name.
+            version.subject = sibling.subject.clone();
+        }
+        let version = Arc::new(version);
+        self.ids += usize::from(self.owner_of_id(version.subject.context(), version.id).is_none());
+        self.text_bytes += version.content().text.len();
+        if !version.is_deleted {
+            self.live_subjects += usize::from(!self.is_live(&version.subject));
+            self.live.insert(version.clone(), |it| subject_order(it).cmp(&subject_order(&version)));
+        }
+        self.by_subject.insert(version.clone(), |it| subject_order(it).cmp(&subject_order(&version)));
+        self.by_id.insert(version.clone(), |it| id_order(it).cmp(&id_order(&version)));
+        self.by_guid.insert(version.clone(), |it| guid_order(it).cmp(&guid_order(&version)));
+        for target in version.targets() {
+            let link = Link { target, referrer: version.clone() };
+            self.links.insert(link.clone(), |it| link_order(it).cmp(&link_order(&link)));
+        }
+    }
+
+    pub(crate) fn remove(&mut self, subject: &Subject, number: i32) {
+        let Some(version) = self.by_subject.remove(|it| subject_order(it).cmp(&(subject, number))) else {
+            return;
+        };
+        if self.live.remove(|it| subject_order(it).cmp(&(subject, number))).is_some() {
+            self.live_subjects -= usize::from(!self.is_live(subject));
+        }
+        self.by_id.remove(|it| id_order(it).cmp(&id_order(&version)));
+        self.by_guid.remove(|it| guid_order(it).cmp(&guid_order(&version)));
+        for target in version.targets() {
+            self.links.remove(|it| link_order(it).cmp(&(&target, (subject, number))));
+        }
+        self.ids -= usize::from(self.owner_of_id(subject.context(), version.id).is_none());
+        self.text_bytes -= version.content().text.len();
+    }
+
+    /// Returns the number of live versions, or of all.
+    pub(crate) fn count(&self, include_deleted: bool) -> usize {
+        self.list(include_deleted).len()
+    }
+
+    fn list(&self, include_deleted: bool) -> &SortedList<Arc<Version>> {
+        if include_deleted { &self.by_subject } else { &self.live }
+    }
+
+    pub(crate) fn get(&self, subject: &Subject, number: i32) -> Option<&Arc<Version>> {
+        self.by_subject.first(|it| subject_order(it).cmp(&(subject, number)))
+    }
+
+    /// Returns the versions of a subject in ascending order.
+    pub(crate) fn of_subject(&self, subject: &Subject, include_deleted: bool) -> Versions<'_> {
+        self.list(include_deleted).range(|it| it.subject.cmp(subject))
+    }
+
+    /// Returns the versions of a subject, of a context, or of all contexts.
+    pub(crate) fn in_scope(&self, scope: &Subject, include_deleted: bool) -> Versions<'_> {
+        self.list(include_deleted).range(|it| scope.locate(&it.subject))
+    }
+
+    pub(crate) fn latest(&self, subject: &Subject, include_deleted: bool) -> Option<&Arc<Version>> {
+        self.of_subject(subject, include_deleted).next_back()
+    }
+
+    pub(crate) fn is_live(&self, subject: &Subject) -> bool {
+        self.live.first(|it| it.subject.cmp(subject)).is_some()
+    }
+
+    pub(crate) fn subjects(&self, include_deleted: bool) -> impl Iterator<Item = &Subject> {
+        let list = self.list(include_deleted);
+        let versions =
+            std::iter::successors(list.seek(|_| false), |last| list.seek(|it| it.subject <= last.subject));
+        versions.map(|version| &version.subject)
+    }
+
+    /// Returns a version with the schema that the id stands for.
+    pub(crate) fn owner_of_id(&self, context: &str, id: i32) -> Option<&Arc<Version>> {
+        self.by_id.first(|it| (it.id, it.subject.context()).cmp(&(id, context)))
+    }
+
+    /// Returns the versions that have an id, with shadowed ones last.
+    pub(crate) fn with_id(&self, context: &str, id: i32) -> Versions<'_> {
+        self.by_id.range(|it| (it.id, it.subject.context()).cmp(&(id, context)))
+    }
+
+    /// Returns a version that has an id, of the subject `name` in `context`.
+    pub(crate) fn with_id_in_subject(&self, (context, name): (&str, &str), id: i32) -> Option<&Arc<Version>> {
+        [false, true].into_iter().find_map(|is_shadowed| {
+            let sought = (id, context, is_shadowed, name);
+            self.by_id
+                .first(|it| (it.id, it.subject.context(), it.is_shadowed, it.subject.name()).cmp(&sought))
+        })
+    }
+
+    /// Returns the contexts that have an id.
+    pub(crate) fn contexts_with_id(&self, id: i32) -> impl Iterator<Item = &str> {
+        let after = move |context: &str| {
+            let next = self.by_id.seek(|it| (it.id, it.subject.context()) <= (id, context));
+            next.filter(|version| version.id == id).map(|version| version.subject.context())
+        };
+        std::iter::successors(after(""), move |context| after(context))
+    }
+
+    /// Returns the versions that have a GUID, in all contexts.
+    pub(crate) fn with_guid(&self, sought: u128) -> Versions<'_> {
+        self.by_guid.range(|it| guid(it).cmp(&sought))
+    }
+
+    pub(crate) fn with_guid_in_context(&self, context: &str, sought: u128) -> Versions<'_> {
+        self.by_guid.range(|it| (guid(it), it.subject.context()).cmp(&(sought, context)))
+    }
+
+    pub(crate) fn with_guid_in_subject(&self, subject: (&str, &str), sought: u128) -> Option<&Arc<Version>> {
+        self.by_guid.first(|it| (guid(it), it.subject.key()).cmp(&(sought, subject)))
+    }
+
+    /// Returns the live and soft-deleted versions that refer directly to a version.
+    pub(crate) fn referrers<'a>(
+        &'a self,
+        version: &Version,
+    ) -> impl Iterator<Item = &'a Arc<Version>> + use<'a> {
+        let links = self.links.range(|it| (&it.target.0, it.target.1).cmp(&subject_order(version)));
+        links.map(|link| &link.referrer)
+    }
+}

@@ -1,0 +1,82 @@
+//! A version of a subject, and the schema that it points to.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use arc_swap::ArcSwapOption;
+use schema_formats::{Format, Schema, SchemaError};
+
+use crate::content::Content;
+use crate::subject::Subject;
+
+/// A version of a subject.
+#[derive(Clone, Debug)]
+pub struct Version {
+    pub(crate) subject: Subject,
+    pub(crate) number: i32,
+    pub(crate) id: i32,
+    pub(crate) schema: Arc<StoredSchema>,
+    pub(crate) timestamp_ms: i64,
+    pub(crate) is_deleted: bool,
+    /// Whether an earlier record gave this id to another schema. Look-ups by id return that one.
+    pub(crate) is_shadowed: bool,
+}
+
+impl Version {
+    #[must_use]
+    pub fn id(&self) -> i32 {
+        self.id
+    }
+
+    #[must_use]
+    pub fn format(&self) -> Format {
+        self.schema.content.format
+    }
+
+    /// Returns the result of [`State::parse`](crate::State::parse) if it is cached. It does not lock.
+    #[must_use]
+    pub fn cached(&self) -> Option<Result<Arc<Schema>, SchemaError>> {
+        let parsed = self.schema.parsed.load().as_deref()?.clone();
+        // Reading first keeps the cache line shared between the threads that use the schema.
+        if !self.schema.is_used.load(Ordering::Relaxed) {
+            self.schema.is_used.store(true, Ordering::Relaxed);
+        }
+        Some(parsed)
+    }
+
+    pub(crate) fn content(&self) -> &Content {
+        &self.schema.content
+    }
+
+    /// Returns the subject and version of each reference.
+    pub(crate) fn targets(&self) -> impl Iterator<Item = (Subject, i32)> {
+        let references = self.content().extras().references.iter();
+        references
+            .map(|reference| (Subject::parse(&reference.subject, self.subject.context()), reference.version))
+    }
+}
+
+/// A schema, shared by the versions that have its id. The mutable fields only cache what follows from the content.
+#[derive(Debug)]
+pub(crate) struct StoredSchema {
+    pub(crate) content: Content,
+    pub(crate) guid: [u8; 16],
+    /// A hash of [`Schema::identity`], or 0 before it is first needed.
+    pub(crate) identity_hash: AtomicU64,
+    /// Set and cleared by the cache.
+    pub(crate) parsed: ArcSwapOption<Result<Arc<Schema>, SchemaError>>,
+    /// Whether `parsed` was read since the cache last considered evicting it.
+    pub(crate) is_used: AtomicBool,
+}
+
+impl StoredSchema {
+    pub(crate) fn new(content: Content) -> Arc<Self> {
+        Arc::new(Self {
+            guid: content.guid(),
+            content,
+            identity_hash: AtomicU64::new(0),
+            parsed: ArcSwapOption::const_empty(),
+            is_used: AtomicBool::new(false),
+        })
+    }
+}
