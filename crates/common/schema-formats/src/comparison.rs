@@ -5,6 +5,9 @@ use std::fmt;
 /// Differences beyond this number are not recorded.
 pub(crate) const DIFFERENCES_MAX: usize = 100;
 
+/// The kind of the warning that the reader has a Protobuf field with a number that the writer reserves.
+pub(crate) const RESERVED_NUMBER_REUSED: &str = "RESERVED_NUMBER_REUSED";
+
 /// The `compatibilityPolicy` setting. It affects only JSON Schema.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Policy {
@@ -26,6 +29,13 @@ impl Comparison {
     #[must_use]
     pub fn is_compatible(&self) -> bool {
         self.errors.is_empty()
+    }
+
+    /// Drops the warnings that do not apply if the reader is the older schema: reserving a removed field's number is good practice.
+    #[must_use]
+    pub fn with_older_reader(mut self) -> Self {
+        self.warnings.retain(|warning| warning.kind != RESERVED_NUMBER_REUSED);
+        self
     }
 
     pub(crate) fn error(&mut self, difference: Difference) {

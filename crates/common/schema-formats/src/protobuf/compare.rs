@@ -9,7 +9,7 @@ use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use super::tree::{self, Definitions, File, NumberSet};
 use super::types::{Field, Message, Types};
 use super::wire::WireType;
-use crate::comparison::{Comparison, Difference};
+use crate::comparison::{Comparison, Difference, RESERVED_NUMBER_REUSED};
 
 const NEW_NUMBER: &str = "keep the field as it is, and add the changed one under a new number";
 
@@ -280,7 +280,7 @@ impl Check<'_> {
                 field.number
             );
             let remedy = "if the field is new, give it a number that was never used";
-            self.warn("RESERVED_NUMBER_REUSED", &path(reader, field), description, remedy);
+            self.warn(RESERVED_NUMBER_REUSED, &path(reader, field), description, remedy);
         }
     }
 

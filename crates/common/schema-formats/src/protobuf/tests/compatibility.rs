@@ -81,6 +81,13 @@ fn harmless_changes_have_no_warning() {
 }
 
 #[test]
+fn reserving_a_removed_field_is_not_a_reuse_for_the_older_reader() {
+    let old = parse(&proto3("message M { int32 a = 1; int32 b = 2; }"));
+    let new = parse(&proto3("message M { reserved 1; int64 b = 2; }"));
+    assert_eq!(summary(&old.can_read(&new).with_older_reader().warnings), ["M.b FIELD_TYPE_NARROWED"]);
+}
+
+#[test]
 fn imported_messages_are_compared_by_content_if_they_are_used() {
     let text = proto3("import \"a\"; message M { map<string, Used> used = 1; }");
     let schema = |used: &str, unused: &str| {
