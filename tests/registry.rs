@@ -4,5 +4,7 @@ mod commands;
 mod failover;
 mod forwarding;
 pub(crate) mod harness;
+mod http;
+mod security;
 mod topic;
 mod validation;

@@ -11,6 +11,8 @@ use tests::broker_process::binary;
 use tests::reader::Reader;
 use tests::tool::signal;
 
+use crate::registry::harness::Registry;
+
 /// Starts `ottla dev` and returns the process and the line that reports all nodes ready.
 fn dev(dir: &Path) -> (Child, Value) {
     let mut child = Command::new(binary())
@@ -31,6 +33,12 @@ fn bootstrap(ready: &Value) -> String {
     ready["bootstrap"].as_str().unwrap().to_owned()
 }
 
+/// Returns a client for each URL in the printed list.
+fn registries(ready: &Value) -> Vec<Registry> {
+    let urls = ready["registry"].as_str().unwrap().split(',');
+    urls.map(|url| Registry::at(url.replace("http://localhost", "127.0.0.1").parse().unwrap())).collect()
+}
+
 #[test]
 fn three_brokers_restart_with_all_acknowledged_records() {
     let dir = tempfile::tempdir().unwrap();
@@ -49,6 +57,8 @@ fn three_brokers_restart_with_all_acknowledged_records() {
         );
     }
 
+    let id = registries(&ready)[0].register("orders-value", r#""int""#);
+
     // Killing the parent leaves no broker behind, and the next run restarts the same cluster.
     signal(&child, "KILL");
     child.wait().unwrap();
@@ -63,6 +73,11 @@ fn three_brokers_restart_with_all_acknowledged_records() {
     assert_eq!(self::bootstrap(&ready), bootstrap, "the ports are kept");
     for partition in 0..3 {
         assert_eq!(Reader::new("orders").partition(partition).values(&mut client), values);
+    }
+    assert_eq!(registries(&ready).len(), 3);
+    for registry in registries(&ready) {
+        let is_served = || registry.call("GET", &format!("/schemas/ids/{id}"), "").status == 200;
+        tests::wait::until("every node serves the schema", is_served);
     }
     signal(&child, "TERM");
     assert!(child.wait().unwrap().success());

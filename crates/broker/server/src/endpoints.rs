@@ -146,3 +146,39 @@ impl EndpointListener {
         format!("{scheme}://{}", host_and_port(host, self.address.port()))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the URL of a registry on `host`, beside a Kafka listener that is advertised as `kafka`.
+    async fn url(protocol: &str, host: &str, client_auth: &str) -> String {
+        let config = Config::from_pairs(&[
+            ("listeners", &format!("{protocol}://:9092")),
+            ("ssl.keystore.location", "node.pem"),
+            ("ssl.truststore.location", "ca.pem"),
+            ("ssl.client.auth", client_auth),
+        ]);
+        let (config, address) = (config.unwrap(), SocketAddr::new(host.parse().unwrap(), 8081));
+        let listener = EndpointListener {
+            settings: HttpEndpoint::REGISTRY,
+            socket: TcpListener::bind("127.0.0.1:0").await.unwrap(),
+            host: host.to_owned(),
+            address,
+            security: config.broker_listeners().remove(0),
+        };
+        listener.url(
+            &config,
+            &[BoundListener { name: protocol.into(), address, host: "kafka".into(), port: 9092 }],
+        )
+    }
+
+    #[tokio::test]
+    async fn the_announced_url_is_one_that_clients_can_use() {
+        assert_eq!(url("PLAINTEXT", "::1", "none").await, "http://[::1]:8081");
+        assert_eq!(url("PLAINTEXT", "0.0.0.0", "none").await, "http://kafka:8081");
+        assert_eq!(url("SSL", "127.0.0.1", "none").await, "http://127.0.0.1:8081");
+        assert_eq!(url("SSL", "127.0.0.1", "required").await, "https://127.0.0.1:8081");
+        assert_eq!(url("SSL", "192.0.2.1", "none").await, "https://kafka:8081");
+    }
+}

@@ -145,3 +145,26 @@ async fn open(host: &str, port: u16) -> io::Result<(TcpListener, SocketAddr)> {
     let address = socket.local_addr()?;
     Ok((TcpListener::from_std(socket)?, address))
 }
+
+#[cfg(test)]
+mod tests {
+    use config::Sources;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_taken_port_fails_only_if_it_was_asked_for() {
+        let holder = StdListener::bind("127.0.0.1:0").unwrap();
+        let taken = Some(("127.0.0.1".to_owned(), holder.local_addr().unwrap().port()));
+        let overrides = vec!["ottla.registry.listener=localhost:1".to_owned()];
+        for (sources, is_fatal) in [
+            (Sources::default(), false),
+            (Sources { is_container: true, ..Sources::default() }, false),
+            (Sources { overrides, ..Sources::default() }, true),
+        ] {
+            let config = Config::load(&sources).unwrap();
+            let opened = listen(&config, keys::OTTLA_REGISTRY_LISTENER, "registry", taken.clone()).await;
+            assert_eq!(opened.map(|bound| bound.is_some()).ok(), (!is_fatal).then_some(false));
+        }
+    }
+}

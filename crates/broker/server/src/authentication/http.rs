@@ -12,7 +12,7 @@
 mod cache;
 mod verifier;
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use config::ClientAuth;
@@ -98,9 +98,7 @@ impl HttpAuthenticator {
             None => Stream::Plain(socket),
         };
         let is_encrypted = matches!(stream, Stream::Tls(_));
-        let needs_tls = |tls: &Arc<ServerTls>| {
-            !peer.ip().to_canonical().is_loopback() || tls.config().client_auth == ClientAuth::Required
-        };
+        let needs_tls = |tls: &Arc<ServerTls>| !allows_plain_http(peer.ip(), tls.config().client_auth);
         let identity = if !is_encrypted && self.tls.as_ref().is_some_and(needs_tls) {
             Identity::Unencrypted
         } else if self.needs_credentials() {
@@ -173,5 +171,22 @@ impl HttpSession {
     /// Returns whether the connection's principal is known before its first request.
     pub(crate) fn is_identified(&self) -> bool {
         matches!(self.identity, Identity::Fixed(_))
+    }
+}
+
+/// Returns whether `peer` may omit TLS. Loopback traffic cannot be intercepted, but it carries no certificate.
+fn allows_plain_http(peer: IpAddr, client_auth: ClientAuth) -> bool {
+    peer.to_canonical().is_loopback() && client_auth != ClientAuth::Required
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_this_machine_may_omit_tls() {
+        let allows = |peer: &str, client_auth| allows_plain_http(peer.parse().unwrap(), client_auth);
+        assert!(allows("::ffff:127.0.0.1", ClientAuth::None) && allows("::1", ClientAuth::Requested));
+        assert!(!allows("192.0.2.1", ClientAuth::None) && !allows("127.0.0.1", ClientAuth::Required));
     }
 }
