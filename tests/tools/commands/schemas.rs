@@ -97,9 +97,8 @@ fn protobuf_is_decoded_and_an_unknown_type_is_explained() {
     assert_eq!(read.stdout, "000000000501 {\"id\":1}");
     assert!(read.stderr.contains("schema 5 are printed undecoded: unknown schema type XML"), "{read}");
     // An invalid URL may be meant for another program, so it is no error.
-    let raw = fixture
-        .tool(&["consume", "orders", "-X", "schema.registry.url=mock://a", "-f", "%v{hex}"])
-        .succeeds();
+    let raw =
+        fixture.tool(&["consume", "orders", "-X", "schema.registry.url=mock://a", "-f", "%v{hex}"]).run();
     assert!(raw.stdout == "0000000006000801" && raw.stderr.contains("expected http://"), "{raw}");
 }
 

@@ -110,7 +110,7 @@ impl Format {
                     out.extend_from_slice(length.to_string().as_bytes());
                 }
                 Part::Bytes { is_key, encoding: Encoding::Plain } => {
-                    write_bytes(bytes_of(&row.record, *is_key), Encoding::Plain, out)
+                    write_bytes(bytes_of(&row.record, *is_key), Encoding::Plain, out);
                 }
                 Part::Bytes { is_key, encoding } => write_bytes(bytes_of(record, *is_key), *encoding, out),
                 Part::Json => write_json(record, &row.record, out),

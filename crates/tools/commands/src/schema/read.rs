@@ -1,5 +1,6 @@
 //! `ottla schema list` and `get`.
 
+use std::collections::HashSet;
 use std::io::IsTerminal as _;
 
 use clap::Args;
@@ -77,7 +78,18 @@ pub(super) async fn list(session: &Session, args: &ListArgs) -> Result<Outcome, 
         (COLUMNS, subjects.into_iter().map(|subject| (subject, Version::Latest)).collect())
     };
     let rows = stream::iter(&wanted).map(|(subject, version)| row(&registry, args, subject, *version));
-    Ok(Outcome::table(columns, rows.buffered(CONCURRENCY).try_collect().await?))
+    let mut rows: Vec<Value> = rows.buffered(CONCURRENCY).try_collect().await?;
+    // Older registries do not say which versions are deleted.
+    if let Some(subject) = args.subject.as_ref().filter(|_| args.deleted) {
+        let live: HashSet<i64> = match registry.versions(subject, false).await {
+            Err(error) if error.status() == Some(404) => HashSet::new(),
+            versions => versions?.into_iter().map(i64::from).collect(),
+        };
+        for row in &mut rows {
+            row["deleted"] = json!(row["version"].as_i64().is_some_and(|version| !live.contains(&version)));
+        }
+    }
+    Ok(Outcome::table(columns, rows))
 }
 
 async fn row(
