@@ -51,7 +51,7 @@ impl Verdict {
                         verdict.add(schema.can_read(&old, policy), "the new schema", &name);
                     }
                     if level.is_forward() {
-                        verdict.add(old.can_read(schema, policy), &name, "the new schema");
+                        verdict.add(old.can_read(schema, policy).with_older_reader(), &name, "the new schema");
                     }
                 }
                 Err(error) => verdict.errors.push(format!(
