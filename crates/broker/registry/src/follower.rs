@@ -3,6 +3,7 @@
 //! Every broker does this, whether or not it has a replica. It reads from the leader, and from its own replica while
 //! that fails. The leader's own changes reach its state in the same way, so no state has an uncommitted record.
 
+mod replay;
 mod source;
 
 use std::sync::Arc;
@@ -11,15 +12,16 @@ use std::time::Duration;
 
 use metadata::TopicImage;
 use model::{ApiError, ErrorCode, LeaderEpoch, Offset, Uuid};
-use network::{file_work, task};
+use network::task;
 use node::Node;
-use node::log_tail::{Chunk, Entry, Position, Tail};
+use node::log_tail::{Position, Tail};
 use node::topics::SCHEMAS;
 use parking_lot::Mutex;
 use schema_store::State;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 
+use replay::Replay;
 use source::Source;
 
 /// Pause after a failed read. A metadata change ends it early.
@@ -64,24 +66,6 @@ pub(crate) struct Follower {
     is_wanted: AtomicBool,
     is_started: AtomicBool,
     stall: Mutex<Option<Stall>>,
-}
-
-/// The progress of one replay.
-struct Replay {
-    position: Position,
-    state: Arc<State>,
-    /// Whether the replay has reached the end once. Until then, nothing is published.
-    is_loaded: bool,
-    leader_epoch: Option<LeaderEpoch>,
-    /// When the leader last responded.
-    read_at: Instant,
-}
-
-impl Replay {
-    fn at(start: Offset) -> Self {
-        let (position, state) = (Position::at(start), Arc::default());
-        Self { position, state, is_loaded: false, leader_epoch: None, read_at: Instant::now() }
-    }
 }
 
 impl Follower {
@@ -215,7 +199,7 @@ impl Follower {
             }
         };
         let (before, stable_end) = (replay.position, chunk.last_stable_offset);
-        if let Err(cause) = apply(replay, chunk).await {
+        if let Err(cause) = replay.apply(chunk).await {
             self.note_stall(cause);
             return Some(PANIC_BACKOFF);
         }
@@ -238,7 +222,7 @@ impl Follower {
         }
         while let Some(chunk) = self.source.read_replica(topic, replay.position).await {
             let before = replay.position;
-            if let Err(cause) = apply(replay, chunk).await {
+            if let Err(cause) = replay.apply(chunk).await {
                 self.note_stall(cause);
                 return Some(PANIC_BACKOFF);
             }
@@ -301,37 +285,4 @@ fn restart(replay: &mut Replay, start: Offset, reason: &str) -> Option<Duration>
     }
     *replay = Replay::at(start);
     (!is_first || start == Offset::ZERO).then_some(BACKOFF)
-}
-
-/// Applies a chunk on the blocking pool. If that panics, the replay is unchanged.
-async fn apply(replay: &mut Replay, chunk: Chunk) -> Result<(), String> {
-    if chunk.is_empty() {
-        return Ok(());
-    }
-    let (mut state, from) = (State::clone(&replay.state), replay.position.next);
-    let applied = file_work::begin(move || {
-        let known = state.malformed().len();
-        let position = chunk.replay(from, &mut |entry| match entry {
-            Entry::Record { offset, timestamp_ms, key, value } => {
-                state.apply(offset.0, timestamp_ms, key, value)
-            }
-            // Without a key, it counts as malformed.
-            Entry::Unreadable { base_offset } => state.apply(base_offset.0, -1, None, None),
-        });
-        for record in state.malformed().iter().skip(known) {
-            tracing::warn!(
-                topic = SCHEMAS,
-                offset = record.offset,
-                error = record.reason,
-                "skipped a malformed schema record"
-            );
-        }
-        (state, position)
-    });
-    let (state, position) =
-        applied.await.map_err(|error| format!("internal error after offset {from}: {error}"))?;
-    if let Some(position) = position {
-        (replay.state, replay.position) = (Arc::new(state), position);
-    }
-    Ok(())
 }
