@@ -176,3 +176,14 @@ async fn unresponsive_broker_fails_over_to_the_next() {
     };
     assert_eq!(Cluster::new(options).metadata(Topics::None).await.unwrap().brokers.len(), 1);
 }
+
+#[tokio::test]
+async fn registry_call_is_not_sent_to_a_broker_without_a_registry() {
+    let registry = crate::SchemaRegistry::of_cluster(Arc::new(of_one_broker().await));
+    let error = registry.subjects(false).await.unwrap_err();
+    assert!(matches!(error, crate::schema_registry::RegistryError::Absent(_)), "{error}");
+    assert!(
+        error.to_string().contains("has no built-in schema registry; set schema.registry.url"),
+        "{error}"
+    );
+}
