@@ -7,6 +7,7 @@ mod cluster;
 mod day;
 mod http;
 mod proxy;
+mod schemas;
 mod sessions;
 
 use serde_json::{Value, json};

@@ -6,6 +6,7 @@ use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use client::ClientError;
+use client::schema_registry::RegistryError;
 use model::ErrorCode;
 use serde_json::{Value, json};
 
@@ -102,6 +103,19 @@ impl From<ClientError> for Failure {
             _ => StatusCode::BAD_GATEWAY,
         };
         Self::new(status, error.to_string())
+    }
+}
+
+impl From<RegistryError> for Failure {
+    fn from(error: RegistryError) -> Self {
+        match error {
+            RegistryError::Broker(error) => error.into(),
+            RegistryError::Absent(reason) => Self::new(StatusCode::CONFLICT, reason),
+            RegistryError::Refused { status, message, .. } => {
+                Self::new(StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_GATEWAY), message)
+            }
+            other => Self::bad(other.to_string()),
+        }
     }
 }
 

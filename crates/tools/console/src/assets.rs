@@ -36,6 +36,7 @@ assets! {
     "pages/overview.js": SCRIPT,
     "pages/produce.js": SCRIPT,
     "pages/reset.js": SCRIPT,
+    "pages/schemas.js": SCRIPT,
     "pages/share.js": SCRIPT,
     "pages/topics.js": SCRIPT,
     "pages/transactions.js": SCRIPT,

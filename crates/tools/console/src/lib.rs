@@ -17,6 +17,7 @@ mod ask;
 mod assets;
 mod browser;
 mod command;
+mod compute;
 mod forwarded;
 mod guard;
 mod history;

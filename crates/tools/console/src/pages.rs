@@ -12,6 +12,7 @@ pub(crate) mod produce;
 pub(crate) mod quorum;
 pub(crate) mod quotas;
 pub(crate) mod reset;
+pub(crate) mod schemas;
 pub(crate) mod share_groups;
 pub(crate) mod tail;
 pub(crate) mod topics;

@@ -1,5 +1,6 @@
 //! Reads a partition's records without a consumer group.
 
+mod decoding;
 mod filter;
 mod search;
 mod shown;
@@ -9,6 +10,7 @@ use model::{BATCH_HEADER_LEN, Batches, BrokerId, ErrorCode, Record, Records as R
 use protocol::Records;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 
+pub(crate) use decoding::TopicDecoder;
 pub(crate) use filter::Filter;
 pub(crate) use search::{Direction, Range, Search, Source};
 pub(crate) use shown::{full, row};
@@ -100,7 +102,7 @@ pub(crate) async fn fetch_many(
 
 /// Calls `see` for each record at or after `from`, skipping aborted records and transaction markers. Returns
 /// the next offset to fetch, which is `from` if there was nothing readable.
-pub(crate) fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&VisitedRecord<'_>)) -> i64 {
+fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&VisitedRecord<'_>)) -> i64 {
     let Records::Bytes(bytes) = &data.records else { return from };
     let mut aborted = AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default());
     let (mut next, mut block) = (from, Vec::new());

@@ -23,7 +23,7 @@ use crate::browser::{Browser, PeerAddress};
 use crate::guard::{Guard, protect};
 use crate::options::Options;
 use crate::pages::{
-    acls, brokers, create, groups, log_dirs, messages, overview, produce, quorum, quotas, reset,
+    acls, brokers, create, groups, log_dirs, messages, overview, produce, quorum, quotas, reset, schemas,
     share_groups, tail, topics, transactions, users,
 };
 use crate::password::Password;
@@ -147,6 +147,10 @@ impl Console {
             }
             ["topics", topic, "groups"] => topics::topic_groups(user, topic).await,
             ["topics", topic, "configs"] => topics::topic_configs(user, topic).await,
+            ["topics", topic, "schemas"] => schemas::of_topic(user, topic).await,
+            ["schemas"] => schemas::page(user, query).await,
+            ["schemas", subject] => schemas::subject(user, subject, query).await,
+            ["schema-ids", id] => schemas::by_id(user, id, query).await,
             ["groups"] => groups::page(user).await,
             ["groups", group] => groups::group(user, group).await,
             ["share-groups"] => share_groups::page(user).await,
@@ -176,6 +180,8 @@ async fn change(user: &User, path: &[&str], body: &[u8]) -> Result<Page, Failure
         ["topics", topic, "messages"] => produce::produce(user, topic, &parse(body)?).await,
         ["groups", group, "reset", "preview"] => reset::preview(user, group, &parse(body)?).await,
         ["groups", group, "reset"] => reset::apply(user, group, parse(body)?).await,
+        ["schema-compatibility"] => schemas::set_level(user, &parse(body)?).await,
+        ["schema-compatibility", "preview"] => Ok(schemas::preview_level(user, &parse(body)?)),
         ["acls"] => acls::create(user, parse(body)?).await,
         ["acls", "preview"] => acls::preview_creation(user, &parse::<Vec<_>>(body)?),
         ["acls", "delete"] => acls::delete(user, parse(body)?).await,

@@ -10,7 +10,7 @@ use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::query::Query;
-use crate::reading::{Direction, FetchPosition, Filter, Range, Search, Source, fetch, full, visit};
+use crate::reading::{Direction, FetchPosition, Filter, Range, Search, Source, TopicDecoder, fetch, full};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -74,7 +74,8 @@ pub(crate) async fn page(user: &User, topic: &str, query: &Query) -> Result<Page
         ))
     });
     let direction = if from == From::Newest { Direction::Backward } else { Direction::Forward };
-    let source = Source { cluster: &user.cluster, topic, topic_id: topology.id(topic) };
+    let decoder = TopicDecoder::new(&user.cluster, topic);
+    let source = Source { cluster: &user.cluster, topic, topic_id: topology.id(topic), decoder: &decoder };
     let found = Search::new(source, &filter, direction, limit).run(ranges.collect()).await;
     for (partition, error) in found.failed {
         missing.add(format!("{topic}-{partition}"), error);
@@ -106,11 +107,8 @@ pub(crate) async fn message(user: &User, topic: &str, partition: i32, offset: i6
     let wanted = FetchPosition { topic: topic.to_owned(), partition, offset };
     let data = fetch(&user.cluster, leader, topology.id(topic), &wanted, RECORD_BYTES).await?;
     let mut found = None;
-    visit(&data, offset, |seen| {
-        if seen.offset == offset {
-            found = Some(full(partition, seen));
-        }
-    });
+    let (decoder, offsets) = (TopicDecoder::new(&user.cluster, topic), offset..offset.saturating_add(1));
+    decoder.visit(&data, offsets, |seen, parts| found = Some(full(partition, seen, parts))).await;
     let from = From::Offset(offset);
     Ok(Page::new(
         found.ok_or_else(absent)?,

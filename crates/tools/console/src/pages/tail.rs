@@ -24,7 +24,7 @@ use crate::answer::{Failure, describe_error};
 use crate::ask::{BROKER_TIMEOUT, Missing};
 use crate::offsets::{LATEST, find};
 use crate::query::Query;
-use crate::reading::{FetchPosition, Filter, fetch_many, row, visit};
+use crate::reading::{FetchPosition, Filter, TopicDecoder, fetch_many, row};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -56,7 +56,8 @@ impl Default for Tails {
 
 struct Tail {
     user: Weak<User>,
-    cluster: Cluster,
+    cluster: Arc<Cluster>,
+    decoder: TopicDecoder,
     topic: String,
     partition: Option<i32>,
     filter: Filter,
@@ -83,9 +84,11 @@ impl Tails {
             )
         };
         let slot = Arc::clone(&self.0).try_acquire_owned().map_err(|_| full())?;
+        let cluster = Arc::new(user.dedicated_client());
         let mut tail = Tail {
             user: Arc::downgrade(user),
-            cluster: user.dedicated_client(),
+            decoder: TopicDecoder::new(&cluster, topic),
+            cluster,
             topic: topic.to_owned(),
             partition: query.number("partition")?,
             filter: Filter::of(query)?,
@@ -220,14 +223,15 @@ impl Tail {
                     }
                     code => missing.add(format!("{}-{index}", self.topic), describe_error(code)),
                 }
-                *next = visit(&data, *next, |seen| {
-                    let fits = self.filter.accepts(seen);
+                let visiting = self.decoder.visit(&data, *next..i64::MAX, |seen, parts| {
+                    let fits = self.filter.accepts(seen, parts);
                     if fits && messages.len() < SHOWN_AT_ONCE {
-                        messages.push(row(index, seen));
+                        messages.push(row(index, seen, parts));
                     } else if fits {
                         passed += 1;
                     }
                 });
+                *next = Box::pin(visiting).await;
             }
         }
         (messages, passed)

@@ -1,8 +1,10 @@
 //! Record filters.
 
 use regex::bytes::{Regex, RegexBuilder};
+use serde_json::Value;
 
 use super::VisitedRecord;
+use super::decoding::DecodedParts;
 use crate::answer::Failure;
 use crate::query::Query;
 
@@ -16,13 +18,15 @@ pub(crate) struct Filter {
     value: Option<Regex>,
     /// A header name, and optionally a pattern for its value.
     header: Option<(String, Option<Regex>)>,
+    field: Option<Field>,
     since: Option<i64>,
     until: Option<i64>,
 }
 
 impl Filter {
     /// Parses the query. `key` and `value` are case-insensitive substrings, or regular expressions between
-    /// slashes. `header` is a name or `name=text`. `since` and `until` are milliseconds since the epoch.
+    /// slashes. `header` is a name or `name=text`. `field` is `path=text` ([`Field`]). `since` and `until` are
+    /// milliseconds since the epoch.
     pub(crate) fn of(query: &Query) -> Result<Self, Failure> {
         let header = query.get("header").map(|text| match text.split_once('=') {
             Some((name, value)) => Ok((name.trim().to_owned(), Some(pattern(value.trim())?))),
@@ -32,32 +36,75 @@ impl Filter {
             key: query.get("key").map(pattern).transpose()?,
             value: query.get("value").map(pattern).transpose()?,
             header: header.transpose()?,
+            field: query.get("field").map(Field::parse).transpose()?,
             since: query.number("since")?,
             until: query.number("until")?,
         })
     }
 
-    pub(crate) fn accepts(&self, seen: &VisitedRecord<'_>) -> bool {
+    /// A key or value with a schema is matched by its decoded text as well as by its bytes.
+    pub(crate) fn accepts(&self, seen: &VisitedRecord<'_>, parts: &DecodedParts) -> bool {
         let has = |pattern: &Option<Regex>, bytes: Option<&[u8]>| {
             pattern.as_ref().is_none_or(|pattern| bytes.is_some_and(|bytes| pattern.is_match(bytes)))
         };
         let record = &seen.record;
+        let [key, value] = parts.each_ref().map(|part| part.as_ref()?.json.as_deref().ok());
         let has_header = self.header.as_ref().is_none_or(|(name, value)| {
             let mut headers = record.headers;
             headers.any(|(key, found)| key == name.as_bytes() && has(value, found))
         });
         self.since.is_none_or(|since| seen.timestamp >= since)
             && self.until.is_none_or(|until| seen.timestamp <= until)
-            && has(&self.key, record.key)
+            && (has(&self.key, key) || has(&self.key, record.key))
             && has_header
-            && has(&self.value, record.value)
+            && (has(&self.value, value) || has(&self.value, record.value))
+            && self
+                .field
+                .as_ref()
+                .is_none_or(|field| value.or(record.value).is_some_and(|json| field.matches(json)))
     }
 }
 
+/// A condition on one field of a JSON or decoded value, such as `items.0.name=tea`.
+#[derive(Debug)]
+struct Field {
+    path: Vec<String>,
+    /// Unlike the other filters, plain text must equal the whole field.
+    pattern: Regex,
+}
+
+impl Field {
+    fn parse(text: &str) -> Result<Self, Failure> {
+        let invalid = || Failure::bad(format!("field={text}: expected PATH=TEXT, such as customer.name=Ann"));
+        let (path, wanted) = text.split_once('=').ok_or_else(invalid)?;
+        let wanted = wanted.trim();
+        let pattern = match regular_expression(wanted) {
+            Some(_) => pattern(wanted)?,
+            None => pattern(&format!("/(?i)^{}$/", regex::escape(wanted)))?,
+        };
+        Ok(Self { path: path.trim().split('.').map(str::to_owned).collect(), pattern })
+    }
+
+    fn matches(&self, json: &[u8]) -> bool {
+        let Ok(root) = serde_json::from_slice::<Value>(json) else { return false };
+        let field = self.path.iter().try_fold(&root, |value, name| match value {
+            Value::Array(items) => items.get(name.parse::<usize>().ok()?),
+            _ => value.get(name),
+        });
+        field.is_some_and(|field| match field {
+            Value::String(text) => self.pattern.is_match(text.as_bytes()),
+            other => self.pattern.is_match(other.to_string().as_bytes()),
+        })
+    }
+}
+
+/// Returns the text between the slashes of `/expression/`.
+fn regular_expression(text: &str) -> Option<&str> {
+    text.strip_prefix('/').and_then(|text| text.strip_suffix('/')).filter(|text| !text.is_empty())
+}
+
 fn pattern(text: &str) -> Result<Regex, Failure> {
-    let expression =
-        text.strip_prefix('/').and_then(|text| text.strip_suffix('/')).filter(|text| !text.is_empty());
-    let builder = match expression {
+    let builder = match regular_expression(text) {
         Some(expression) => RegexBuilder::new(expression),
         None => {
             let mut builder = RegexBuilder::new(&regex::escape(text));
@@ -87,7 +134,7 @@ mod tests {
             headers,
         };
         let filter = Filter::of(&Query::parse(query).unwrap()).unwrap();
-        filter.accepts(&VisitedRecord { offset: 0, timestamp: 1000, record })
+        filter.accepts(&VisitedRecord { offset: 0, timestamp: 1000, record }, &[None, None])
     }
 
     #[test]
@@ -100,6 +147,8 @@ mod tests {
             "header=trace",
             "header=trace=a",
             "header=empty",
+            "field=Total=12",
+            "field=Total=/^1/",
             "since=1000&until=1000",
         ] {
             assert!(accepts(query), "{query}");
@@ -110,6 +159,8 @@ mod tests {
             "header=span",
             "header=trace=b",
             "header=empty=x",
+            "field=Total=1",
+            "field=Total.0=12",
             "since=1001",
             "until=999",
             "key=k&value=x",

@@ -11,7 +11,7 @@ use model::{BrokerId, Uuid};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{FetchPosition, Filter, fetch, row, visit};
+use super::{FetchPosition, Filter, TopicDecoder, fetch, row};
 
 /// Maximum bytes that one search may read.
 const BYTES_MAX: i64 = 64 << 20;
@@ -46,6 +46,7 @@ pub(crate) struct Source<'a> {
     pub(crate) cluster: &'a Cluster,
     pub(crate) topic: &'a str,
     pub(crate) topic_id: Uuid,
+    pub(crate) decoder: &'a TopicDecoder,
 }
 
 #[derive(Debug)]
@@ -135,7 +136,7 @@ impl<'a> Search<'a> {
 
     /// Scans `range` forward. Also returns whether matches were dropped.
     async fn forward(&self, range: Range, keep: Keep) -> Result<(Part, bool), ClientError> {
-        let Source { cluster, topic, topic_id } = self.source;
+        let Source { cluster, topic, topic_id, decoder } = self.source;
         let mut part = Part { range, rows: VecDeque::new(), at: range.low };
         let mut has_dropped = false;
         while part.at < range.high && !keep.is_done(part.rows.len()) && !self.is_over_budget() {
@@ -146,8 +147,8 @@ impl<'a> Search<'a> {
                 self.bytes_left.fetch_sub(i64::try_from(bytes.len()).unwrap_or(i64::MAX), Ordering::Relaxed);
             }
             let (mut last, mut stopped) = (None, None);
-            let next = visit(&data, part.at, |seen| {
-                if seen.offset >= range.high || keep.is_done(part.rows.len()) || stopped.is_some() {
+            let visiting = decoder.visit(&data, part.at..range.high, |seen, parts| {
+                if keep.is_done(part.rows.len()) || stopped.is_some() {
                     return;
                 }
                 // Check the deadline per record: a regular expression can be slow, and this thread also
@@ -158,8 +159,8 @@ impl<'a> Search<'a> {
                 }
                 self.looked_at.fetch_add(1, Ordering::Relaxed);
                 last = Some(seen.offset);
-                if self.filter.accepts(seen) {
-                    let shown = row(range.partition, seen);
+                if self.filter.accepts(seen, parts) {
+                    let shown = row(range.partition, seen, parts);
                     part.rows.push_back(Row { offset: seen.offset, timestamp: seen.timestamp, shown });
                     if keep.is_over(part.rows.len()) {
                         part.rows.pop_front();
@@ -167,6 +168,7 @@ impl<'a> Search<'a> {
                     }
                 }
             });
+            let next = Box::pin(visiting).await;
             if let Some(offset) = stopped {
                 part.at = offset;
                 break;

@@ -10,6 +10,7 @@ import { group, groups } from '/assets/pages/groups.js';
 import { message, messages } from '/assets/pages/messages.js';
 import { overview } from '/assets/pages/overview.js';
 import { produce } from '/assets/pages/produce.js';
+import { schemaById, subject, subjects, topicSchemas } from '/assets/pages/schemas.js';
 import { shareGroups } from '/assets/pages/share.js';
 import { topic, topicConfigs, topicGroups, topics } from '/assets/pages/topics.js';
 import { transactions } from '/assets/pages/transactions.js';
@@ -24,6 +25,10 @@ const PAGES = [
   ['topics/*/groups', topicGroups],
   ['topics/*/configs', topicConfigs],
   ['topics/*/produce', produce],
+  ['topics/*/schemas', topicSchemas],
+  ['schemas', subjects],
+  ['schemas/*', subject],
+  ['schema-ids/*', schemaById],
   ['groups', groups],
   ['groups/*', group],
   ['share-groups', shareGroups],
@@ -37,7 +42,7 @@ const PAGES = [
 ];
 
 const NAVIGATION = [
-  [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions']]],
+  [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/schemas', 'Schemas'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions']]],
   ['Cluster', [['/brokers', 'Brokers'], ['/log-dirs', 'Log directories'], ['/quorum', 'Quorum']]],
   ['Access', [['/acls', 'ACLs'], ['/users', 'Users and quotas']]],
 ];

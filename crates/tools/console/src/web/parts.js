@@ -97,7 +97,7 @@ export function tabs(current, list) {
 
 export function topicTabs(topic, current) {
   const path = (...more) => address('topics', topic, ...more);
-  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('groups'), 'Groups'], [path('configs'), 'Configuration'], [path('produce'), 'Produce']];
+  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('groups'), 'Groups'], [path('schemas'), 'Schemas'], [path('configs'), 'Configuration'], [path('produce'), 'Produce']];
   return tabs(path(...current), list);
 }
 

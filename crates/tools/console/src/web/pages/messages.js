@@ -7,6 +7,7 @@ import { empty, field, notice, topicTabs } from '/assets/parts.js';
 
 const LIVE_MAX = 500;
 const INDENTS_MAX = 40;
+const FILTERS = ['key', 'value', 'field', 'header'];
 
 export const messages = {
   title: (route) => route.parts[1],
@@ -24,7 +25,7 @@ export const message = {
   title: (route) => `${route.parts[1]}, partition ${route.parts[3]}, offset ${route.parts[4]}`,
   tabs: (route) => topicTabs(route.parts[1], ['messages']),
   api: (route) => address(...route.parts),
-  draw: (data) => el('div', { class: 'message' }, el('p', null, time(data.timestamp)), messageDetails(data)),
+  draw: (data, route) => el('div', { class: 'message' }, el('p', null, time(data.timestamp)), messageDetails(data, route.parts[1])),
 };
 
 const FROM = [['newest', 'Newest first'], ['oldest', 'From the beginning'], ['offset', 'From an offset'], ['time', 'From a time']];
@@ -42,10 +43,11 @@ function form(data, route) {
   toggleFields();
   const partition = el('select', { name: 'partition' }, el('option', { value: '' }, 'All'),
     Array.from({ length: data.partitions }, (_, index) => el('option', { value: index, selected: query.get('partition') === String(index) }, index)));
-  const filters = el('details', { open: ['key', 'value', 'header'].some((name) => query.get(name)) }, el('summary', null, 'Filter'),
+  const filters = el('details', { open: FILTERS.some((name) => query.get(name)) }, el('summary', null, 'Filter'),
     el('div', { class: 'row' },
       field('Key contains', input('key'), 'text, or /expression/'),
       field('Value contains', input('value'), 'text, or /expression/'),
+      field('Field of the value', input('field'), 'customer.name=Ann, or =/expression/'),
       field('Header', input('header'), 'name, or name=text')));
   const submit = (event) => {
     event.preventDefault();
@@ -65,7 +67,7 @@ function toLocalInput(ms) {
 }
 
 function emptyState(data, route) {
-  const isFiltered = ['key', 'value', 'header'].some((name) => route.query.get(name));
+  const isFiltered = FILTERS.some((name) => route.query.get(name));
   if (isFiltered) return empty(`No match in the ${plural(data.looked_at, 'message')} scanned.`);
   if (data.offsets > 0) return empty('There are no messages from that position on.');
   return empty('The topic is empty. ', link(address('topics', data.topic, 'produce'), 'Write a message'), '.');
@@ -113,7 +115,7 @@ function tail(route, list) {
     feedback.replaceChildren(reason);
   };
   const start = () => {
-    const query = new URLSearchParams([...route.query].filter(([name]) => ['key', 'value', 'header', 'partition'].includes(name)));
+    const query = new URLSearchParams([...route.query].filter(([name]) => [...FILTERS, 'partition'].includes(name)));
     source = new EventSource(`/api${address('topics', route.parts[1], 'tail')}?${query}`);
     button.setAttribute('aria-pressed', 'true');
     button.textContent = 'Stop';
@@ -140,25 +142,42 @@ function tail(route, list) {
 
 function entry(topic, row, kind) {
   const body = el('div', { class: 'message' });
-  const opened = (event) => event.target.open && !body.children.length && body.append(messageDetails(row, topic));
+  const opened = (event) => event.target.open && !body.children.length && body.append(messageDetails(row, topic), messageLink(row, topic));
   return el('li', { class: kind }, el('details', { ontoggle: opened },
     el('summary', null,
       el('span', { class: 'when' }, time(row.timestamp)),
       el('span', { class: 'where', title: 'partition and offset' }, `${row.partition} · ${row.offset}`),
-      el('span', { class: 'key' }, row.key === null ? el('span', { class: 'quiet' }, 'no key') : renderBytes(row.key, true)),
-      el('span', { class: 'value' }, row.value === null ? el('span', { class: 'quiet' }, 'null: deletes the key') : renderBytes(row.value, true))),
+      el('span', { class: 'key' }, row.key === null ? el('span', { class: 'quiet' }, 'no key') : renderBytes(readable(row.key), true)),
+      el('span', { class: 'value' }, row.value === null ? el('span', { class: 'quiet' }, 'null: deletes the key') : renderBytes(readable(row.value), true))),
     body));
 }
 
 function messageDetails(row, topic) {
-  const part = (title, value) => value !== null && el('section', null, el('h3', null, title), el('pre', { tabindex: 0 }, renderBytes(value)));
-  const isTruncated = row.key?.bytes || row.value?.bytes;
+  const part = (title, value) => value !== null && el('section', null, el('h3', null, title), el('pre', { tabindex: 0 }, renderBytes(readable(value))),
+    value.schema && schemaDetails(value, `${topic}-${title.toLowerCase()}`));
   return el('div', null,
     part('Key', row.key),
     row.value === null ? el('p', null, 'The value is null: compaction removes the key.') : part('Value', row.value),
     row.headers.length > 0 && el('section', null, el('h3', null, 'Headers'), el('dl', { class: 'headers' },
-      row.headers.map((header) => [el('dt', null, renderBytes(header.name)), el('dd', null, header.value === null ? el('span', { class: 'quiet' }, 'null') : renderBytes(header.value))]))),
-    topic !== undefined && el('p', null, link(address('topics', topic, 'messages', row.partition, row.offset), isTruncated ? 'Show in full' : 'Link to this message')));
+      row.headers.map((header) => [el('dt', null, renderBytes(header.name)), el('dd', null, header.value === null ? el('span', { class: 'quiet' }, 'null') : renderBytes(header.value))]))));
+}
+
+function messageLink(row, topic) {
+  const isTruncated = [row.key, row.value].some((part) => part?.bytes || part?.schema?.decoded?.bytes);
+  return el('p', null, link(address('topics', topic, 'messages', row.partition, row.offset), isTruncated ? 'Show in full' : 'Link to this message'));
+}
+
+// Returns the decoded form of a key or value, if it has one.
+function readable(part) {
+  return part.schema?.decoded ?? part;
+}
+
+function schemaDetails(part, subject) {
+  const { id, format, error } = part.schema;
+  if (format === null) return el('p', { class: 'quiet' }, `This may have schema id ${id}, but was not decoded: `, text(error));
+  const schema = link(`${address('schema-ids', id)}?${new URLSearchParams({ subject })}`, `${format} schema ${id}`);
+  if (error !== null) return notice('warning', 'Failed to decode this with ', schema, ': ', text(error));
+  return [el('p', { class: 'quiet' }, 'Decoded with ', schema), el('details', null, el('summary', { class: 'stored' }, 'Stored bytes'), el('pre', { tabindex: 0 }, renderBytes(part)))];
 }
 
 // Renders bytes as text or hex, as classified by the server. Unless `isLine` is set, JSON is pretty-printed.
