@@ -1,5 +1,6 @@
 //! The schema registry, through its HTTP listener and its clients.
 
+mod clients;
 mod commands;
 mod failover;
 mod forwarding;
