@@ -8,6 +8,9 @@ use serde_json::value::RawValue;
 
 use crate::error::{Error, Quoted, code};
 
+/// Maximum length of a list of objects. Even `{}` becomes a struct of hundreds of bytes.
+const OBJECTS_MAX: usize = 10_000;
+
 /// The members of a JSON object. A value is parsed only on request, so unknown members cost no memory. `null` counts as absent.
 pub(crate) struct Members<'a>(BTreeMap<String, &'a RawValue>);
 
@@ -63,11 +66,18 @@ impl<'a> Members<'a> {
         name: &str,
         read: fn(&Members<'a>) -> Result<T, Error>,
     ) -> Result<Vec<T>, Error> {
+        let values = self.list(name)?;
+        if values.is_empty() {
+            return Ok(Vec::new());
+        }
+        if values.len() > OBJECTS_MAX {
+            return Err(Error::new(
+                code::BAD_REQUEST,
+                format!("{name} has more than {OBJECTS_MAX} elements"),
+            ));
+        }
         let element = format!("each element of {name}");
-        self.list(name)?
-            .into_iter()
-            .map(|value| read(&Self::parse(&element, value.get().as_bytes())?))
-            .collect()
+        values.into_iter().map(|value| read(&Self::parse(&element, value.get().as_bytes())?)).collect()
     }
 
     pub(crate) fn text_set(&self, name: &str) -> Result<BTreeSet<String>, Error> {

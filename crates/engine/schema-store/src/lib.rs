@@ -32,6 +32,8 @@ mod response;
 mod sorted;
 mod state;
 mod subject;
+#[cfg(test)]
+mod tests;
 mod version;
 
 pub use call::{BODY_BYTES_MAX, Call};

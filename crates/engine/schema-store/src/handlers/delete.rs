@@ -90,9 +90,7 @@ pub(super) fn context(request: &Request<'_>, context: &Subject) -> Result<Decisi
         return Err(Error::new(code::CONTEXT_NOT_EMPTY, message));
     }
     let mut change = Change::new(request.state);
-    if request.state.context(context.context()).is_declared {
-        change.remove(&Key::Context(context.context().to_owned()));
-    }
+    change.remove(&Key::Context(context.context().to_owned()));
     Ok(change.finish(Response::new(204, Vec::new()), format!("deleted {context}")))
 }
 

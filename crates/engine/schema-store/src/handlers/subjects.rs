@@ -102,7 +102,9 @@ pub(super) fn look_up(request: &Request<'_>, subject: &Subject) -> Result<Respon
         request.access.require_read(subject)?;
     }
     let include_deleted = request.parameters.flag("deleted");
-    let candidate = Candidate::read(request, subject, visibility, false)?;
+    let mut candidate = Candidate::read(request, subject, visibility, false)?;
+    // The body may be a response about another subject.
+    (candidate.id, candidate.version) = (None, None);
     if let Some(version) = candidate.find(include_deleted) {
         if visibility == Visibility::Referenced {
             request.access.require_version(subject, Some(version))?;

@@ -60,7 +60,7 @@ impl State {
         match key {
             Key::Schema(subject, number) => {
                 let (id, content) = (id()?, Content::read(value)?);
-                if content.text.is_empty() {
+                if content.text.is_empty() && value.text("schema")?.is_none() {
                     return Err(missing("schema"));
                 }
                 let is_deleted = value.flag("deleted")?.unwrap_or(false);
