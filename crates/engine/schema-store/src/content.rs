@@ -86,6 +86,11 @@ impl Content {
             .with("schema", text)
     }
 
+    /// Returns the approximate size in a response.
+    pub(crate) fn size(&self) -> usize {
+        self.text.len() + self.extras.as_ref().map_or(0, |_| self.write(Object::new(), "").finish().len())
+    }
+
     /// Computes the GUID as Confluent does. Records carry it, so the computation must never change.
     pub(crate) fn guid(&self) -> [u8; 16] {
         let extras = self.extras();

@@ -61,6 +61,8 @@ impl Version {
 pub(crate) struct StoredSchema {
     pub(crate) content: Content,
     pub(crate) guid: [u8; 16],
+    /// The result of [`Content::size`].
+    pub(crate) bytes: u32,
     /// A hash of [`Schema::identity`], or 0 before it is first needed.
     pub(crate) identity_hash: AtomicU64,
     /// Set and cleared by the cache.
@@ -73,6 +75,7 @@ impl StoredSchema {
     pub(crate) fn new(content: Content) -> Arc<Self> {
         Arc::new(Self {
             guid: content.guid(),
+            bytes: u32::try_from(content.size()).unwrap_or(u32::MAX),
             content,
             identity_hash: AtomicU64::new(0),
             parsed: ArcSwapOption::const_empty(),

@@ -14,8 +14,8 @@ use crate::response::Response;
 use crate::subject::{DEFAULT_CONTEXT, Subject, is_qualified};
 use crate::version::Version;
 
-/// Limits of a look-up on a serving thread: the size of the text, and the number of versions tried for a permission.
-const CHEAP_TEXT_BYTES_MAX: usize = 64 << 10;
+/// Limits of a look-up on a serving thread: the size of the schema, and the number of versions tried for a permission.
+const CHEAP_BYTES_MAX: u32 = 64 << 10;
 const CHEAP_VERSIONS_MAX: usize = 8;
 /// Maximum size of the response of `GET /schemas`.
 const LIST_BYTES_MAX: usize = 64 << 20;
@@ -95,8 +95,8 @@ pub(super) fn try_get(request: &Request<'_>, id: SchemaId, is_bare: bool) -> Opt
         Ok(holders) => holders,
         Err(error) => return Some(error.into()),
     };
-    let content = holders.owner.content();
-    if content.text.len() > CHEAP_TEXT_BYTES_MAX || request.parameters.rendering(content.format).is_some() {
+    let owner = holders.owner;
+    if owner.schema.bytes > CHEAP_BYTES_MAX || request.parameters.rendering(owner.format()).is_some() {
         return None;
     }
     let readable =

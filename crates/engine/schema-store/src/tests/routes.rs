@@ -196,10 +196,14 @@ fn only_what_a_newer_state_could_change_is_a_miss() {
 fn serving_threads_get_only_small_lookups_without_parsing() {
     let mut registry = Registry::default();
     registry.register("a", &schema(1));
-    registry.register("b", &json!({"schema": record_text(&"B".repeat(70_000), "")}));
+    let long = "x".repeat(70_000);
+    registry.register("b", &json!({"schema": json!({"type": "int", "x": long}).to_string()}));
+    registry.register("c", &with(schema(1), &json!({"metadata": {"sensitive": [long]}})));
+    registry.register("d", &with(schema(1), &json!({"metadata": {"sensitive": ["x"]}})));
     let is_cheap = |target| {
         try_read(&registry.state, &Call::parse("GET", target, b"").unwrap(), &context(&AllowAll)).is_some()
     };
+    assert!(!is_cheap("/schemas/ids/3") && is_cheap("/schemas/ids/4"));
     assert!(is_cheap("/schemas/ids/1?subject=a") && is_cheap("/schemas/ids/9") && is_cheap("/"));
     assert!(
         !is_cheap("/schemas/ids/1?format=resolved") && !is_cheap("/schemas/ids/2") && !is_cheap("/subjects")
