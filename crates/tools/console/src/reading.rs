@@ -102,7 +102,7 @@ pub(crate) async fn fetch_many(
 
 /// Calls `see` for each record at or after `from`, skipping aborted records and transaction markers. Returns
 /// the next offset to fetch, which is `from` if there was nothing readable.
-fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&VisitedRecord<'_>)) -> i64 {
+pub(crate) fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&VisitedRecord<'_>)) -> i64 {
     let Records::Bytes(bytes) = &data.records else { return from };
     let mut aborted = AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default());
     let (mut next, mut block) = (from, Vec::new());
