@@ -90,7 +90,7 @@ fn a_changed_or_deleted_scram_password_stops_working() {
     wait::until("the password has changed", || status("alice:second") == 200);
     assert_eq!(status("alice:first"), 401);
 
-    broker.ottla(&["user", "delete", "alice"]).succeeds();
+    broker.ottla(&["user", "delete", "alice", "--yes"]).succeeds();
     wait::until("the user is gone", || status("alice:second") == 401);
 }
 

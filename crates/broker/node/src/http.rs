@@ -41,6 +41,7 @@ pub struct Request<'a> {
     pub method: &'a str,
     /// The percent-encoded path and query.
     pub target: &'a str,
+    /// Counts against the memory budget until it is dropped, so copy what must be kept.
     pub body: Bytes,
     pub principal: Arc<Principal>,
     pub address: IpAddr,

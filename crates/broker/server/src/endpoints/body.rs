@@ -24,12 +24,24 @@ pub(super) enum BodyError {
     Broken,
 }
 
+/// A body that counts against the budget for as long as anything holds it, even after its client has disconnected.
+struct ReservedBytes {
+    bytes: Vec<u8>,
+    _memory: Reservation,
+}
+
+impl AsRef<[u8]> for ReservedBytes {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
 /// Reads a body of at most `bytes_max`. Memory is reserved as the bytes arrive, never for a claimed length.
 pub(super) async fn read(
     mut body: impl Body<Data = Bytes> + Unpin,
     bytes_max: usize,
     account: &Arc<Account>,
-) -> Result<(Bytes, Reservation), BodyError> {
+) -> Result<Bytes, BodyError> {
     let claimed = body.size_hint().exact().map(|len| usize::try_from(len).unwrap_or(usize::MAX));
     let final_bytes = claimed.unwrap_or(bytes_max);
     if final_bytes > bytes_max {
@@ -49,7 +61,7 @@ pub(super) async fn read(
             }
             bytes.extend_from_slice(&data);
         }
-        Ok((Bytes::from(bytes), memory))
+        Ok(Bytes::from_owner(ReservedBytes { bytes, _memory: memory }))
     };
     tokio::time::timeout(READ_TIMEOUT, read).await.unwrap_or(Err(BodyError::TimedOut))
 }
@@ -143,7 +155,7 @@ mod tests {
         let account = account();
         let body = || read("x".repeat(400), 400, &account);
         let (first, _second) = (body().await.unwrap(), body().await.unwrap());
-        assert_eq!(first.0.len(), 400);
+        assert_eq!(first.len(), 400);
         let mut third = Box::pin(body());
         assert!(third.as_mut().now_or_never().is_none());
         drop(first);

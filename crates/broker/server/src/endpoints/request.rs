@@ -110,13 +110,13 @@ impl Connection {
         let user_agent = self.user_agent(&head.headers);
         let principal = self.authenticate(&head.headers, &user_agent).await?;
         let account = self.entry.account();
-        let (body, _memory) = if body.is_end_stream() {
-            (Bytes::new(), None)
+        let body = if body.is_end_stream() {
+            Bytes::new()
         } else {
             self.check_media_type(&head.headers)?;
             let bytes_max = self.shared.endpoint.spec().body_bytes_max;
             let read = Box::pin(body::read(body, bytes_max, account)).await;
-            read.map(|(body, memory)| (body, Some(memory))).map_err(|error| refusal_of(error, bytes_max))?
+            read.map_err(|error| refusal_of(error, bytes_max))?
         };
         if head.method == Method::OPTIONS {
             headers.insert(header::ALLOW, HeaderValue::from_static(METHODS));
