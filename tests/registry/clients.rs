@@ -28,8 +28,8 @@ fn consume(broker: &BrokerProcess, topic: &str) -> Vec<Value> {
 fn confluent_serializers_and_ottla_read_each_others_records() {
     const FORMATS: [&str; 3] = ["avro", "json", "protobuf"];
     let (broker, registry) = start_with_topics(&FORMATS);
-    let python = |scenario| {
-        let arguments = [&broker.address().to_string(), &registry.url(), scenario];
+    let python = |scenario: &str| {
+        let arguments = [&*broker.address().to_string(), &registry.url(), scenario].map(str::to_owned);
         Tool::python("serializers.py").args(arguments).args(FORMATS).succeeds();
     };
     let order = |id: i32| json!({ "id": id, "customer": { "name": "Zoë" }, "sizes": { "m": 2 } });

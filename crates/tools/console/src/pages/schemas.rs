@@ -106,7 +106,7 @@ pub(crate) async fn subject(user: &User, name: &str, query: &Query) -> Result<Pa
         match registry.check(name, Some(Version::Number(against)), &shown.definition, false).await {
             Ok(verdict) => {
                 body["verdict"] =
-                    json!({ "is_compatible": verdict.is_compatible, "messages": verdict.messages })
+                    json!({ "is_compatible": verdict.is_compatible, "messages": verdict.messages });
             }
             Err(error) => missing.add("the compatibility of the two versions", error),
         }
@@ -167,7 +167,7 @@ pub(crate) async fn set_level(user: &User, change: &LevelChange) -> Result<Page,
     let (registry, subject) = (registry(user), change.subject.as_deref());
     match &change.level {
         Some(level) => {
-            registry.set_config(subject, Map::from_iter([(LEVEL.to_owned(), json!(level))])).await?
+            registry.set_config(subject, Map::from_iter([(LEVEL.to_owned(), json!(level))])).await?;
         }
         None if registry.own_config(subject).await?.is_none() => {}
         None => registry.delete_config(subject).await?,

@@ -12,7 +12,6 @@ use protocol::messages::fetch::PartitionData;
 use record_codec::{Decoder, Encoded, Mode, Part, Reason, Undecoded};
 use schema_formats::Format;
 use schema_formats::framing::Frame;
-use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use super::{VisitedRecord, visit};
@@ -41,17 +40,23 @@ pub(crate) type DecodedParts = [Option<Decoded>; 2];
 /// The result of looking up the schemas of a record's key and value.
 type Found = [Result<Option<Encoded>, Undecoded>; 2];
 
+#[expect(
+    clippy::disallowed_types,
+    reason = "a search's other partitions must wait while one fetches a schema"
+)]
+type SharedDecoder = tokio::sync::Mutex<Decoder>;
+
 /// Decodes one topic for one request, so its cache never outlives the user's permissions by long.
 #[derive(Debug)]
 pub(crate) struct TopicDecoder {
     topic: Arc<str>,
-    decoder: Mutex<Decoder>,
+    decoder: SharedDecoder,
 }
 
 impl TopicDecoder {
     pub(crate) fn new(cluster: &Arc<Cluster>, topic: &str) -> Self {
         let decoder = Decoder::new(SchemaRegistry::of_cluster(Arc::clone(cluster)), Mode::Detect);
-        Self { topic: topic.into(), decoder: Mutex::new(decoder) }
+        Self { topic: topic.into(), decoder: decoder.into() }
     }
 
     /// Like [`visit`], for the records within `offsets`, with their decoded parts. It may stop early, and returns
