@@ -99,6 +99,17 @@ def daily_use(s: Session) -> None:
     s.run(block("configuration.md#configuration"), replace={"ottla serve -c ottla.toml": ""})
 
 
+def schemas(s: Session) -> None:
+    start_default_broker(s)
+    section = "schemas.md#write-records-with-a-schema"
+    (s.directory / "order.py").write_text(s.localize(block(section, "AvroSerializer").text), encoding="utf-8")
+    s.run(f"{shlex.quote(sys.executable)} order.py", "^sent$")
+    s.run("curl -fsS 'http://localhost:9645/api/topics/orders/messages?field=item=tea'", '"decoded":{"text":.*tea')
+    s.run(block(section, "ottla produce"), '{"id":1,"item":"tea"}', '{"id":2,"item":"cake"}', "orders-value")
+    s.run(block("schemas.md#change-a-schema"), "Order.total.*default", fails="ottla schema register")
+    s.run(block("schemas.md#reject-invalid-records"), "schema id", fails="ottla produce")
+
+
 def tls(s: Session) -> None:
     for section in ("tls.md#enable-tls", "tls.md#require-client-certificates-mtls"):
         broker = s.start(block(section, "ottla serve")).expect(READY)
@@ -254,6 +265,7 @@ ALL = [
     quickstart,
     local_cluster,
     daily_use,
+    schemas,
     tls,
     scram,
     single_node_backup,
