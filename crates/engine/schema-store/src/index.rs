@@ -1,12 +1,16 @@
 //! All versions, indexed by subject, id, GUID and the targets of their references.
 
+use std::cmp::Ordering;
+use std::iter::Map;
 use std::sync::Arc;
 
 use crate::sorted::{Range, SortedList};
 use crate::subject::Subject;
 use crate::version::Version;
 
-pub(crate) type Versions<'a> = Range<'a, Arc<Version>>;
+type Versions<'a> = Range<'a, Arc<Version>>;
+/// The versions that have an id or GUID.
+pub(crate) type Uses<'a> = Map<Range<'a, Entry>, fn(&Entry) -> &Arc<Version>>;
 
 /// Every query takes logarithmic time, plus the length of its result, and does not allocate.
 #[derive(Clone, Debug, Default)]
@@ -14,12 +18,47 @@ pub(crate) struct Index {
     by_subject: SortedList<Arc<Version>>,
     /// The part of `by_subject` that is not soft-deleted.
     live: SortedList<Arc<Version>>,
-    by_id: SortedList<Arc<Version>>,
-    by_guid: SortedList<Arc<Version>>,
+    by_id: SortedList<Entry>,
+    by_guid: SortedList<Entry>,
     links: SortedList<Link>,
     pub(crate) live_subjects: usize,
     pub(crate) ids: usize,
     pub(crate) text_bytes: usize,
+}
+
+/// A version with the start of its sort key: the id, or the upper half of the GUID. A search thus reads only the few versions
+/// that have the same start, which avoids most cache misses.
+#[derive(Clone, Debug)]
+pub(crate) struct Entry {
+    start: u64,
+    version: Arc<Version>,
+}
+
+impl Entry {
+    fn version(&self) -> &Arc<Version> {
+        &self.version
+    }
+}
+
+/// Returns a comparison with an id, and then by `rest`.
+fn id_then(id: i32, rest: impl Fn(&Version) -> Ordering) -> impl Fn(&Entry) -> Ordering {
+    move |entry| entry.start.cmp(&id_start(id)).then_with(|| rest(&entry.version))
+}
+
+/// Returns a comparison with a GUID, and then by `rest`.
+fn guid_then(sought: u128, rest: impl Fn(&Version) -> Ordering) -> impl Fn(&Entry) -> Ordering {
+    move |entry| {
+        let by_start = entry.start.cmp(&guid_start(sought));
+        by_start.then_with(|| guid(&entry.version).cmp(&sought).then_with(|| rest(&entry.version)))
+    }
+}
+
+fn id_start(id: i32) -> u64 {
+    id.cast_unsigned().into()
+}
+
+fn guid_start(guid: u128) -> u64 {
+    (guid >> 64) as u64
 }
 
 /// A reference. Its target need not exist.
@@ -33,12 +72,17 @@ fn subject_order(version: &Version) -> (&Subject, i32) {
     (&version.subject, version.number)
 }
 
-fn id_order(version: &Version) -> (i32, &str, bool, &str, i32) {
-    (version.id, version.subject.context(), version.is_shadowed, version.subject.name(), version.number)
+/// Returns a comparison with a version in `by_id`.
+fn id_position(version: &Version) -> impl Fn(&Entry) -> Ordering {
+    fn order(it: &Version) -> (&str, bool, &str, i32) {
+        (it.subject.context(), it.is_shadowed, it.subject.name(), it.number)
+    }
+    id_then(version.id, |it| order(it).cmp(&order(version)))
 }
 
-fn guid_order(version: &Version) -> (u128, &Subject, i32) {
-    (guid(version), &version.subject, version.number)
+/// Returns a comparison with a version in `by_guid`.
+fn guid_position(version: &Version) -> impl Fn(&Entry) -> Ordering {
+    guid_then(guid(version), |it| subject_order(it).cmp(&subject_order(version)))
 }
 
 fn link_order(link: &Link) -> (&(Subject, i32), (&Subject, i32)) {
@@ -52,7 +96,9 @@ fn guid(version: &Version) -> u128 {
 impl Index {
     /// Adds a version that does not exist.
     pub(crate) fn insert(&mut self, mut version: Version) {
-        if let Some(sibling) = self.by_subject.first(|it| it.subject.cmp(&version.subject)) {
+        let sibling = self.by_subject.first(|it| it.subject.cmp(&version.subject));
+        let was_live = sibling.is_some_and(|it| !it.is_deleted || self.is_live(&it.subject));
+        if let Some(sibling) = sibling {
             // The versions of a subject share one copy of its name.
             version.subject = sibling.subject.clone();
         }
@@ -60,12 +106,13 @@ impl Index {
         self.ids += usize::from(self.owner_of_id(version.subject.context(), version.id).is_none());
         self.text_bytes += version.content().text.len();
         if !version.is_deleted {
-            self.live_subjects += usize::from(!self.is_live(&version.subject));
+            self.live_subjects += usize::from(!was_live);
             self.live.insert(version.clone(), |it| subject_order(it).cmp(&subject_order(&version)));
         }
         self.by_subject.insert(version.clone(), |it| subject_order(it).cmp(&subject_order(&version)));
-        self.by_id.insert(version.clone(), |it| id_order(it).cmp(&id_order(&version)));
-        self.by_guid.insert(version.clone(), |it| guid_order(it).cmp(&guid_order(&version)));
+        let entry = |start| Entry { start, version: version.clone() };
+        self.by_id.insert(entry(id_start(version.id)), id_position(&version));
+        self.by_guid.insert(entry(guid_start(guid(&version))), guid_position(&version));
         for target in version.targets() {
             let link = Link { target, referrer: version.clone() };
             self.links.insert(link.clone(), |it| link_order(it).cmp(&link_order(&link)));
@@ -79,8 +126,8 @@ impl Index {
         if self.live.remove(|it| subject_order(it).cmp(&(subject, number))).is_some() {
             self.live_subjects -= usize::from(!self.is_live(subject));
         }
-        self.by_id.remove(|it| id_order(it).cmp(&id_order(&version)));
-        self.by_guid.remove(|it| guid_order(it).cmp(&guid_order(&version)));
+        self.by_id.remove(id_position(&version));
+        self.by_guid.remove(guid_position(&version));
         for target in version.targets() {
             self.links.remove(|it| link_order(it).cmp(&(&target, (subject, number))));
         }
@@ -128,43 +175,45 @@ impl Index {
 
     /// Returns a version with the schema that the id stands for.
     pub(crate) fn owner_of_id(&self, context: &str, id: i32) -> Option<&Arc<Version>> {
-        self.by_id.first(|it| (it.id, it.subject.context()).cmp(&(id, context)))
+        self.by_id.first(id_then(id, |it| it.subject.context().cmp(context))).map(Entry::version)
     }
 
     /// Returns the versions that have an id, with shadowed ones last.
-    pub(crate) fn with_id(&self, context: &str, id: i32) -> Versions<'_> {
-        self.by_id.range(|it| (it.id, it.subject.context()).cmp(&(id, context)))
+    pub(crate) fn with_id(&self, context: &str, id: i32) -> Uses<'_> {
+        self.by_id.range(id_then(id, |it| it.subject.context().cmp(context))).map(Entry::version)
     }
 
     /// Returns a version that has an id, of the subject `name` in `context`.
     pub(crate) fn with_id_in_subject(&self, (context, name): (&str, &str), id: i32) -> Option<&Arc<Version>> {
         [false, true].into_iter().find_map(|is_shadowed| {
-            let sought = (id, context, is_shadowed, name);
-            self.by_id
-                .first(|it| (it.id, it.subject.context(), it.is_shadowed, it.subject.name()).cmp(&sought))
+            let sought = (context, is_shadowed, name);
+            let compare =
+                id_then(id, |it| (it.subject.context(), it.is_shadowed, it.subject.name()).cmp(&sought));
+            self.by_id.first(compare).map(Entry::version)
         })
     }
 
     /// Returns the contexts that have an id.
     pub(crate) fn contexts_with_id(&self, id: i32) -> impl Iterator<Item = &str> {
         let after = move |context: &str| {
-            let next = self.by_id.seek(|it| (it.id, it.subject.context()) <= (id, context));
+            let compare = id_then(id, |it| it.subject.context().cmp(context));
+            let next = self.by_id.seek(|entry| compare(entry).is_le()).map(Entry::version);
             next.filter(|version| version.id == id).map(|version| version.subject.context())
         };
         std::iter::successors(after(""), move |context| after(context))
     }
 
     /// Returns the versions that have a GUID, in all contexts.
-    pub(crate) fn with_guid(&self, sought: u128) -> Versions<'_> {
-        self.by_guid.range(|it| guid(it).cmp(&sought))
+    pub(crate) fn with_guid(&self, guid: u128) -> Uses<'_> {
+        self.by_guid.range(guid_then(guid, |_| Ordering::Equal)).map(Entry::version)
     }
 
-    pub(crate) fn with_guid_in_context(&self, context: &str, sought: u128) -> Versions<'_> {
-        self.by_guid.range(|it| (guid(it), it.subject.context()).cmp(&(sought, context)))
+    pub(crate) fn with_guid_in_context(&self, context: &str, guid: u128) -> Uses<'_> {
+        self.by_guid.range(guid_then(guid, |it| it.subject.context().cmp(context))).map(Entry::version)
     }
 
-    pub(crate) fn with_guid_in_subject(&self, subject: (&str, &str), sought: u128) -> Option<&Arc<Version>> {
-        self.by_guid.first(|it| (guid(it), it.subject.key()).cmp(&(sought, subject)))
+    pub(crate) fn with_guid_in_subject(&self, subject: (&str, &str), guid: u128) -> Option<&Arc<Version>> {
+        self.by_guid.first(guid_then(guid, |it| it.subject.key().cmp(&subject))).map(Entry::version)
     }
 
     /// Returns the live and soft-deleted versions that refer directly to a version.

@@ -123,6 +123,10 @@ pub(crate) fn context_name(text: &str) -> String {
 
 impl Ord for Subject {
     fn cmp(&self, other: &Self) -> Ordering {
+        // Loading compares subjects millions of times, and most are in the default context.
+        if self.name_start == 0 && other.name_start == 0 {
+            return self.qualified.cmp(&other.qualified);
+        }
         self.key().cmp(&other.key())
     }
 }

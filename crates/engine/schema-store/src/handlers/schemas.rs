@@ -8,7 +8,7 @@ use schema_formats::framing::SchemaId;
 use super::request::{Request, object_for};
 use crate::call::Prefix;
 use crate::error::{Error, Quoted, code};
-use crate::index::Versions;
+use crate::index::Uses;
 use crate::json::{Object, ToJson as _};
 use crate::response::Response;
 use crate::subject::{DEFAULT_CONTEXT, Subject, is_qualified};
@@ -26,7 +26,7 @@ struct Holders<'a> {
     owner: &'a Version,
     /// A version of the subject that the caller named.
     preferred: Option<&'a Arc<Version>>,
-    all: Versions<'a>,
+    all: Uses<'a>,
 }
 
 impl<'a> Holders<'a> {
