@@ -185,7 +185,7 @@ fn https_takes_a_truststore_and_a_client_certificate() {
     let mode = format!("schema mode --registry https://{}", fixture.registry.address);
     fixture.expect(&mode, 1, "schema.registry.ssl.truststore.location");
     let trusting = format!("{mode} -X schema.registry.{truststore}");
-    fixture.tool(&trusting).fails();
+    drop(fixture.tool(&trusting).fails());
     let client = certificates.issue("client", "/CN=client");
     fixture.expect(&format!("{trusting} -X schema.registry.ssl.keystore.location={client}"), 0, "READWRITE");
 }
