@@ -8,6 +8,7 @@ use bytes::Bytes;
 use client::schema_registry::RegistryError;
 use client::{Cluster, SchemaId, SchemaRegistry};
 use model::{Headers, TimestampType};
+use parking_lot::Mutex;
 use protocol::messages::fetch::PartitionData;
 use record_codec::{Decoder, Encoded, Mode, Part, Reason, Undecoded};
 use schema_formats::Format;
@@ -51,12 +52,18 @@ type SharedDecoder = tokio::sync::Mutex<Decoder>;
 pub(crate) struct TopicDecoder {
     topic: Arc<str>,
     decoder: SharedDecoder,
+    lookup_time: Mutex<Duration>,
 }
 
 impl TopicDecoder {
     pub(crate) fn new(cluster: &Arc<Cluster>, topic: &str) -> Self {
         let decoder = Decoder::new(SchemaRegistry::of_cluster(Arc::clone(cluster)), Mode::Detect);
-        Self { topic: topic.into(), decoder: decoder.into() }
+        Self { topic: topic.into(), decoder: decoder.into(), lookup_time: Mutex::default() }
+    }
+
+    /// Returns the time spent on looking up schemas, which can be seconds while the registry is unavailable.
+    pub(crate) fn lookup_time(&self) -> Duration {
+        *self.lookup_time.lock()
     }
 
     /// Like [`visit`], for the records within `offsets`, with their decoded parts. It may stop early, and returns
@@ -109,13 +116,14 @@ impl TopicDecoder {
             return Vec::new();
         }
         let mut decoder = self.decoder.lock().await;
-        let (mut found, deadline) = (Vec::new(), Instant::now() + TURN_TIME_MAX);
+        let (mut found, started) = (Vec::new(), Instant::now());
         for record in records {
             found.push([decoder.find(record, Part::Key).await, decoder.find(record, Part::Value).await]);
-            if Instant::now() >= deadline {
+            if started.elapsed() >= TURN_TIME_MAX {
                 break;
             }
         }
+        *self.lookup_time.lock() += started.elapsed();
         drop(decoder);
         // If a decoder panics, the first record is shown undecoded, so that the scan still advances.
         compute::run(move || decode_turn(found)).await.unwrap_or_else(|_| vec![[None, None]])

@@ -1,7 +1,9 @@
 //! Record filters.
 
+use std::collections::HashMap;
+
 use regex::bytes::{Regex, RegexBuilder};
-use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::VisitedRecord;
 use super::decoding::DecodedParts;
@@ -10,6 +12,9 @@ use crate::query::Query;
 
 /// Memory limit of one regular expression.
 const EXPRESSION_BYTES_MAX: usize = 1 << 20;
+/// Limits of the field filter, which bound its time on a serving thread. A larger value does not match.
+const FIELD_SOURCE_BYTES_MAX: usize = 1 << 20;
+const FIELD_DEPTH_MAX: usize = 16;
 
 /// A record matches if it meets all conditions that are set.
 #[derive(Debug, Default)]
@@ -82,18 +87,32 @@ impl Field {
             Some(_) => pattern(wanted)?,
             None => pattern(&format!("/(?i)^{}$/", regex::escape(wanted)))?,
         };
-        Ok(Self { path: path.trim().split('.').map(str::to_owned).collect(), pattern })
+        let path: Vec<String> = path.trim().split('.').map(str::to_owned).collect();
+        if path.len() > FIELD_DEPTH_MAX {
+            return Err(Failure::bad(format!(
+                "field={text}: a path may have at most {FIELD_DEPTH_MAX} parts"
+            )));
+        }
+        Ok(Self { path, pattern })
     }
 
     fn matches(&self, json: &[u8]) -> bool {
-        let Ok(root) = serde_json::from_slice::<Value>(json) else { return false };
-        let field = self.path.iter().try_fold(&root, |value, name| match value {
-            Value::Array(items) => items.get(name.parse::<usize>().ok()?),
-            _ => value.get(name),
-        });
-        field.is_some_and(|field| match field {
-            Value::String(text) => self.pattern.is_match(text.as_bytes()),
-            other => self.pattern.is_match(other.to_string().as_bytes()),
+        let Some(field) = self.find(json) else { return false };
+        let string = serde_json::from_str::<String>(field);
+        self.pattern.is_match(string.as_deref().unwrap_or(field).as_bytes())
+    }
+
+    /// Returns the field's JSON text. Only the objects and arrays on the path are taken apart.
+    fn find<'a>(&self, json: &'a [u8]) -> Option<&'a str> {
+        let json = std::str::from_utf8(json).ok().filter(|json| json.len() <= FIELD_SOURCE_BYTES_MAX)?;
+        self.path.iter().try_fold(json.trim_start(), |json, name| {
+            let child = match json.starts_with('[') {
+                true => {
+                    *serde_json::from_str::<Vec<&RawValue>>(json).ok()?.get(name.parse::<usize>().ok()?)?
+                }
+                false => *serde_json::from_str::<HashMap<String, &RawValue>>(json).ok()?.get(name)?,
+            };
+            Some(child.get())
         })
     }
 }
@@ -168,5 +187,17 @@ mod tests {
             assert!(!accepts(query), "{query}");
         }
         assert!(Filter::of(&Query::parse("key=/(/").unwrap()).is_err());
+    }
+
+    #[test]
+    fn field_filter_follows_objects_and_arrays_within_its_limits() {
+        let json = r#" {"items": [1.50, {"name": "T\u00e9a"}]}"#;
+        let matches = |condition, json: &str| Field::parse(condition).unwrap().matches(json.as_bytes());
+        assert!(matches("items.0=1.50", json) && matches("items.1.name=téa", json));
+        assert!(!matches("items.2=1.50", json) && !matches("items.name=téa", json));
+        assert!(!matches("items.0=1.50", &(json.to_owned() + &" ".repeat(FIELD_SOURCE_BYTES_MAX))));
+        assert!(
+            Field::parse("items").is_err() && Field::parse(&("a.".repeat(FIELD_DEPTH_MAX) + "a=1")).is_err()
+        );
     }
 }

@@ -16,6 +16,8 @@ use super::{FetchPosition, Filter, TopicDecoder, fetch, row};
 /// Maximum bytes that one search may read.
 const BYTES_MAX: i64 = 64 << 20;
 const TIME_MAX: Duration = Duration::from_secs(4);
+/// Further time for schema look-ups, so that records are shown, undecoded, even if the registry times out.
+const LOOKUP_TIME_MAX: Duration = Duration::from_secs(10);
 const FETCH_BYTES: i32 = 1 << 20;
 /// Maximum records per window of a backward search. Windows start small and grow until enough matches are
 /// found.
@@ -124,7 +126,11 @@ impl<'a> Search<'a> {
     }
 
     fn is_over_budget(&self) -> bool {
-        self.bytes_left.load(Ordering::Relaxed) <= 0 || Instant::now() >= self.until
+        self.bytes_left.load(Ordering::Relaxed) <= 0 || self.is_out_of_time()
+    }
+
+    fn is_out_of_time(&self) -> bool {
+        Instant::now() >= self.until + self.source.decoder.lookup_time().min(LOOKUP_TIME_MAX)
     }
 
     async fn part(&self, range: Range, few: i64) -> Result<Part, ClientError> {
@@ -153,7 +159,7 @@ impl<'a> Search<'a> {
                 }
                 // Check the deadline per record: a regular expression can be slow, and this thread also
                 // serves other requests.
-                if Instant::now() >= self.until {
+                if self.is_out_of_time() {
                     stopped = Some(seen.offset);
                     return;
                 }
