@@ -54,6 +54,10 @@ impl Schema {
         Ok(Self { document, graph })
     }
 
+    pub(crate) fn compile_patterns(&self) -> usize {
+        self.graph.patterns.compiled_bytes()
+    }
+
     pub(crate) fn stored_text(&self) -> String {
         self.document.to_string()
     }

@@ -53,6 +53,16 @@ impl Schema {
         }
     }
 
+    /// Compiles JSON Schema's patterns ahead of their first use. Returns their estimated size in bytes, which the size of the text
+    /// does not bound.
+    #[must_use]
+    pub fn compile_patterns(&self) -> usize {
+        match &self.0 {
+            Parsed::Json(schema) => schema.compile_patterns(),
+            Parsed::Avro(_) | Parsed::Protobuf(_) => 0,
+        }
+    }
+
     /// Returns the text that a registry stores. The GUID is computed from it, so it equals Confluent's byte for byte.
     #[must_use]
     pub fn stored_text(&self) -> String {

@@ -13,6 +13,8 @@ use schema_formats::{Schema, SchemaError};
 use crate::version::StoredSchema;
 
 const CACHE_BYTES_MAX: usize = 128 << 20;
+/// About 40 MB of text.
+const CALL_BYTES_MAX: usize = 512 << 20;
 /// Estimated size of a parsed schema: a fixed part, and a multiple of its text and its dependencies' texts.
 const ENTRY_BYTES: usize = 4096;
 const BYTES_PER_TEXT_BYTE: usize = 12;
@@ -34,7 +36,9 @@ impl Cache {
         parsed: Result<Arc<Schema>, SchemaError>,
         text_bytes: usize,
     ) {
-        let bytes = ENTRY_BYTES + text_bytes * BYTES_PER_TEXT_BYTE;
+        let pattern_bytes = parsed.as_ref().map_or(0, |schema| schema.compile_patterns());
+        let bytes = ENTRY_BYTES + text_bytes * BYTES_PER_TEXT_BYTE + pattern_bytes;
+        schema.parsed_bytes.store(u32::try_from(bytes).unwrap_or(u32::MAX), Ordering::Relaxed);
         // Declared before the guard, so that the evicted schemas are freed after the lock is released.
         let mut evicted = Vec::new();
         let mut entries = self.0.lock();
@@ -60,8 +64,31 @@ impl Cache {
     }
 }
 
+/// Limits the total size of the schemas that one call works through. Cached ones count too, so that every node decides alike.
+pub(crate) struct Budget {
+    bytes_left: usize,
+}
+
+impl Budget {
+    pub(crate) fn new() -> Self {
+        Self { bytes_left: CALL_BYTES_MAX }
+    }
+
+    /// Counts a schema that has been parsed.
+    pub(crate) fn spend(&mut self, schema: &StoredSchema) {
+        self.bytes_left =
+            self.bytes_left.saturating_sub(schema.parsed_bytes.load(Ordering::Relaxed) as usize);
+    }
+
+    pub(crate) fn is_spent(&self) -> bool {
+        self.bytes_left == 0
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use schema_formats::{Format, Source, Strictness};
+
     use super::*;
     use crate::content::Content;
     use crate::json::Members;
@@ -85,5 +112,15 @@ mod tests {
         let cached: Vec<_> = schemas.iter().map(|schema| schema.parsed.load().is_some()).collect();
         assert_eq!(cached, [true, false, true, true]);
         assert!(cache.0.lock().bytes <= CACHE_BYTES_MAX);
+    }
+
+    #[test]
+    fn compiled_patterns_count_towards_the_size() {
+        let text = r#"{"pattern":"a"}"#;
+        let source = Source { format: Format::Json, text, dependencies: &[] };
+        let schema = StoredSchema::new(Content::read(&Members::parse("test", b"{}").unwrap()).unwrap());
+        let cache = Cache::default();
+        cache.insert(&schema, Schema::parse(source, Strictness::Stored).map(Arc::new), text.len());
+        assert!(cache.0.lock().bytes > 32 << 10);
     }
 }

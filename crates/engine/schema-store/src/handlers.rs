@@ -69,7 +69,15 @@ fn dispatch(request: &Request<'_>, route: &Route, context: &Context<'_>) -> Resu
         Route::ListContexts => subjects::list_contexts(request)?,
         Route::DeleteContext(context) => return delete::context(request, context),
         Route::Subject(subject, route) => {
-            return dispatch_subject(request, &request.state.resolve_alias(subject), *route);
+            let target = request.state.resolve_alias(subject);
+            return dispatch_subject(request, &target, *route).map_err(|error| {
+                if error.status() != 403 || target == *subject || request.access.may_describe(&target) {
+                    return error;
+                }
+                Error::forbidden(format!(
+                    "access to {subject} is denied: it is an alias, so its target's ACLs apply"
+                ))
+            });
         }
         Route::Setting(scope, route) => match route {
             SettingRoute::GetConfig => settings::get_config(request, scope)?,

@@ -22,6 +22,10 @@ impl Response {
         Self::new(200, body)
     }
 
+    pub(crate) fn miss_if(self, is_miss: bool) -> Self {
+        Self { is_miss, ..self }
+    }
+
     #[must_use]
     pub fn is_success(&self) -> bool {
         self.status < 300

@@ -1,19 +1,20 @@
 //! The registry's contents, and the queries that do not depend on a call.
 
 mod foreign;
+mod repair;
 mod replay;
 
 use std::sync::Arc;
 
-use rpds::RedBlackTreeMapSync;
+use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use schema_formats::framing::SchemaId;
 use schema_formats::{Schema, SchemaError, Source, Strictness};
 
 use crate::cache::Cache;
 use crate::config::{Config, Mode};
 use crate::index::Index;
+use crate::record::Key;
 use crate::references::Resolver;
-use crate::response::Record;
 use crate::subject::{DEFAULT_CONTEXT, GLOBAL_CONTEXT, Subject};
 use crate::version::Version;
 use foreign::{ForeignKeys, Sequence};
@@ -29,6 +30,10 @@ pub struct State {
     pub(crate) contexts: RedBlackTreeMapSync<String, ContextState>,
     pub(crate) foreign_keys: ForeignKeys,
     sequence: Sequence,
+    /// The keys of Redpanda's void writes, until a tombstone follows.
+    void_keys: RedBlackTreeSetSync<Box<[u8]>>,
+    /// The keys whose latest value is malformed, while the state still has the one before.
+    damaged_keys: RedBlackTreeSetSync<Key>,
     malformed: Arc<Vec<Malformed>>,
     malformed_count: usize,
     cache: Arc<Cache>,
@@ -69,14 +74,6 @@ pub struct Malformed {
 }
 
 impl State {
-    /// Returns records that save the highest id of each context, where the topic does not have it yet. The leader appends them
-    /// after it has read foreign records, before compaction can remove the last trace of a deleted id.
-    #[must_use]
-    pub fn unsaved_ids(&self) -> Vec<Record> {
-        let unsaved = self.contexts.iter().filter(|(_, context)| context.highest_id > context.saved_id);
-        unsaved.map(|(name, context)| Record::ids(name, context.highest_id)).collect()
-    }
-
     #[must_use]
     pub fn counts(&self) -> Counts {
         Counts {

@@ -107,6 +107,12 @@ impl Registry {
         self.end_offset += 1;
     }
 
+    /// Appends what the leader writes on its own.
+    fn repair(&mut self) {
+        self.state.unsaved_ids().into_iter().for_each(|record| self.append(record));
+        assert_eq!(self.state.unsaved_ids(), []);
+    }
+
     /// Appends a record as another server would. An empty value is a tombstone.
     fn produce(&mut self, key: &str, value: &str) {
         let value = (!value.is_empty()).then(|| value.to_owned().into());

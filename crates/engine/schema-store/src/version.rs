@@ -1,7 +1,7 @@
 //! A version of a subject, and the schema that it points to.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 
 use arc_swap::ArcSwapOption;
 use schema_formats::{Format, Schema, SchemaError};
@@ -67,6 +67,8 @@ pub(crate) struct StoredSchema {
     pub(crate) identity_hash: AtomicU64,
     /// Set and cleared by the cache.
     pub(crate) parsed: ArcSwapOption<Result<Arc<Schema>, SchemaError>>,
+    /// The estimated size of `parsed`, or 0 before it is first set.
+    pub(crate) parsed_bytes: AtomicU32,
     /// Whether `parsed` was read since the cache last considered evicting it.
     pub(crate) is_used: AtomicBool,
 }
@@ -79,6 +81,7 @@ impl StoredSchema {
             content,
             identity_hash: AtomicU64::new(0),
             parsed: ArcSwapOption::const_empty(),
+            parsed_bytes: AtomicU32::new(0),
             is_used: AtomicBool::new(false),
         })
     }

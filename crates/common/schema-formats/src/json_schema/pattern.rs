@@ -27,7 +27,8 @@ const STATES_PER_STEP: usize = 32;
 #[derive(Debug, Default)]
 pub(super) struct Patterns {
     sources: Vec<String>,
-    compiled: OnceLock<Vec<Result<Pattern, String>>>,
+    /// The patterns, and an upper bound of their size in bytes.
+    compiled: OnceLock<(Vec<Result<Pattern, String>>, usize)>,
 }
 
 impl Patterns {
@@ -42,13 +43,22 @@ impl Patterns {
 
     /// Returns all patterns, or why one cannot be used. They are compiled together, so that the same ones exceed the limit on every node.
     pub(super) fn compiled(&self) -> &[Result<Pattern, String>] {
+        &self.compile().0
+    }
+
+    pub(super) fn compiled_bytes(&self) -> usize {
+        self.compile().1
+    }
+
+    fn compile(&self) -> &(Vec<Result<Pattern, String>>, usize) {
         self.compiled.get_or_init(|| {
             let mut bytes_left = TOTAL_BYTES_MAX;
             let compile = |source: &String| {
                 Pattern::new(source, &mut bytes_left)
                     .map_err(|reason| format!("the pattern \"{source:.100}\" is not supported: {reason}"))
             };
-            self.sources.iter().map(compile).collect()
+            let patterns = self.sources.iter().map(compile).collect();
+            (patterns, TOTAL_BYTES_MAX - bytes_left)
         })
     }
 }

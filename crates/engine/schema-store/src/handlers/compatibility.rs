@@ -6,6 +6,7 @@ use schema_formats::{Comparison, Schema};
 
 use super::candidate::{Candidate, Visibility};
 use super::request::Request;
+use crate::cache::Budget;
 use crate::call::Selector;
 use crate::config::{Config, Level};
 use crate::content::Content;
@@ -38,6 +39,7 @@ impl Verdict {
         if level == Level::None {
             return verdict;
         }
+        let mut budget = Budget::new();
         let group = config.group.as_deref();
         let in_group =
             |old: &&Arc<Version>| group.is_none_or(|it| old.content().property(it) == content.property(it));
@@ -45,6 +47,13 @@ impl Verdict {
             versions.rev().filter(in_group).take(if level.is_transitive() { usize::MAX } else { 1 })
         {
             let name = format!("version {}", version.number);
+            if budget.is_spent() {
+                verdict.errors.push(format!(
+                    "The versions are too large together to be compared, so the check stopped before {name}. Fix: delete \
+                     old versions, or use a compatibility level that is not transitive."
+                ));
+                break;
+            }
             match request.state.parse(version) {
                 Ok(old) => {
                     if level.is_backward() {
@@ -59,6 +68,7 @@ impl Verdict {
                      version, or set the compatibility level to NONE."
                 )),
             }
+            budget.spend(&version.schema);
             verdict.warnings.truncate(MESSAGES_MAX);
             if verdict.errors.len() >= MESSAGES_MAX {
                 verdict.errors.truncate(MESSAGES_MAX);
@@ -99,8 +109,11 @@ pub(super) fn check(
 ) -> Result<Response, Error> {
     request.access.require_read(subject)?;
     let is_verbose = request.parameters.flag("verbose");
+    // Another node may just have created the subject, or a reference's target.
+    let mut is_miss = !request.index.is_live(subject);
     let Verdict { errors, warnings } = match judge(request, subject, selector) {
         Err(error) if is_verbose && error.code() == code::INVALID_SCHEMA => {
+            is_miss = error.is_miss();
             Verdict { errors: vec![error.to_string()], warnings: Vec::new() }
         }
         result => result?,
@@ -111,7 +124,7 @@ pub(super) fn check(
     } else {
         object.non_empty("messages", &warnings)
     };
-    Ok(Response::ok(object.finish()))
+    Ok(Response::ok(object.finish()).miss_if(is_miss))
 }
 
 fn judge(request: &Request<'_>, subject: &Subject, selector: Option<Selector>) -> Result<Verdict, Error> {

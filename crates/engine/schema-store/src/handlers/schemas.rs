@@ -30,24 +30,20 @@ struct Holders<'a> {
 }
 
 impl<'a> Holders<'a> {
-    fn find(request: &Request<'a>, id: SchemaId) -> Result<Self, Error> {
-        let (index, parameters) = (request.index, request.parameters);
-        let mut context = parameters.context();
-        let given = parameters.text("subject");
-        let subject = given.map(|name| request.state.resolve_alias(&Subject::parse(name, context)));
-        let (all, preferred) = match (id, &subject) {
-            (SchemaId::Guid(guid), _) => (index.with_guid(guid), None),
-            (SchemaId::Number(id), None) => (index.with_id(context, id), None),
-            (SchemaId::Number(id), Some(subject)) => {
-                context = subject.context();
-                let in_subject = |context| index.with_id_in_subject((context, subject.name()), id);
-                let is_plain = !parameters.has_context() && !given.is_some_and(is_qualified);
-                if is_plain && context == DEFAULT_CONTEXT && index.owner_of_id(context, id).is_none() {
-                    context =
-                        index.contexts_with_id(id).find(|it| in_subject(it).is_some()).unwrap_or(context);
-                }
-                (index.with_id(context, id), in_subject(context))
-            }
+    /// Finds the holders in `context`, which a GUID ignores.
+    fn find(
+        request: &Request<'a>,
+        id: SchemaId,
+        context: &str,
+        subject: Option<&Subject>,
+    ) -> Result<Self, Error> {
+        let index = request.index;
+        let (all, preferred) = match id {
+            SchemaId::Guid(guid) => (index.with_guid(guid), None),
+            SchemaId::Number(id) => (
+                index.with_id(context, id),
+                subject.and_then(|it| index.with_id_in_subject((context, it.name()), id)),
+            ),
         };
         let Some(owner) = all.clone().next() else {
             let place = if context == DEFAULT_CONTEXT {
@@ -58,6 +54,32 @@ impl<'a> Holders<'a> {
             return Err(Error::new(code::SCHEMA_NOT_FOUND, format!("schema {id} not found{place}")).miss());
         };
         Ok(Self { owner, preferred, all })
+    }
+
+    /// Finds the holders in the context that the request names.
+    fn in_named_context(
+        request: &Request<'a>,
+        id: SchemaId,
+        subject: Option<&Subject>,
+    ) -> Result<Self, Error> {
+        Self::find(request, id, subject.map_or(request.parameters.context(), Subject::context), subject)
+    }
+
+    /// Finds the holders in the first context that has the id under the subject, or else in the one that the request names.
+    fn in_any_context(request: &Request<'a>, id: SchemaId) -> Result<Self, Error> {
+        let subject = subject_parameter(request);
+        if let (SchemaId::Number(number), Some(subject)) = (id, &subject)
+            && may_search_contexts(request, subject)
+        {
+            let has_id = |context: &&str| {
+                request.index.with_id_in_subject((context, subject.name()), number).is_some()
+            };
+            // The default context sorts first.
+            if let Some(context) = request.index.contexts_with_id(number).find(has_id) {
+                return Self::find(request, id, context, Some(subject));
+            }
+        }
+        Self::in_named_context(request, id, subject.as_ref())
     }
 
     fn candidates(&self) -> impl Iterator<Item = &'a Arc<Version>> + Clone + use<'a> {
@@ -83,15 +105,37 @@ impl<'a> Holders<'a> {
     }
 }
 
+fn subject_parameter(request: &Request<'_>) -> Option<Subject> {
+    let name = request.parameters.text("subject")?;
+    Some(request.state.resolve_alias(&Subject::parse(name, request.parameters.context())))
+}
+
+/// Returns whether neither the path nor the parameter `subject` names a context.
+fn may_search_contexts(request: &Request<'_>, subject: &Subject) -> bool {
+    let parameters = request.parameters;
+    subject.context() == DEFAULT_CONTEXT
+        && !parameters.has_context()
+        && !parameters.text("subject").is_some_and(is_qualified)
+}
+
 pub(super) fn get(request: &Request<'_>, id: SchemaId, is_bare: bool) -> Result<Response, Error> {
-    let holders = Holders::find(request, id)?;
+    let holders = Holders::in_any_context(request, id)?;
     let readable = request.access.require_any(holders.owner, holders.candidates())?;
     Ok(holders.respond(request, id, readable, is_bare))
 }
 
-/// Answers like [`get`], unless that needs parsing, a long search for a permission, or a large copy.
+/// Answers like [`get`], unless that needs parsing, a search through contexts or for a permission, or a large copy.
 pub(super) fn try_get(request: &Request<'_>, id: SchemaId, is_bare: bool) -> Option<Response> {
-    let holders = match Holders::find(request, id) {
+    let subject = subject_parameter(request);
+    let holders = Holders::in_named_context(request, id, subject.as_ref());
+    if let (SchemaId::Number(number), Some(subject)) = (id, &subject)
+        && !holders.as_ref().is_ok_and(|holders| holders.preferred.is_some())
+        && may_search_contexts(request, subject)
+        && request.index.contexts_with_id(number).any(|context| context != DEFAULT_CONTEXT)
+    {
+        return None;
+    }
+    let holders = match holders {
         Ok(holders) => holders,
         Err(error) => return Some(error.into()),
     };
@@ -111,7 +155,7 @@ fn listed<'a>(
     id: SchemaId,
     include_deleted: bool,
 ) -> Result<Vec<&'a Arc<Version>>, Error> {
-    let holders = Holders::find(request, id)?;
+    let holders = Holders::in_any_context(request, id)?;
     let access = request.access;
     let mut listed: Vec<_> = holders.all.clone().filter(|it| access.may_describe(&it.subject)).collect();
     if listed.is_empty() {

@@ -129,7 +129,9 @@ fn purge(request: &Request<'_>, scope: &Subject, change: &mut Change<'_>) -> Res
 
 /// Deletes a scope's mode, and with `recursive=true` those of the subjects in it.
 pub(super) fn delete_mode(request: &Request<'_>, scope: &Subject) -> Result<Decision, Error> {
-    request.access.require(Operation::AlterConfigs, scope)?;
+    let context = Subject::new(scope.context(), "");
+    let enters_import = request.state.mode(&context).is_import() && !request.state.mode(scope).is_import();
+    request.access.require(Operation::AlterConfigs, if enters_import { &context } else { scope })?;
     let modes = &request.state.modes;
     let mut change = Change::new(request.state);
     let mut description = format!("deleted the mode of {scope}");

@@ -15,15 +15,19 @@ use crate::subject::Subject;
 pub(crate) struct ForeignKeys(SortedList<(Key, Arc<[u8]>)>);
 
 impl ForeignKeys {
+    pub(super) fn contains(&self, key: &Key, bytes: &[u8]) -> bool {
+        self.0.first(|it| (&it.0, &*it.1).cmp(&(key, bytes))).is_some()
+    }
+
     pub(super) fn insert(&mut self, key: &Key, bytes: &[u8]) {
-        let compare = |it: &(Key, Arc<[u8]>)| (&it.0, &*it.1).cmp(&(key, bytes));
-        if self.0.first(compare).is_none() {
-            self.0.insert((key.clone(), bytes.into()), compare);
+        if !self.contains(key, bytes) {
+            self.0.insert((key.clone(), bytes.into()), |it| (&it.0, &*it.1).cmp(&(key, bytes)));
         }
     }
 
-    pub(super) fn remove(&mut self, key: &Key, bytes: &[u8]) {
-        self.0.remove(|it| (&it.0, &*it.1).cmp(&(key, bytes)));
+    /// Returns whether the spelling was known.
+    pub(super) fn remove(&mut self, key: &Key, bytes: &[u8]) -> bool {
+        self.0.remove(|it| (&it.0, &*it.1).cmp(&(key, bytes))).is_some()
     }
 
     /// Returns a tombstone for every spelling of a key.
@@ -53,7 +57,7 @@ impl ForeignKeys {
 ///
 /// There every node writes, with the offset that it expects as `seq` in the key, and a record at another offset is void. A copy of
 /// the topic has other offsets. It keeps the order, though, so we count the offsets that the original's records must have taken: a
-/// record is void if its `seq` is one of them.
+/// record is void if its `seq` is one of them. Compaction can remove that evidence, so the leader deletes void records.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sequence {
     /// The lowest offset that the next record can have had in the original topic.

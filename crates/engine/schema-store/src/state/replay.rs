@@ -34,25 +34,35 @@ impl State {
     ) -> Result<(), Error> {
         let members = Members::parse("the key", key_bytes)?;
         let Some(key) = Key::read(&members)? else { return Ok(()) };
+        let seq = members.number("seq")?;
         let Some(value) = value else {
-            self.foreign_keys.remove(&key, key_bytes);
-            self.remove(&key);
+            self.void_keys.remove_mut(key_bytes);
+            // The tombstone of a void write must not remove the valid record that repeated it.
+            if self.foreign_keys.remove(&key, key_bytes) || seq.is_none_or(|seq| seq == offset) {
+                self.damaged_keys.remove_mut(&key);
+                self.remove(&key);
+            }
             return Ok(());
         };
-        if key.encode() != key_bytes {
-            self.foreign_keys.insert(&key, key_bytes);
-        }
-        if let Some(seq) = members.number("seq")?
-            && !self.sequence.accepts(seq, offset)
-        {
+        if seq.is_some_and(|seq| !self.sequence.accepts(seq, offset)) {
+            // A key that was accepted before comes from a mirror that sent a record twice.
+            if !self.foreign_keys.contains(&key, key_bytes) {
+                self.void_keys.insert_mut(key_bytes.into());
+            }
             self.reserve_readable_id(key_bytes, value);
             return Ok(());
+        }
+        if key.encode() != key_bytes {
+            self.foreign_keys.insert(&key, key_bytes);
         }
         if let Key::Ids(_) = key {
             // Even a malformed value replaces the saved id when the topic is compacted.
             self.remove(&key);
         }
-        self.put(key, &Members::parse("the value", value)?, timestamp_ms)
+        self.damaged_keys.remove_mut(&key);
+        let result =
+            Members::parse("the value", value).and_then(|value| self.put(key.clone(), &value, timestamp_ms));
+        result.inspect_err(|_| self.note_damage(key))
     }
 
     fn put(&mut self, key: Key, value: &Members<'_>, timestamp_ms: i64) -> Result<(), Error> {

@@ -163,3 +163,23 @@ fn references_and_aliases_give_no_access_to_a_forbidden_schema() {
         send(&mut registry, &grants, "GET /subjects/t-value/versions/1/referencedby", &Value::Null);
     assert_eq!(body_of(&referrers), json!([]));
 }
+
+#[test]
+fn deleting_a_mode_enters_import_mode_only_with_the_clusters_permission() {
+    let mut registry = Registry::default();
+    registry.set_mode("/t", "READWRITE");
+    registry.set_mode("", "IMPORT");
+    assert_eq!(
+        send(&mut registry, &[(AlterConfigs, Topic("t"))], "DELETE /mode/t", &Value::Null).status,
+        403
+    );
+    assert_eq!(send(&mut registry, &[(AlterConfigs, Cluster)], "DELETE /mode/t", &Value::Null).status, 200);
+}
+
+#[test]
+fn a_denial_does_not_name_the_target_of_an_alias() {
+    let mut registry = Registry::default();
+    registry.ok("PUT /config/t", &json!({"alias": "secret"}));
+    let denied = send(&mut registry, &[(Read, Topic("t"))], "GET /subjects/t/versions/1", &Value::Null);
+    assert!(!message_of(40301, &denied).contains("secret"));
+}

@@ -111,3 +111,20 @@ fn the_policy_reaches_the_comparison() {
     registry.ok("PUT /config/a", &json!({"compatibilityPolicy": "LENIENT"}));
     registry.register("a", &added);
 }
+
+#[test]
+fn a_transitive_check_of_too_much_text_is_refused() {
+    let mut registry = Registry::default();
+    let large = json!({"type": "record", "name": "Large", "doc": "x".repeat(900_000), "fields": []});
+    registry.register("large", &json!({"schema": large.to_string()}));
+    let body = referrer("R", &[("Large", "large", 1)]);
+    // The versions share an id, so that the test parses the text only once.
+    for version in 1..=60 {
+        let key = json!({"keytype": "SCHEMA", "subject": "a", "version": version});
+        registry.produce(&key.to_string(), &with(body.clone(), &json!({"id": 2})).to_string());
+    }
+    registry.ok("PUT /config", &json!({"compatibility": "BACKWARD_TRANSITIVE"}));
+    assert!(registry.fails(40901, "POST /subjects/a/versions", &schema(1)).contains("too large together"));
+    registry.delete("/config");
+    registry.register("a", &schema(1));
+}

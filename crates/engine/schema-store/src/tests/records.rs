@@ -111,7 +111,7 @@ fn adopted_ids_outlast_compaction() {
 
     registry.produce(&key("b", 1), &value(60, "\"int\""));
     registry.produce(&key("b", 1), "");
-    registry.state.unsaved_ids().into_iter().for_each(|record| registry.append(record));
+    registry.repair();
     assert_eq!(registry.compacted().register("a", &schema(1)), (61, 1));
 }
 
@@ -122,6 +122,10 @@ fn the_first_of_two_schemas_with_one_id_wins_even_after_it_is_rewritten() {
     registry.produce(&key("a", 1), &value(1, "\"long\""));
     assert_eq!(registry.get("/subjects/a/versions/1/schema"), "long");
     assert_eq!(registry.register("b", &json!({"schema": "\"long\""})), (2, 1));
+    registry.fails(40403, "POST /subjects/a", &json!({"schema": "\"long\""}));
+    assert_eq!(registry.register("a", &json!({"schema": "\"long\""})), (2, 2));
+    registry.produce(&key("spaced", 1), &value(1, " \"int\""));
+    assert_eq!(registry.register("spaced", &json!({"schema": "\"int\""})), (1, 1));
     registry.delete("/subjects/z/versions/1");
     assert_eq!(registry.get("/schemas/ids/1/schema"), "int");
     assert_eq!(registry.compacted().get("/schemas/ids/1/schema"), "int");
@@ -158,5 +162,49 @@ fn redpandas_lost_writes_are_void_in_the_original_and_in_copies() {
         assert_eq!(registry.get("/subjects"), json!(["a", "b", "c"]));
         registry.purge("/subjects/c");
         assert_eq!(registry.compacted().get("/subjects?deleted=true"), json!(["a", "b"]));
+    }
+}
+
+#[test]
+fn a_void_write_stays_void_after_the_write_that_won_is_deleted() {
+    let mut registry = Registry::default();
+    // The write at offset 2 is repeated at 4, and the one at 3 never is.
+    for (seq, subject) in [(0, "a"), (1, "winner"), (1, "repeated"), (2, "lost"), (4, "repeated")] {
+        let key =
+            json!({"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1, "seq": seq, "node": 0});
+        registry.produce(&key.to_string(), &value(seq + 1, "\"int\""));
+    }
+    let before_tombstones = registry.log.len();
+    registry.repair();
+    registry.purge("/subjects/winner");
+    let mut only_tombstones_left = Registry::default();
+    for (offset, record) in registry.log.iter().filter(|it| ![1, 2, 3].contains(&it.0)) {
+        only_tombstones_left.end_offset = *offset;
+        only_tombstones_left.append(record.clone());
+    }
+    for mut registry in
+        [registry.compacted(), registry.restarted(before_tombstones), only_tombstones_left, registry]
+    {
+        assert_eq!(registry.get("/subjects?deleted=true"), json!(["a", "repeated"]));
+    }
+}
+
+#[test]
+fn a_malformed_value_does_not_replace_a_valid_one_through_compaction() {
+    let mut registry = Registry::default();
+    registry.register("a", &schema(1));
+    registry.register(":.c:b", &schema(1));
+    registry.delete("/subjects/:.c:b");
+    registry.ok("PUT /config/a", &json!({"compatibility": "FULL"}));
+    registry.set_mode("/a", "READONLY");
+    for (_, record) in registry.log.clone() {
+        registry.append(Record { key: record.key, value: Some("garbage".into()) });
+    }
+    registry.repair();
+    for mut registry in [registry.compacted(), registry] {
+        assert_eq!(registry.get("/subjects"), json!(["a"]));
+        assert_eq!(registry.get("/subjects?deletedOnly=true"), json!([":.c:b"]));
+        assert_eq!(registry.get("/config/a")["compatibilityLevel"], "FULL");
+        assert_eq!(registry.get("/mode/a")["mode"], "READONLY");
     }
 }

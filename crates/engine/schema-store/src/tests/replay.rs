@@ -55,7 +55,7 @@ fn as_foreign(registry: &Registry) -> Registry {
             foreign.append(Record { key: key.to_string().into(), value: record.value.clone() });
         }
     }
-    foreign.state.unsaved_ids().into_iter().for_each(|record| foreign.append(record));
+    foreign.repair();
     foreign
 }
 

@@ -161,11 +161,15 @@ fn contexts_have_their_own_ids_and_can_be_chosen_by_the_path() {
     assert_eq!(registry.register(":.:a", &schema(1)), (1, 1));
     assert_eq!(registry.register(":.prod:a", &schema(2)), (1, 1));
     assert_eq!(registry.ok("POST /contexts/prod/subjects/b/versions", &schema(1))["id"], 2);
+    assert_eq!(registry.register(":.prod:c", &schema(2)), (1, 1));
     for (target, subject) in [
         ("/schemas/ids/1", "a"),
         ("/schemas/ids/1?subject=a", "a"),
         ("/schemas/ids/1?subject=:.prod:", ":.prod:a"),
         ("/schemas/ids/2?subject=b", ":.prod:b"),
+        ("/schemas/ids/1?subject=c", ":.prod:c"),
+        ("/schemas/ids/1?subject=:.:c", "a"),
+        ("/schemas/ids/1?subject=b", "a"),
         ("/contexts/.prod/schemas/ids/1", ":.prod:a"),
         ("/contexts/:.prod:/subjects/a/versions/1", ":.prod:a"),
         ("/contexts/.prod/subjects/:.:a/versions/1", "a"),
@@ -175,7 +179,7 @@ fn contexts_have_their_own_ids_and_can_be_chosen_by_the_path() {
     for query in ["", "subject=a", "subject=:.:b"] {
         registry.refuses(40403, &format!("GET /schemas/ids/2?{query}"));
     }
-    assert_eq!(registry.get("/contexts/.prod/subjects"), json!([":.prod:a", ":.prod:b"]));
+    assert_eq!(registry.get("/contexts/.prod/subjects"), json!([":.prod:a", ":.prod:b", ":.prod:c"]));
     let guid = registry.get("/schemas/ids/1")["guid"].as_str().unwrap().to_owned();
     let ids = json!([{"context": ".", "id": 1}, {"context": ".prod", "id": 2}]);
     assert_eq!(registry.get(&format!("/schemas/guids/{guid}/ids")), ids);
@@ -187,6 +191,11 @@ fn only_what_a_newer_state_could_change_is_a_miss() {
     for request in ["GET /schemas/ids/1", "GET /subjects/a/versions", "GET /config/a", "POST /subjects/a"] {
         assert!(registry.send(request, &schema(1)).is_miss(), "{request}");
     }
+    let check = "POST /compatibility/subjects/a/versions/latest?verbose=true";
+    assert!(registry.send(check, &schema(1)).is_miss());
+    registry.register("a", &schema(1));
+    assert!(!registry.send(check, &schema(1)).is_miss());
+    assert!(registry.send(check, &referrer("R", &[("B", "b", 1)])).is_miss());
     for request in ["GET /nothing", "GET /schemas/ids/x", "GET /subjects"] {
         assert!(!registry.send(request, &Value::Null).is_miss(), "{request}");
     }
@@ -200,9 +209,11 @@ fn serving_threads_get_only_small_lookups_without_parsing() {
     registry.register("b", &json!({"schema": json!({"type": "int", "x": long}).to_string()}));
     registry.register("c", &with(schema(1), &json!({"metadata": {"sensitive": [long]}})));
     registry.register("d", &with(schema(1), &json!({"metadata": {"sensitive": ["x"]}})));
+    registry.register(":.prod:e", &schema(1));
     let is_cheap = |target| {
         try_read(&registry.state, &Call::parse("GET", target, b"").unwrap(), &context(&AllowAll)).is_some()
     };
+    assert!(!is_cheap("/schemas/ids/1?subject=e") && is_cheap("/schemas/ids/4?subject=e"));
     assert!(!is_cheap("/schemas/ids/3") && is_cheap("/schemas/ids/4"));
     assert!(is_cheap("/schemas/ids/1?subject=a") && is_cheap("/schemas/ids/9") && is_cheap("/"));
     assert!(

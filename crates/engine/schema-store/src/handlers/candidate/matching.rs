@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use schema_formats::Schema;
 
 use super::{Candidate, LATEST, Visibility};
+use crate::cache::Budget;
 use crate::content::{Metadata, Reference, RuleSet, VERSION_PROPERTY};
 use crate::handlers::request::Request;
 use crate::version::Version;
@@ -19,8 +20,11 @@ impl<'a> Candidate<'a> {
     pub(crate) fn find(&self, include_deleted: bool) -> Option<&'a Arc<Version>> {
         let request = self.request;
         let pattern = Pattern::new(self);
-        let is_visible = |version: &'a Arc<Version>| {
-            self.visibility == Visibility::All || request.access.first_referred([version]).is_some()
+        let is_eligible = |version: &'a Arc<Version>| {
+            // A client that got the id of a shadowed version would write records that are read with another schema.
+            let owner = || request.index.owner_of_id(version.subject.context(), version.id);
+            (!version.is_shadowed || owner().is_some_and(|owner| self.is_same_as(owner)))
+                && (self.visibility == Visibility::All || request.access.first_referred([version]).is_some())
         };
         let versions = request.index.of_subject(self.subject, include_deleted).rev();
         let versions =
@@ -34,7 +38,7 @@ impl<'a> Candidate<'a> {
             let rank = |it: &&Arc<Version>| {
                 (!it.is_deleted, it.content().extras() == self.content.extras(), it.number)
             };
-            matching.filter(|it| is_visible(it)).max_by_key(rank)
+            matching.filter(|it| is_eligible(it)).max_by_key(rank)
         };
         by_text(&self.content.text).or_else(|| by_text(&self.sent_text)).or_else(|| {
             let mut similar = versions
@@ -44,14 +48,16 @@ impl<'a> Candidate<'a> {
                 .peekable();
             similar.peek()?;
             let identity = Identity::of(self.parsed.as_ref().ok()?);
-            similar.find(|it| identity.is_that_of(request, it) && is_visible(it))
+            let mut budget = Budget::new();
+            similar.find(|it| identity.is_that_of(request, it, &mut budget) && is_eligible(it))
         })
     }
 
     /// Returns whether a version has exactly this schema, apart from how its text is printed.
     pub(crate) fn is_same_as(&self, version: &Version) -> bool {
         let content = version.content();
-        let has_identity = |schema| Identity::of(schema).is_that_of(self.request, version);
+        let has_identity =
+            |schema| Identity::of(schema).is_that_of(self.request, version, &mut Budget::new());
         (content.format, content.extras()) == (self.content.format, self.content.extras())
             && (content.text == self.content.text || self.parsed.as_ref().is_ok_and(has_identity))
     }
@@ -122,12 +128,14 @@ impl Identity {
         Self { text, hash: hasher.finish().max(1) }
     }
 
-    fn is_that_of(&self, request: &Request<'_>, version: &Version) -> bool {
+    fn is_that_of(&self, request: &Request<'_>, version: &Version, budget: &mut Budget) -> bool {
         let known_hash = version.schema.identity_hash.load(Ordering::Relaxed);
-        if known_hash != 0 && known_hash != self.hash {
+        if (known_hash != 0 && known_hash != self.hash) || budget.is_spent() {
             return false;
         }
-        let Ok(schema) = request.state.parse(version) else { return false };
+        let parsed = request.state.parse(version);
+        budget.spend(&version.schema);
+        let Ok(schema) = parsed else { return false };
         let identity = Self::of(&schema);
         version.schema.identity_hash.store(identity.hash, Ordering::Relaxed);
         identity.text == self.text

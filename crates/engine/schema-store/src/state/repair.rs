@@ -1,0 +1,63 @@
+//! Records that the leader writes on its own, so that compaction does not change the state.
+
+use std::sync::Arc;
+
+use super::State;
+use crate::record::Key;
+use crate::response::Record;
+use crate::version::Version;
+
+/// Number of void or damaged keys that are repaired at a time.
+const KEYS_MAX: usize = 100;
+
+impl State {
+    /// Returns the records that the leader must append after it has read foreign ones, before compaction runs. They change nothing
+    /// that clients see. They save the highest id of each context, restore values that a malformed record would replace, and
+    /// remove Redpanda's void writes.
+    #[must_use]
+    pub fn unsaved_ids(&self) -> Vec<Record> {
+        let unsaved = self.contexts.iter().filter(|(_, context)| context.highest_id > context.saved_id);
+        let mut records: Vec<_> =
+            unsaved.map(|(name, context)| Record::ids(name, context.highest_id)).collect();
+        let void = self.void_keys.iter().take(KEYS_MAX);
+        records.extend(void.map(|key| Record { key: key.to_vec().into(), value: None }));
+        records.extend(self.damaged_keys.iter().take(KEYS_MAX).flat_map(|key| self.restore(key)));
+        records
+    }
+
+    /// Returns records that have the effect of the last valid record with a key, and end with that key.
+    fn restore(&self, key: &Key) -> Vec<Record> {
+        let rewrite =
+            |it: &Arc<Version>| Record::schema(&it.subject, it.number, it.id, it.content(), it.is_deleted);
+        let record = match key {
+            Key::Schema(subject, number) => self.index.get(subject, *number).map(rewrite),
+            Key::Config(scope) => {
+                self.configs.get(scope.as_str()).map(|config| Record::config(scope, config))
+            }
+            Key::Mode(scope) => self.modes.get(scope).map(|mode| Record::mode(scope, *mode)),
+            Key::Context(name) => self.context(name).is_declared.then(|| Record::context(name)),
+            Key::DeleteSubject(subject) => {
+                let deleted = self.index.of_subject(subject, true).filter(|it| it.is_deleted);
+                return deleted.map(rewrite).chain(self.foreign_keys.tombstones(key)).collect();
+            }
+            Key::ClearSubject(_) | Key::Ids(_) => None,
+        };
+        // The value may have been removed since, by a record with another key.
+        record.map_or_else(|| self.foreign_keys.tombstones(key), |record| vec![record])
+    }
+
+    /// Notes a malformed value, if it follows a valid one with the same key.
+    pub(super) fn note_damage(&mut self, key: Key) {
+        let has_value = match &key {
+            Key::Schema(subject, number) => self.index.get(subject, *number).is_some(),
+            Key::Config(scope) => self.configs.contains_key(scope.as_str()),
+            Key::Mode(scope) => self.modes.contains_key(scope),
+            Key::Context(name) => self.context(name).is_declared,
+            Key::DeleteSubject(subject) => self.index.latest(subject, true).is_some(),
+            Key::ClearSubject(_) | Key::Ids(_) => false,
+        };
+        if has_value {
+            self.damaged_keys.insert_mut(key);
+        }
+    }
+}
