@@ -68,7 +68,7 @@ fn a_node_with_users_requires_credentials_even_on_loopback() {
 
 #[test]
 fn a_wrong_password_is_answered_after_the_delay() {
-    let (broker, registry) = start_with_users(&["connection.failed.authentication.delay.ms=600000"]);
+    let (broker, registry) = start_with_users(&["connection.failed.authentication.delay.ms=500000"]);
     let mut waiting = registry.connect().unwrap();
     let request = with_password(&registry, "bob:guess").request("GET", "/", "");
     waiting.get_mut().write_all(request.as_bytes()).unwrap();
