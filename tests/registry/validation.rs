@@ -10,6 +10,7 @@ use crate::operations::metrics::http::get;
 
 const VALUES: (&str, &str) = ("confluent.value.schema.validation", "true");
 const AUDIT: (&str, &str) = ("ottla.schema.validation.mode", "audit");
+const RETRY: Result<i64, ErrorCode> = Err(ErrorCode::NotEnoughReplicas);
 
 fn batch(records: impl IntoIterator<Item = RawRecord>) -> RawBatch {
     RawBatch { records: records.into_iter().collect(), ..RawBatch::of(&[], 1_700_000_000_000) }
@@ -30,27 +31,43 @@ fn with_guid(guid: &str) -> RawRecord {
 fn id_from_another_node_is_accepted_at_once_and_an_outage_is_retriable() {
     let (mut cluster, registries) = start_cluster(3, &[]);
     let mut client = cluster.client();
-    client.create_topic(with_configs(assigned_topic("_schemas", &[&[3]]), &[("cleanup.policy", "compact")]));
+    client.create_topic(with_configs(assigned_topic("_schemas", &[&[2]]), &[("cleanup.policy", "compact")]));
+    // The controller adds no replicas to a partition that an operator has placed.
+    cluster.ottla(&["partition", "move", "_schemas:0", "--to", "3", "--yes", "--wait"]).succeeds();
     client.create_topic(with_configs(assigned_topic("t", &[&[1]]), &[VALUES]));
     client.create_topic(with_configs(assigned_topic("audited", &[&[1]]), &[VALUES, AUDIT]));
     let mut leader = cluster.connect(1);
-    let mut send = |topic, record| leader.produce(&produce(topic, 0, batch([record]).encode()));
+    let mut send = |topic: &str, batch: &RawBatch| leader.produce(&produce(topic, 0, batch.encode()));
+    let mut verdict = |record: RawRecord| {
+        let (batch, mut result) = (batch([record]), RETRY);
+        until("the record is judged", || {
+            result = send("t", &batch);
+            result != RETRY
+        });
+        result
+    };
 
     let mut id = 0;
     for offset in 0..10 {
         let schema = format!(r#"{{"type":"record","name":"R","doc":"{offset}","fields":[]}}"#);
         id = registries[1].register("t-value", &schema);
-        assert_eq!(send("t", prefixed(id, b"")), Ok(offset));
+        assert_eq!(verdict(prefixed(id, b"")), Ok(offset));
     }
     let version = registries[1].get("/subjects/t-value/versions/latest");
-    assert_eq!(send("t", with_guid(version["guid"].as_str().unwrap())), Ok(10));
-    assert_eq!(send("t", with_guid("1")), Err(ErrorCode::InvalidRecord));
-    assert_eq!(send("t", prefixed(id + 1, b"")), Err(ErrorCode::InvalidRecord));
+    assert_eq!(verdict(with_guid(version["guid"].as_str().unwrap())), Ok(10));
+    assert_eq!(verdict(with_guid("1")), Err(ErrorCode::InvalidRecord));
+    assert_eq!(verdict(prefixed(id + 1, b"")), Err(ErrorCode::InvalidRecord));
 
     cluster.stop(3);
-    assert_eq!(send("t", prefixed(id, b"")), Ok(11));
-    assert_eq!(send("audited", prefixed(id + 1, b"")), Ok(0));
-    assert_eq!(send("t", prefixed(id + 1, b"")), Err(ErrorCode::NotEnoughReplicas));
+    let (known, unknown) = (batch([prefixed(id, b"")]), batch([prefixed(id + 1, b"")]));
+    assert_eq!(send("t", &known), Ok(11));
+    assert_eq!(send("audited", &unknown), Ok(0));
+    assert_eq!(send("t", &unknown.by(7, 0, 0)), RETRY);
+    // A new producer's second batch must not overtake its first.
+    assert_eq!(send("t", &known.clone().by(7, 0, 1)), RETRY);
+    assert_eq!(send("t", &known.clone().by(8, 0, 1)), Ok(12));
+    assert_eq!(send("t", &known.clone().by(7, 0, 0)), Ok(13));
+    assert_eq!(send("t", &known.by(7, 0, 1)), Ok(14));
 }
 
 #[test]

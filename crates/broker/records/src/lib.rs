@@ -4,6 +4,7 @@
 mod collector;
 mod fetch_session;
 mod handlers;
+mod postponed;
 mod replica_fetchers;
 
 use std::sync::Arc;
@@ -25,6 +26,7 @@ use transactions::Transactions;
 
 use collector::FetchCollector;
 use fetch_session::FetchSessionCache;
+use postponed::PostponedBatches;
 use replica_fetchers::ReplicaFetchers;
 
 type Context = ServiceContext<Records>;
@@ -41,6 +43,7 @@ pub struct Records {
     transactions: Arc<Transactions>,
     /// Checks produced records against the schema registry.
     validator: Arc<Validator>,
+    postponed: PostponedBatches,
     fetch_sessions: Arc<FetchSessionCache>,
     fetchers: ReplicaFetchers,
 }
@@ -54,6 +57,7 @@ impl Records {
             node: Arc::clone(node),
             transactions: Arc::clone(transactions),
             validator: Validator::new(node, registry),
+            postponed: PostponedBatches::default(),
             fetch_sessions: Arc::new(sessions),
             fetchers: ReplicaFetchers::new(&node.config, Arc::clone(&node.replicas), Arc::clone(&node.live)),
         })
@@ -91,6 +95,7 @@ impl Service for Records {
             if tick.every(RELEASE_TICKS) {
                 self.release_unused_memory();
                 self.validator.forget_deleted_topics();
+                self.postponed.expire(clock::monotonic());
             }
         })
     }

@@ -165,6 +165,11 @@ impl ProducerState {
         assert_eq!(self.open_transactions.len(), open, "{:?}", self.open_transactions);
     }
 
+    #[must_use]
+    pub fn contains(&self, producer_id: ProducerId) -> bool {
+        self.producers.contains_key(&producer_id)
+    }
+
     /// Returns the entries in arbitrary order.
     pub fn entries(&self) -> impl Iterator<Item = &ProducerEntry> {
         self.producers.values()

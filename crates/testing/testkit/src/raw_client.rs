@@ -173,7 +173,9 @@ pub fn encode_request<Q: Message>(
 
 fn decode_response<R: Message>(frame: &Bytes, api_key: i16, version: i16) -> protocol::wire::Result<R> {
     let mut input = Decoder::new(frame.clone());
-    let header_version = ApiKey::from_code(api_key).map_or(0, |key| key.response_header_version(version));
+    let of_private_api = i16::from(api_key == protocol::schema_registry::SCHEMA_REGISTRY_API_KEY);
+    let header_version =
+        ApiKey::from_code(api_key).map_or(of_private_api, |key| key.response_header_version(version));
     ResponseHeader::read(&mut input, header_version)?;
     // A broker that does not know the version of an ApiVersions request answers in version 0.
     let is_refusal = api_key == ApiKey::ApiVersions.code() && frame.get(4..6) == Some(&[0, 35]);

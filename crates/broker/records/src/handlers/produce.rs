@@ -42,7 +42,7 @@ use protocol::messages::produce::{
     PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceResponse,
 };
 use protocol::{Decoder, Records, UnknownTags};
-use registry::{CatchUp, Validator};
+use registry::CatchUp;
 use replication::{Partition, PartitionError, Topic};
 use security::acl::ResourceType;
 use storage::log::{AppendError, SchemaValidation};
@@ -109,7 +109,7 @@ async fn first_stage(
     let bytes = entries * ENTRY_BYTES + name_bytes + context.client_id.len();
     context.resources.hold(if bytes > FREE_BYTES_MAX { bytes } else { 0 }).await;
     let (mut response, pending) =
-        append_all(&context, &service.validator, request, refused.as_ref().map_err(|error| *error)).await;
+        append_all(&context, &service, request, refused.as_ref().map_err(|error| *error)).await;
     fill_endpoints(&context, &mut response);
     if acks == 0 {
         context.count_errors(&response);
@@ -174,7 +174,7 @@ struct Progress {
 /// Appends all acceptable batches. The response is final except for the pending partitions.
 async fn append_all(
     context: &RequestContext,
-    validator: &Arc<Validator>,
+    service: &crate::Records,
     request: ProduceRequest,
     refused: Result<&Refused, ErrorCode>,
 ) -> (ProduceResponse, Vec<Pending>) {
@@ -186,7 +186,7 @@ async fn append_all(
     for (topic_index, data) in requested.enumerate() {
         let found = refused.and_then(|_| find_topic(context, &data.name, data.topic_id));
         let appender = match &found {
-            Ok(topic) => Ok(Appender::new(context, validator, topic, request.acks == -1)),
+            Ok(topic) => Ok(Appender::new(context, service, topic, request.acks == -1)),
             Err(error) => Err(*error),
         };
         let mut partition_responses = Vec::with_capacity(data.partition_data.len());
@@ -266,7 +266,7 @@ struct Appender<'a> {
     schema_validation: Option<SchemaValidation>,
     is_awaited: bool,
     context: &'a RequestContext,
-    validator: &'a Arc<Validator>,
+    service: &'a crate::Records,
 }
 
 type Appended = (PartitionProduceResponse, Option<(Arc<Partition>, (LeaderEpoch, Offset))>);
@@ -274,13 +274,13 @@ type Appended = (PartitionProduceResponse, Option<(Arc<Partition>, (LeaderEpoch,
 impl<'a> Appender<'a> {
     fn new(
         context: &'a RequestContext,
-        validator: &'a Arc<Validator>,
+        service: &'a crate::Records,
         topic: &'a Topic,
         is_awaited: bool,
     ) -> Self {
         let config = topic.config();
         let rules = ValidationRules::of(&config, context.api_version >= ZSTD_SINCE);
-        Self { topic, rules, schema_validation: config.schema_validation, is_awaited, context, validator }
+        Self { topic, rules, schema_validation: config.schema_validation, is_awaited, context, service }
     }
 
     async fn append(

@@ -21,39 +21,73 @@ pub(super) async fn validate(
     records: &Bytes,
     progress: &mut Progress,
 ) -> Result<ValidBatch, PartitionProduceResponse> {
-    let Appender { context, validator, topic, rules, .. } = appender;
-    let mut screen = validator.screen(topic, settings);
+    let Appender { context, service, topic, rules, .. } = appender;
+    let mut screen = service.validator.screen(topic, settings);
     let validated = validation::validate(context, records, rules, &mut progress.allowance, &mut screen).await;
     let batch = validated.map_err(|invalid| appender.refused(partition, index, &invalid, clock::now()))?;
-    let Some(suspect) = screen.into_suspect(records) else { return Ok(batch) };
+    let (header, key) = (&batch.header, (topic.id, index));
+    let history = || {
+        History::of(partition, header).map_err(|error| not_appended(partition, index, &error, clock::now()))
+    };
+    if service.postponed.has_other(key, header) && history()? == History::UnknownProducer {
+        return Err(retry_later(index));
+    }
 
     // A retry of an appended batch must get its offset, whatever has changed since: an error would report stored records as lost.
-    let is_retry = || {
-        is_duplicate(partition, &batch.header)
-            .map_err(|error| not_appended(partition, index, &error, clock::now()))
-    };
-    if is_retry()? {
-        return Ok(batch);
+    let mut rejection = None;
+    if let Some(suspect) = screen.into_suspect(records)
+        && history()? != History::Duplicate
+    {
+        let inspection = service.validator.inspect(suspect, &context.resources, &mut progress.catch_up);
+        rejection = Box::pin(inspection).await.err();
     }
-    let inspected = Box::pin(validator.inspect(suspect, &context.resources, &mut progress.catch_up)).await;
-    let Err(rejection) = inspected else { return Ok(batch) };
     // The first attempt may have been appended meanwhile, from the producer's previous connection.
-    if is_retry()? {
-        return Ok(batch);
+    if rejection.is_some() && history()? == History::Duplicate {
+        rejection = None;
     }
-    Err(match rejection {
-        Rejection::Invalid(invalid) => appender.refused(partition, index, &invalid, clock::now()),
-        // Every client retries this error, and knows that nothing was written. Kafka uses it when it cannot verify a transaction.
-        Rejection::Unavailable => PartitionProduceResponse {
-            error_message: Some(UNAVAILABLE.into()),
-            ..failed(index, ErrorCode::NotEnoughReplicas)
-        },
-    })
+    match rejection {
+        Some(Rejection::Unavailable) => {
+            service.postponed.insert(key, header, clock::monotonic());
+            Err(retry_later(index))
+        }
+        Some(Rejection::Invalid(invalid)) => {
+            service.postponed.remove(key, header);
+            Err(appender.refused(partition, index, &invalid, clock::now()))
+        }
+        None => {
+            service.postponed.remove(key, header);
+            Ok(batch)
+        }
+    }
 }
 
-/// Returns whether the log already has the batch. Fails if this broker is not the leader, which alone judges records.
-fn is_duplicate(partition: &Partition, header: &BatchHeader) -> Result<bool, PartitionError> {
-    partition.with_log(LeaderEpoch::NONE, clock::now(), |log, _| {
-        Ok(matches!(log.producer_state().check(header), Ok(Verdict::Duplicate(_))))
-    })
+/// Every client retries this error, and knows that nothing was written. Kafka uses it when it cannot verify a transaction.
+fn retry_later(index: i32) -> PartitionProduceResponse {
+    PartitionProduceResponse {
+        error_message: Some(UNAVAILABLE.into()),
+        ..failed(index, ErrorCode::NotEnoughReplicas)
+    }
+}
+
+/// What a log knows of a batch and its producer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum History {
+    Duplicate,
+    /// The log enforces the producer's sequence.
+    KnownProducer,
+    UnknownProducer,
+}
+
+impl History {
+    /// Fails if this broker is not the leader, which alone judges records.
+    fn of(partition: &Partition, header: &BatchHeader) -> Result<Self, PartitionError> {
+        partition.with_log(LeaderEpoch::NONE, clock::now(), |log, _| {
+            let producers = log.producer_state();
+            Ok(match producers.check(header) {
+                Ok(Verdict::Duplicate(_)) => Self::Duplicate,
+                _ if producers.contains(header.producer_id) => Self::KnownProducer,
+                _ => Self::UnknownProducer,
+            })
+        })
+    }
 }
