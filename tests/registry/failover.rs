@@ -153,8 +153,7 @@ fn killed_leaders_lose_no_version_and_assign_no_id_twice() {
 fn replica_serves_ids_after_a_restart_without_a_leader() {
     let port = free_ports(1);
     let listener = format!("ottla.registry.listener=127.0.0.{{id}}:{port}");
-    let mut cluster =
-        Cluster::start_with_separate_roles(2, 1, &[&[&*listener], &QUICK_FAILOVER[..]].concat());
+    let mut cluster = Cluster::start_with_separate_roles(2, 1, &[&listener]);
     let [first, second] = [1, 2].map(|id| Registry::at(([127, 0, 0, id], port).into()));
 
     // A broker that joins later gets a replica.
@@ -174,7 +173,10 @@ fn replica_serves_ids_after_a_restart_without_a_leader() {
     cluster.stop(1);
     cluster.restart(2);
     assert_eq!(get_when_available(&second, "/schemas/ids/1")["schema"], fixed(1));
-    assert_eq!(second.call("GET", "/schemas/ids/3", "").error().0, 50004, "not 404: the id exists");
+    assert!(
+        matches!(second.call("GET", "/schemas/ids/3", "").error().0, 50002 | 50004),
+        "not 404: the id exists"
+    );
 
     cluster.restart(1);
     assert_eq!(get_when_available(&second, "/schemas/ids/3")["schema"], fixed(3));

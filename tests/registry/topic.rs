@@ -125,11 +125,15 @@ fn topic_of_another_registry_is_adopted_despite_bad_records() {
     assert_eq!(samples.value("ottla_registry_versions", &[]), 3.0);
     assert_eq!(samples.sum("ottla_registry_requests_total", &[("status", "200")]), 4.0);
     let doctor = || broker.ottla(&["doctor", "-o", "json"]).run().stdout;
-    let findings = doctor();
-    assert!(findings.contains("KafkaSchemaRecordsMalformed") && findings.contains("offset 3"), "{findings}");
+    let mut findings = String::new();
+    wait::until("doctor reports them", || {
+        findings = doctor();
+        findings.contains("KafkaSchemaRecordsMalformed")
+    });
+    assert!(findings.contains("offset 3"), "{findings}");
     assert!(!findings.contains("KafkaSchemasTopicUnsafe"), "{findings}");
     broker.ottla(&["config", "set", "topic:_schemas", "ottla.registry.protect=false"]).succeeds();
-    assert!(doctor().contains("KafkaSchemasTopicUnsafe"));
+    wait::until("doctor reports it", || doctor().contains("KafkaSchemasTopicUnsafe"));
 }
 
 #[test]

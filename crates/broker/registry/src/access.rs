@@ -133,7 +133,12 @@ impl Permissions for Access<'_> {
         let Some(audit) = &self.node.live.audit else { return is_allowed };
         let (kind, name) = type_and_name(resource);
         let changes = matches!(operation, Operation::Write | Operation::Delete | Operation::AlterConfigs);
-        match self.grant.as_ref().filter(|_| is_allowed && changes) {
+        // Write may be checked on the side of another change, such as on the target of a new alias.
+        let replaces = |held: &&RefCell<Option<Grant>>| {
+            operation != Operation::Write
+                || held.borrow().as_ref().is_none_or(|held| held.operation == operation)
+        };
+        match self.grant.as_ref().filter(|_| is_allowed && changes).filter(replaces) {
             Some(held) => {
                 let grant = Grant { operation, resource: (kind, name.to_owned()), reason };
                 if let Some(earlier) = held.replace(Some(grant)) {

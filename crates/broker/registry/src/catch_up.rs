@@ -29,8 +29,8 @@ pub(crate) struct CatchUp {
     rounds: Mutex<Rounds>,
     /// The number and result of the last successful round.
     finished: watch::Sender<(u64, End)>,
-    /// The topic whose end this broker has reached, and since then has not been seen to lag behind.
-    reached: Mutex<Option<Uuid>>,
+    /// The latest end of the topic that this broker has reached. `None` if it has since failed to apply its own change in time.
+    reached: Mutex<Option<(Uuid, Offset)>>,
 }
 
 #[derive(Debug, Default)]
@@ -60,7 +60,9 @@ impl CatchUp {
     /// Returns whether a view is as recent as following the leader makes it. One that was loaded from a replica, or
     /// from a leader that was just elected, may be much older.
     pub(crate) fn is_recent(&self, view: &View) -> bool {
-        view.topic_id.is_zero() || *self.reached.lock() == Some(view.topic_id)
+        let reached = *self.reached.lock();
+        let has_reached = reached.is_some_and(|(topic_id, end)| view.topic_id == topic_id && view.end >= end);
+        view.topic_id.is_zero() || (has_reached && !self.follower.is_stalled())
     }
 
     /// Returns a view with everything that is committed now, or `None` if there is none by the deadline.
@@ -73,7 +75,7 @@ impl CatchUp {
                     .follower
                     .wait_for(deadline, |view| view.topic_id == topic_id && view.end >= end)
                     .await?;
-                *self.reached.lock() = Some(topic_id);
+                *self.reached.lock() = Some((topic_id, view.end));
                 Some(view)
             }
         }
@@ -83,7 +85,7 @@ impl CatchUp {
     pub(crate) async fn include(&self, (topic_id, end): (Uuid, Offset), deadline: Instant) {
         let view =
             self.follower.wait_for(deadline, |view| view.topic_id == topic_id && view.end >= end).await;
-        *self.reached.lock() = view.map(|view| view.topic_id);
+        *self.reached.lock() = view.map(|view| (view.topic_id, view.end));
     }
 
     async fn end(self: &Arc<Self>, deadline: Instant) -> Option<End> {
@@ -122,9 +124,9 @@ impl CatchUp {
     }
 
     async fn request_end(&self) -> Option<End> {
-        // Another broker may have just created the topic. Without a controller, nobody can.
+        // Another broker may have just created the topic.
         if self.node.image().topic(SCHEMAS).is_none() {
-            timeout(ROUND_TIMEOUT, newest_image(&self.node)).await.ok();
+            timeout(ROUND_TIMEOUT, newest_image(&self.node)).await.ok()?.ok()?;
         }
         let Some(topic_id) = self.node.image().topic(SCHEMAS).map(|topic| topic.id) else {
             return Some(End::NoTopic);

@@ -43,6 +43,7 @@ pub(crate) struct View {
     /// The latest epoch whose leader was seen to have all applied records.
     pub(crate) leader_epoch: Option<LeaderEpoch>,
     pub(crate) state: Arc<State>,
+    pub(crate) needs_repair: bool,
 }
 
 /// An ongoing failure to read the topic from its leader.
@@ -136,14 +137,19 @@ impl Follower {
         self.stall.lock().clone()
     }
 
+    /// Returns whether reads from the leader have been failing for long.
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.stall.lock().as_ref().is_some_and(|stall| stall.since.elapsed() >= STALL_MIN)
+    }
+
     async fn run(&self) {
         let mut changes = self.topic_changed.subscribe();
-        let (mut topic_id, mut replay) = (None, Replay::at(Offset::ZERO));
+        let (mut topic_id, mut replay) = (None, Replay::new());
         loop {
             changes.mark_unchanged();
             let topic = self.node.image().topic(SCHEMAS).cloned();
             if topic_id != topic.as_ref().map(|topic| topic.id) {
-                (topic_id, replay) = (topic.as_ref().map(|topic| topic.id), Replay::at(Offset::ZERO));
+                (topic_id, replay) = (topic.as_ref().map(|topic| topic.id), Replay::new());
                 self.view.send_replace(None);
                 *self.stall.lock() = None;
             }
@@ -185,7 +191,7 @@ impl Follower {
                 return restart(
                     replay,
                     Offset::ZERO,
-                    "this broker was cut off for longer than delete.retention.ms",
+                    "compaction may have removed deletions that this broker has not seen",
                 );
             }
             Tail::Batches(chunk) => chunk,
@@ -204,7 +210,7 @@ impl Follower {
             return Some(PANIC_BACKOFF);
         }
         *self.stall.lock() = None;
-        (replay.leader_epoch, replay.read_at) = (Some(epoch), Instant::now());
+        (replay.leader_epoch, replay.read_at) = (Some(epoch), Some(Instant::now()));
         let is_at_end = replay.position.next >= stable_end;
         replay.is_loaded |= is_at_end;
         self.publish(topic, replay);
@@ -242,7 +248,7 @@ impl Follower {
         let retention_ms =
             self.node.replicas.topic(SCHEMAS).map_or(0, |topic| topic.config().delete_retention_ms);
         let retention = Duration::from_millis(u64::try_from(retention_ms).unwrap_or(0));
-        replay.is_loaded && replay.read_at.elapsed() > retention.max(ABSENCE_MIN)
+        replay.may_have_missed_tombstones(retention.max(ABSENCE_MIN))
     }
 
     fn publish(&self, topic: &TopicImage, replay: &Replay) {
@@ -253,6 +259,7 @@ impl Follower {
                 topic_id: topic.id,
                 end: position.next,
                 leader_epoch: *leader_epoch,
+                needs_repair: replay.needs_repair,
                 state,
             }));
         }
@@ -283,6 +290,6 @@ fn restart(replay: &mut Replay, start: Offset, reason: &str) -> Option<Duration>
     if !is_first {
         tracing::warn!(topic = SCHEMAS, offset = %replay.position.next, reason, "reloading the schema registry");
     }
-    *replay = Replay::at(start);
+    *replay = replay.again(start);
     (!is_first || start == Offset::ZERO).then_some(BACKOFF)
 }

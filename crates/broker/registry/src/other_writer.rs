@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::keys;
 use coordinator::group::{GroupRequest, GroupResponse};
 use groups::Groups;
 use model::ErrorCode;
@@ -12,7 +13,6 @@ use node::Node;
 use node::topics::CONSUMER_OFFSETS;
 use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroup};
 
-pub(crate) const GROUP: &str = "schema-registry";
 const TIMEOUT_MS: u64 = 5_000;
 /// The last version in which an unknown group is not an error.
 const DESCRIBE_GROUPS_VERSION: i16 = 5;
@@ -30,6 +30,10 @@ impl OtherWriter {
         Self { node: Arc::clone(node), groups: Arc::clone(groups), coordinators }
     }
 
+    pub(crate) fn group(&self) -> &str {
+        self.node.config.get_str(keys::OTTLA_REGISTRY_OTHER_GROUP_ID)
+    }
+
     /// Returns whether the group has members.
     ///
     /// # Errors
@@ -37,15 +41,17 @@ impl OtherWriter {
     pub(crate) async fn is_active(&self) -> Result<bool, ErrorCode> {
         let image = self.node.image();
         let Some(offsets) = image.topic(CONSUMER_OFFSETS) else { return Ok(false) };
-        let partition = offsets.partition(self.groups.coordinator.partition_for(GROUP));
+        let partition = offsets.partition(self.groups.coordinator.partition_for(self.group()));
         let coordinator = partition.and_then(|it| it.leader).ok_or(ErrorCode::CoordinatorNotAvailable)?;
         let group = if coordinator == self.node.node_id {
             self.describe_here().await?
         } else {
             let client =
                 self.coordinators.broker(&image, coordinator).ok_or(ErrorCode::CoordinatorNotAvailable)?;
-            let request =
-                DescribeGroupsRequest { groups: vec![GROUP.into()], ..DescribeGroupsRequest::default() };
+            let request = DescribeGroupsRequest {
+                groups: vec![self.group().into()],
+                ..DescribeGroupsRequest::default()
+            };
             let response = client.send(DESCRIBE_GROUPS_VERSION, &request).await;
             response.ok().and_then(|mut it| it.groups.pop()).ok_or(ErrorCode::CoordinatorNotAvailable)?
         };
@@ -56,8 +62,9 @@ impl OtherWriter {
     }
 
     async fn describe_here(&self) -> Result<DescribedGroup, ErrorCode> {
-        let request = GroupRequest::DescribeGroup { group_id: GROUP.into(), reports_unknown_group: false };
-        match self.groups.coordinator.submit(GROUP, request).outcome(TIMEOUT_MS).await? {
+        let request =
+            GroupRequest::DescribeGroup { group_id: self.group().into(), reports_unknown_group: false };
+        match self.groups.coordinator.submit(self.group(), request).outcome(TIMEOUT_MS).await? {
             GroupResponse::DescribeGroup(group) => Ok(group),
             other => Err(groups::replies::unexpected(&other)),
         }

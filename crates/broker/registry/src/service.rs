@@ -53,7 +53,7 @@ pub struct Registry {
     node: Arc<Node>,
     follower: Arc<Follower>,
     catch_up: Arc<CatchUp>,
-    workers: Arc<Workers>,
+    workers: Workers,
     writer: Arc<Writer>,
     forwarder: Forwarder,
     /// Answered calls by operation and status.
@@ -77,11 +77,11 @@ impl Request<'_> {
 impl Registry {
     #[must_use]
     pub fn new(node: &Arc<Node>, groups: &Arc<Groups>) -> Arc<Self> {
-        let (follower, workers) = (Follower::new(node), Arc::new(Workers::default()));
+        let (follower, workers) = (Follower::new(node), Workers::default());
         Arc::new(Self {
             node: Arc::clone(node),
             catch_up: CatchUp::new(node, &follower),
-            writer: Writer::new(node, groups, &follower, &workers),
+            writer: Writer::new(node, groups, &follower),
             forwarder: Forwarder::new(node, &follower),
             follower,
             workers,
@@ -182,8 +182,9 @@ impl Registry {
         let current = self.catch_up.view(Instant::now() + timeout).await;
         let is_current = current.is_some();
         let view = current.or(recent).ok_or_else(|| self.unavailable())?;
-        let decided = self.workers.decide(&self.node, &job, view.state, false).await?;
-        let exists = request.method == "POST" && decided.decision.response.is_success();
+        let decided = self.workers.decide(&self.node, &job, view.state).await?;
+        // While there is a leader, only it knows whether the version has just been deleted.
+        let exists = request.method == "POST" && decided.decision.response.is_success() && !self.has_leader();
         let is_denied = decided.decision.response.status == 403;
         if decided.decision.records.is_empty() && (is_current || exists || is_denied) {
             return Ok(decided.decision.response);
@@ -245,15 +246,17 @@ impl Registry {
     }
 
     fn unavailable(&self) -> Error {
-        let has_leader =
-            self.node.image().topic(SCHEMAS).and_then(|topic| topic.partition(0)?.leader).is_some();
-        if has_leader {
+        if self.has_leader() {
             Error::timed_out(format!(
                 "timed out reading topic {SCHEMAS}: retry, and run `ottla doctor` if this persists"
             ))
         } else {
             Failure::no_leader().into_error()
         }
+    }
+
+    fn has_leader(&self) -> bool {
+        self.node.image().topic(SCHEMAS).and_then(|topic| topic.partition(0)?.leader).is_some()
     }
 
     fn is_leader(&self) -> bool {
@@ -279,8 +282,8 @@ impl Service for Registry {
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
-        let has_unsaved_ids = || self.snapshot().is_some_and(|state| !state.unsaved_ids().is_empty());
-        if tick.every(SAVE_IDS_TICKS) && self.is_leader() && has_unsaved_ids() {
+        let needs_repair = || self.follower.view().is_some_and(|view| view.needs_repair);
+        if tick.every(SAVE_IDS_TICKS) && self.is_leader() && needs_repair() {
             let writer = Arc::clone(&self.writer);
             task::spawn(async move { writer.save_ids().await });
         }

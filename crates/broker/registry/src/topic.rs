@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use config::keys::topic::CLEANUP_POLICY;
+use config::keys::topic::{CLEANUP_POLICY, FLUSH_MESSAGES};
 use metadata::ConfigResourceKind;
 use model::ErrorCode;
 use node::topic_writer::is_transient;
@@ -12,6 +12,7 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use schema_store::Error;
+use storage::log::LogConfig;
 use tokio::time::{Instant, timeout_at};
 
 use crate::call::Failure;
@@ -27,26 +28,30 @@ pub(crate) async fn create(node: &Node, deadline: Instant) -> Result<(), Failure
     created.map_err(|error| failure(error.code, format!("failed to create topic {SCHEMAS}: {error}")))
 }
 
-/// Sets `cleanup.policy=compact` on a topic that a client created without it, unless its protection is off.
-pub(crate) async fn pin_compaction(node: &Node) -> Result<(), Failure> {
+/// Makes a topic that someone else created compacted and durable, unless its protection is off.
+pub(crate) async fn pin_settings(node: &Node, config: &LogConfig) -> Result<(), Failure> {
     let image = node.image();
-    if schemas_topic::is_compaction_pinned(&image) || !schemas_topic::is_protected(&image, SCHEMAS) {
+    let is_safe = schemas_topic::is_compaction_pinned(&image) && config.flush_messages == 1;
+    if is_safe || !schemas_topic::is_protected(&image, SCHEMAS) {
         return Ok(());
     }
-    let setting = AlterableConfig {
-        name: CLEANUP_POLICY.name().into(),
-        value: Some("compact".into()),
-        ..Default::default()
-    };
+    let settings = [(CLEANUP_POLICY.name(), "compact"), (FLUSH_MESSAGES.name(), "1")].map(|(name, value)| {
+        AlterableConfig { name: name.into(), value: Some(value.into()), ..Default::default() }
+    });
     let resource = AlterConfigsResource {
         resource_type: ConfigResourceKind::Topic.id(),
         resource_name: SCHEMAS.into(),
-        configs: vec![setting],
+        configs: settings.into(),
         ..AlterConfigsResource::default()
     };
     let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
     let failed = |code: ErrorCode, cause: &str| {
-        failure(code, format!("failed to set cleanup.policy=compact on topic {SCHEMAS}: {code} {cause}"))
+        failure(
+            code,
+            format!(
+                "failed to set cleanup.policy=compact and flush.messages=1 on topic {SCHEMAS}: {code} {cause}"
+            ),
+        )
     };
     let response = node.controller_channel.send(ALTER_TIMEOUT, ALTER_VERSION, &request).await;
     let response =
@@ -57,7 +62,10 @@ pub(crate) async fn pin_compaction(node: &Node) -> Result<(), Failure> {
             refused.error_message.as_deref().unwrap_or_default(),
         ));
     }
-    tracing::info!(topic = SCHEMAS, "set cleanup.policy=compact, so that retention never deletes schemas");
+    tracing::info!(
+        topic = SCHEMAS,
+        "set cleanup.policy=compact and flush.messages=1, so that no schema is lost"
+    );
     Ok(())
 }
 

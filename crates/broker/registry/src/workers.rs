@@ -1,28 +1,52 @@
 //! Runs the calls that parse or compare schemas on the blocking pool, a few at a time.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use bytes::Bytes;
 use network::file_work;
+use network::memory::{Account, Kind, Reservation};
 use node::Node;
-use schema_store::{Call, Decision, Error, Response, State};
+use schema_store::{Call, Context, Decision, Error, Response, State};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::access::{Access, Grant};
 use crate::call::Caller;
 
-/// Calls that use a thread at the same time.
+/// Calls that use a thread at the same time, of reads and of changes each.
 const RUNNING_MAX: usize = 2;
+/// Longest wait for a thread and for room in the memory budget.
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(15);
+/// Smaller responses do not count against the memory budget.
+const SMALL_RESPONSE_BYTES: usize = 16 << 10;
 /// Size of the requests in progress, for reads and for changes each. Changes that wait for a leader thus never keep reads out.
 const ADMITTED_BYTES_MAX: usize = 32 << 20;
 /// Smaller requests count as this size, which limits their number.
 const CALL_BYTES_MIN: usize = 32 << 10;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Workers {
+    reads: Lane,
+    changes: Lane,
+}
+
+#[derive(Debug)]
+struct Lane {
     running: Arc<Semaphore>,
     /// One permit for each byte.
-    reads: Arc<Semaphore>,
-    changes: Arc<Semaphore>,
+    room: Arc<Semaphore>,
+}
+
+/// A response body that counts against the memory budget until it is dropped.
+struct ReservedBody {
+    body: Bytes,
+    _memory: Reservation,
+}
+
+impl AsRef<[u8]> for ReservedBody {
+    fn as_ref(&self) -> &[u8] {
+        &self.body
+    }
 }
 
 /// An admitted call.
@@ -43,14 +67,26 @@ pub(crate) struct Decided {
     pub(crate) grant: Option<Grant>,
 }
 
-impl Default for Workers {
+impl Default for Lane {
     fn default() -> Self {
-        let semaphore = |permits| Arc::new(Semaphore::new(permits));
         Self {
-            running: semaphore(RUNNING_MAX),
-            reads: semaphore(ADMITTED_BYTES_MAX),
-            changes: semaphore(ADMITTED_BYTES_MAX),
+            running: Arc::new(Semaphore::new(RUNNING_MAX)),
+            room: Arc::new(Semaphore::new(ADMITTED_BYTES_MAX)),
         }
+    }
+}
+
+impl Lane {
+    /// Waits for a thread, and then for `is_ready`.
+    async fn enter(&self, is_ready: impl Future<Output = ()>) -> Result<OwnedSemaphorePermit, Error> {
+        let entered = async {
+            let permit = Arc::clone(&self.running).acquire_owned().await.ok();
+            is_ready.await;
+            permit
+        };
+        let permit = tokio::time::timeout(QUEUE_TIMEOUT, entered).await.ok().flatten();
+        permit
+            .ok_or_else(|| Error::timed_out("timed out behind other requests to the schema registry: retry"))
     }
 }
 
@@ -60,7 +96,7 @@ impl Workers {
     /// # Errors
     /// Too many calls are in progress.
     pub(crate) fn admit(&self, call: Call, caller: Caller, bytes: usize) -> Result<Job, Error> {
-        let room = if call.is_write() { &self.changes } else { &self.reads };
+        let room = if call.is_write() { &self.changes.room } else { &self.reads.room };
         let permits = u32::try_from(bytes.max(CALL_BYTES_MIN)).unwrap_or(u32::MAX);
         match Arc::clone(room).try_acquire_many_owned(permits) {
             Ok(admission) => Ok(Job { call, caller, forwarded_by: None, _admission: admission }),
@@ -70,18 +106,30 @@ impl Workers {
         }
     }
 
+    /// Answers a read once the memory budget has room for responses, which can be much larger than their requests.
     pub(crate) async fn read(
         &self,
         node: &Arc<Node>,
         job: Job,
         state: Arc<State>,
     ) -> Result<Response, Error> {
-        let node = Arc::clone(node);
-        self.run(move || {
-            // Naming the whole job moves its admission here too.
-            let job = job;
-            Access::new(&node, &job.caller)
-                .with_context(false, |context| schema_store::read(&state, &job.call, context))
+        let (node, account) = (Arc::clone(node), Account::new(node.connections.budget()));
+        let has_room = async {
+            if account.budget().is_exhausted(Kind::Responses) {
+                account.reservation(Kind::Responses).grow(0, 1).await;
+            }
+        };
+        let permit = self.reads.enter(has_room).await?;
+        let job = Arc::new(job);
+        run(Some(permit), move || {
+            let answer = |context: &Context<'_>| schema_store::read(&state, &job.call, context);
+            let mut response = Access::new(&node, &job.caller).with_context(false, answer);
+            if response.body.len() > SMALL_RESPONSE_BYTES {
+                let memory = account.reservation(Kind::Responses).with_allocated(response.body.len());
+                response.body =
+                    Bytes::from_owner(ReservedBody { body: response.body.clone(), _memory: memory });
+            }
+            response
         })
         .await
     }
@@ -91,35 +139,48 @@ impl Workers {
         node: &Arc<Node>,
         job: &Arc<Job>,
         state: Arc<State>,
+    ) -> Result<Decided, Error> {
+        let permit = self.changes.enter(async {}).await?;
+        let (node, job) = (Arc::clone(node), Arc::clone(job));
+        run(Some(permit), move || decide(&node, &job, state, false)).await
+    }
+
+    /// Decides without queueing, for the writer, which makes one change at a time.
+    pub(crate) async fn decide_now(
+        node: &Arc<Node>,
+        job: &Arc<Job>,
+        state: Arc<State>,
         read_only: bool,
     ) -> Result<Decided, Error> {
         let (node, job) = (Arc::clone(node), Arc::clone(job));
-        self.run(move || {
-            let access = Access::for_change(&node, &job.caller);
-            let decision =
-                access.with_context(read_only, |context| schema_store::decide(&state, &job.call, context));
-            let grant = access.finish(!decision.records.is_empty());
-            Decided { decision, state, grant }
-        })
-        .await
+        run(None, move || decide(&node, &job, state, read_only)).await
     }
+}
 
-    /// # Errors
-    /// `work` panicked, or the broker is stopping.
-    async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
-        let permit = Arc::clone(&self.running).acquire_owned().await;
-        let done = file_work::begin(move || {
-            // The thread owns the permit, so that a caller who disconnects does not free it early.
-            let _permit = permit;
-            work()
-        });
-        done.await.map_err(|error| {
-            if error.is_panic() {
-                tracing::error!(%error, "internal error: a schema registry call panicked");
-            }
-            Error::new(500, "internal error while handling the request: see the broker's log")
-        })
-    }
+fn decide(node: &Node, job: &Job, state: Arc<State>, read_only: bool) -> Decided {
+    let access = Access::for_change(node, &job.caller);
+    let decision = access.with_context(read_only, |context| schema_store::decide(&state, &job.call, context));
+    let grant = access.finish(!decision.records.is_empty());
+    Decided { decision, state, grant }
+}
+
+/// # Errors
+/// `work` panicked, or the broker is stopping.
+async fn run<T: Send + 'static>(
+    permit: Option<OwnedSemaphorePermit>,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Error> {
+    let done = file_work::begin(move || {
+        // The thread owns the permit, so that a caller who disconnects does not free it early.
+        let _permit = permit;
+        work()
+    });
+    done.await.map_err(|error| {
+        if error.is_panic() {
+            tracing::error!(%error, "internal error: a schema registry call panicked");
+        }
+        Error::new(500, "internal error while handling the request: see the broker's log")
+    })
 }
 
 #[cfg(test)]
@@ -151,11 +212,11 @@ mod tests {
 
     #[tokio::test]
     async fn panic_fails_only_its_own_call() {
-        let workers = Workers::default();
+        let lane = Lane::default();
         for _ in 0..=RUNNING_MAX {
-            let failed: Result<(), Error> = workers.run(|| panic!("a bug")).await;
+            let failed: Result<(), Error> = run(lane.enter(async {}).await.ok(), || panic!("a bug")).await;
             assert_eq!(failed.unwrap_err().status(), 500);
         }
-        assert_eq!(workers.run(|| 7).await, Ok(7));
+        assert_eq!(lane.running.available_permits(), RUNNING_MAX);
     }
 }

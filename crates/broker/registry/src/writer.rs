@@ -29,7 +29,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::access::Access;
 use crate::call::Failure;
 use crate::follower::{Follower, View};
-use crate::other_writer::{GROUP, OtherWriter};
+use crate::other_writer::OtherWriter;
 use crate::topic;
 use crate::workers::{Decided, Job, Workers};
 
@@ -41,7 +41,6 @@ const RECORD_OVERHEAD: usize = 32;
 pub(crate) struct Writer {
     node: Arc<Node>,
     follower: Arc<Follower>,
-    workers: Arc<Workers>,
     other_writer: OtherWriter,
     /// Held from before a decision until its commit.
     turn: Semaphore,
@@ -62,16 +61,10 @@ struct Head {
 }
 
 impl Writer {
-    pub(crate) fn new(
-        node: &Arc<Node>,
-        groups: &Arc<Groups>,
-        follower: &Arc<Follower>,
-        workers: &Arc<Workers>,
-    ) -> Arc<Self> {
+    pub(crate) fn new(node: &Arc<Node>, groups: &Arc<Groups>, follower: &Arc<Follower>) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             follower: Arc::clone(follower),
-            workers: Arc::clone(workers),
             other_writer: OtherWriter::new(node, groups),
             turn: Semaphore::new(1),
             refused_at: Mutex::default(),
@@ -105,8 +98,10 @@ impl Writer {
         let turn = timeout_at(deadline, self.turn.acquire()).await.map_err(|_| Failure::queued_too_long())?;
         let head = self.head(deadline).await?;
         let read_only = self.other_writer.is_active().await.map_err(|error| {
-            let message =
-                format!("failed to check whether another registry server is in group {GROUP}: {error}");
+            let message = format!(
+                "failed to check whether another registry server is in group {}: {error}",
+                self.other_writer.group()
+            );
             Failure::Transient(Error::store_failed(message))
         })?;
         *self.refused_at.lock() = read_only.then(Instant::now);
@@ -114,14 +109,14 @@ impl Writer {
         let decided = match earlier.filter(|earlier| !read_only && Arc::ptr_eq(&earlier.state, &state)) {
             Some(decided) => decided,
             None => {
-                self.workers.decide(&self.node, job, state, read_only).await.map_err(Failure::Permanent)?
+                Workers::decide_now(&self.node, job, state, read_only).await.map_err(Failure::Permanent)?
             }
         };
         let Decision { records, response, mut description } = decided.decision;
         if records.is_empty() {
             return Ok((response, (head.view.topic_id, head.view.end)));
         }
-        topic::pin_compaction(&self.node).await?;
+        topic::pin_settings(&self.node, &head.config).await?;
         if let Some(broker) = &job.forwarded_by {
             description = format!("{description} (forwarded by {broker})");
         }

@@ -227,7 +227,7 @@ checks! {
     SCHEMAS_TOPIC = "KafkaSchemasTopicUnsafe", Warning, Clients,
         "Run `ottla config set topic:_schemas cleanup.policy=compact ottla.registry.protect=true`.";
     SCHEMAS_OTHER_WRITER = "KafkaOtherSchemaRegistry", Warning, Clients,
-        "Stop the other registry servers, which `ottla group describe schema-registry` lists, or send changes to them.";
+        "Stop the other registry servers, which `ottla group describe GROUP` lists, or send changes to them.";
     AUTHENTICATION_FAILURES = "KafkaLoginsFail", Warning, Clients,
         "The broker's log names each client and the reason.",
         alert(

@@ -44,6 +44,11 @@ impl Registry {
             let denied = Error::forbidden("forwarding a change needs ClusterAction on the cluster");
             return response(ErrorCode::ClusterAuthorizationFailed, (denied.into(), NO_POSITION));
         }
+        // Without an authorizer, this is all that keeps a client from choosing the principal in the audit log.
+        if !peer.listener.eq_ignore_ascii_case(&self.node.config.inter_broker_listener_name()) {
+            let denied = Error::forbidden("changes are forwarded only on the inter-broker listener");
+            return response(ErrorCode::ClusterAuthorizationFailed, (denied.into(), NO_POSITION));
+        }
         let (code, error) = match self.write_forwarded(&request, user, &peer).await {
             Ok(written) => return response(ErrorCode::None, written),
             Err(Failure::Transient(error)) => (ErrorCode::NotLeaderOrFollower, error),
@@ -70,12 +75,15 @@ impl Registry {
         };
         let call =
             Call::parse(&request.method, &request.target, &request.body).map_err(Failure::Permanent)?;
+        if !call.is_write() {
+            return Err(Failure::Permanent(Error::new(400, "only changes are forwarded")));
+        }
         if !self.is_leader() {
             return Err(Failure::no_leader());
         }
         let bytes = request.target.len() + request.body.len();
         let mut job = self.workers.admit(call, caller, bytes).map_err(Failure::Transient)?;
-        // Without an authorizer, any client can claim to forward. The audit log shows who did.
+        // Without an authorizer, any client of that listener can claim to forward. The audit log shows who did.
         job.forwarded_by = Some(format!("{} at {}", peer.principal, peer.address));
         self.writer.write(&Arc::new(job), None, Instant::now() + TURN_TIMEOUT).await
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use config::keys;
 use health::{Finding, checks};
 use metrics::families::Families;
 use metrics::{Collector, catalog};
@@ -12,7 +13,6 @@ use timebase::Now;
 
 use super::Registry;
 use crate::follower::STALL_MIN;
-use crate::other_writer::GROUP;
 
 #[derive(Debug)]
 pub(super) struct RegistryCollector(pub(super) Arc<Registry>);
@@ -74,10 +74,11 @@ pub(super) fn findings(registry: &Registry) -> Vec<Finding> {
         );
     }
     if registry.writer.refused_at().is_some_and(|time| time.elapsed() < RECENT) {
+        let group = registry.node.config.get_str(keys::OTTLA_REGISTRY_OTHER_GROUP_ID);
         let message = format!(
-            "The schema registry refuses changes, because another registry server is in group {GROUP}"
+            "The schema registry refuses changes, because another registry server is in group {group}"
         );
-        findings.push(checks::SCHEMAS_OTHER_WRITER.finding(SCHEMAS, message));
+        findings.push(checks::SCHEMAS_OTHER_WRITER.finding(SCHEMAS, message).with("GROUP", group));
     }
     findings
 }

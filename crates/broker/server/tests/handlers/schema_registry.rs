@@ -137,9 +137,21 @@ fn broker_without_the_listener_serves_only_other_brokers() {
     let response = client.raw.answer(&forwarded, VERSION);
     assert_eq!(response.error_code, ErrorCode::NotLeaderOrFollower.code());
     let topic = client.create_topic(SCHEMAS, 1);
+    assert_eq!(call(&mut client, &forwarded_for("alice", request("GET", "/subjects", ""))).0, 400);
     let response = client.ok(&forwarded);
     assert_eq!((response.status, response.topic_id), (200, topic.id));
     assert_eq!(response.end_offset, client.fetch(&topic.fetch(0)).high_watermark);
+}
+
+#[test]
+fn client_listener_takes_no_forwarded_change() {
+    let node = Node::start_with(&[
+        ("listeners", "CLIENTS://127.0.0.1:0,NODES://127.0.0.1:0"),
+        ("listener.security.protocol.map", "CLIENTS:PLAINTEXT,NODES:PLAINTEXT,CONTROLLER:PLAINTEXT"),
+        ("inter.broker.listener.name", "NODES"),
+    ]);
+    let forged = forwarded_for("alice", registration("a", 1));
+    assert_eq!(node.client().error(&forged), ErrorCode::ClusterAuthorizationFailed);
 }
 
 #[test]
@@ -177,7 +189,7 @@ fn auto_created_topic_gets_safe_settings() {
 
 #[test]
 fn first_change_makes_a_client_created_topic_compacted() {
-    let node = Node::start_with(&[ENABLED]);
+    let node = Node::start_with(&[ENABLED, ("log.flush.interval.messages", "1000")]);
     let mut client = node.client();
     let topic = client.create_topic(SCHEMAS, 2);
     client.produce(&topic, &foreign_version("mirrored", 40));
@@ -193,6 +205,7 @@ fn first_change_makes_a_client_created_topic_compacted() {
     assert_eq!(setting(&mut client, "cleanup.policy"), "delete");
 
     assert_eq!(register(&mut client, "a", 1), 41);
+    assert_eq!(setting(&mut client, "flush.messages"), "1");
     assert_eq!(setting(&mut client, "cleanup.policy"), "compact");
 }
 
@@ -234,12 +247,12 @@ fn change_waits_for_an_open_transaction_and_ignores_an_aborted_one() {
 
 #[test]
 fn registry_only_reads_while_another_server_is_in_its_group() {
-    let node = Node::start_with(&[ENABLED]);
+    let node = Node::start_with(&[ENABLED, ("ottla.registry.other.group.id", "karapace")]);
     let mut client = node.client();
     assert_eq!(register(&mut client, "a", 1), 1);
     client.find_group_coordinator();
     let mut join = JoinGroupRequest {
-        group_id: "schema-registry".into(),
+        group_id: "karapace".into(),
         session_timeout_ms: 600_000,
         rebalance_timeout_ms: 600_000,
         protocol_type: "sr".into(),

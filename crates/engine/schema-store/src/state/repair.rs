@@ -25,6 +25,26 @@ impl State {
         records
     }
 
+    /// Returns whether compaction could lose something unless [`Self::unsaved_ids`] is appended. An unsaved id that still has a
+    /// version is not at risk.
+    #[must_use]
+    pub fn needs_repair(&self) -> bool {
+        let is_at_risk = self.contexts.iter().any(|(name, context)| {
+            context.highest_id > context.saved_id
+                && self.index.owner_of_id(name, context.highest_id).is_none()
+        });
+        is_at_risk || !self.void_keys.is_empty() || !self.damaged_keys.is_empty()
+    }
+
+    /// Returns an empty state that still knows the highest ids, for replaying a log that may have lost records.
+    #[must_use]
+    pub fn emptied(&self) -> Self {
+        let highest = |highest_id| super::ContextState { highest_id, ..Default::default() };
+        let contexts =
+            self.contexts.iter().map(|(name, context)| (name.clone(), highest(context.highest_id)));
+        Self { contexts: contexts.collect(), ..Self::default() }
+    }
+
     /// Returns records that have the effect of the last valid record with a key, and end with that key.
     fn restore(&self, key: &Key) -> Vec<Record> {
         let rewrite =

@@ -110,8 +110,14 @@ fn adopted_ids_outlast_compaction() {
     assert_eq!(registry.compacted().register("a", &schema(1)), (51, 1));
 
     registry.produce(&key("b", 1), &value(60, "\"int\""));
+    assert!(!registry.state.needs_repair());
     registry.produce(&key("b", 1), "");
+    assert!(registry.state.needs_repair());
     registry.repair();
+    let emptied = registry.state.emptied();
+    assert!(
+        emptied.needs_repair() && emptied.unsaved_ids()[0].value.as_deref() == Some(&br#"{"id":60}"#[..])
+    );
     assert_eq!(registry.compacted().register("a", &schema(1)), (61, 1));
 }
 
