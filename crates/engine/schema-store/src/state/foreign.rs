@@ -57,17 +57,26 @@ impl ForeignKeys {
 ///
 /// There every node writes, with the offset that it expects as `seq` in the key, and a record at another offset is void. A copy of
 /// the topic has other offsets. It keeps the order, though, so we count the offsets that the original's records must have taken: a
-/// record is void if its `seq` is one of them. Compaction can remove that evidence, so the leader deletes void records.
+/// record is void if its `seq` is one of them. Compaction can remove that evidence, so the leader deletes void records,
+/// but only in a topic that has its original offsets. In a copy the verdict is an inference, which is not enough to delete a schema.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sequence {
     /// The lowest offset that the next record can have had in the original topic.
     next: i64,
+    /// Whether a record was accepted at another offset than its `seq`.
+    is_copy: bool,
 }
 
 impl Sequence {
     pub(super) fn accepts(&mut self, seq: i64, offset: i64) -> bool {
         let is_valid = seq == offset || seq >= self.next;
         self.next = if is_valid { seq } else { self.next }.saturating_add(1);
+        self.is_copy |= is_valid && seq != offset;
         is_valid
+    }
+
+    /// Returns whether every accepted record so far was at the offset that it expected.
+    pub(super) fn has_original_offsets(self) -> bool {
+        !self.is_copy
     }
 }

@@ -46,7 +46,7 @@ impl State {
         };
         if seq.is_some_and(|seq| !self.sequence.accepts(seq, offset)) {
             // A key that was accepted before comes from a mirror that sent a record twice.
-            if !self.foreign_keys.contains(&key, key_bytes) {
+            if self.sequence.has_original_offsets() && !self.foreign_keys.contains(&key, key_bytes) {
                 self.void_keys.insert_mut(key_bytes.into());
             }
             self.reserve_readable_id(key_bytes, value);

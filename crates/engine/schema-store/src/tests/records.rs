@@ -166,6 +166,8 @@ fn redpandas_lost_writes_are_void_in_the_original_and_in_copies() {
             registry.produce(&key.to_string(), &value(id as i32 + 1, "\"int\""));
         }
         assert_eq!(registry.get("/subjects"), json!(["a", "b", "c"]));
+        let tombstones = registry.state.unsaved_ids().iter().filter(|it| it.value.is_none()).count();
+        assert_eq!(tombstones, if offsets == original { 2 } else { 0 }, "only proven ones are deleted");
         registry.purge("/subjects/c");
         assert_eq!(registry.compacted().get("/subjects?deleted=true"), json!(["a", "b"]));
     }
