@@ -32,8 +32,8 @@ const DELIVERIES_MAX: usize = 20_000;
 const HELP: &str = "Examples:\n  echo hello | ottla produce orders                        one record per line\n  ottla \
      produce orders -k customer-7 --value '{\"amount\": 5}'\n  ottla produce orders --key-delimiter : < \
      lines.txt       the text before the first : is the key\n  ottla consume orders -o json | ottla \
-     produce copy --json  records with keys and headers\n  ottla produce orders --value-schema latest < orders.jsonl  \
-     encode JSON as Avro, Protobuf or JSON Schema";
+     produce copy --json  records with keys and headers\n  ottla produce orders --value-schema latest < lines.txt   \
+     encode JSON with the topic's schema";
 
 #[derive(Args, Debug)]
 #[command(about = "Write records", after_help = HELP)]

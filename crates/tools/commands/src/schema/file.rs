@@ -106,7 +106,8 @@ fn format_of_content(text: &str) -> Result<Format, String> {
     let format = match serde_json::from_str(text) {
         Ok(json) => format_of_json(&json),
         Err(error) if starts_like_json => return Err(format!("not valid JSON: {error}")),
-        Err(_) => first_words.any(is_keyword).then_some(Format::Protobuf),
+        Err(_) if first_words.any(is_keyword) => Some(Format::Protobuf),
+        Err(error) => return Err(format!("neither Protobuf nor valid JSON: {error}")),
     };
     format.ok_or_else(|| "failed to determine the schema type: pass --type avro, protobuf or json".to_owned())
 }
@@ -157,6 +158,7 @@ mod tests {
             assert_eq!(format_of_content(text).ok(), format, "{text}");
         }
         assert!(format_of_content("{\n\"a\": 1,\n}").unwrap_err().contains("line 3"));
+        assert!(format_of_content("// Orders\n{}").unwrap_err().contains("line 1"));
         assert_eq!(format_of_extension(Path::new("A.AVSC")), Some(Format::Avro));
     }
 
