@@ -22,12 +22,14 @@ struct Encoder<'a> {
     steps_left: usize,
     /// The reason encoding was aborted, once a limit has been reached.
     stopped: Option<String>,
+    /// Whether the value is a field's default, in which bytes and decimals are strings with one character per byte.
+    is_default: bool,
 }
 
 /// Fails if the value does not match the schema. The message names the field.
 pub(super) fn encode(graph: &Graph, value: &Value) -> Result<Vec<u8>, String> {
     let steps_left = count(value).saturating_mul(STEPS_PER_VALUE).saturating_add(SPARE_STEPS);
-    let mut encoder = Encoder { graph, out: Vec::new(), steps_left, stopped: None };
+    let mut encoder = Encoder { graph, out: Vec::new(), steps_left, stopped: None, is_default: false };
     match encoder.write(graph.root, value, 0) {
         Ok(()) => Ok(encoder.out),
         Err(reason) => Err(encoder.stopped.unwrap_or(reason)),
@@ -56,8 +58,9 @@ impl Encoder<'_> {
         self.step()?;
         let of = &self.graph[at];
         let wrong = || format!("{} is not a valid {}", short(value), tag(of));
+        let bytes = if self.is_default { default_bytes } else { bytes };
         let out = &mut self.out;
-        if let Some(scale) = of.decimal_scale() {
+        if let Some(scale) = of.decimal_scale().filter(|_| !self.is_default) {
             return write_decimal(value, scale, &of.kind, out);
         }
         match &of.kind {
@@ -116,7 +119,11 @@ impl Encoder<'_> {
         for field in &fields.list {
             let value = values.get(&field.name).or(field.default.as_ref().map(|default| &default.value));
             let value = value.ok_or_else(|| format!("field {} is missing", short(&field.name)))?;
-            self.write(field.of, value, depth + 1).map_err(|error| within(&field.name, &error))?;
+            let was_default = self.is_default;
+            self.is_default |= !values.contains_key(&field.name);
+            let written = self.write(field.of, value, depth + 1);
+            self.is_default = was_default;
+            written.map_err(|error| within(&field.name, &error))?;
         }
         Ok(())
     }
@@ -189,6 +196,10 @@ fn bytes(value: &Value) -> Option<Vec<u8>> {
         Value::String(text) => Some(text.clone().into_bytes()),
         value => STANDARD.decode(value.get("base64")?.as_str()?).ok(),
     }
+}
+
+fn default_bytes(value: &Value) -> Option<Vec<u8>> {
+    value.as_str()?.chars().map(|character| u8::try_from(character).ok()).collect()
 }
 
 fn write_long(number: i64, out: &mut Vec<u8>) {

@@ -38,6 +38,17 @@ fn defaults_fill_missing_fields_and_unions_may_name_their_type() {
 }
 
 #[test]
+fn binary_defaults_have_one_character_per_byte() {
+    let schema = parse(
+        r#"{"type": "record", "name": "A", "fields": [
+            {"name": "raw", "type": "bytes", "default": "\u00ff"},
+            {"name": "total", "type": {"type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 2}, "default": "\u0005"},
+            {"name": "given", "type": "bytes"}]}"#,
+    );
+    assert_eq!(schema.encode(&json!({ "given": "ÿ" })).unwrap(), [2, 0xff, 2, 5, 4, 0xc3, 0xbf]);
+}
+
+#[test]
 fn encoding_errors_name_the_field() {
     let schema = parse(ORDER);
     let good = json!({ "id": 1, "total": "1", "state": "NEW", "sizes": {}, "raw": "ab", "before": null });
