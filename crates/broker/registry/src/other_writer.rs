@@ -30,7 +30,7 @@ impl OtherWriter {
         Self { node: Arc::clone(node), groups: Arc::clone(groups), coordinators }
     }
 
-    pub(crate) fn group(&self) -> &str {
+    pub(crate) fn group(&self) -> String {
         self.node.config.get_str(keys::OTTLA_REGISTRY_OTHER_GROUP_ID)
     }
 
@@ -41,7 +41,7 @@ impl OtherWriter {
     pub(crate) async fn is_active(&self) -> Result<bool, ErrorCode> {
         let image = self.node.image();
         let Some(offsets) = image.topic(CONSUMER_OFFSETS) else { return Ok(false) };
-        let partition = offsets.partition(self.groups.coordinator.partition_for(self.group()));
+        let partition = offsets.partition(self.groups.coordinator.partition_for(&self.group()));
         let coordinator = partition.and_then(|it| it.leader).ok_or(ErrorCode::CoordinatorNotAvailable)?;
         let group = if coordinator == self.node.node_id {
             self.describe_here().await?
@@ -64,7 +64,7 @@ impl OtherWriter {
     async fn describe_here(&self) -> Result<DescribedGroup, ErrorCode> {
         let request =
             GroupRequest::DescribeGroup { group_id: self.group().into(), reports_unknown_group: false };
-        match self.groups.coordinator.submit(self.group(), request).outcome(TIMEOUT_MS).await? {
+        match self.groups.coordinator.submit(&self.group(), request).outcome(TIMEOUT_MS).await? {
             GroupResponse::DescribeGroup(group) => Ok(group),
             other => Err(groups::replies::unexpected(&other)),
         }
