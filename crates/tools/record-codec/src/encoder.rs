@@ -63,6 +63,9 @@ impl Encoder {
         self.schema.encode(&self.message_path, json).or_else(|error| {
             // An Avro string needs no JSON quotes.
             let is_bare = matches!(serde_json::from_slice(json), Err(_) | Ok(Value::Number(_)));
+            // In a union with a string, a truncated object or array must not pass for that string.
+            let is_union = || self.schema.stored_text().starts_with('[');
+            let is_bare = is_bare && !(matches!(json.trim_ascii_start(), [b'{' | b'[', ..]) && is_union());
             let text =
                 std::str::from_utf8(json).ok().filter(|_| is_bare && self.schema.format() == Format::Avro);
             let quoted = text.map(|text| Value::from(text).to_string());
@@ -94,6 +97,13 @@ mod tests {
         }
         let mut record = NewRecord { key: Some("{}".into()), ..NewRecord::default() };
         assert!(encoder.encode(&mut record).unwrap_err().0.starts_with("key: "));
+    }
+
+    #[test]
+    fn truncated_json_is_not_taken_for_the_string_of_a_union() {
+        let encoder = encoder(Format::Avro, r#"["string", {"type": "map", "values": "int"}]"#, None).unwrap();
+        assert_eq!(encoder.payload(b"a").unwrap(), [0, 2, b'a']);
+        assert!(encoder.payload(br#"{"a":1"#).unwrap_err().0.contains("not valid JSON"));
     }
 
     #[test]

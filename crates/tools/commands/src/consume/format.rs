@@ -96,6 +96,8 @@ impl Format {
 
     pub(crate) fn write(&self, row: &Row, out: &mut Vec<u8>) {
         let record = row.stored.as_deref().unwrap_or(&row.record);
+        // Lengths are those of the stored bytes, and a length-prefixed export needs the bytes to match.
+        let has_length = self.0.iter().any(|part| matches!(part, Part::Length { .. }));
         for part in &self.0 {
             match part {
                 Part::Text(text) => out.extend_from_slice(text.as_bytes()),
@@ -109,7 +111,7 @@ impl Format {
                     let length = bytes_of(record, *is_key).map_or(-1, |bytes| bytes.len() as i64);
                     out.extend_from_slice(length.to_string().as_bytes());
                 }
-                Part::Bytes { is_key, encoding: Encoding::Plain } => {
+                Part::Bytes { is_key, encoding: Encoding::Plain } if !has_length => {
                     write_bytes(bytes_of(&row.record, *is_key), Encoding::Plain, out);
                 }
                 Part::Bytes { is_key, encoding } => write_bytes(bytes_of(record, *is_key), *encoding, out),
@@ -218,10 +220,13 @@ mod tests {
         let decoded = Record { value: Some(Bytes::from_static(b"{\n\"a\":1.50}")), ..record() };
         let row = Row { record: decoded, stored: Some(Box::new(record())) };
         let mut out = Vec::new();
-        Format::parse("%v %v{hex} %S %j").unwrap().write(&row, &mut out);
+        Format::parse("%v %v{hex} %j").unwrap().write(&row, &mut out);
         let text = String::from_utf8(out).unwrap();
-        assert!(text.starts_with("{\n\"a\":1.50} ff00 2 {"), "{text}");
+        assert!(text.starts_with("{\n\"a\":1.50} ff00 {"), "{text}");
         assert!(text.ends_with(r#""value":{"base64":"/wA="},"decoded":{"value":{"a":1.50}}}"#), "{text}");
+        let mut out = Vec::new();
+        Format::parse("%S %v").unwrap().write(&row, &mut out);
+        assert_eq!(out, b"2 \xff\x00");
     }
 
     #[test]
