@@ -40,8 +40,8 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
 /// First pause between attempts; it doubles.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_millis(500);
-/// Ticks between checks for ids that only foreign records have.
-const SAVE_IDS_TICKS: u32 = 5;
+/// Ticks between checks for state that compaction of foreign records could lose.
+const REPAIR_TICKS: u32 = 5;
 
 /// The registry has not been loaded, or the leader of `_schemas-0` did not respond. A retry may succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -283,9 +283,9 @@ impl Service for Registry {
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
         let needs_repair = || self.follower.view().is_some_and(|view| view.needs_repair);
-        if tick.every(SAVE_IDS_TICKS) && self.is_leader() && needs_repair() {
+        if tick.every(REPAIR_TICKS) && self.is_leader() && needs_repair() {
             let writer = Arc::clone(&self.writer);
-            task::spawn(async move { writer.save_ids().await });
+            task::spawn(async move { writer.repair().await });
         }
         Box::pin(async {})
     }

@@ -135,7 +135,7 @@ impl Writer {
 
     /// Saves the highest ids among records that others wrote, before compaction removes the last trace of a deleted one.
     /// It waits for nothing but its own commit, and leaves a failure to the next call.
-    pub(crate) async fn save_ids(&self) {
+    pub(crate) async fn repair(&self) {
         // `ottla import` keeps the source's offsets, and could not continue after a record of ours. There, the first
         // change saves the ids.
         let image = self.node.image();
@@ -178,12 +178,12 @@ impl Writer {
     }
 }
 
-/// Appends the unsaved ids and `records`, and returns the offset after them once they are committed.
+/// Appends the pending repairs and `records`, and returns the offset after them once they are committed.
 async fn commit(head: &Head, records: Vec<Record>) -> Result<Offset, Failure> {
     let (partition, config) = (Arc::clone(&head.partition), Arc::clone(&head.config));
     let (state, mut epoch, mut end) = (Arc::clone(&head.view.state), head.epoch, head.view.end);
     let append = move || {
-        let records: Vec<Record> = state.unsaved_ids().into_iter().chain(records).collect();
+        let records: Vec<Record> = state.repairs().into_iter().chain(records).collect();
         for (index, batch) in batches(&records, &config)?.iter().enumerate() {
             let appended = partition.append_at(batch, (epoch, end), clock::now());
             let appended = appended

@@ -109,8 +109,8 @@ impl Registry {
 
     /// Appends what the leader writes on its own.
     fn repair(&mut self) {
-        self.state.unsaved_ids().into_iter().for_each(|record| self.append(record));
-        assert_eq!(self.state.unsaved_ids(), []);
+        self.state.repairs().into_iter().for_each(|record| self.append(record));
+        assert_eq!(self.state.repairs(), []);
     }
 
     /// Appends a record as another server would. An empty value is a tombstone.

@@ -15,7 +15,7 @@ impl State {
     /// that clients see. They save the highest id of each context, restore values that a malformed record would replace, and
     /// remove Redpanda's void writes.
     #[must_use]
-    pub fn unsaved_ids(&self) -> Vec<Record> {
+    pub fn repairs(&self) -> Vec<Record> {
         let unsaved = self.contexts.iter().filter(|(_, context)| context.highest_id > context.saved_id);
         let mut records: Vec<_> =
             unsaved.map(|(name, context)| Record::ids(name, context.highest_id)).collect();
@@ -25,7 +25,7 @@ impl State {
         records
     }
 
-    /// Returns whether compaction could lose something unless [`Self::unsaved_ids`] is appended. An unsaved id that still has a
+    /// Returns whether compaction could lose something unless [`Self::repairs`] is appended. An unsaved id that still has a
     /// version is not at risk.
     #[must_use]
     pub fn needs_repair(&self) -> bool {

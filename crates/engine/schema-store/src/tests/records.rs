@@ -106,7 +106,7 @@ fn adopted_ids_outlast_compaction() {
     let mut registry = Registry::default();
     registry.produce(&key("a", 1), &value(50, "\"int\""));
     registry.purge("/subjects/a");
-    assert_eq!(registry.state.unsaved_ids(), []);
+    assert_eq!(registry.state.repairs(), []);
     assert_eq!(registry.compacted().register("a", &schema(1)), (51, 1));
 
     registry.produce(&key("b", 1), &value(60, "\"int\""));
@@ -115,9 +115,7 @@ fn adopted_ids_outlast_compaction() {
     assert!(registry.state.needs_repair());
     registry.repair();
     let emptied = registry.state.emptied();
-    assert!(
-        emptied.needs_repair() && emptied.unsaved_ids()[0].value.as_deref() == Some(&br#"{"id":60}"#[..])
-    );
+    assert!(emptied.needs_repair() && emptied.repairs()[0].value.as_deref() == Some(&br#"{"id":60}"#[..]));
     assert_eq!(registry.compacted().register("a", &schema(1)), (61, 1));
 }
 
@@ -166,7 +164,7 @@ fn redpandas_lost_writes_are_void_in_the_original_and_in_copies() {
             registry.produce(&key.to_string(), &value(id as i32 + 1, "\"int\""));
         }
         assert_eq!(registry.get("/subjects"), json!(["a", "b", "c"]));
-        let tombstones = registry.state.unsaved_ids().iter().filter(|it| it.value.is_none()).count();
+        let tombstones = registry.state.repairs().iter().filter(|it| it.value.is_none()).count();
         assert_eq!(tombstones, if offsets == original { 2 } else { 0 }, "only proven ones are deleted");
         registry.purge("/subjects/c");
         assert_eq!(registry.compacted().get("/subjects?deleted=true"), json!(["a", "b"]));
