@@ -14,6 +14,7 @@ mod loader;
 mod number;
 mod object_rules;
 mod pattern;
+mod pattern_dialect;
 mod pattern_syntax;
 mod payload;
 mod resolver;
@@ -28,6 +29,7 @@ use crate::source::{Dependency, Strictness};
 use graph::Graph;
 use number::Decimal;
 pub(crate) use payload::decode;
+use validation::Verdict;
 
 #[derive(Debug)]
 pub(crate) struct Schema {
@@ -79,7 +81,18 @@ impl Schema {
     }
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), PayloadError> {
-        validation::validate(&self.graph, &payload::parse(payload)?, payload.len())
+        match validation::validate(&self.graph, &payload::parse(payload)?, payload.len()) {
+            Verdict::Valid => Ok(()),
+            Verdict::Invalid(error) | Verdict::Undecided(error) => Err(error),
+        }
+    }
+
+    /// Returns the text unless it is known not to match. The validator's limits protect brokers and must not stop a producer.
+    pub(crate) fn encode(&self, json: &[u8]) -> Result<Vec<u8>, PayloadError> {
+        match validation::validate(&self.graph, &payload::parse(json)?, json.len()) {
+            Verdict::Valid | Verdict::Undecided(_) => Ok(json.to_vec()),
+            Verdict::Invalid(error) => Err(error),
+        }
     }
 }
 

@@ -160,7 +160,8 @@ impl Schema {
         }
     }
 
-    /// Converts JSON text to a payload. A JSON Schema payload is the text itself.
+    /// Converts JSON text to a payload. A JSON Schema payload is the text itself, and is
+    /// accepted if validation reaches an unsupported pattern or a limit.
     ///
     /// # Errors
     /// The value does not match.
@@ -171,7 +172,7 @@ impl Schema {
         };
         match &self.0 {
             Parsed::Avro(schema) => schema.encode(&value()?),
-            Parsed::Json(schema) => schema.validate(json).map(|()| json.to_vec()),
+            Parsed::Json(schema) => schema.encode(json),
             Parsed::Protobuf(schema) => schema.encode(message_path, &value()?),
         }
     }

@@ -15,6 +15,8 @@ const SPARE_STEPS: usize = 100_000;
 const BYTES_PER_STEP: usize = 1024;
 /// Maximum encoded size. No cluster accepts a record this large.
 const BYTES_MAX: usize = 128 << 20;
+/// Number of significant digits that survive the parsing of a JSON number as an `f64`.
+const EXACT_DIGITS_MAX: usize = 15;
 
 struct Encoder<'a> {
     graph: &'a Graph,
@@ -61,7 +63,7 @@ impl Encoder<'_> {
         let bytes = if self.is_default { default_bytes } else { bytes };
         let out = &mut self.out;
         if let Some(scale) = of.decimal_scale().filter(|_| !self.is_default) {
-            return write_decimal(value, scale, &of.kind, out);
+            return write_decimal(value, scale, of, out);
         }
         match &of.kind {
             Kind::Null => value.as_null().ok_or_else(wrong)?,
@@ -71,7 +73,7 @@ impl Encoder<'_> {
                 write_long(number.ok_or_else(wrong)?.into(), out);
             }
             Kind::Long => write_long(value.as_i64().ok_or_else(wrong)?, out),
-            Kind::Float => out.extend((float(value).ok_or_else(wrong)? as f32).to_le_bytes()),
+            Kind::Float => out.extend(float(value).and_then(narrow).ok_or_else(wrong)?.to_le_bytes()),
             Kind::Double => out.extend(float(value).ok_or_else(wrong)?.to_le_bytes()),
             Kind::String => write_prefixed(value.as_str().ok_or_else(wrong)?.as_bytes(), out),
             Kind::Bytes => write_prefixed(&bytes(value).ok_or_else(wrong)?, out),
@@ -143,14 +145,17 @@ impl Encoder<'_> {
             return self.write(branches[index], inner, depth + 1);
         }
         let start = self.out.len();
-        // An error from inside a record is more useful than a report that no branch matched.
-        let mut within_record = None;
+        // An error from inside a record or from a decimal is more useful than a report that no branch matched.
+        let mut specific = None;
         for (index, branch) in branches.iter().enumerate() {
             write_long(index as i64, &mut self.out);
             match self.write(*branch, value, depth + 1) {
                 Ok(()) => return Ok(()),
                 Err(reason) if value.is_object() && matches!(graph[*branch].kind, Kind::Record(_)) => {
-                    within_record.get_or_insert(reason);
+                    specific.get_or_insert(reason);
+                }
+                Err(reason) if !value.is_object() && graph[*branch].decimal_scale().is_some() => {
+                    specific.get_or_insert(reason);
                 }
                 Err(_) => {}
             }
@@ -158,7 +163,7 @@ impl Encoder<'_> {
             self.out.truncate(start);
         }
         let names = branches.iter().map(|branch| tag(&graph[*branch]));
-        Err(within_record.unwrap_or_else(|| not_one_of(value, names)))
+        Err(specific.unwrap_or_else(|| not_one_of(value, names)))
     }
 }
 
@@ -189,6 +194,11 @@ fn within(name: &str, error: &str) -> String {
 fn float(value: &Value) -> Option<f64> {
     let named = value.as_str().filter(|text| ["NaN", "inf", "-inf"].contains(text));
     value.as_f64().or_else(|| named?.parse().ok())
+}
+
+/// Rounds to single precision. Returns `None` if a finite number would become infinite.
+fn narrow(number: f64) -> Option<f32> {
+    Some(number as f32).filter(|narrowed| narrowed.is_finite() || !number.is_finite())
 }
 
 fn bytes(value: &Value) -> Option<Vec<u8>> {
@@ -235,11 +245,23 @@ fn write_fixed(bytes: &[u8], size: usize, out: &mut Vec<u8>) -> Result<(), Strin
     Ok(())
 }
 
-fn write_decimal(value: &Value, scale: usize, kind: &Kind, out: &mut Vec<u8>) -> Result<(), String> {
-    let size = if let Kind::Fixed(size) = kind { Some(*size) } else { None };
+fn write_decimal(value: &Value, scale: usize, of: &Type, out: &mut Vec<u8>) -> Result<(), String> {
+    let size = if let Kind::Fixed(size) = of.kind { Some(size) } else { None };
     let text = value.as_str().map_or_else(|| short(value), str::to_owned);
-    let bytes = decimal(&text, scale, size)
-        .ok_or_else(|| format!("{} does not fit a decimal with scale {scale}", short(&text)))?;
+    let digits = text.bytes().filter(u8::is_ascii_digit).skip_while(|digit| *digit == b'0');
+    if value.is_f64() && digits.count() > EXACT_DIGITS_MAX {
+        return Err(format!(
+            "a number with more than {EXACT_DIGITS_MAX} significant digits may be rounded; give the decimal as a string"
+        ));
+    }
+    let unfit = || format!("{} does not fit a decimal with scale {scale}", short(&text));
+    let unscaled = unscaled(&text, scale).ok_or_else(unfit)?;
+    if let Some(precision) = of.logical.as_ref().and_then(|logical| logical.precision)
+        && unscaled.unsigned_abs().checked_ilog10().is_some_and(|log| log as usize >= precision)
+    {
+        return Err(format!("{} and precision {precision}", unfit()));
+    }
+    let bytes = twos_complement(unscaled, size).ok_or_else(unfit)?;
     match size {
         Some(_) => out.extend(bytes),
         None => write_prefixed(&bytes, out),
@@ -247,13 +269,20 @@ fn write_decimal(value: &Value, scale: usize, kind: &Kind, out: &mut Vec<u8>) ->
     Ok(())
 }
 
-/// Encodes a decimal as big-endian two's complement, in `size` bytes or else as few as possible.
-fn decimal(text: &str, scale: usize, size: Option<usize>) -> Option<Vec<u8>> {
+/// Parses a decimal and multiplies it by 10^`scale`.
+fn unscaled(text: &str, scale: usize) -> Option<i128> {
+    if !text.bytes().any(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
     let (whole, rest) = text.split_once('.').unwrap_or((text, ""));
     if rest.len() > scale || scale > 38 || !rest.bytes().all(|digit| digit.is_ascii_digit()) {
         return None;
     }
-    let unscaled: i128 = format!("{whole}{rest}{}", "0".repeat(scale - rest.len())).parse().ok()?;
+    format!("{whole}{rest}{}", "0".repeat(scale - rest.len())).parse().ok()
+}
+
+/// Encodes a number as big-endian two's complement, in `size` bytes or else as few as possible.
+fn twos_complement(unscaled: i128, size: Option<usize>) -> Option<Vec<u8>> {
     let all = unscaled.to_be_bytes();
     let filler = if unscaled < 0 { 0xff } else { 0 };
     let is_spare = |pair: &[u8]| pair[0] == filler && (pair[1] >= 0x80) == (unscaled < 0);

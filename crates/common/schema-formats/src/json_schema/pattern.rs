@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use jsonschema::{Draft, PatternOptions, Validator};
 use serde_json::{Value, json};
 
-use super::pattern_syntax;
+use super::{pattern_dialect, pattern_syntax};
 
 /// An index into [`Patterns`].
 pub(super) type PatternId = usize;
@@ -99,6 +99,7 @@ impl Pattern {
 }
 
 fn compile(source: &str, bytes_left: &mut usize) -> Result<Validator, &'static str> {
+    let source = pattern_dialect::to_ecma(source);
     // The library parses the pattern again for each of these escapes.
     let passes =
         1 + ["\\c", "\\0", "\\b"].iter().map(|escape| source.matches(escape).count()).sum::<usize>() / 8;

@@ -17,18 +17,27 @@ pub(super) struct Outline {
     pub(super) unsupported: Option<&'static str>,
 }
 
+/// An open group, with the scanner's state before it.
+struct Group {
+    start: usize,
+    width_before: usize,
+    waived_before: usize,
+    has_alternatives: bool,
+}
+
 #[derive(Default)]
 struct Scanner<'a> {
     source: &'a str,
     position: usize,
     outline: Outline,
-    /// The start of each open group, and the width before it.
-    groups: Vec<(usize, usize)>,
+    groups: Vec<Group>,
     /// The width of what a quantifier would repeat. 0 if there is nothing.
     last_width: usize,
     follows_quantifier: bool,
     /// Whether everything since `^` has a fixed length, so that a repetition starts at one position only.
     is_fixed: bool,
+    /// The width that `is_fixed` has saved in the innermost group. It counts after all if the group is quantified or has alternatives.
+    waived: usize,
     has_alternatives: bool,
 }
 
@@ -64,7 +73,10 @@ impl<'a> Scanner<'a> {
             '(' => self.open_group(),
             ')' => self.close_group()?,
             '|' => {
-                self.has_alternatives |= self.groups.is_empty();
+                match self.groups.last_mut() {
+                    Some(group) => group.has_alternatives = true,
+                    None => self.has_alternatives = true,
+                }
                 (self.last_width, self.is_fixed) = (0, false);
             }
             '^' => {
@@ -101,10 +113,8 @@ impl<'a> Scanner<'a> {
         if self.follows_quantifier {
             self.outline.unsupported = Some("a possessive or repeated quantifier");
         }
-        if !self.is_fixed {
-            let copies = self.last_width.saturating_mul(count.saturating_sub(1));
-            self.outline.width = self.outline.width.saturating_add(copies);
-        }
+        let total = if self.is_fixed { &mut self.waived } else { &mut self.outline.width };
+        *total = total.saturating_add(self.last_width.saturating_mul(count.saturating_sub(1)));
         self.position += usize::from(self.rest().starts_with('?'));
         self.is_fixed &= is_exact;
         self.follows_quantifier = true;
@@ -112,8 +122,13 @@ impl<'a> Scanner<'a> {
     }
 
     fn open_group(&mut self) {
-        self.groups.push((self.position - 1, self.outline.width));
-        (self.last_width, self.is_fixed) = (0, false);
+        self.groups.push(Group {
+            start: self.position - 1,
+            width_before: self.outline.width,
+            waived_before: self.waived,
+            has_alternatives: false,
+        });
+        (self.last_width, self.waived) = (0, 0);
         if self.groups.len() > GROUP_DEPTH_MAX {
             self.outline.unsupported = Some("too many nested groups");
         }
@@ -136,13 +151,20 @@ impl<'a> Scanner<'a> {
     }
 
     fn close_group(&mut self) -> Result<(), &'static str> {
-        let (start, width_before) = self.groups.pop().ok_or("a closing parenthesis has no opening one")?;
+        let Group { start, width_before, waived_before, has_alternatives } =
+            self.groups.pop().ok_or("a closing parenthesis has no opening one")?;
+        let is_quantified = self.rest().starts_with(['*', '+', '?', '{']);
+        if is_quantified || has_alternatives {
+            self.outline.width = self.outline.width.saturating_add(self.waived);
+            (self.waived, self.is_fixed) = (0, false);
+        }
+        self.waived = self.waived.saturating_add(waived_before);
         self.last_width = (self.outline.width - width_before).max(1);
         let group = &self.source[start..self.position];
         if (group.starts_with("(?=") || group.starts_with("(?!")) && self.is_leading(start) {
             self.outline.lookaheads.push(start..self.position);
             self.is_fixed = true;
-            if self.rest().starts_with(['*', '+', '?', '{']) {
+            if is_quantified {
                 self.outline.unsupported = Some("a repeated lookahead");
             }
         }

@@ -2,6 +2,7 @@ mod compatibility;
 mod limits;
 mod oracle;
 mod parsing;
+mod patterns;
 mod payloads;
 
 use serde_json::{Value, json};

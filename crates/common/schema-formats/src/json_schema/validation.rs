@@ -28,16 +28,25 @@ const CACHED_RESULTS_MAX: usize = 50_000;
 const TOO_MUCH_WORK: &str = "the schema needs too much work for it; simplify its patterns and combinators";
 const TOO_DEEP: &str = "the payload and the schema's references are nested too deeply";
 
-pub(super) fn validate(graph: &Graph, payload: &Value, payload_bytes: usize) -> Result<(), PayloadError> {
+pub(super) enum Verdict {
+    Valid,
+    Invalid(PayloadError),
+    /// The payload reached an unsupported pattern or a limit.
+    Undecided(PayloadError),
+}
+
+pub(super) fn validate(graph: &Graph, payload: &Value, payload_bytes: usize) -> Verdict {
     // The compiler is recursive, so it runs before the walk uses the stack.
     graph.patterns.compiled();
     let steps_left =
         STEPS_BASE + payload_bytes.min(EARLY_BYTES) * STEPS_PER_EARLY_BYTE + payload_bytes * STEPS_PER_BYTE;
     let mut walk = Walk::new(graph, steps_left, Vec::new());
     match (walk.apply(At { node: ROOT, value: payload, level: 0 }, None), walk.failure) {
-        (Ok(()), _) => Ok(()),
-        (Err(Stop::Mismatch), Some(failure)) => Err(failure.to_error(graph, payload)),
-        (Err(_), _) => Err(PayloadError(format!("failed to validate the payload: {}", walk.obstacle))),
+        (Ok(()), _) => Verdict::Valid,
+        (Err(Stop::Mismatch), Some(failure)) => Verdict::Invalid(failure.to_error(graph, payload)),
+        (Err(_), _) => {
+            Verdict::Undecided(PayloadError(format!("failed to validate the payload: {}", walk.obstacle)))
+        }
     }
 }
 

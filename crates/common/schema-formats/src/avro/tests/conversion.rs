@@ -129,3 +129,38 @@ fn fixed_decimal_round_trips_and_is_tagged_as_bytes() {
     assert_eq!(schema.encode(&json!({ "bytes": "-0.2" })), schema.encode(&json!("-0.2")));
     assert_eq!(schema.decode(&[2, 0xff, 0xff, 0xfe]).unwrap(), r#""-0.2""#);
 }
+
+#[test]
+fn inexact_empty_and_oversized_decimals_are_refused() {
+    let schema =
+        parse(r#"["null", {"type": "bytes", "logicalType": "decimal", "precision": 17, "scale": 2}]"#);
+    let encode = |text: &str| schema.encode(&serde_json::from_str(text).unwrap());
+    for (text, stored) in [
+        ("9999999999999.99", "9999999999999.99"),
+        ("999999999999999", "999999999999999.00"),
+        (r#""-999999999999999.99""#, "-999999999999999.99"),
+        ("0", "0.00"),
+    ] {
+        assert_eq!(schema.decode(&encode(text).unwrap()).unwrap(), format!("\"{stored}\""));
+    }
+    for (text, expected_error) in [
+        ("99999999999999.99", "as a string"),
+        ("999999999999999.99", "as a string"),
+        (r#""""#, "does not fit"),
+        (r#""-""#, "does not fit"),
+        (r#"".""#, "does not fit"),
+        ("1000000000000000", "precision 17"),
+        (r#""-1000000000000000""#, "precision 17"),
+    ] {
+        let error = encode(text).unwrap_err().0;
+        assert!(error.contains(expected_error), "{text}: {error}");
+    }
+}
+
+#[test]
+fn finite_number_does_not_overflow_a_float() {
+    let float = parse(r#""float""#);
+    assert!(float.encode(&json!(-1e39)).unwrap_err().0.contains("not a valid float"));
+    assert_eq!(float.encode(&json!("inf")).unwrap(), f32::INFINITY.to_le_bytes());
+    assert_eq!(parse(r#"["float", "double"]"#).encode(&json!(1e39)).unwrap()[1..], 1e39_f64.to_le_bytes());
+}
