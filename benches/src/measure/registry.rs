@@ -24,9 +24,9 @@ const RECORDS_PER_BATCH: usize = 500;
 /// The cost of loading `_schemas`.
 #[derive(Clone, Copy, Debug)]
 pub struct LoadReport {
-    /// From the first request until its response.
+    /// From the start of the process until the response.
     pub duration: Duration,
-    /// Growth of anonymous memory.
+    /// Anonymous memory beyond that of an empty broker.
     pub memory_bytes: u64,
     /// Total size of the schemas' texts.
     pub text_bytes: u64,
@@ -58,14 +58,13 @@ pub fn schema_lookups(system: System, requests: u64) -> anyhow::Result<f64> {
 /// When the broker does not start, or does not have the schema.
 pub fn schema_load(system: System, versions: u64) -> anyhow::Result<LoadReport> {
     let (mut server, registry) = OttlaServer::start_with_registry(system)?;
-    let text_bytes = fill(server.address(), versions)?;
-    server.kill_and_restart()?;
-    connect_within(server.address(), Duration::from_secs(60))?;
-    settle(server.pid())?;
     let before = proc_stat::memory(server.pid())?.anonymous_kib;
-    let started = clock::now();
+    let text_bytes = fill(server.address(), versions)?;
+    settle(server.pid())?;
+    server.kill_and_restart()?;
+    connect_within(registry, Duration::from_secs(60))?;
     let response = HttpConnection::open(registry)?.call("GET", &format!("/schemas/ids/{versions}"), "")?;
-    let duration = clock::now() - started;
+    let duration = clock::now() - server.started();
     ensure!(response.contains(&format!("Event{versions}")), "wrong schema: {response}");
     settle(server.pid())?;
     let memory_bytes = proc_stat::memory(server.pid())?.anonymous_kib.saturating_sub(before) << 10;

@@ -15,7 +15,7 @@ pub(in crate::compare) const REGISTRY: &[Row] = &[
     Row {
         key: "load",
         figures: &[
-            figure("first request after a restart, which loads all versions", "s", "≤ 2 for 100,000"),
+            figure("kill -9, exec to the look-up of the last version", "s", "≤ 2 for 100,000"),
             figure("— memory", "MiB", ""),
             figure("— ratio to the size of their texts", "", "≤ 3"),
         ],
