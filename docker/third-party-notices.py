@@ -12,6 +12,8 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
+# The licences of GitHub repositories whose crates do not include them, named OWNER-REPOSITORY.
+REPOSITORY_LICENCES = ROOT / "docker/licences"
 LICENCE_FILE = re.compile(r"(un)?licen[cs]e|copying|copyright|notice", re.IGNORECASE)
 RULE = "=" * 100
 HEADER = """Third-party notices for Ottla
@@ -51,6 +53,9 @@ def licence_files(package: Package) -> dict[str, str]:
     paths = {path for path in directory.rglob("*") if LICENCE_FILE.match(path.name) and path.suffix != ".rs" and path.is_file()}
     if package["license_file"]:
         paths.add(directory / package["license_file"])
+    kept = REPOSITORY_LICENCES / (package["repository"] or "").removeprefix("https://github.com/").replace("/", "-")
+    if not paths and kept.is_file():
+        return {"LICENSE of its repository": kept.read_text("utf-8").strip()}
     return {str(path.relative_to(directory)): path.read_text("utf-8", "replace").strip() for path in sorted(paths)}
 
 
@@ -68,7 +73,7 @@ def main() -> None:
         files = licence_files(package)
         if not files:
             if "Apache-2.0" not in re.split(r" OR |\s*/\s*", licence) or " AND " in licence:
-                sys.exit(f"failed to collect notices: {title} has no licence file and is not available under Apache-2.0")
+                sys.exit(f"failed to collect notices: {title} has no licence file; add that of its repository to {REPOSITORY_LICENCES}")
             lines.append("\nThis crate ships no licence file. Ottla uses it under Apache-2.0; see LICENSE for the text.")
         for name, text in files.items():
             key = " ".join(text.split())
