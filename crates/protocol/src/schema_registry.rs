@@ -86,7 +86,7 @@ impl Request for SchemaRegistryRequest {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Support {
-    /// Nobody: it is Apache Kafka, an older Ottla, or a controller listener. Do not send the request.
+    /// The API is not served: the peer is Apache Kafka, an older Ottla, or a controller listener. Do not send the request.
     Absent,
     /// Only other brokers, because it has `ottla.registry.listener=none`.
     BrokersOnly,

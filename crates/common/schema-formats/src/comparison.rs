@@ -58,7 +58,7 @@ pub struct Difference {
     pub kind: &'static str,
     /// Where it is, such as `Order.items[].price` or `#/properties/price`.
     pub path: String,
-    /// What differs, without a final full stop.
+    /// The difference in words, without a final full stop.
     pub description: String,
     /// How to avoid it, in the imperative and without a final full stop.
     pub remedy: String,

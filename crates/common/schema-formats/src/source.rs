@@ -66,7 +66,7 @@ pub struct Dependency {
     pub text: Arc<str>,
 }
 
-/// Which checks a parser applies.
+/// The set of checks that a parser applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strictness {
     /// All of them, for a schema that is being registered.

@@ -1,6 +1,6 @@
 //! Authorization. Kafka's ACLs know no subjects, so each subject is judged as its topic ([`Subject::topic`]).
 //!
-//! Whoever may read a version may also read the versions that it refers to, because the schema is unusable without them. In turn,
+//! A user who may read a version may also read the versions that it refers to, because the schema is unusable without them. In turn,
 //! only those who may read a version may add a reference to it.
 
 use std::collections::HashSet;

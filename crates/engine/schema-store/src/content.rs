@@ -1,4 +1,4 @@
-//! What makes up a schema: its text, type, references, metadata and rule set.
+//! The content of a schema: its text, type, references, metadata and rule set.
 
 mod metadata;
 mod rules;
@@ -39,7 +39,7 @@ static NO_EXTRAS: Extras =
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Reference {
     pub(crate) name: Arc<str>,
-    /// As the user wrote it. Without a context, it is in the referrer's.
+    /// The subject as the user wrote it. Without a context, it is in the referrer's.
     pub(crate) subject: String,
     pub(crate) version: i32,
 }

@@ -1,4 +1,4 @@
-//! What a call needs to know about the server and the caller.
+//! The server's settings and the caller's permissions, as a call sees them.
 
 use std::fmt;
 

@@ -43,7 +43,7 @@ pub struct Decoder {
 pub enum Mode {
     /// The user asked for decoding.
     Expect,
-    /// Nobody asked, so data that only resembles an encoded record must be left alone.
+    /// Decoding is automatic, so data that only resembles an encoded record must be left alone.
     Detect,
 }
 

@@ -9,7 +9,7 @@ use super::graph::{NodeId, ObjectKeywords, quoted};
 use super::shape::{Facet, View};
 use crate::comparison::Policy;
 
-/// What a schema allows for a property or an item that it does not list.
+/// A schema's rule for the properties or items that it does not list.
 #[derive(Clone, Copy)]
 pub(super) enum Extra<'a> {
     Open,

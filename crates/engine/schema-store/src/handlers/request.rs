@@ -1,4 +1,4 @@
-//! What the handlers have in common: their input, the errors for missing subjects, and the JSON of a version.
+//! Code that the handlers share: their input, the errors for missing subjects, and the JSON of a version.
 
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What must be remembered about records that other registries wrote.
+//! Tracks the key spellings and sequence numbers of records that other registries wrote.
 
 use std::sync::Arc;
 

@@ -30,14 +30,14 @@ pub(super) struct SchemaArgs {
 pub(super) struct Row {
     /// The record with its key and value decoded.
     pub(super) record: Record,
-    /// The record as it is stored, if it was decoded although nobody asked. Output that promises exact bytes uses it.
+    /// The record as it is stored, if it was decoded without an option. Output that promises exact bytes uses it.
     pub(super) stored: Option<Box<Record>>,
 }
 
 pub(super) struct Schemas {
     decoder: Option<Decoder>,
     mode: Mode,
-    /// What is wrong with the registry's settings, kept until a record needs them.
+    /// The error in the registry's settings, kept until a record needs them.
     invalid_settings: Option<String>,
     /// The kinds of problems that are reported only once, and have been.
     reported: HashSet<&'static str>,

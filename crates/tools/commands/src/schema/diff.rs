@@ -102,7 +102,7 @@ async fn align_files(registry: &SchemaRegistry, subject: &str, sides: &mut [Side
                 schema.references.clone_from(&version.references);
             }
         }
-        // What cannot be parsed is compared as it is written.
+        // A schema that cannot be parsed is compared as it is written.
         if let Ok((parsed, _)) = record_codec::load(registry, Some(subject), schema).await {
             schema.text = parsed.stored_text();
         }

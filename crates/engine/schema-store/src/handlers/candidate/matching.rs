@@ -63,7 +63,7 @@ impl<'a> Candidate<'a> {
     }
 }
 
-/// What a version must have, apart from the text, to match a request. Whatever the request leaves out matches anything.
+/// The parts of a request, apart from the text, that a version must match. An omitted part matches anything.
 struct Pattern<'a> {
     type_name: &'static str,
     /// Sorted.
