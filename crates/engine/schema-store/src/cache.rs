@@ -19,6 +19,8 @@ const CALL_BYTES_MAX: usize = 512 << 20;
 const ENTRY_BYTES: usize = 4096;
 const BYTES_PER_TEXT_BYTE: usize = 12;
 
+type Parsed = Result<Arc<Schema>, SchemaError>;
+
 #[derive(Debug, Default)]
 pub(crate) struct Cache(Mutex<Entries>);
 
@@ -30,37 +32,50 @@ struct Entries {
 }
 
 impl Cache {
-    pub(crate) fn insert(
-        &self,
-        schema: &Arc<StoredSchema>,
-        parsed: Result<Arc<Schema>, SchemaError>,
-        text_bytes: usize,
-    ) {
-        let pattern_bytes = parsed.as_ref().map_or(0, |schema| schema.compile_patterns());
-        let bytes = ENTRY_BYTES + text_bytes * BYTES_PER_TEXT_BYTE + pattern_bytes;
+    pub(crate) fn insert(&self, schema: &Arc<StoredSchema>, parsed: Parsed, text_bytes: usize) {
+        let bytes = ENTRY_BYTES + text_bytes * BYTES_PER_TEXT_BYTE;
         schema.parsed_bytes.store(u32::try_from(bytes).unwrap_or(u32::MAX), Ordering::Relaxed);
         // Declared before the guard, so that the evicted schemas are freed after the lock is released.
         let mut evicted = Vec::new();
         let mut entries = self.0.lock();
-        if schema.parsed.load().is_some() {
+        if schema.parsed.load().is_none() {
+            entries.push(schema, bytes, &mut evicted);
+            schema.has_counted_patterns.store(false, Ordering::Relaxed);
+            schema.parsed.store(Some(Arc::new(parsed)));
+        }
+    }
+
+    /// Compiles the patterns of a cached schema, once, and counts them as a second entry. Evicting either entry detaches the schema.
+    pub(crate) fn count_patterns(&self, schema: &Arc<StoredSchema>, parsed: &Schema) {
+        let is_counted = &schema.has_counted_patterns;
+        if is_counted.load(Ordering::Relaxed) || is_counted.swap(true, Ordering::Relaxed) {
             return;
         }
-        let mut second_chances = entries.queue.len();
-        while entries.bytes + bytes > CACHE_BYTES_MAX {
-            let Some((candidate, candidate_bytes)) = entries.queue.pop_front() else { break };
+        let (bytes, mut evicted) = (parsed.compile_patterns(), Vec::new());
+        if bytes > 0 {
+            self.0.lock().push(schema, bytes, &mut evicted);
+        }
+    }
+}
+
+impl Entries {
+    /// Adds an entry, after evicting others until it fits.
+    fn push(&mut self, schema: &Arc<StoredSchema>, bytes: usize, evicted: &mut Vec<Arc<Parsed>>) {
+        let mut second_chances = self.queue.len();
+        while self.bytes + bytes > CACHE_BYTES_MAX {
+            let Some((candidate, candidate_bytes)) = self.queue.pop_front() else { break };
             if let Some(old) = candidate.upgrade() {
                 if second_chances > 0 && old.is_used.swap(false, Ordering::Relaxed) {
                     second_chances -= 1;
-                    entries.queue.push_back((candidate, candidate_bytes));
+                    self.queue.push_back((candidate, candidate_bytes));
                     continue;
                 }
-                evicted.push(old.parsed.swap(None));
+                evicted.extend(old.parsed.swap(None));
             }
-            entries.bytes -= candidate_bytes;
+            self.bytes -= candidate_bytes;
         }
-        schema.parsed.store(Some(Arc::new(parsed)));
-        entries.queue.push_back((Arc::downgrade(schema), bytes));
-        entries.bytes += bytes;
+        self.queue.push_back((Arc::downgrade(schema), bytes));
+        self.bytes += bytes;
     }
 }
 
@@ -120,7 +135,18 @@ mod tests {
         let source = Source { format: Format::Json, text, dependencies: &[] };
         let schema = StoredSchema::new(Content::read(&Members::parse("test", b"{}").unwrap()).unwrap());
         let cache = Cache::default();
-        cache.insert(&schema, Schema::parse(source, Strictness::Stored).map(Arc::new), text.len());
-        assert!(cache.0.lock().bytes > 32 << 10);
+        let parsed = Arc::new(Schema::parse(source, Strictness::Stored).unwrap());
+        cache.insert(&schema, Ok(Arc::clone(&parsed)), text.len());
+        let uncompiled = cache.0.lock().bytes;
+        assert!(parsed.compile_patterns() > 32 << 10);
+        for _ in 0..2 {
+            cache.count_patterns(&schema, &parsed);
+            assert_eq!(cache.0.lock().bytes, uncompiled + parsed.compile_patterns());
+        }
+        assert_eq!(
+            schema.parsed_bytes.load(Ordering::Relaxed) as usize,
+            uncompiled,
+            "comparisons do not pay"
+        );
     }
 }

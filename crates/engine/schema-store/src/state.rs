@@ -137,6 +137,14 @@ impl State {
         parsed
     }
 
+    /// Like [`Self::parse`], for validating payloads. Only that compiles a schema's patterns, which can take much memory.
+    ///
+    /// # Errors
+    /// See [`Self::parse`].
+    pub fn parse_for_payloads(&self, version: &Version) -> Result<Arc<Schema>, SchemaError> {
+        self.parse(version).inspect(|parsed| self.cache.count_patterns(&version.schema, parsed))
+    }
+
     pub(crate) fn context(&self, name: &str) -> ContextState {
         self.contexts.get(name).copied().unwrap_or_default()
     }

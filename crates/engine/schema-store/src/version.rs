@@ -69,6 +69,8 @@ pub(crate) struct StoredSchema {
     pub(crate) parsed: ArcSwapOption<Result<Arc<Schema>, SchemaError>>,
     /// The estimated size of `parsed`, or 0 before it is first set.
     pub(crate) parsed_bytes: AtomicU32,
+    /// Whether the cache has counted the compiled patterns of `parsed`.
+    pub(crate) has_counted_patterns: AtomicBool,
     /// Whether `parsed` was read since the cache last considered evicting it.
     pub(crate) is_used: AtomicBool,
 }
@@ -82,6 +84,7 @@ impl StoredSchema {
             identity_hash: AtomicU64::new(0),
             parsed: ArcSwapOption::const_empty(),
             parsed_bytes: AtomicU32::new(0),
+            has_counted_patterns: AtomicBool::new(false),
             is_used: AtomicBool::new(false),
         })
     }

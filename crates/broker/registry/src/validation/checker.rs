@@ -163,7 +163,7 @@ impl<'a> Checker<'a> {
         let version = state.schema(id).ok_or(Fault::UnknownId(id))?;
         let parsed = match self.effort {
             Effort::Lookups => version.cached(),
-            Effort::Parsing => Some(state.parse(version)),
+            Effort::Parsing => Some(state.parse_for_payloads(version)),
         };
         parsed.and_then(Result::ok).ok_or(Fault::Unparsed(id))
     }
