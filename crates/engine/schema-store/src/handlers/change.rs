@@ -44,11 +44,9 @@ impl<'a> Change<'a> {
         self.remove(&Key::Schema(subject.clone(), number));
     }
 
-    /// Writes again the versions that have the id of `version` for another schema, after `version` itself was written. The first
-    /// record with an id defines it, so compaction must leave theirs last.
+    /// Writes again the versions that `version` shadows, after `version` itself was written.
     pub(super) fn rewrite_shadowed(&mut self, version: &Version) {
-        let versions = self.state.index.with_id(version.subject.context(), version.id).rev();
-        for it in versions.take_while(|it| it.is_shadowed && !version.is_shadowed) {
+        for it in self.state.shadowed_by(version) {
             self.push(Record::schema(&it.subject, it.number, it.id, it.content(), it.is_deleted));
         }
     }

@@ -45,12 +45,22 @@ impl State {
         Self { contexts: contexts.collect(), ..Self::default() }
     }
 
-    /// Returns records that have the effect of the last valid record with a key, and end with that key.
+    /// Returns records that have the effect of the last valid record with a key, and include that key.
     fn restore(&self, key: &Key) -> Vec<Record> {
-        let rewrite =
-            |it: &Arc<Version>| Record::schema(&it.subject, it.number, it.id, it.content(), it.is_deleted);
+        let rewrite = |version: &Arc<Version>| {
+            let versions = std::iter::once(version).chain(self.shadowed_by(version));
+            let record = |it: &Arc<Version>| {
+                Record::schema(&it.subject, it.number, it.id, it.content(), it.is_deleted)
+            };
+            versions.map(record).collect::<Vec<_>>()
+        };
         let record = match key {
-            Key::Schema(subject, number) => self.index.get(subject, *number).map(rewrite),
+            Key::Schema(subject, number) => {
+                return self
+                    .index
+                    .get(subject, *number)
+                    .map_or_else(|| self.foreign_keys.tombstones(key), rewrite);
+            }
             Key::Config(scope) => {
                 self.configs.get(scope.as_str()).map(|config| Record::config(scope, config))
             }
@@ -58,12 +68,19 @@ impl State {
             Key::Context(name) => self.context(name).is_declared.then(|| Record::context(name)),
             Key::DeleteSubject(subject) => {
                 let deleted = self.index.of_subject(subject, true).filter(|it| it.is_deleted);
-                return deleted.map(rewrite).chain(self.foreign_keys.tombstones(key)).collect();
+                return deleted.flat_map(rewrite).chain(self.foreign_keys.tombstones(key)).collect();
             }
             Key::ClearSubject(_) | Key::Ids(_) => None,
         };
         // The value may have been removed since, by a record with another key.
         record.map_or_else(|| self.foreign_keys.tombstones(key), |record| vec![record])
+    }
+
+    /// Returns the versions that have the id of `version` for another schema. The first record with an id defines it, so they must
+    /// be written again whenever `version` is.
+    pub(crate) fn shadowed_by(&self, version: &Version) -> Vec<&Arc<Version>> {
+        let versions = self.index.with_id(version.subject.context(), version.id).rev();
+        versions.take_while(|it| it.is_shadowed && !version.is_shadowed).collect()
     }
 
     /// Notes a malformed value, if it follows a valid one with the same key.

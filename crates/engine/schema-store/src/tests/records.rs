@@ -214,3 +214,13 @@ fn a_malformed_value_does_not_replace_a_valid_one_through_compaction() {
         assert_eq!(registry.get("/mode/a")["mode"], "READONLY");
     }
 }
+
+#[test]
+fn a_repair_leaves_a_duplicate_id_with_its_first_schema() {
+    let mut registry = Registry::default();
+    registry.produce(&key("a", 1), &value(1, "\"int\""));
+    registry.produce(&key("b", 1), &value(1, "\"long\""));
+    registry.produce(&key("a", 1), "garbage");
+    registry.repair();
+    assert_eq!(registry.compacted().get("/schemas/ids/1")["schema"], "\"int\"");
+}
