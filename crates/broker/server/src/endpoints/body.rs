@@ -87,7 +87,9 @@ impl ResponseBody {
     pub(super) fn new(body: Bytes, entry: &Arc<ConnectionEntry>) -> Self {
         let reserve = || entry.account().reservation(Kind::Responses).with_allocated(body.len());
         let memory = (body.len() > PIECE_BYTES).then(reserve);
-        Self { rest: body, entry: Arc::clone(entry), _memory: memory }
+        // The service may have attached a reservation of its own to the bytes. Copying releases it, so that they count once.
+        let rest = if memory.is_some() { Bytes::copy_from_slice(&body) } else { body };
+        Self { rest, entry: Arc::clone(entry), _memory: memory }
     }
 }
 
