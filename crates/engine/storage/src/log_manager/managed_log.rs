@@ -171,6 +171,14 @@ impl ManagedLog {
     /// truncation failed.
     pub fn truncate_to(&self, offset: Offset) -> Result<Offset, StorageError> {
         let gone = |gone: LogGone| StorageError::Io { path: PathBuf::new(), source: io::Error::other(gone) };
+        // A power loss can undo the removal of a segment and keep the cut in the one before it. Without a recovery point,
+        // recovery would take the gap between them for compaction, and the removed records would return.
+        let needs_recovery_point = |log: MappedMutexGuard<'_, Log>| {
+            !log.is_checkpointed() && log.segment_count() > 1 && offset < log.log_end_offset()
+        };
+        if self.lock().is_ok_and(needs_recovery_point) {
+            self.store_offsets()?;
+        }
         let _structure = self.structure();
         let end = self.lock().map_err(gone)?.end_if_truncated_to(offset)?;
         self.dir.lower_offsets_while(self.dir.fs(), &self.partition, end, || {

@@ -59,3 +59,28 @@ fn log_regrown_to_the_same_offset_is_checkpointed_again() {
     append_and_flush(&log);
     assert_eq!(recovery_point(), durable);
 }
+
+#[test]
+fn truncated_segment_of_a_new_log_does_not_return_behind_a_gap() {
+    let fs = SimFs::new();
+    fs.set_flushes_manually(true);
+    let (logs, tp) = (open(&fs, &["/a"]), partition("orders", 0));
+    let config = LogConfig { flush_messages: 1, segment_bytes: 2_000, ..LogConfig::default() };
+    let log = logs.get_or_create(&tp, id(7), config.clone(), NOW).unwrap();
+    // The log is in no checkpoint yet, but may roll because it is flushed.
+    while log.lock().unwrap().segment_count() < 2 {
+        append_and_flush(&log);
+    }
+    log.truncate_to(Offset(1)).unwrap();
+    for seed in 0..100 {
+        let logs = open(&fs.crash(seed), &["/a"]);
+        let log = logs.get_or_create(&tp, id(7), config.clone(), NOW).unwrap();
+        let log = log.lock().unwrap();
+        let end = log.log_end_offset();
+        for offset in 0..end.0 {
+            let mut bytes = Vec::new();
+            log.read(Offset(offset), end, 1, true).unwrap().slice.unwrap().read_to(&mut bytes).unwrap();
+            assert_eq!(bytes[..8], offset.to_be_bytes(), "seed {seed}: offset {offset} is missing");
+        }
+    }
+}
