@@ -79,7 +79,11 @@ fn metrics_port_in_use_fails_startup_only_if_configured_explicitly() {
         assert!(refused.stderr.contains(word), "{refused}");
     }
     // The broker starts although the default port is taken, by this test or by another process.
-    let _holder = TcpListener::bind("127.0.0.1:9644");
+    // Another run of this test would release the port at any moment, so wait for it. A developer's own broker keeps it.
+    let _holder = (0..200).find_map(|_| {
+        let pause = |_: &_| std::thread::sleep(std::time::Duration::from_millis(50));
+        TcpListener::bind("127.0.0.1:9644").inspect_err(pause).ok()
+    });
     let mut broker = Command::new(binary())
         .args(["serve", "--override", "listeners=PLAINTEXT://127.0.0.1:0", "--data-dir"])
         .arg(dir.path())
