@@ -1,7 +1,7 @@
 //! Authorization. Kafka's ACLs know no subjects, so each subject is judged as its topic ([`Subject::topic`]).
 //!
 //! A user who may read a version may also read the versions that it refers to, because the schema is unusable without them. In turn,
-//! only those who may read a version may add a reference to it.
+//! adding a reference to a version requires permission to read it.
 
 use std::collections::HashSet;
 use std::sync::Arc;

@@ -120,7 +120,7 @@ impl<'a> Candidate<'a> {
         self.rejection.clone().map_or_else(|| self.parsed(), Err)
     }
 
-    /// Returns the content to store as version `number`: with what the latest version passes on, and what the config adds.
+    /// Returns the content to store as version `number`, completed from the latest version and the config's defaults and overrides.
     pub(super) fn completed(&self, number: i32) -> Content {
         let own = self.content.extras();
         let latest = self.request.index.latest(self.subject, false).map(|it| it.content().extras());

@@ -68,7 +68,7 @@ struct Pattern<'a> {
     type_name: &'static str,
     /// Sorted.
     references: Vec<&'a Reference>,
-    /// As sent, and with the config's defaults and overrides.
+    /// The metadata as sent, and also with the config's defaults and overrides.
     metadata: Vec<Metadata>,
     rule_sets: Vec<RuleSet>,
 }
