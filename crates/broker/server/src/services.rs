@@ -23,7 +23,7 @@ pub(crate) struct Services {
     pub(crate) membership: Arc<Membership>,
     /// The HTTP listener uses this one directly.
     pub(crate) monitoring: Arc<Monitoring>,
-    /// The schema registry. Its listener and its private API use it directly.
+    /// Dispatch uses this one directly, for its private API.
     pub(crate) registry: Arc<Registry>,
 }
 
