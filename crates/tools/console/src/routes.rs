@@ -26,8 +26,8 @@ use crate::pages::{
     acls, brokers, create, groups, log_dirs, messages, overview, produce, quorum, quotas, reset, schemas,
     share_groups, tail, topics, transactions, users,
 };
+use crate::parameters::{Parameters, segments};
 use crate::password::Password;
-use crate::query::{Query, segments};
 use crate::sessions::Sessions;
 use crate::user::User;
 
@@ -110,7 +110,7 @@ impl Console {
             _ => {}
         }
         let user = self.sessions.user(headers, browser)?;
-        let query = Query::parse(parts.uri.query().unwrap_or_default())?;
+        let query = Parameters::parse(parts.uri.query().unwrap_or_default())?;
         if let (&Method::GET, ["topics", topic, "tail"]) = (&parts.method, path) {
             return self.tails.follow(&user, topic, &query).await;
         }
@@ -132,7 +132,7 @@ impl Console {
         Ok(page.into_response())
     }
 
-    async fn show(&self, user: &Arc<User>, path: &[&str], query: &Query) -> Result<Page, Failure> {
+    async fn show(&self, user: &Arc<User>, path: &[&str], query: &Parameters) -> Result<Page, Failure> {
         match path {
             [] => overview::page(user).await,
             ["session"] => Ok(self.session(user)),

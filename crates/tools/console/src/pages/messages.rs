@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
-use crate::query::Query;
+use crate::parameters::Parameters;
 use crate::reading::{Direction, FetchPosition, Filter, Range, Search, Source, TopicDecoder, fetch, full};
 use crate::topology::Topology;
 use crate::user::User;
@@ -33,7 +33,7 @@ enum From {
 
 /// Returns a page of records. `from` is `newest`, `oldest`, `offset` or `time`; the last two need a parameter
 /// of the same name. To continue, pass the previous response's `more` as `at`.
-pub(crate) async fn page(user: &User, topic: &str, query: &Query) -> Result<Page, Failure> {
+pub(crate) async fn page(user: &User, topic: &str, query: &Parameters) -> Result<Page, Failure> {
     let (from, filter) = (from(query)?, Filter::of(query)?);
     let limit = query.number("limit")?.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
     let partition: Option<i32> = query.number("partition")?;
@@ -117,7 +117,7 @@ pub(crate) async fn message(user: &User, topic: &str, partition: i32, offset: i6
     ))
 }
 
-fn from(query: &Query) -> Result<From, Failure> {
+fn from(query: &Parameters) -> Result<From, Failure> {
     let number = |name| {
         query.number(name)?.ok_or_else(|| Failure::bad(format!("from={name} requires the parameter {name}")))
     };

@@ -12,7 +12,7 @@ use super::configs::{Resource, configs};
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::compute;
-use crate::query::Query;
+use crate::parameters::Parameters;
 use crate::user::User;
 
 /// Maximum number of subjects that a list describes. Each takes two calls.
@@ -37,7 +37,7 @@ fn registry(user: &User) -> SchemaRegistry {
 }
 
 /// Lists the subjects whose names contain `search`.
-pub(crate) async fn page(user: &User, query: &Query) -> Result<Page, Failure> {
+pub(crate) async fn page(user: &User, query: &Parameters) -> Result<Page, Failure> {
     let (registry, mut missing) = (registry(user), Missing::default());
     let search = query.get("search").unwrap_or_default().to_lowercase();
     let mut body = subjects(&registry, |name| name.to_lowercase().contains(&search)).await?;
@@ -90,7 +90,7 @@ async fn subjects(registry: &SchemaRegistry, is_wanted: impl Fn(&str) -> bool) -
 }
 
 /// Shows `version` of a subject, by default the latest, and compares it with `against`, by default the one before.
-pub(crate) async fn subject(user: &User, name: &str, query: &Query) -> Result<Page, Failure> {
+pub(crate) async fn subject(user: &User, name: &str, query: &Parameters) -> Result<Page, Failure> {
     let (registry, mut missing) = (registry(user), Missing::default());
     let versions = registry.versions(name, false).await?;
     let version = query.number("version")?.map_or(Version::Latest, Version::Number);
@@ -120,7 +120,7 @@ pub(crate) async fn subject(user: &User, name: &str, query: &Query) -> Result<Pa
 }
 
 /// Shows the schema of an id or GUID. The parameter `subject` selects the context of an id.
-pub(crate) async fn by_id(user: &User, id: &str, query: &Query) -> Result<Page, Failure> {
+pub(crate) async fn by_id(user: &User, id: &str, query: &Parameters) -> Result<Page, Failure> {
     let id: SchemaId =
         id.parse().map_err(|_| Failure::bad(format!("{id:?} is neither a schema id nor a GUID")))?;
     let body = describe(&registry(user).by_id(id, query.get("subject")).await?).await?;

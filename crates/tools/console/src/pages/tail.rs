@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::answer::{Failure, describe_error};
 use crate::ask::{BROKER_TIMEOUT, Missing};
 use crate::offsets::{LATEST, find};
-use crate::query::Query;
+use crate::parameters::Parameters;
 use crate::reading::{FetchPosition, Filter, TopicDecoder, fetch_many, row};
 use crate::topology::Topology;
 use crate::user::User;
@@ -75,7 +75,7 @@ impl Tails {
         &self,
         user: &Arc<User>,
         topic: &str,
-        query: &Query,
+        query: &Parameters,
     ) -> Result<Response, Failure> {
         let full = || {
             Failure::new(

@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use super::VisitedRecord;
 use super::decoding::DecodedParts;
 use crate::answer::Failure;
-use crate::query::Query;
+use crate::parameters::Parameters;
 
 /// Memory limit of one regular expression.
 const EXPRESSION_BYTES_MAX: usize = 1 << 20;
@@ -32,7 +32,7 @@ impl Filter {
     /// Parses the query. `key` and `value` are case-insensitive substrings, or regular expressions between
     /// slashes. `header` is a name or `name=text`. `field` is `path=text` ([`Field`]). `since` and `until` are
     /// milliseconds since the epoch.
-    pub(crate) fn of(query: &Query) -> Result<Self, Failure> {
+    pub(crate) fn of(query: &Parameters) -> Result<Self, Failure> {
         let header = query.get("header").map(|text| match text.split_once('=') {
             Some((name, value)) => Ok((name.trim().to_owned(), Some(pattern(value.trim())?))),
             None => Ok::<_, Failure>((text.trim().to_owned(), None)),
@@ -152,7 +152,7 @@ mod tests {
             value: Some(b"{\"Total\": 12}"),
             headers,
         };
-        let filter = Filter::of(&Query::parse(query).unwrap()).unwrap();
+        let filter = Filter::of(&Parameters::parse(query).unwrap()).unwrap();
         filter.accepts(&VisitedRecord { offset: 0, timestamp: 1000, record }, &[None, None])
     }
 
@@ -186,7 +186,7 @@ mod tests {
         ] {
             assert!(!accepts(query), "{query}");
         }
-        assert!(Filter::of(&Query::parse("key=/(/").unwrap()).is_err());
+        assert!(Filter::of(&Parameters::parse("key=/(/").unwrap()).is_err());
     }
 
     #[test]

@@ -6,9 +6,9 @@ use crate::answer::Failure;
 
 /// A parsed query string.
 #[derive(Debug, Default)]
-pub(crate) struct Query(Vec<(String, String)>);
+pub(crate) struct Parameters(Vec<(String, String)>);
 
-impl Query {
+impl Parameters {
     pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
         let pairs = text.split('&').filter(|pair| !pair.is_empty()).map(|pair| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
@@ -68,7 +68,7 @@ mod tests {
         assert_eq!(segments("/groups/a%2Fb%20%3Cscript%3E/").unwrap(), ["groups", "a/b <script>"]);
         assert_eq!(segments("/50%/%zz").unwrap(), ["50%", "%zz"]);
         assert!(segments("/%ff").is_err());
-        let query = Query::parse("key=a+b%26c&empty=&limit=12&flag").unwrap();
+        let query = Parameters::parse("key=a+b%26c&empty=&limit=12&flag").unwrap();
         assert_eq!((query.get("key"), query.get("empty"), query.get("flag")), (Some("a b&c"), None, None));
         assert_eq!(query.number::<u8>("limit").unwrap(), Some(12));
         assert!(query.number::<u8>("key").is_err());
