@@ -11,10 +11,10 @@ use client::Record;
 use serde_json::json;
 
 use super::common::{Common, Session};
-use super::expression::Expression;
 use super::ui::{Failure, Outcome, Output, write_out};
 use super::words::{Position, parse_partitions};
 use format::Format;
+use query::Filter;
 use schemas::{Row, SchemaArgs, Schemas};
 use source::Source;
 
@@ -45,8 +45,8 @@ pub(crate) struct ConsumeArgs {
     #[arg(short, long, value_name = "GROUP")]
     group: Option<String>,
     /// Only records that match this expression
-    #[arg(long, value_name = "EXPRESSION", value_parser = Expression::parse)]
-    filter: Option<Expression>,
+    #[arg(long, value_name = "EXPRESSION", value_parser = Filter::parse)]
+    filter: Option<Filter>,
     /// The format string for each record
     #[arg(short, long, value_name = "FORMAT", value_parser = Format::parse)]
     format: Option<Format>,

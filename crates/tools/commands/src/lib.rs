@@ -17,7 +17,6 @@ mod config;
 mod consume;
 mod controllers;
 mod doctor;
-mod expression;
 mod group;
 mod import;
 mod partition;

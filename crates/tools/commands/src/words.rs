@@ -2,9 +2,8 @@
 
 mod position;
 mod resource;
-mod time;
 
 pub(crate) use client::text::{count, plural, size, span};
 pub(crate) use position::{Position, end_of, starts_of};
+pub(crate) use query::time::{iso, parse_span, parse_time};
 pub(crate) use resource::{parse_assignment, parse_partitions};
-pub(crate) use time::{iso, parse_span, parse_time};

@@ -11,9 +11,9 @@ use model::{Compression, ErrorCode};
 use serde_json::json;
 
 use crate::common::{Common, Session};
-use crate::expression::Expression;
 use crate::ui::{Failure, Outcome, Progress};
 use crate::words::{Position, count, end_of, starts_of};
+use query::Filter;
 
 /// `config_source` of a setting made on the topic itself.
 const SOURCE_TOPIC: i8 = 1;
@@ -31,8 +31,8 @@ pub(crate) struct CopyArgs {
     #[arg(long, value_name = "POSITION", default_value = "end", value_parser = Position::parse, allow_hyphen_values = true)]
     to: Position,
     /// Only records that match this expression: see ottla consume --help
-    #[arg(long, value_name = "EXPRESSION", value_parser = Expression::parse)]
-    filter: Option<Expression>,
+    #[arg(long, value_name = "EXPRESSION", value_parser = Filter::parse)]
+    filter: Option<Filter>,
     /// Bootstrap brokers of another cluster to copy to
     #[arg(long, value_name = "HOST:PORT,…")]
     to_brokers: Option<String>,

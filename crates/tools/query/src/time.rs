@@ -8,7 +8,7 @@ use model::{Millis, calendar};
 const SECOND_MS: i64 = 1_000;
 
 /// Parses `500ms`, `90s`, `5m`, `2h`, `7d`, `1w`, or a combination such as `1h30m`. A bare number is seconds.
-pub(crate) fn parse_span(text: &str) -> Result<Duration, String> {
+pub fn parse_span(text: &str) -> Result<Duration, String> {
     let wrong = || format!("{text:?} is not a duration: expected 500ms, 90s, 5m, 2h, 7d or 1w");
     let mut rest = text.trim();
     if let Ok(seconds) = rest.parse::<u64>() {
@@ -38,7 +38,7 @@ pub(crate) fn parse_span(text: &str) -> Result<Duration, String> {
 
 /// Parses `now`, `5m ago`, `-5m`, `2026-07-01`, `2026-07-01T12:00[:30[.5]][Z|+02:00]` or `@MILLISECONDS` into
 /// milliseconds since the epoch.
-pub(crate) fn parse_time(text: &str, now_ms: i64) -> Result<i64, String> {
+pub fn parse_time(text: &str, now_ms: i64) -> Result<i64, String> {
     let text = text.trim();
     let wrong =
         || format!("{text:?} is not a time: expected 5m ago, 2026-07-01, 2026-07-01T12:00Z or @MILLISECONDS");
@@ -85,7 +85,7 @@ fn clock_ms(text: &str) -> Option<i64> {
 }
 
 /// Formats a timestamp like `2026-07-01T12:00:30.250Z`, or as `-` if it is negative.
-pub(crate) fn iso(ms: i64) -> String {
+pub fn iso(ms: i64) -> String {
     if ms < 0 { "-".to_owned() } else { calendar::to_rfc3339(Millis(ms)) }
 }
 

@@ -41,9 +41,9 @@ fn expressions_evaluate_against_a_record() {
         "offset < 41 or offset <= 41",
         "value.amount != 'many'",
     ] {
-        assert!(Expression::parse(text).unwrap().is_true(&record), "{text}");
+        assert!(Filter::parse(text).unwrap().is_true(&record), "{text}");
         let not = format!("not ({text})");
-        assert!(!Expression::parse(&not).unwrap().is_true(&record), "{not}");
+        assert!(!Filter::parse(&not).unwrap().is_true(&record), "{not}");
     }
 }
 
@@ -63,15 +63,15 @@ fn syntax_errors_explain_the_cause() {
         ("timestamp > 'soon'", "is not a time"),
         ("value.1.2.3 == 1", "is not a number"),
     ] {
-        let error = Expression::parse(text).unwrap_err();
+        let error = Filter::parse(text).unwrap_err();
         assert!(error.contains(expected_error), "{text}: {error}");
     }
-    assert!(Expression::parse(&"(".repeat(100_000)).unwrap_err().contains("levels deep"));
-    assert!(Expression::parse(&"!".repeat(100_000)).unwrap_err().contains("levels deep"));
+    assert!(Filter::parse(&"(".repeat(100_000)).unwrap_err().contains("levels deep"));
+    assert!(Filter::parse(&"!".repeat(100_000)).unwrap_err().contains("levels deep"));
 }
 
 #[test]
 fn a_record_without_value_has_null() {
     let record = Record { value: None, ..record() };
-    assert!(Expression::parse("value == null and not value.a.b").unwrap().is_true(&record));
+    assert!(Filter::parse("value == null and not value.a.b").unwrap().is_true(&record));
 }

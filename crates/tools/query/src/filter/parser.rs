@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::token::{Token, tokens};
 use super::{Comparison, Node, Root, Step};
-use crate::words::parse_time;
+use crate::time::parse_time;
 
 /// Maximum nesting depth of parentheses and `not`.
 const DEPTH_MAX: usize = 64;

@@ -16,7 +16,7 @@ use regex::Regex;
 use serde_json::Value;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Expression(Node);
+pub struct Filter(Node);
 
 #[derive(Clone, Debug)]
 enum Node {
@@ -57,14 +57,14 @@ enum Step {
     Index(usize),
 }
 
-impl Expression {
+impl Filter {
     /// # Errors
     /// Fails with the position and cause of a syntax error.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, String> {
         parser::parse(text).map(Self)
     }
 
-    pub(crate) fn is_true(&self, record: &Record) -> bool {
+    pub fn is_true(&self, record: &Record) -> bool {
         is_true(&evaluate(&self.0, record))
     }
 }
