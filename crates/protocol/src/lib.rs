@@ -6,6 +6,7 @@
 
 pub mod api_key;
 pub mod deleted_topics;
+pub mod diagnostics;
 pub mod every;
 pub mod header;
 pub mod messages;
