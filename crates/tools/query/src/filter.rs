@@ -67,6 +67,11 @@ impl Filter {
     pub fn is_true(&self, record: &Record) -> bool {
         is_true(&evaluate(&self.0, record))
     }
+
+    /// Returns the part of a topic in which records can match.
+    pub fn bounds(&self) -> crate::Bounds {
+        crate::Bounds::default()
+    }
 }
 
 fn is_true(value: &Value) -> bool {
