@@ -22,5 +22,8 @@ pub use alerts::alert_rules;
 pub use finding::{Area, Check, Finding, Severity};
 pub use inspect::inspect;
 pub use node_report::{NODE_REPORT_TAG, NodeReport};
-pub use rules::{VOTER_SILENCE_MAX_MS, evaluate, offline_partitions, under_replicated_partitions};
+pub use rules::{
+    Problem, VOTER_SILENCE_MAX_MS, blocked_groups, by_cause, evaluate, offline_partitions,
+    under_replicated_partitions,
+};
 pub use snapshot::{Snapshot, fenced_brokers};

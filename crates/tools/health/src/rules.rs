@@ -1,10 +1,12 @@
 //! Turns a [`Snapshot`] into findings. Pure.
 
+mod causes;
 mod nodes;
 mod partitions;
 #[cfg(test)]
 mod tests;
 
+pub use causes::{Problem, blocked_groups, by_cause};
 pub use nodes::VOTER_SILENCE_MAX_MS;
 pub(crate) use partitions::topic_settings;
 pub use partitions::{offline_partitions, under_replicated_partitions};

@@ -25,9 +25,18 @@ pub fn offline_partitions(snapshot: &Snapshot) -> Vec<String> {
 /// Returns the names of the partitions that have a leader and fewer in-sync replicas than their replication factor.
 #[must_use]
 pub fn under_replicated_partitions(snapshot: &Snapshot) -> Vec<String> {
-    names(snapshot, |topic, partition| {
-        partition.leader.is_some() && partition.isr.len() < replication_factor(snapshot, topic, partition)
-    })
+    names(snapshot, |topic, partition| is_under_replicated(snapshot, topic, partition))
+}
+
+pub(super) fn is_under_replicated(snapshot: &Snapshot, topic: &Topic, partition: &Partition) -> bool {
+    partition.leader.is_some() && partition.isr.len() < replication_factor(snapshot, topic, partition)
+}
+
+/// Returns whether the partition has a leader that refuses writes with `acks=all`.
+pub(super) fn refuses_writes(snapshot: &Snapshot, topic: &Topic, partition: &Partition) -> bool {
+    let min_isr = snapshot.min_isr.get(&*topic.name).copied().unwrap_or_default();
+    // A broker caps min.insync.replicas at the number of replicas.
+    partition.leader.is_some() && partition.isr.len() < min_isr.min(partition.replicas.len())
 }
 
 pub(super) fn availability(snapshot: &Snapshot) -> Vec<Finding> {
@@ -49,8 +58,7 @@ pub(super) fn availability(snapshot: &Snapshot) -> Vec<Finding> {
 
 fn under_min_isr(snapshot: &Snapshot, topic: &Topic) -> Option<Finding> {
     let min_isr = *snapshot.min_isr.get(&*topic.name)?;
-    // A broker caps min.insync.replicas at the number of replicas.
-    let refuses = |p: &&Partition| p.leader.is_some() && p.isr.len() < min_isr.min(p.replicas.len());
+    let refuses = |partition: &&Partition| refuses_writes(snapshot, topic, partition);
     let in_sync: Vec<usize> = topic.partitions.iter().filter(refuses).map(|p| p.isr.len()).collect();
     let fewest = (*in_sync.iter().min()?).max(1);
     let message = format!(
@@ -126,7 +134,7 @@ fn names(snapshot: &Snapshot, matches: impl Fn(&Topic, &Partition) -> bool) -> V
     names
 }
 
-fn list(names: &[String]) -> String {
+pub(super) fn list(names: &[String]) -> String {
     let first = names.iter().take(NAMES_MAX).map(String::as_str).collect::<Vec<_>>().join(", ");
     match names.len().saturating_sub(NAMES_MAX) {
         0 => first,

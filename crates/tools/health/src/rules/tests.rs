@@ -10,7 +10,7 @@ use crate::snapshot::{BrokerState, Quorum, Snapshot};
 use crate::{NodeReport, checks};
 
 /// Creates a cluster with the topic `orders`. Each partition is given as replicas and ISR; the first ISR member leads.
-fn cluster(racks: &[&str], partitions: &[(&[i32], &[i32])]) -> Snapshot {
+pub(super) fn cluster(racks: &[&str], partitions: &[(&[i32], &[i32])]) -> Snapshot {
     let ids = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect::<Vec<_>>();
     let partitions = (0..).zip(partitions).map(|(index, (replicas, isr))| Partition {
         index,
