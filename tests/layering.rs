@@ -30,7 +30,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ),
     ("client", &["model", "protocol", "security", "config", "transport"]),
     ("health", &["model", "protocol", "client"]),
-    ("record-codec", &["client", "schema-formats"]),
+    ("record-codec", &["model", "protocol", "client", "schema-formats"]),
     ("query", &["model", "client", "record-codec"]),
     (
         "commands",
@@ -105,7 +105,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "health",
         ],
     ),
-    ("kafka-tools", &["model", "protocol", "security", "topic-pattern", "config", "client"]),
+    ("kafka-tools", &["model", "protocol", "security", "topic-pattern", "config", "client", "record-codec"]),
     (
         "console",
         &[

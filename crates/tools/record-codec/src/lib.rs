@@ -3,15 +3,18 @@
 //!
 //! ```text
 //! record ──id or GUID──▶ Decoder ──cache, or client::SchemaRegistry──▶ Encoded ──schema-formats──▶ JSON
+//! record of `__consumer_offsets` or another internal topic ──InternalTopic──▶ JSON
 //! ```
 
 mod cache;
 mod decoder;
 mod encoder;
+mod internal;
 mod load;
 mod part;
 
 pub use decoder::{Decoder, Encoded, Mode, Reason, Undecoded};
 pub use encoder::Encoder;
+pub use internal::InternalTopic;
 pub use load::{LoadError, load};
 pub use part::Part;
