@@ -18,7 +18,9 @@ use model::Millis;
 use security::acl::{AccessRequest, AclIndex, Authorizer, Decision, Operation, ResourceType};
 
 use denials::Denials;
-pub use table::{OnDenial, Permission, SCHEMA_REGISTRY_PERMISSIONS, operation_on, permissions};
+pub use table::{
+    DIAGNOSTICS_PERMISSIONS, OnDenial, Permission, SCHEMA_REGISTRY_PERMISSIONS, operation_on, permissions,
+};
 
 /// The authorizer of this node.
 #[derive(Debug)]

@@ -6,6 +6,7 @@
 
 pub mod api;
 pub mod authorization;
+pub mod caller;
 pub mod client_quotas;
 pub mod client_telemetry;
 pub mod clock;

@@ -1,14 +1,14 @@
 //! Authorizes a call with the cluster's ACLs, and records it in the audit log.
 
-use std::cell::{OnceCell, RefCell};
+use std::cell::RefCell;
 use std::sync::Arc;
 
-use node::authorization::audit::{AuditTrail, Change, Entry, Event, Reason};
-use node::context::java_host;
+use node::authorization::audit::{AuditTrail, Change, Entry, Reason};
+use node::caller::CallerAccess;
 use node::topics::SCHEMAS;
 use node::{Node, clock};
 use schema_store::{Context, Permissions, Resource};
-use security::acl::{AccessRequest, CLUSTER_NAME, Operation, ResourceType};
+use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use crate::call::Caller;
 
@@ -20,8 +20,7 @@ const NO_OUTCOME: &str = "UNKNOWN";
 /// The permissions of one caller.
 pub(crate) struct Access<'a> {
     node: &'a Node,
-    caller: &'a Caller,
-    host: OnceCell<Arc<str>>,
+    caller: CallerAccess<'a>,
     /// Holds back the permission for a change, because the change's own audit entry replaces it.
     grant: Option<RefCell<Option<Grant>>>,
 }
@@ -36,7 +35,7 @@ pub(crate) struct Grant {
 
 impl<'a> Access<'a> {
     pub(crate) fn new(node: &'a Node, caller: &'a Caller) -> Self {
-        Self { node, caller, host: OnceCell::new(), grant: None }
+        Self { node, caller: CallerAccess::new(node, caller, API), grant: None }
     }
 
     /// Like [`Self::new`], for a call that may write. It must end with [`Self::finish`].
@@ -69,7 +68,7 @@ impl<'a> Access<'a> {
             resource: (ResourceType::Topic, SCHEMAS.to_owned()),
             reason: Reason::OtherPermission,
         });
-        let event = self.event(operation, (kind, &name), true, reason);
+        let event = self.caller.event(operation, (kind, &name), true, reason);
         let entry = Entry::of_change(clock::now(), &event, Change { description, error: Some(NO_OUTCOME) });
         Some(AuditedChange { trail, entry: Some(entry) })
     }
@@ -77,38 +76,7 @@ impl<'a> Access<'a> {
     fn note_grant(&self, grant: Grant) {
         let Grant { operation, resource: (kind, name), reason } = grant;
         if let Some(audit) = &self.node.live.audit {
-            audit.note(&self.event(operation, (kind, &name), true, reason));
-        }
-    }
-
-    fn host(&self) -> &str {
-        self.host.get_or_init(|| java_host((self.caller.address, 0).into())).trim_start_matches('/')
-    }
-
-    fn question<'b>(&'b self, operation: Operation, resource: Resource<'b>) -> AccessRequest<'b> {
-        let (resource_type, resource_name) = type_and_name(resource);
-        let principal = &self.caller.principal;
-        AccessRequest { principal, host: self.host(), operation, resource_type, resource_name }
-    }
-
-    fn event<'b>(
-        &'b self,
-        operation: Operation,
-        (resource_type, name): (ResourceType, &'b str),
-        is_allowed: bool,
-        reason: Reason,
-    ) -> Event<&'b str> {
-        let Caller { principal, client_id, listener, .. } = self.caller;
-        Event {
-            principal: [&*principal.kind, &*principal.name],
-            host: self.host(),
-            client_id,
-            listener,
-            api: API,
-            operation: operation.title(),
-            resource: (resource_type.title(), name),
-            is_allowed,
-            reason,
+            audit.note(&self.caller.event(operation, (kind, &name), true, reason));
         }
     }
 }
@@ -122,14 +90,7 @@ fn type_and_name(resource: Resource<'_>) -> (ResourceType, &str) {
 
 impl Permissions for Access<'_> {
     fn allows(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        let (is_allowed, reason) = match &self.node.authorization {
-            None => (true, Reason::NoAuthorizer),
-            Some(authorization) => {
-                let (image, question) = (self.node.image(), self.question(operation, resource));
-                let decision = authorization.decide(image.acls(), &question, API, clock::now());
-                (decision.is_allowed, Reason::Rule(decision.rule))
-            }
-        };
+        let (is_allowed, reason) = self.caller.decide(operation, type_and_name(resource));
         let Some(audit) = &self.node.live.audit else { return is_allowed };
         let (kind, name) = type_and_name(resource);
         let changes = matches!(operation, Operation::Write | Operation::Delete | Operation::AlterConfigs);
@@ -145,15 +106,13 @@ impl Permissions for Access<'_> {
                     self.note_grant(earlier);
                 }
             }
-            None => audit.note(&self.event(operation, (kind, name), is_allowed, reason)),
+            None => audit.note(&self.caller.event(operation, (kind, name), is_allowed, reason)),
         }
         is_allowed
     }
 
     fn allows_quietly(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        let authorization = self.node.authorization.as_ref();
-        authorization
-            .is_none_or(|it| it.allows(self.node.image().acls(), &self.question(operation, resource)))
+        self.caller.allows_quietly(operation, type_and_name(resource))
     }
 }
 

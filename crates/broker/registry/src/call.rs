@@ -1,21 +1,7 @@
 //! The maker of a call, and the ways in which a change can fail.
 
-use std::net::IpAddr;
-use std::sync::Arc;
-
+pub use node::caller::Caller;
 use schema_store::Error;
-use security::Principal;
-
-/// The user who makes a call, for authorization and the audit log.
-#[derive(Clone, Debug)]
-pub struct Caller {
-    pub principal: Arc<Principal>,
-    pub address: IpAddr,
-    /// The Kafka client id or the HTTP user agent. May be empty.
-    pub client_id: Arc<str>,
-    /// Name of the listener on which the call arrived.
-    pub listener: Arc<str>,
-}
 
 /// A failed attempt at a change.
 #[derive(Debug)]

@@ -7,7 +7,7 @@
 //! (`cost.rs`).
 
 mod cost;
-mod schema_registry;
+mod private_apis;
 
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
@@ -30,6 +30,7 @@ use node::authorization::Authorization;
 use node::authorization::audit::AuditTrail;
 use node::context::{Origin, RequestContext, Resources, Scheduler, Usage, settle};
 use node::controller_channel::{Caller, InProcessHandler};
+use protocol::diagnostics::DIAGNOSTICS_API_KEY;
 use protocol::schema_registry::SCHEMA_REGISTRY_API_KEY;
 use protocol::{ApiKey, Decoder, RequestPrefix};
 use security::Principal;
@@ -331,7 +332,10 @@ impl Service for ClientService {
         if let Some(address) = self.introduction.address().filter(|address| *address != self.peer) {
             (self.peer, self.origin) = (address, Origin::new((address, self.origin.port).into()));
         }
-        // This API is Ottla's own, so it has no `ApiKey` and no row in the table.
+        // These APIs are Ottla's own, so they have no `ApiKey` and no row in the table.
+        if frame.starts_with(&DIAGNOSTICS_API_KEY.to_be_bytes()) {
+            return self.call_diagnostics(frame).unwrap_or_else(Reply::Close);
+        }
         if !self.on_controller && frame.starts_with(&SCHEMA_REGISTRY_API_KEY.to_be_bytes()) {
             return self.call_registry(frame).unwrap_or_else(Reply::Close);
         }

@@ -7,6 +7,7 @@ mod banner;
 mod broker;
 mod changes;
 mod console;
+mod diagnostics;
 mod dispatch;
 mod endpoints;
 mod forwarding;

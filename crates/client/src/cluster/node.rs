@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use model::ErrorCode;
+use protocol::diagnostics::{self, DIAGNOSTICS_API_KEY};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::schema_registry::{self, SCHEMA_REGISTRY_API_KEY, Support};
 use tokio::sync::OnceCell;
@@ -38,6 +39,8 @@ pub(super) struct Node {
     versions: OnceCell<ApiVersionsResponse>,
     /// Set once the broker has said that it serves the schema registry. A refusal is not kept: an upgrade ends it.
     has_registry: OnceCell<()>,
+    /// The same for the Diagnostics API.
+    has_diagnostics: OnceCell<()>,
 }
 
 impl Node {
@@ -56,6 +59,7 @@ impl Node {
             waiting: PeerClient::new(options),
             versions: OnceCell::new(),
             has_registry: OnceCell::new(),
+            has_diagnostics: OnceCell::new(),
         }
     }
 
@@ -72,18 +76,36 @@ impl Node {
         self.versions.get_or_try_init(|| self.ask_versions()).await
     }
 
-    /// Checks that the broker serves the schema registry's private API. Others close the connection when they receive it.
-    async fn check_registry(&self) -> Result<(), ClientError> {
+    /// Sends ApiVersions with the tagged field that `ask` adds. Returns `None` if the broker is too old for tagged fields.
+    async fn ask_for_support(
+        &self,
+        ask: fn(&mut ApiVersionsRequest),
+    ) -> Result<Option<ApiVersionsResponse>, ClientError> {
         let api_versions =
             self.versions().await?.api_keys.iter().find(|known| known.api_key == API_VERSIONS_KEY);
-        let mut support = Support::Absent;
-        if api_versions.is_some_and(|known| known.max_version >= TAGGED_API_VERSIONS) {
-            let mut request = versions_request();
-            schema_registry::ask_for_support(&mut request);
-            let response = self.quick.send(TAGGED_API_VERSIONS, &request).await;
-            support =
-                Support::of(&response.map_err(|error| ClientError::from_peer_error(error, self.address()))?);
+        if api_versions.is_none_or(|known| known.max_version < TAGGED_API_VERSIONS) {
+            return Ok(None);
         }
+        let mut request = versions_request();
+        ask(&mut request);
+        let response = self.quick.send(TAGGED_API_VERSIONS, &request).await;
+        response.map(Some).map_err(|error| ClientError::from_peer_error(error, self.address()))
+    }
+
+    /// Checks that the node serves the private Diagnostics API. Others close the connection when they receive it.
+    async fn check_diagnostics(&self) -> Result<(), ClientError> {
+        let response = self.ask_for_support(diagnostics::ask_for_support).await?;
+        if response.as_ref().is_some_and(diagnostics::is_supported) {
+            return Ok(());
+        }
+        let address = self.address().to_owned();
+        Err(ClientError::UnsupportedVersion { api: "Diagnostics", address, theirs: None })
+    }
+
+    /// Checks that the broker serves the schema registry's private API. Others close the connection when they receive it.
+    async fn check_registry(&self) -> Result<(), ClientError> {
+        let response = self.ask_for_support(schema_registry::ask_for_support).await?;
+        let support = response.as_ref().map_or(Support::Absent, Support::of);
         let reason = match support {
             Support::Clients => return Ok(()),
             Support::BrokersOnly => "has its schema registry turned off (ottla.registry.listener=none)",
@@ -131,6 +153,9 @@ impl Node {
         if api.key == SCHEMA_REGISTRY_API_KEY {
             self.has_registry.get_or_try_init(|| Box::pin(self.check_registry())).await?;
             theirs = Some((schema_registry::VERSION, schema_registry::VERSION));
+        } else if api.key == DIAGNOSTICS_API_KEY {
+            self.has_diagnostics.get_or_try_init(|| Box::pin(self.check_diagnostics())).await?;
+            theirs = Some((diagnostics::VERSION, diagnostics::VERSION));
         }
         let (min, max) = theirs.unwrap_or((0, -1));
         let client = if call_options.lane == Lane::Quick { &self.quick } else { &self.waiting };

@@ -60,6 +60,14 @@ pub const SCHEMA_REGISTRY_PERMISSIONS: &[Permission] = &[
     permission(Operation::Describe, ResourceType::Topic, Hidden),
 ];
 
+/// The permissions of Ottla's private Diagnostics API, which has no [`ApiKey`]. The section selects among them.
+pub const DIAGNOSTICS_PERMISSIONS: &[Permission] = &[
+    permission(Operation::Describe, ResourceType::Cluster, Refused).when("for a broker's history"),
+    permission(Operation::Describe, ResourceType::Topic, Other).when("for a topic's history"),
+    permission(Operation::Describe, ResourceType::Group, Hidden).when("for lag history"),
+    permission(Operation::Describe, ResourceType::Topic, Hidden),
+];
+
 macro_rules! table {
     ($($($api:ident)|+ => [$($operation:ident $type:ident $on_denial:ident $($condition:literal)?),*];)*) => {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if

@@ -89,6 +89,7 @@ fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsRespon
             .map_or(Support::BrokersOnly, |_| Support::Clients)
             .announce(request, &mut response);
     }
+    protocol::diagnostics::announce_support(request, &mut response);
     response
 }
 
