@@ -99,6 +99,16 @@ install_node_clients() {
   mv "$cache/node.making" "$cache/node"
 }
 
+install_web_linters() {
+  local from=$here/web-lint to=$cache/web-lint
+  ! cmp -s "$from/package-lock.json" "$to/package-lock.json" || return 0
+  echo "installing ESLint and TypeScript into $to"
+  rm -rf "$to"; mkdir -p "$to.making"
+  cp "$from/package.json" "$from/package-lock.json" "$to.making"
+  (cd "$to.making" && npm ci --silent --no-audit --no-fund --ignore-scripts)
+  mv "$to.making" "$to"
+}
+
 # Go and Cargo know themselves what is up to date.
 build_go_clients() { cd "$here/clients/members/go" && GOFLAGS=-mod=readonly go build -o "$cache/go/bin/" ./...; }
 build_rust_clients() {
@@ -136,6 +146,7 @@ start install_cargo_tools
 ! has python || start install_python_packages "$here/clients/requirements.txt" "$cache/venv"
 ! has python || start install_python_packages "$here/clients/moto/requirements.txt" "$cache/moto"
 ! has node || start install_node_clients
+! has node || start install_web_linters
 ! has go || start build_go_clients
 ! has rdkafka || start build_rust_clients
 ! has java || start install_kafka

@@ -16,6 +16,7 @@ import { topic, topicConfigs, topicGroups, topics } from '/assets/pages/topics.j
 import { transactions } from '/assets/pages/transactions.js';
 
 // A page has title(route), api(route) (the path of its JSON), every (refresh interval in seconds) and draw(data, route).
+/** @type {[string, any][]} */
 const PAGES = [
   ['', overview],
   ['topics', topics],
@@ -41,6 +42,7 @@ const PAGES = [
   ['users', users],
 ];
 
+/** @type {[string | null, string[][]][]} */
 const NAVIGATION = [
   [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/schemas', 'Schemas'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions']]],
   ['Cluster', [['/brokers', 'Brokers'], ['/log-dirs', 'Log directories'], ['/quorum', 'Quorum']]],
@@ -153,8 +155,8 @@ function isBusy() {
 
 // Returns a function that restores the keyboard focus after the page is rendered again.
 function saveFocus() {
-  const focusable = () => [...main.querySelectorAll('a, button, summary, input, select')];
-  const index = focusable().indexOf(document.activeElement);
+  const focusable = () => /** @type {HTMLElement[]} */ ([...main.querySelectorAll('a, button, summary, input, select')]);
+  const index = focusable().findIndex((element) => element === document.activeElement);
   const label = document.activeElement?.textContent;
   return () => {
     const candidate = index >= 0 && focusable()[index];
@@ -203,6 +205,7 @@ function logIn() {
 async function showSession() {
   const session = await get('/session').catch((failure) => (failure instanceof Failure ? null : Promise.reject(failure)));
   const logOut = async () => { await post('/logout', {}); location.assign('/'); };
+  document.body.classList.toggle('read-only', Boolean(session?.readOnly));
   document.getElementById('who').replaceChildren(...(session?.user ? [text(session.user), ' ', el('button', { type: 'button', onclick: logOut }, 'Log out')].flat() : []));
 }
 
@@ -216,7 +219,8 @@ menu.addEventListener('click', () => {
 });
 
 document.addEventListener('click', (event) => {
-  const anchor = event.target.closest?.('a[href^="/"]');
+  /** @type {HTMLAnchorElement | null} */
+  const anchor = event.target instanceof Element ? event.target.closest('a[href^="/"]') : null;
   if (!anchor || anchor.dataset.plain !== undefined || event.defaultPrevented || event.button || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
   event.preventDefault();
   go(anchor.getAttribute('href'));

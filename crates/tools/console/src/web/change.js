@@ -5,7 +5,7 @@ import { el, text } from '/assets/dom.js';
 import { notice, terminal } from '/assets/parts.js';
 
 // Posts the result of `request` to `path`, or to `path/preview`, which only returns the command.
-export function change({ title, label, fields, path, request, done, open }) {
+export function change({ title, label, fields, path, request, done, open = false }) {
   const feedback = el('div', { class: 'said', 'aria-live': 'polite' });
   const send = async (event, isPreview) => {
     event.preventDefault();
@@ -19,7 +19,7 @@ export function change({ title, label, fields, path, request, done, open }) {
       feedback.replaceChildren(notice('bad', text(failure.message)));
     }
   };
-  return el('details', { class: 'panel', open }, el('summary', null, title),
+  return el('details', { class: 'panel writes', open }, el('summary', null, title),
     el('form', { class: 'row', onsubmit: (event) => send(event, false) }, fields,
       el('div', { class: 'buttons' }, el('button', { class: 'main' }, label),
         el('button', { type: 'button', onclick: (event) => send(event, true) }, 'Show command'))), feedback);
@@ -27,7 +27,7 @@ export function change({ title, label, fields, path, request, done, open }) {
 
 // Returns a button that shows what would be deleted and the equivalent command, and deletes after confirmation.
 export function deleteButton(question, path, body, route) {
-  return el('button', { type: 'button', onclick: () => confirmDelete(question, path, body, route) }, 'Delete');
+  return el('button', { type: 'button', class: 'writes', onclick: () => confirmDelete(question, path, body, route) }, 'Delete');
 }
 
 async function confirmDelete(question, path, body, route) {

@@ -41,7 +41,7 @@ function isGap(previous, point, index, isUnknown) {
   return point[0] - previous[0] > GAP_MS && (isUnknown || point[index] !== previous[index]);
 }
 
-function line(points, index, highest, height, hasGap = () => false) {
+function line(points, index, highest, height, hasGap = /** @type {typeof isGap} */ (() => false)) {
   const first = points[0][0];
   const length = Math.max(1, points.at(-1)[0] - first);
   let path = '';

@@ -25,6 +25,7 @@ export function duration(ms) {
   if (ms === null || ms === undefined) return '–';
   if (ms < 1000) return ms === 0 ? '0 s' : '< 1 s';
   const seconds = Math.round(ms / 1000);
+  /** @type {[number, string][]} */
   const parts = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']];
   const first = parts.findIndex(([length]) => seconds >= length);
   const [length, unit] = parts[first];

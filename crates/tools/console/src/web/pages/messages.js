@@ -51,9 +51,9 @@ function form(data, route) {
       field('Header', input('header'), 'name, or name=text')));
   const submit = (event) => {
     event.preventDefault();
-    const params = new URLSearchParams([...new FormData(event.target)].filter(([, value]) => value !== ''));
+    const params = new URLSearchParams([...new FormData(event.target)].filter(([, value]) => value !== '').map(([name, value]) => [name, String(value)]));
     if (from.value !== 'offset') params.delete('offset');
-    if (from.value === 'time' && date.value) params.set('time', new Date(date.value).getTime());
+    if (from.value === 'time' && date.value) params.set('time', String(new Date(date.value).getTime()));
     if (from.value === 'newest') params.delete('from');
     route.go(address('topics', data.topic, 'messages') + (String(params) && `?${params}`));
   };

@@ -26,7 +26,7 @@ export function reset(data, route) {
     if (!dateField.hidden) request.value = new Date(date.value).getTime();
     await showResult(result, () => post(address('groups', data.id, 'reset', 'preview'), request), (plan) => renderPlan(plan, data.id, result, route));
   };
-  return el('details', { class: 'panel' }, el('summary', null, 'Reset offsets'),
+  return el('details', { class: 'panel writes' }, el('summary', null, 'Reset offsets'),
     el('form', { class: 'row', onsubmit: preview }, field('Topic', topic), field('Reset', kind), numberField, dateField, el('button', { class: 'main' }, 'Show what would change')), result);
 }
 

@@ -64,7 +64,7 @@ function create(route, isFirst) {
       feedback.replaceChildren(notice('bad', text(failure.message)));
     }
   };
-  return el('details', { class: 'panel', open: isFirst }, el('summary', null, 'Create a topic'),
+  return el('details', { class: 'panel writes', open: isFirst }, el('summary', null, 'Create a topic'),
     el('form', { class: 'row', onsubmit: submit }, field('Name', name), field('Partitions', partitions), el('button', { class: 'main' }, 'Create')), feedback);
 }
 
