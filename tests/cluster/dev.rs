@@ -1,6 +1,7 @@
 //! `ottla dev`: a cluster in one terminal.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
@@ -37,6 +38,15 @@ fn bootstrap(ready: &Value) -> String {
 fn registries(ready: &Value) -> Vec<Registry> {
     let urls = ready["registry"].as_str().unwrap().split(',');
     urls.map(|url| Registry::at(url.replace("http://localhost", "127.0.0.1").parse().unwrap())).collect()
+}
+
+/// Returns the address of the broker that serves the console at `address`, if any does.
+fn console_broker(address: &str) -> Option<String> {
+    let mut stream = TcpStream::connect(address).ok()?;
+    stream.write_all(b"GET /api/session HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").ok()?;
+    let response = std::io::read_to_string(stream).ok()?;
+    let session: Value = serde_json::from_str(response.split_once("\r\n\r\n")?.1).ok()?;
+    session["broker"].as_str().map(str::to_owned)
 }
 
 #[test]
@@ -79,6 +89,14 @@ fn three_brokers_restart_with_all_acknowledged_records() {
         let is_served = || registry.call("GET", &format!("/schemas/ids/{id}"), "").status == 200;
         tests::wait::until("every node serves the schema", is_served);
     }
+
+    let console = ready["console"].as_str().unwrap().replace("http://localhost", "127.0.0.1");
+    assert_eq!(console_broker(&console).as_deref(), ready["nodes"][0]["kafka"].as_str());
+    let first = ready["nodes"][0]["pid"].to_string();
+    assert!(Command::new("sh").args(["-c", "kill -KILL $0", &first]).status().unwrap().success());
+    tests::wait::until("node 2 serves the console at the same address", || {
+        console_broker(&console).as_deref() == ready["nodes"][1]["kafka"].as_str()
+    });
     signal(&child, "TERM");
     assert!(child.wait().unwrap().success());
 }

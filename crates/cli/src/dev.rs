@@ -12,6 +12,7 @@
 //! left behind if this process is killed.
 
 mod child;
+mod console;
 mod plan;
 
 use std::io::{BufRead, IsTerminal, Write};
@@ -25,12 +26,15 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::EXIT_FAILED;
-use child::{NodeProcess, Termination};
+use child::{NodeProcess, Termination, Urls};
+use config::keys;
+use console::ConsoleForwarder;
 use logging::output::{self, complain};
 use plan::{Node, Plan};
 
 /// Interval between checks for exited children.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const CONSOLE_PORT: u16 = 9645;
 /// Timeout for the graceful shutdown of all nodes.
 const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -55,8 +59,8 @@ pub(super) struct DevArgs {
 enum Event {
     /// A node printed a line.
     Line(usize, String),
-    /// A node accepts connections, and serves the schema registry at this URL.
-    Ready(usize, Option<String>),
+    /// A node accepts connections, and serves HTTP at these URLs.
+    Ready(usize, Urls),
     /// The user typed a command.
     Command(String),
     Signal,
@@ -71,17 +75,28 @@ pub(super) fn run(args: &DevArgs) -> ExitCode {
         }
     };
     let (events, received) = channel();
-    if let Err(error) = listen_to_signals(&events) {
-        complain(&format!("error: {error}"));
-        return ExitCode::from(EXIT_FAILED);
-    }
+    let console = match listen_to_signals(&events).and_then(|()| forward_console(args, &plan)) {
+        Ok(console) => console,
+        Err(error) => {
+            complain(&format!("error: {error}"));
+            return ExitCode::from(EXIT_FAILED);
+        }
+    };
     if std::io::stdin().is_terminal() {
         listen_to_commands(&events);
     }
-    let mut cluster = Cluster::start(plan, events);
+    let mut cluster = Cluster::start(plan, console, events);
     let failed = cluster.supervise(&received);
     cluster.stop(&received);
     if failed { ExitCode::from(EXIT_FAILED) } else { ExitCode::SUCCESS }
+}
+
+/// Opens the cluster's console address, unless the user has chosen the nodes' own.
+fn forward_console(args: &DevArgs, plan: &Plan) -> std::io::Result<Option<ConsoleForwarder>> {
+    if plan.is_overridden(keys::OTTLA_CONSOLE_LISTENER) {
+        return Ok(None);
+    }
+    ConsoleForwarder::start(if args.port == Some(0) { 0 } else { CONSOLE_PORT }).map(Some)
 }
 
 fn listen_to_signals(events: &Sender<Event>) -> std::io::Result<()> {
@@ -123,15 +138,16 @@ fn listen_to_commands(events: &Sender<Event>) {
 struct Cluster {
     plan: Plan,
     nodes: Vec<NodeProcess>,
+    console: Option<ConsoleForwarder>,
     events: Sender<Event>,
     started: Instant,
     is_announced: bool,
 }
 
 impl Cluster {
-    fn start(plan: Plan, events: Sender<Event>) -> Self {
+    fn start(plan: Plan, console: Option<ConsoleForwarder>, events: Sender<Event>) -> Self {
         let nodes = plan.nodes.iter().map(|_| NodeProcess::default()).collect();
-        let mut cluster = Self { plan, nodes, events, started: Instant::now(), is_announced: false };
+        let mut cluster = Self { plan, nodes, console, events, started: Instant::now(), is_announced: false };
         (0..cluster.nodes.len()).for_each(|index| cluster.start_node(index));
         cluster
     }
@@ -171,10 +187,11 @@ impl Cluster {
                     print_node_line(node, &line);
                 }
             }
-            Event::Ready(index, registry) => {
+            Event::Ready(index, urls) => {
                 if let Some(process) = self.nodes.get_mut(index) {
-                    (process.is_ready, process.registry) = (true, registry);
+                    (process.is_ready, process.urls) = (true, urls);
                 }
+                self.update_console_targets();
                 if self.is_announced {
                     self.plan.nodes.get(index).into_iter().for_each(|node| print_node_line(node, "ready"));
                 } else if self.nodes.iter().all(|node| node.is_ready) {
@@ -195,7 +212,28 @@ impl Cluster {
                 print_node_line(node, &format!("exited ({how}); type `start {}` to restart it", node.id));
             }
         }
+        if any {
+            self.update_console_targets();
+        }
         any
+    }
+
+    /// Returns the URLs of the running nodes' own consoles.
+    fn node_consoles(&self) -> impl Iterator<Item = &str> {
+        self.nodes.iter().filter(|node| node.is_ready).filter_map(|node| node.urls.console.as_deref())
+    }
+
+    fn update_console_targets(&self) {
+        if let Some(console) = &self.console {
+            console.forward_to(self.node_consoles());
+        }
+    }
+
+    fn console_url(&self) -> Option<String> {
+        self.console
+            .as_ref()
+            .map(ConsoleForwarder::url)
+            .or_else(|| self.node_consoles().next().map(str::to_owned))
     }
 
     fn run_command(&mut self, command: &str) {
@@ -242,7 +280,7 @@ impl Cluster {
 
     /// Returns the URLs of all registries, as a value of `schema.registry.url`. Clients fail over among them.
     fn registry_urls(&self) -> Option<String> {
-        let urls: Vec<&str> = self.nodes.iter().filter_map(|node| node.registry.as_deref()).collect();
+        let urls: Vec<&str> = self.nodes.iter().filter_map(|node| node.urls.registry.as_deref()).collect();
         (!urls.is_empty()).then(|| urls.join(","))
     }
 
@@ -264,8 +302,9 @@ impl Cluster {
             ));
         }
         let registry = self.registry_urls().map(|urls| format!("  registry   {urls}\n")).unwrap_or_default();
+        let console = self.console_url().map(|url| format!("  console    {url}\n")).unwrap_or_default();
         text.push_str(&format!(
-            "  bootstrap  {bootstrap}\n{registry}  ready in {took_ms} ms\n\nCtrl-C stops all nodes and keeps the data. \
+            "  bootstrap  {bootstrap}\n{console}{registry}  ready in {took_ms} ms\n\nCtrl-C stops all nodes and keeps the data. \
              Type: stop N, kill N, start N\n\nTry:  ottla topic create orders --brokers {bootstrap}\n\n"
         ));
         text
@@ -284,6 +323,7 @@ impl Cluster {
         #[derive(Serialize)]
         struct Ready {
             bootstrap: String,
+            console: Option<String>,
             registry: Option<String>,
             nodes: Vec<ReadyNode>,
         }
@@ -291,12 +331,17 @@ impl Cluster {
             node_id: node.id,
             kafka: node.address(),
             metrics: node.metrics_url(),
-            registry: process.registry.clone(),
+            registry: process.urls.registry.clone(),
             pid: process.pid(),
             data_dir: node.dir.to_string_lossy().into_owned(),
         };
         let nodes = self.plan.nodes.iter().zip(&self.nodes).map(of).collect();
-        let ready = Ready { bootstrap: self.plan.bootstrap(), registry: self.registry_urls(), nodes };
+        let ready = Ready {
+            bootstrap: self.plan.bootstrap(),
+            console: self.console_url(),
+            registry: self.registry_urls(),
+            nodes,
+        };
         serde_json::to_string(&ready).unwrap_or_default() + "\n"
     }
 }

@@ -23,8 +23,15 @@ pub(super) struct NodeProcess {
     /// The child stops when this is closed.
     stdin: Option<ChildStdin>,
     pub(super) is_ready: bool,
-    /// URL of the schema registry, as the node last reported it.
+    /// As the node last reported them.
+    pub(super) urls: Urls,
+}
+
+/// The URLs of a node's HTTP services.
+#[derive(Debug, Default)]
+pub(super) struct Urls {
     pub(super) registry: Option<String>,
+    pub(super) console: Option<String>,
 }
 
 impl NodeProcess {
@@ -106,6 +113,7 @@ fn read_lines(
 /// Parses the JSON line that a node prints when it accepts connections.
 fn ready_event(index: usize, line: &str) -> Option<Event> {
     let ready: serde_json::Value = serde_json::from_str(line).ok()?;
-    let registry = ready.get("registry").and_then(serde_json::Value::as_str).map(str::to_owned);
-    ready.get("kafka")?.is_string().then_some(Event::Ready(index, registry))
+    let url = |name: &str| ready.get(name).and_then(serde_json::Value::as_str).map(str::to_owned);
+    let urls = Urls { registry: url("registry"), console: url("console") };
+    ready.get("kafka")?.is_string().then_some(Event::Ready(index, urls))
 }

@@ -117,11 +117,8 @@ impl Plan {
             format!("advertised.listeners=PLAINTEXT://localhost:{kafka}"),
             format!("ottla.metrics.listener=localhost:{metrics}"),
             format!("ottla.registry.listener=localhost:{registry}"),
+            "ottla.console.listener=127.0.0.1:0".to_owned(),
         ];
-        // Only the first node runs a console, which shows the whole cluster.
-        if self.nodes.first().is_some_and(|first| first.id != node.id) {
-            settings.push("ottla.console.listener=none".to_owned());
-        }
         if self.nodes.len() == 1 {
             settings.push(format!("listeners=PLAINTEXT://localhost:{kafka}"));
         } else {
@@ -143,6 +140,11 @@ impl Plan {
         settings
     }
 
+    /// Returns whether the user has set this key.
+    pub(super) fn is_overridden(&self, key: &str) -> bool {
+        self.overrides.iter().any(|pair| pair.split('=').next().map(str::trim) == Some(key))
+    }
+
     fn check_ports(&self) -> Result<(), String> {
         for node in &self.nodes {
             let Ports { kafka, controller, metrics, .. } = node.ports;
@@ -162,8 +164,7 @@ impl Plan {
     /// Moves each registry whose port is in use to a free one, for this run only. Flink and other registries use 8081
     /// too, and that must not keep the cluster from starting.
     fn place_registries(&mut self) -> std::io::Result<()> {
-        let key = keys::OTTLA_REGISTRY_LISTENER.name();
-        if self.overrides.iter().any(|pair| pair.split('=').next().map(str::trim) == Some(key)) {
+        if self.is_overridden(keys::OTTLA_REGISTRY_LISTENER) {
             return Ok(());
         }
         // Keep the ports bound until the last is chosen, so that no free port is one that a node needs.
