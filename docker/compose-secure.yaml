@@ -14,6 +14,7 @@
 #
 # From other containers: broker-1:9092 and so on.
 # The schema registry: https://localhost:28081, :38081 and :48081, or https://broker-1:8081 and so on, with the same user and CA.
+# The console: https://localhost:29645, :39645 and :49645. Each shows the whole cluster.
 version: "3.8"
 
 x-ottla: &ottla
@@ -29,6 +30,9 @@ x-cluster: &cluster
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@broker-1:9093,2@broker-2:9093,3@broker-3:9093
   KAFKA_MIN_INSYNC_REPLICAS: 2
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
+  KAFKA_OTTLA_CONSOLE_ALLOW_REMOTE: "true"
+  # The addresses of HOST work only outside the containers.
+  KAFKA_OTTLA_CONSOLE_BROKER_LISTENER_NAME: INTERNAL
 
   # Clients and brokers authenticate with SASL; controllers use mTLS.
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:SSL,INTERNAL:SASL_SSL,HOST:SASL_SSL
@@ -59,7 +63,10 @@ services:
 
   broker-1:
     <<: *broker
-    ports: ["127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}", "127.0.0.1:${OTTLA_REGISTRY_PORT_1:-28081}:8081"]
+    ports:
+      - "127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"
+      - "127.0.0.1:${OTTLA_REGISTRY_PORT_1:-28081}:8081"
+      - "127.0.0.1:${OTTLA_CONSOLE_PORT_1:-29645}:9645"
     volumes: ["broker-1:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
     environment:
       <<: *cluster
@@ -69,7 +76,10 @@ services:
 
   broker-2:
     <<: *broker
-    ports: ["127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}", "127.0.0.1:${OTTLA_REGISTRY_PORT_2:-38081}:8081"]
+    ports:
+      - "127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"
+      - "127.0.0.1:${OTTLA_REGISTRY_PORT_2:-38081}:8081"
+      - "127.0.0.1:${OTTLA_CONSOLE_PORT_2:-39645}:9645"
     volumes: ["broker-2:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
     environment:
       <<: *cluster
@@ -79,7 +89,10 @@ services:
 
   broker-3:
     <<: *broker
-    ports: ["127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}", "127.0.0.1:${OTTLA_REGISTRY_PORT_3:-48081}:8081"]
+    ports:
+      - "127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"
+      - "127.0.0.1:${OTTLA_REGISTRY_PORT_3:-48081}:8081"
+      - "127.0.0.1:${OTTLA_CONSOLE_PORT_3:-49645}:9645"
     volumes: ["broker-3:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
     environment:
       <<: *cluster

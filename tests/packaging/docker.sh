@@ -53,11 +53,13 @@ coproc ports {
 import itertools, sys
 from tests.docs.ports import free_ports
 ports = free_ports()
-print(*itertools.islice(ports, 7), flush=True)
+print(*itertools.islice(ports, 10), flush=True)
 sys.stdin.read()'
 }
-read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 OTTLA_REGISTRY_PORT_1 OTTLA_REGISTRY_PORT_2 OTTLA_REGISTRY_PORT_3 single <&"${ports[0]}"
+read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 OTTLA_REGISTRY_PORT_1 OTTLA_REGISTRY_PORT_2 OTTLA_REGISTRY_PORT_3 \
+  OTTLA_CONSOLE_PORT_1 OTTLA_CONSOLE_PORT_2 OTTLA_CONSOLE_PORT_3 single <&"${ports[0]}"
 export OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 OTTLA_REGISTRY_PORT_1 OTTLA_REGISTRY_PORT_2 OTTLA_REGISTRY_PORT_3
+export OTTLA_CONSOLE_PORT_1 OTTLA_CONSOLE_PORT_2 OTTLA_CONSOLE_PORT_3
 
 # until WHAT COMMAND…: retries COMMAND, with a timeout that is generous even for a slow machine.
 until_so() { what=$1; shift; for _ in $(seq 600); do "$@" > /dev/null 2>&1 && return; sleep 0.2; done; echo "never: $what" >&2; return 1; }
@@ -67,15 +69,23 @@ healthy() { until_so "$1 is healthy" sh -c "[ \"\$(docker inspect -f '{{.State.H
 produce() { seq "$3" "$4" | kcat -b "$1" -P -t "$2" -X acks=all -X message.timeout.ms=60000; }
 # subjects SCHEME PORT OPTIONS…: prints the HTTP status with which the schema registry on this port lists its subjects.
 subjects() { curl --silent --noproxy '*' --output /dev/null --write-out '%{http_code}' "${@:3}" "$1://localhost:$2/subjects"; }
+# console SCHEME PORT PATH OPTIONS…: prints the response of the console on this port.
+console() { curl --silent --noproxy '*' --header 'X-Ottla-Console: 1' "${@:4}" "$1://localhost:$2/api/$3"; }
+# console_is_whole SCHEME PORT TOPIC OPTIONS…: succeeds if the console reaches every broker, and reads the topic.
+console_is_whole() {
+  [[ $(console "$1" "$2" log-dirs "${@:4}") == *'"missing":[]'* && $(console "$1" "$2" "topics/$3/messages" "${@:4}") == *'"offset":'* ]]
+}
 expect() { [ "$2" = "$3" ] || { printf '%s\n  expected %s\n  found    %s\n' "$1" "$2" "$3" >&2; exit 1; }; }
 
 echo "one container, as apache/kafka is started"
-docker run -d --name single -p "127.0.0.1:$single:$single" -p "127.0.0.1:$OTTLA_REGISTRY_PORT_1:8081" \
+docker run -d --name single -p "127.0.0.1:$single:$single" -p "127.0.0.1:$OTTLA_REGISTRY_PORT_1:8081" -p "127.0.0.1:$OTTLA_CONSOLE_PORT_1:9645" \
   -e KAFKA_LISTENERS="PLAINTEXT://0.0.0.0:$single" "$OTTLA_IMAGE" > /dev/null
 until_so "Kafka Server started" sh -c 'docker logs single 2>&1 | grep -q "Kafka Server started"'
 until_so "the single broker is healthy" sh -c '[ "$(docker inspect -f "{{.State.Health.Status}}" single)" = healthy ]'
 produce "localhost:$single" hello 1 5
 expect "the registry answers on a published port" 200 "$(subjects http "$OTTLA_REGISTRY_PORT_1")"
+expect "the console refuses, and names its opt-in" "ALLOW_REMOTE=true 403" \
+  "$(console http "$OTTLA_CONSOLE_PORT_1" topics --write-out 'status %{http_code}' | grep -oP 'ALLOW_REMOTE=true|status \K.*' | paste -sd ' ')"
 docker restart single > /dev/null
 until_so "it is back with its records" sh -c "[ \"\$(kcat -b localhost:$single -C -q -e -t hello -o beginning | wc -l)\" = 5 ]"
 docker cp single:/usr/share/doc/ottla "$work/notices"
@@ -192,6 +202,7 @@ expect "the port is published on loopback only" "127.0.0.1:$OTTLA_PORT_1" "$(doc
 expect "the registry answers" 200 "$(subjects http "$OTTLA_REGISTRY_PORT_2")"
 produce "$brokers" orders 1 50
 expect "what was acknowledged is read" "$(seq 50 | paste -sd ' ')" "$(numbers "$brokers" orders 50)"
+until_so "the console shows the cluster" console_is_whole http "$OTTLA_CONSOLE_PORT_2" orders
 docker kill -s KILL ottla-test_broker-1_1 > /dev/null
 produce "$brokers" orders 51 100
 expect "with a broker killed nothing is lost" "$(seq 100 | paste -sd ' ')" "$(numbers "localhost:$OTTLA_PORT_2,localhost:$OTTLA_PORT_3" orders 100)"
@@ -206,6 +217,7 @@ compose up -d --no-build > /dev/null 2>&1
 for n in 1 2 3; do healthy "controller-$n"; healthy "broker-$n"; done
 until_so "three brokers know of each other" sh -c "[ \"\$(kcat -b $brokers -L | grep -c '^  broker')\" = 3 ]"
 produce "$brokers" apart 1 50
+until_so "the console shows the cluster" console_is_whole http "$OTTLA_CONSOLE_PORT_3" apart
 docker kill -s KILL ottla-test_controller-1_1 > /dev/null
 produce "$brokers" later 51 100
 expect "with a controller killed nothing is lost" "$(seq 50 | paste -sd ' ')" "$(numbers "$brokers" apart 50)"
@@ -215,7 +227,7 @@ compose down -v --timeout 20 > /dev/null 2>&1
 echo "three brokers with TLS, logins and ACLs by docker/compose-secure.yaml"
 file=docker/compose-secure.yaml
 ! ADMIN_PASSWORD='' NODE_PASSWORD='' compose config > /dev/null 2>&1 || { echo "$file has default passwords" >&2; exit 1; }
-! grep 'ports:' docker/*.yaml | grep -vF '["127.0.0.1:' || { echo "a port is published beyond loopback" >&2; exit 1; }
+! grep -E '^ +(ports: .|- ")' docker/*.yaml | grep -vF -- '- "127.0.0.1:' || { echo "a port is published beyond loopback" >&2; exit 1; }
 export ADMIN_PASSWORD=admin-secret NODE_PASSWORD=node-secret
 compose up -d --no-build > /dev/null 2>&1
 for n in 1 2 3; do healthy "broker-$n"; done
@@ -229,6 +241,10 @@ expect "who logs in reads what was written" "$(seq 50 | paste -sd ' ')" "$(numbe
 expect "the registry needs a password" 401 "$(subjects https "$OTTLA_REGISTRY_PORT_1" --cacert "$work/ca.pem")"
 expect "the registry needs TLS" 403 "$(subjects http "$OTTLA_REGISTRY_PORT_1" --user admin:admin-secret)"
 expect "the registry knows the users" 200 "$(subjects https "$OTTLA_REGISTRY_PORT_1" --cacert "$work/ca.pem" --user admin:admin-secret)"
+browser=(--cacert "$work/ca.pem" --cookie "$work/cookies" --cookie-jar "$work/cookies")
+expect "the console needs a login" '{"error":"log in first"}' "$(console https "$OTTLA_CONSOLE_PORT_1" topics "${browser[@]}")"
+expect "the console knows the users" '{}' "$(console https "$OTTLA_CONSOLE_PORT_1" login "${browser[@]}" -d '{"user":"admin","password":"admin-secret"}')"
+until_so "the console shows the cluster" console_is_whole https "$OTTLA_CONSOLE_PORT_1" secret "${browser[@]}"
 sed -i s/admin-secret/wrong/ "$KCAT_CONFIG"
 ! kcat -b "$brokers" -L -m 5 > /dev/null 2>&1 || { echo "a wrong password lets in" >&2; exit 1; }
 echo "the image and the clusters of containers work"

@@ -5,6 +5,7 @@ mod authentication;
 mod browser;
 mod cluster;
 mod day;
+mod exposure;
 mod http;
 mod proxy;
 mod schemas;

@@ -33,6 +33,8 @@ pub struct Cluster {
     options: ClientOptions,
     /// See [`Cluster::preferring_forwarding`].
     prefers_forwarding: bool,
+    /// See [`Cluster::with_bootstrap_advertised_as`].
+    bootstrap_alias: Option<(String, u16)>,
     state: Mutex<State>,
 }
 
@@ -81,7 +83,7 @@ impl Cluster {
         let bootstrap =
             options.bootstrap.iter().map(|(host, port)| Arc::new(Node::new(&options, host, *port)));
         let state = State { bootstrap: bootstrap.collect(), ..State::default() };
-        Self { options, prefers_forwarding: false, state: Mutex::new(state) }
+        Self { options, prefers_forwarding: false, bootstrap_alias: None, state: Mutex::new(state) }
     }
 
     /// Sends requests for the controller to the broker that is already connected, which forwards them. They then work
@@ -90,6 +92,22 @@ impl Cluster {
     #[must_use]
     pub fn preferring_forwarding(self) -> Self {
         Self { prefers_forwarding: true, ..self }
+    }
+
+    /// Connects to the first bootstrap address whenever metadata names this one. A client inside a broker's container
+    /// needs this if the broker advertises a published port.
+    #[must_use]
+    pub fn with_bootstrap_advertised_as(self, host: &str, port: u16) -> Self {
+        Self { bootstrap_alias: Some((host.to_owned(), port)), ..self }
+    }
+
+    fn resolve_alias<'a>(&'a self, host: &'a str, port: u16) -> (&'a str, u16) {
+        match (&self.bootstrap_alias, self.options.bootstrap.first()) {
+            (Some(alias), Some(bootstrap)) if alias.0 == host && alias.1 == port => {
+                (&bootstrap.0, bootstrap.1)
+            }
+            _ => (host, port),
+        }
     }
 
     #[must_use]
@@ -125,10 +143,10 @@ impl Cluster {
         state.controller = metadata.controller;
         let mut brokers = HashMap::new();
         for broker in &metadata.brokers {
+            let (host, port) = self.resolve_alias(&broker.host, broker.port);
             let known = state.brokers.get(&broker.id).into_iter().chain(&state.bootstrap);
-            let known = known.into_iter().find(|node| node.is_at(&broker.host, broker.port));
-            let node = known
-                .map_or_else(|| Arc::new(Node::new(&self.options, &broker.host, broker.port)), Arc::clone);
+            let known = known.into_iter().find(|node| node.is_at(host, port));
+            let node = known.map_or_else(|| Arc::new(Node::new(&self.options, host, port)), Arc::clone);
             brokers.insert(broker.id, node);
         }
         state.brokers = brokers;

@@ -11,7 +11,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use axum::Extension;
+use axum::http::StatusCode;
+use axum::{Extension, Router};
 use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, Listener, SaslConfig, TlsConfig, keys};
 use console::{AccessControl, Arrival, Options, PeerAddress};
@@ -29,6 +30,12 @@ use crate::http::accept::{Service, accept_loop};
 use crate::http::{HttpBindError, listen};
 use access::BrokerAccess;
 
+const REMOTE_REFUSAL: &str = "Ottla's console accepts only connections from inside its container.\n\n\
+    To use it through a published port, start the container with\n\n    \
+    -p 127.0.0.1:9645:9645 -e KAFKA_OTTLA_CONSOLE_ALLOW_REMOTE=true\n\n\
+    Unless the broker requires SASL, anyone who can connect can then read and change the cluster.\n\
+    KAFKA_OTTLA_CONSOLE_READ_ONLY=true prevents changes.\n";
+
 /// The bound listener, before it serves requests.
 #[derive(Debug)]
 pub(crate) struct ConsoleListener {
@@ -36,6 +43,7 @@ pub(crate) struct ConsoleListener {
     address: SocketAddr,
     /// Host name for the certificate, if the console serves TLS.
     certificate_host: Option<String>,
+    refuses_remote: bool,
 }
 
 /// A broker listener with its bound and advertised addresses.
@@ -64,7 +72,8 @@ impl ConsoleListener {
             let mut hosts = advertised.filter(|known| known.name == listener).map(|known| known.host);
             hosts.next().unwrap_or_default()
         });
-        Ok(opened.map(|(socket, address)| Self { socket, address, certificate_host }))
+        let refuses_remote = config.console_refuses_remote_browsers();
+        Ok(opened.map(|(socket, address)| Self { socket, address, certificate_host, refuses_remote }))
     }
 
     /// Returns the URL to open in a browser.
@@ -73,9 +82,10 @@ impl ConsoleListener {
         let ip = self.address.ip();
         let (scheme, host) = match &self.certificate_host {
             // No certificate covers `localhost`, and loopback traffic cannot be intercepted.
-            _ if ip.is_loopback() => ("http", "localhost".to_owned()),
+            _ if ip.is_loopback() || self.refuses_remote => ("http", "localhost".to_owned()),
             Some(name) if !name.is_empty() => ("https", name.clone()),
             Some(_) => ("https", ip.to_string()),
+            None if ip.is_unspecified() => ("http", "localhost".to_owned()),
             None => ("http", ip.to_string()),
         };
         format!("{scheme}://{}", host_and_port(&host, self.address.port()))
@@ -85,10 +95,14 @@ impl ConsoleListener {
     pub(crate) fn serve(self, broker: &Broker, bound_listeners: Vec<BoundListener>) {
         let live = Arc::clone(&broker.node.live);
         let access: Arc<dyn AccessControl> = Arc::new(BrokerAccess::new(&broker.node, &broker.tickets));
-        let Self { socket, address, .. } = self;
+        let Self { socket, address, refuses_remote, .. } = self;
         let tls_listener = tls_listener(&live.config);
         let router = OnceLock::new();
         let service = move |peer: IpAddr| {
+            if refuses_remote && !peer.to_canonical().is_loopback() {
+                let plain = Router::new().fallback(async || (StatusCode::FORBIDDEN, REMOTE_REFUSAL));
+                return Service { plain, encrypted: None };
+            }
             let options = || options(&live.config, &bound_listeners, address.port(), Arc::clone(&access));
             let router = router.get_or_init(|| console::router(options()));
             let router = router.clone().layer(Extension(PeerAddress(peer)));
@@ -128,16 +142,18 @@ fn options(
     access: Arc<dyn AccessControl>,
 ) -> Options {
     let way_in = config.console_broker_listener();
-    let bound_listener = way_in
-        .as_ref()
-        .and_then(|listener| {
-            bound_listeners.iter().find(|bound_listener| *bound_listener.name == *listener.name)
-        })
-        .or(bound_listeners.first());
+    let find = |listener: Option<&Listener>| {
+        let found =
+            listener.and_then(|listener| bound_listeners.iter().find(|bound| *bound.name == *listener.name));
+        found.or(bound_listeners.first())
+    };
+    let advertised_by = |bound: Option<&BoundListener>| {
+        bound.map(|bound| (bound.host.to_string(), bound.port)).unwrap_or_default()
+    };
+    let bound_listener = find(way_in.as_ref());
     let has_tls = way_in.as_ref().is_some_and(|listener| listener.protocol.has_tls());
-    let advertised = bound_listener
-        .map(|bound_listener| (bound_listener.host.to_string(), bound_listener.port))
-        .unwrap_or_default();
+    let advertised = advertised_by(bound_listener);
+    let for_clients = advertised_by(find(config.console_client_listener().as_ref()));
     let (security, mechanisms) =
         way_in.map(|listener| run_blocking(|| entrance(config, &listener))).unwrap_or_default();
     let mut names: Vec<String> =
@@ -151,11 +167,13 @@ fn options(
             }
             _ => advertised.clone(),
         },
+        bootstrap_advertised: advertised,
+        is_read_only: config.get_bool(keys::OTTLA_CONSOLE_READ_ONLY),
         security,
         mechanisms,
         names,
         port,
-        advertised: host_and_port(&advertised.0, advertised.1),
+        advertised: host_and_port(&for_clients.0, for_clients.1),
         version: env!("CARGO_PKG_VERSION"),
         now: clock::now,
         session_max: Duration::from_millis(

@@ -41,6 +41,7 @@ pub(super) fn sources(
     };
     default(keys::LOG_DIR, data_dir);
     default(keys::OTTLA_METRICS_LISTENER, "0.0.0.0:9644");
+    default(keys::OTTLA_CONSOLE_LISTENER, "0.0.0.0:9645");
     let is_configured =
         has("KAFKA_LISTENERS") || has("KAFKA_ADVERTISED_LISTENERS") || has("KAFKA_PROCESS_ROLES");
     if !is_configured && file.is_none() {
@@ -98,6 +99,17 @@ mod tests {
         // The file does not really exist.
         sources.file = None;
         Config::load(&sources).unwrap().value(key).to_string()
+    }
+
+    #[test]
+    fn console_serves_remote_browsers_only_after_the_opt_in() {
+        for (allowed, is_refused) in [("false", true), ("true", false)] {
+            let environment = vec![("KAFKA_OTTLA_CONSOLE_ALLOW_REMOTE".to_owned(), allowed.to_owned())];
+            let variables = ImageVariables::read(&environment).unwrap();
+            let config = Config::load(&sources(environment, &variables, &|_| false, &|_| false)).unwrap();
+            assert_eq!(config.console_listener(), Some(("0.0.0.0".to_owned(), 9645)));
+            assert_eq!(config.console_refuses_remote_browsers(), is_refused);
+        }
     }
 
     #[test]

@@ -481,20 +481,6 @@ impl Config {
         HttpEndpoint::REGISTRY.address(self)
     }
 
-    /// Returns the broker listener that the console connects to. Prefers a SASL listener, so that console
-    /// users must authenticate if clients do. Among those, avoids the inter-broker listener, which often
-    /// knows no other users.
-    #[must_use]
-    pub fn console_broker_listener(&self) -> Option<Listener> {
-        let own = self.inter_broker_listener_name();
-        let mut listeners = self.broker_listeners();
-        listeners.sort_by_key(|listener| {
-            let wants_certificates = listener.protocol.has_tls() && !listener.protocol.has_sasl();
-            (!listener.protocol.has_sasl(), listener.name == own, wants_certificates)
-        });
-        listeners.into_iter().next()
-    }
-
     /// Returns the controller's listeners.
     #[must_use]
     pub fn controller_listeners(&self) -> Vec<Listener> {

@@ -24,7 +24,7 @@ pub(super) fn check(config: &Config) -> Vec<Problem> {
     bootstrap_servers_are_addresses(config, &mut problems);
     metrics_listener_is_an_address(config, &mut problems);
     problems.extend(super::MetricsAccess::new(config).err());
-    check_console_exposure(config, &mut problems);
+    problems.extend(console_problem(config));
     problems.extend(config.console_trusted_proxies().err());
     problems.extend(HttpEndpoint::ALL.iter().filter_map(|endpoint| http_endpoint_problem(config, endpoint)));
     check_fetch_wait(config, &mut problems);
@@ -190,28 +190,37 @@ fn metrics_listener_is_an_address(config: &Config, problems: &mut Vec<Problem>) 
     }
 }
 
-/// Without SASL, anyone who reaches the console has the permissions of an unauthenticated client.
-fn check_console_exposure(config: &Config, problems: &mut Vec<Problem>) {
+fn console_problem(config: &Config) -> Option<Problem> {
     let key = keys::OTTLA_CONSOLE_LISTENER;
-    let text = config.get_str(key);
     let Some((host, _)) = config.console_listener() else {
-        if !["", "none"].contains(&text.trim()) {
-            problems.push(Problem::with_remedy(
-                format!("{} is not host:port", named(config, key)),
-                "write it as localhost:9645, or set it to none to serve no console",
-            ));
-        }
-        return;
+        let remedy = "write it as localhost:9645, or set it to none to serve no console";
+        let is_disabled = ["", "none"].contains(&config.get_str(key).trim());
+        return (!is_disabled)
+            .then(|| Problem::with_remedy(format!("{} is not host:port", named(config, key)), remedy));
     };
-    let is_loopback = super::exposure::is_loopback(&host);
-    let has_logins = config.console_broker_listener().is_some_and(|listener| listener.protocol.has_sasl());
-    if config.has_role(BROKER) && !is_loopback && !has_logins {
-        problems.push(Problem::with_remedy(
-            format!("{} would let anyone who can connect read and change the cluster, because authentication is not enabled", named(config, key)),
-            "set it to localhost:9645, or require authentication with a SASL_SSL or SASL_PLAINTEXT listener; see \
-             docs/security.md",
-        ));
+    let names: Vec<String> = config.broker_listeners().into_iter().map(|listener| listener.name).collect();
+    if !config.has_role(BROKER) || names.is_empty() {
+        return None;
     }
+    let Some(listener) = config.console_broker_listener() else {
+        return Some(Problem::with_remedy(
+            format!("{} is not a broker listener", named(config, keys::OTTLA_CONSOLE_BROKER_LISTENER_NAME)),
+            format!("set it to one of {}", names.join(", ")),
+        ));
+    };
+    // Without SASL, anyone who reaches the console has the permissions of an unauthenticated client.
+    let is_local = super::exposure::is_loopback(&host) || config.console_refuses_remote_browsers();
+    let is_allowed = listener.protocol.has_sasl() || config.get_bool(keys::OTTLA_CONSOLE_ALLOW_REMOTE);
+    (!is_local && !is_allowed).then(|| {
+        Problem::with_remedy(
+            format!(
+                "{} would let anyone who can connect read and change the cluster, because authentication is not enabled",
+                named(config, key)
+            ),
+            "set it to localhost:9645, or require authentication with a SASL_SSL or SASL_PLAINTEXT listener; on a \
+             trusted network, set ottla.console.allow.remote=true, and perhaps ottla.console.read.only=true",
+        )
+    })
 }
 
 fn http_endpoint_problem(config: &Config, endpoint: &HttpEndpoint) -> Option<Problem> {

@@ -15,6 +15,8 @@ use crate::access::AccessControl;
 pub struct Options {
     /// Host and port of a broker.
     pub bootstrap: (String, u16),
+    /// The address under which that broker appears in metadata.
+    pub bootstrap_advertised: (String, u16),
     /// TLS settings for connections to brokers, if they use TLS.
     pub security: PeerSecurity,
     /// SASL mechanisms for authenticating users. Empty if no authentication is required.
@@ -33,6 +35,8 @@ pub struct Options {
     pub session_max: Duration,
     /// The reverse proxies whose `X-Forwarded-For` header is believed.
     pub trusted_proxies: Vec<HostPattern>,
+    /// Whether every change is refused.
+    pub is_read_only: bool,
     pub access: Arc<dyn AccessControl>,
 }
 

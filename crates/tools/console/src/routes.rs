@@ -110,6 +110,11 @@ impl Console {
             _ => {}
         }
         let user = self.sessions.user(headers, browser)?;
+        if self.options.is_read_only && parts.method == Method::POST {
+            let message =
+                "this console is read-only (ottla.console.read.only=true); use the ottla command instead";
+            return Err(Failure::new(StatusCode::FORBIDDEN, message));
+        }
         let query = Parameters::parse(parts.uri.query().unwrap_or_default())?;
         if let (&Method::GET, ["topics", topic, "tail"]) = (&parts.method, path) {
             return self.tails.follow(&user, topic, &query).await;
@@ -167,6 +172,7 @@ impl Console {
     fn session(&self, user: &User) -> Page {
         let body = json!({
             "user": user.name,
+            "readOnly": self.options.is_read_only,
             "version": self.options.version,
             "broker": self.options.advertised,
         });

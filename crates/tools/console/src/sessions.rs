@@ -238,6 +238,8 @@ mod tests {
     fn sessions() -> Arc<Sessions> {
         Sessions::start(Arc::new(Options {
             bootstrap: ("localhost".to_owned(), 0),
+            bootstrap_advertised: ("localhost".to_owned(), 0),
+            is_read_only: false,
             security: PeerSecurity::default(),
             mechanisms: vec![Mechanism::Plain],
             names: Vec::new(),

@@ -85,4 +85,5 @@ fn cluster(options: &Options, security: &PeerSecurity) -> Cluster {
         request_timeout: REQUEST_TIMEOUT,
         security: security.clone(),
     })
+    .with_bootstrap_advertised_as(&options.bootstrap_advertised.0, options.bootstrap_advertised.1)
 }

@@ -20,10 +20,18 @@ config_keys! {
     /// Bearer token that scrapers must send. If ottla.metrics.username is set too, either is accepted.
     OTTLA_METRICS_BEARER_TOKEN = "ottla.metrics.bearer.token", password().medium();
     /// Address (host:port) of the web console. Port 0 picks a free port; none disables the console. Without a
-    /// SASL listener it must be a loopback address. With SASL_SSL, the console uses TLS with that listener's
-    /// certificate. If the default address is in use, the node logs a warning and runs without it. An address
-    /// that you set must be free.
+    /// SASL listener, an address other than loopback needs ottla.console.allow.remote. With SASL_SSL, the console
+    /// uses TLS with that listener's certificate. If the default address is in use, the node logs a warning and
+    /// runs without it. An address that you set must be free.
     OTTLA_CONSOLE_LISTENER = "ottla.console.listener", string().default("localhost:9645").medium();
+    /// Lets other machines use the console, or in a container, browsers behind a published port. Without a SASL
+    /// listener, anyone who can connect then has the permissions of an unauthenticated client.
+    OTTLA_CONSOLE_ALLOW_REMOTE = "ottla.console.allow.remote", boolean().default("false").medium();
+    /// Makes the console refuse every change, whatever its user's permissions.
+    OTTLA_CONSOLE_READ_ONLY = "ottla.console.read.only", boolean().default("false").medium();
+    /// The broker listener that the console connects to, and whose users log in to it. This node must be able to
+    /// reach the listener's advertised addresses. The default is a SASL listener, if there is one.
+    OTTLA_CONSOLE_BROKER_LISTENER_NAME = "ottla.console.broker.listener.name", string().low();
     /// Time after which a user of the console must log in again.
     OTTLA_CONSOLE_SESSION_MAX_MS = "ottla.console.session.max.ms", long().default("86400000").at_least(1).low();
     /// IP addresses or CIDR ranges of the reverse proxies in front of the console. Only their X-Forwarded-For
