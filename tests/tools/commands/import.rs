@@ -175,7 +175,7 @@ fn import_continues_when_a_source_broker_is_killed() {
         input.write_all(lines.as_bytes()).unwrap();
     };
     write(0..20_000);
-    let mut follower = target.tool(&["import", "--from", &brokers, "--follow"]).spawn();
+    let follower = target.tool(&["import", "--from", &brokers, "--follow"]).spawn();
     let count = || target.tool(&["consume", "orders", "-f", "%o\\n"]).run().stdout.lines().count();
     wait::until("some records are here", || count() > 0);
     Tool::ottla(&brokers, &["consume", "orders", "--group", "billing", "-n", "1000"]).succeeds();
@@ -187,7 +187,8 @@ fn import_continues_when_a_source_broker_is_killed() {
     assert!(producer.wait().unwrap().success());
     wait::until("all records are here", || count() == 40_000);
     signal(&follower, "INT");
-    assert!(follower.wait().unwrap().success());
+    let output = follower.wait_with_output().unwrap();
+    assert!(output.status.success(), "{output:?}");
     let records = |brokers: &str| {
         let printed = Tool::ottla(brokers, &["consume", "orders", "-o", "json"]).stdout();
         let mut lines: Vec<String> = printed.lines().map(str::to_owned).collect();

@@ -3,6 +3,7 @@
 mod describe;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use model::ErrorCode;
 use protocol::Str;
@@ -16,10 +17,14 @@ use protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
+use tokio::time::Instant;
 
 use super::{Answers, on_all_brokers};
 use crate::cluster::Target;
 use crate::{ClientError, Cluster, CoordinatorKind};
+
+/// Pause before asking a coordinator again that is loading its groups.
+const LOAD_BACKOFF: Duration = Duration::from_millis(100);
 
 pub use describe::{
     GroupDescription, GroupKind, GroupMember, RawDescription, decode_assignment, describe, describe_raw,
@@ -56,8 +61,22 @@ impl Committer {
 /// unless it is empty.
 ///
 /// # Errors
-/// A broker does not respond.
+/// A broker does not respond, or is still loading its groups after the request timeout.
 pub async fn list(cluster: &Cluster, types: &[&str]) -> Result<Vec<ListedGroup>, ClientError> {
+    let deadline = Instant::now() + cluster.options().request_timeout;
+    loop {
+        let listed = list_once(cluster, types).await;
+        let code = listed.as_ref().err().and_then(ClientError::code);
+        let is_loading =
+            matches!(code, Some(ErrorCode::CoordinatorLoadInProgress | ErrorCode::CoordinatorNotAvailable));
+        if !is_loading || Instant::now() + LOAD_BACKOFF > deadline {
+            return listed;
+        }
+        tokio::time::sleep(LOAD_BACKOFF).await;
+    }
+}
+
+async fn list_once(cluster: &Cluster, types: &[&str]) -> Result<Vec<ListedGroup>, ClientError> {
     let types_filter = types.iter().map(|name| Str::from(*name)).collect();
     let request = ListGroupsRequest { types_filter, ..ListGroupsRequest::default() };
     let mut groups = Vec::new();

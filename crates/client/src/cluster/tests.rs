@@ -5,6 +5,7 @@ use protocol::header::{encode_response_of, read_request_of};
 use protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest};
 use protocol::messages::delete_topics::{DeletableTopicResult, DeleteTopicsRequest, DeleteTopicsResponse};
 use protocol::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
+use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
 use protocol::messages::list_offsets::{
     ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopicResponse,
 };
@@ -24,7 +25,8 @@ use crate::admin::offsets::{self, OffsetSpec, Wanted};
 use crate::admin::{groups, quorum, topics};
 
 /// The highest supported version of each API.
-const KNOWN: [(ApiKey, i16); 6] = [
+const KNOWN: [(ApiKey, i16); 7] = [
+    (ApiKey::ListGroups, 2),
     (ApiKey::ApiVersions, 2),
     (ApiKey::Metadata, 5),
     (ApiKey::FindCoordinator, 2),
@@ -36,6 +38,9 @@ const KNOWN: [(ApiKey, i16); 6] = [
 /// Errors that a new leader returns in turn until it knows the high watermark. It then returns the end
 /// offset.
 static END: Mutex<Vec<ErrorCode>> = Mutex::new(vec![]);
+
+/// Errors that ListGroups returns in turn before it succeeds.
+static LIST_GROUPS_ERRORS: Mutex<Vec<ErrorCode>> = Mutex::new(vec![]);
 
 async fn serve(mut stream: TcpStream, port: u16) -> Option<()> {
     loop {
@@ -102,6 +107,12 @@ fn answer(frame: Bytes, port: u16) -> Bytes {
             let response = OffsetFetchResponse { topics: vec![topic], ..OffsetFetchResponse::default() };
             encode_response_of::<OffsetFetchRequest>(&response, api_version, correlation_id)
         }
+        ApiKey::ListGroups => {
+            let error_code = LIST_GROUPS_ERRORS.lock().pop().map_or(0, ErrorCode::code);
+            let groups = vec![ListedGroup { group_id: "billing".into(), ..ListedGroup::default() }];
+            let response = ListGroupsResponse { error_code, groups, ..ListGroupsResponse::default() };
+            encode_response_of::<ListGroupsRequest>(&response, api_version, correlation_id)
+        }
         ApiKey::ListOffsets => {
             let error_code = END.lock().pop().map_or(0, ErrorCode::code);
             let partition = ListOffsetsPartitionResponse {
@@ -158,6 +169,16 @@ async fn request_is_retried_until_the_leader_knows_its_end_offset() {
     assert_eq!(offsets::starts(&cluster, &wanted, false).await.unwrap()[0].1, 42);
     *END.lock() = vec![ErrorCode::TopicAuthorizationFailed];
     assert!(offsets::starts(&cluster, &wanted, false).await.is_err());
+}
+
+#[tokio::test]
+async fn listing_groups_waits_for_a_coordinator_that_is_loading() {
+    let cluster = of_one_broker().await;
+    *LIST_GROUPS_ERRORS.lock() =
+        vec![ErrorCode::CoordinatorNotAvailable, ErrorCode::CoordinatorLoadInProgress];
+    assert_eq!(groups::list(&cluster, &[]).await.unwrap().len(), 1);
+    *LIST_GROUPS_ERRORS.lock() = vec![ErrorCode::ClusterAuthorizationFailed];
+    assert!(groups::list(&cluster, &[]).await.is_err());
 }
 
 #[tokio::test]

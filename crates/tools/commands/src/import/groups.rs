@@ -1,16 +1,22 @@
 //! Copies the committed offsets of groups.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use client::admin::groups::{self, Committer, GroupOffset};
+use client::{ClientError, Cluster};
 use model::ErrorCode;
+use protocol::messages::list_groups::ListedGroup;
 use serde_json::json;
+use tokio::time::Instant;
 
 use super::Import;
 use super::copy_positions::Ends;
 use super::shares;
 use crate::ui::{Failure, Outcome};
 use crate::words::plural;
+
+const BACKOFF: Duration = Duration::from_millis(200);
 
 /// The result of the latest copy of each group.
 #[derive(Debug, Default)]
@@ -30,7 +36,7 @@ impl Groups {
     /// Scans all groups in the source and commits their new offsets in the target.
     pub(super) async fn copy(&mut self, import: &Import<'_>, ends: &Ends) -> Result<(), Failure> {
         self.failed.clear();
-        for listed in groups::list(&import.from, &[]).await? {
+        for listed in list(&import.from).await? {
             let name = listed.group_id.to_string();
             let has_members = !matches!(&*listed.group_state, "Empty" | "Dead" | "");
             let copied = if listed.group_type.eq_ignore_ascii_case("share") {
@@ -67,6 +73,19 @@ impl Groups {
             outcome.done(&line, item);
         }
         self.failed.into_values().for_each(|failure| outcome.fail(failure));
+    }
+}
+
+/// Lists the groups. A broker that has just failed stays in the metadata until it is fenced, so this waits for that.
+async fn list(cluster: &Cluster) -> Result<Vec<ListedGroup>, ClientError> {
+    let deadline = Instant::now() + cluster.options().request_timeout;
+    loop {
+        match groups::list(cluster, &[]).await {
+            Err(error) if error.is_of_network() && Instant::now() < deadline => {
+                tokio::time::sleep(BACKOFF).await
+            }
+            listed => return listed,
+        }
     }
 }
 
