@@ -30,6 +30,15 @@ fn dev(dir: &Path) -> (Child, Value) {
     (child, ready.unwrap_or_else(|error| panic!("{error}: {line}")))
 }
 
+/// Makes the cluster use ports that no other test can take while it is stopped.
+fn save_reserved_ports(dir: &Path) {
+    let node = |_| {
+        let port = tests::ports::free_ports(4);
+        serde_json::json!({ "kafka": port, "controller": port + 1, "metrics": port + 2, "registry": port + 3 })
+    };
+    std::fs::write(dir.join("dev.json"), (0..3).map(node).collect::<Value>().to_string()).unwrap();
+}
+
 fn bootstrap(ready: &Value) -> String {
     ready["bootstrap"].as_str().unwrap().to_owned()
 }
@@ -52,6 +61,7 @@ fn console_broker(address: &str) -> Option<String> {
 #[test]
 fn three_brokers_restart_with_all_acknowledged_records() {
     let dir = tempfile::tempdir().unwrap();
+    save_reserved_ports(dir.path());
     let (mut child, ready) = dev(dir.path());
     assert_eq!(ready["nodes"].as_array().map(Vec::len), Some(3), "{ready}");
     let bootstrap = bootstrap(&ready);

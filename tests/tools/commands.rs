@@ -26,8 +26,13 @@ struct Fixture {
 
 impl Fixture {
     fn new(overrides: &[&str]) -> Self {
-        // Otherwise the first member of each group waits three seconds for others.
-        let broker = BrokerProcess::start(&[&["group.initial.rebalance.delay.ms=0"], overrides].concat());
+        let defaults = [
+            // Otherwise the first member of each group waits three seconds for others.
+            "group.initial.rebalance.delay.ms=0",
+            // Otherwise retention deletes records with old timestamps if a test takes more than 30 seconds.
+            "log.initial.task.delay.ms=3600000",
+        ];
+        let broker = BrokerProcess::start(&[&defaults, overrides].concat());
         Self { broker, home: tempfile::tempdir().unwrap() }
     }
 
