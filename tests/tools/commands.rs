@@ -2,6 +2,7 @@
 
 mod answers;
 mod authentication;
+mod debug_bundle;
 mod doctor;
 mod encodings;
 mod exact_input;

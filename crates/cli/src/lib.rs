@@ -94,6 +94,9 @@ enum Verb {
     /// Find problems in a cluster, and show how to fix them
     #[command(disable_help_flag = true)]
     Doctor(Rest),
+    /// Collect a cluster's state in an archive, for troubleshooting
+    #[command(disable_help_flag = true)]
+    Debug(Rest),
     /// Manage SCRAM users
     #[command(alias = "users", disable_help_flag = true)]
     User(Rest),
@@ -287,6 +290,7 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::Partition(_)) => command("partition"),
         Some(Verb::Remote(_)) => command(remote::NOUN),
         Some(Verb::Doctor(_)) => command("doctor"),
+        Some(Verb::Debug(_)) => command("debug"),
         Some(Verb::User(_)) => command("user"),
         Some(Verb::Token(_)) => command("token"),
         Some(Verb::Quota(_)) => command("quota"),

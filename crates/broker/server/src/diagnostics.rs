@@ -5,12 +5,16 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use metrics::dialect::Dialect;
 use model::{ApiError, ErrorCode};
+use monitoring::Scraper;
 use network::file_work;
 use node::caller::{Caller, CallerAccess};
+use node::clock;
 use node::context::denial;
 use protocol::diagnostics::{DiagnosticsRequest, DiagnosticsResponse};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
+use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 use crate::broker::Broker;
@@ -29,11 +33,24 @@ fn read_section(
     broker: &Broker,
     request: &DiagnosticsRequest,
     access: &CallerAccess<'_>,
+    runtime: &Handle,
 ) -> Result<Vec<u8>, ApiError> {
     match request.section.as_str() {
         "history" => {
             require(access, Operation::Describe, (ResourceType::Cluster, CLUSTER_NAME))?;
             Ok(broker.node.node_id.to_string().into_bytes())
+        }
+        // These name every topic, group and user, so they are for administrators only.
+        "metrics" => {
+            require(access, Operation::Alter, (ResourceType::Cluster, CLUSTER_NAME))?;
+            // A new scraper leaves the rates that Prometheus sees undisturbed.
+            let monitoring = Some(&*broker.services.monitoring);
+            Ok(Scraper::default().scrape(Dialect::Kafka, monitoring, runtime, clock::read()).into_bytes())
+        }
+        "log" => {
+            require(access, Operation::Alter, (ResourceType::Cluster, CLUSTER_NAME))?;
+            let lines = logging::recent_lines();
+            Ok(lines.split_inclusive('\n').map(config::redact_urls).collect::<String>().into_bytes())
         }
         unknown => {
             let name: String = unknown.chars().take(SECTION_CHARS_MAX).collect();
@@ -56,11 +73,12 @@ pub(crate) async fn serve(
     request: DiagnosticsRequest,
     caller: Caller,
 ) -> DiagnosticsResponse {
+    let runtime = Handle::current();
     let permit = BUILDERS.acquire().await;
     let read = file_work::run(move || {
         // The thread owns the permit, because it continues if the client disconnects.
         let _permit = permit;
-        read_section(&broker, &request, &CallerAccess::new(&broker.node, &caller, API))
+        read_section(&broker, &request, &CallerAccess::new(&broker.node, &caller, API), &runtime)
     });
     match read.await.and_then(check_size) {
         Ok(body) => DiagnosticsResponse { body: Bytes::from(body), ..DiagnosticsResponse::default() },

@@ -3,6 +3,7 @@
 
 mod bursts;
 pub mod output;
+mod recent;
 
 use std::collections::BTreeMap;
 use std::io::IsTerminal;
@@ -15,6 +16,8 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use bursts::RepeatFilter;
 pub use bursts::log_repeats;
+use recent::Recorded;
+pub use recent::recent_lines;
 
 /// The loggers besides `root`: the crates.
 const CRATES: &[&str] =
@@ -76,7 +79,7 @@ pub fn init_logging() {
     let wants_text = std::env::var(LOG_FORMAT).is_ok_and(|format| format == "text");
     if wants_text || std::io::stdout().is_terminal() {
         let builder = builder
-            .with_writer(output::stderr)
+            .with_writer(Recorded(output::stderr))
             .with_ansi(std::io::stderr().is_terminal())
             .with_target(false)
             .with_filter_reloading();
@@ -86,7 +89,8 @@ pub fn init_logging() {
             remember(reload);
         }
     } else {
-        let builder = builder.json().flatten_event(true).with_writer(output::stdout).with_filter_reloading();
+        let builder =
+            builder.json().flatten_event(true).with_writer(Recorded(output::stdout)).with_filter_reloading();
         let handle = builder.reload_handle();
         let reload = Box::new(move |filter| drop(handle.reload(filter)));
         if builder.finish().with(RepeatFilter).try_init().is_ok() {

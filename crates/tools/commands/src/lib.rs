@@ -16,6 +16,7 @@ mod common;
 mod config;
 mod consume;
 mod controllers;
+mod debug;
 mod doctor;
 mod group;
 mod import;
@@ -43,7 +44,7 @@ pub use common::{Common, Session};
 use ui::Output;
 pub use ui::{Column, Failure, Outcome, col};
 
-const NOUNS: [&str; 20] = [
+const NOUNS: [&str; 21] = [
     "topic",
     "produce",
     "consume",
@@ -52,6 +53,7 @@ const NOUNS: [&str; 20] = [
     "cluster",
     "broker",
     "doctor",
+    "debug",
     "acl",
     "user",
     "token",
@@ -86,6 +88,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "cluster" => verbs(noun, &arguments, cluster::run),
         "broker" => verbs(noun, &arguments, broker::run),
         "doctor" => verb(noun, &arguments, doctor::run),
+        "debug" => verbs(noun, &arguments, debug::run),
         "acl" => verbs(noun, &arguments, acl::run),
         "user" => verbs(noun, &arguments, user::run),
         "token" => verbs(noun, &arguments, token::run),
@@ -119,6 +122,7 @@ pub fn command(noun: &str) -> Option<Command> {
         "cluster" => cluster::ClusterVerb::augment_subcommands(command),
         "broker" => broker::BrokerVerb::augment_subcommands(command),
         "doctor" => doctor::DoctorArgs::augment_args(command),
+        "debug" => debug::DebugVerb::augment_subcommands(command),
         "acl" => acl::AclVerb::augment_subcommands(command),
         "user" => user::UserVerb::augment_subcommands(command),
         "token" => token::TokenVerb::augment_subcommands(command),

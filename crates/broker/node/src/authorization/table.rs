@@ -62,6 +62,7 @@ pub const SCHEMA_REGISTRY_PERMISSIONS: &[Permission] = &[
 
 /// The permissions of Ottla's private Diagnostics API, which has no [`ApiKey`]. The section selects among them.
 pub const DIAGNOSTICS_PERMISSIONS: &[Permission] = &[
+    permission(Operation::Alter, ResourceType::Cluster, Refused).when("for a node's metrics and log"),
     permission(Operation::Describe, ResourceType::Cluster, Refused).when("for a broker's history"),
     permission(Operation::Describe, ResourceType::Topic, Other).when("for a topic's history"),
     permission(Operation::Describe, ResourceType::Group, Hidden).when("for lag history"),
