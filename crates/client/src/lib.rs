@@ -38,7 +38,7 @@ pub use error::ClientError;
 pub use group::{ConsumerGroupMember, GroupConsumer, GroupOptions, Subscription};
 pub use metadata::{Broker, Metadata, Partition, Topic, Topics};
 pub use options::ClientOptions;
-pub use producer::{Delivered, Delivery, NewRecord, Producer, ProducerOptions};
+pub use producer::{Delivered, Delivery, DeliveryStatus, NewRecord, Producer, ProducerOptions};
 pub use properties::{Properties, PropertyError};
 pub use reader::{AbortedTransactions, RawBatches, Reader, ReaderOptions};
 pub use record::Record;

@@ -6,24 +6,24 @@
 //!    ◀──Delivery────────────────────────────────────────────── outcome ─────┘
 //! ```
 
+mod delivery;
 mod identity;
 mod partitioner;
 mod queues;
 mod sender;
 
-use std::future::IntoFuture;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use model::Compression;
 use parking_lot::Mutex;
-use tokio::sync::{Notify, watch};
+use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::{ClientError, Cluster};
+pub use delivery::{Delivered, Delivery, DeliveryStatus};
 use identity::Identity;
 pub use partitioner::{murmur2, partition_of};
 use queues::Queues;
@@ -85,49 +85,8 @@ pub struct NewRecord {
     pub timestamp: Option<i64>,
 }
 
-/// The partition and offset of a written record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Delivered {
-    pub partition: i32,
-    /// −1 with acks = 0.
-    pub offset: i64,
-}
-
-/// The pending result of one record. Await it, or drop it to ignore the result.
-#[derive(Debug)]
-pub struct Delivery {
-    outcome: watch::Receiver<Option<Outcome>>,
-    partition: i32,
-    index: i64,
-}
-
 /// A topic and partition.
 type Key = (Arc<str>, i32);
-
-/// The offset of a batch's first record.
-type Outcome = Result<i64, ClientError>;
-
-impl Delivery {
-    /// # Errors
-    /// The record was not written, or its outcome is unknown.
-    pub async fn wait(mut self) -> Result<Delivered, ClientError> {
-        let outcome = self.outcome.wait_for(Option::is_some).await;
-        let outcome = outcome.ok().and_then(|outcome| outcome.clone());
-        let base =
-            outcome.unwrap_or_else(|| Err(ClientError::Invalid("the producer is closed".to_owned())))?;
-        let offset = if base < 0 { base } else { base + self.index };
-        Ok(Delivered { partition: self.partition, offset })
-    }
-}
-
-impl IntoFuture for Delivery {
-    type Output = Result<Delivered, ClientError>;
-    type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send>>;
-
-    fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.wait())
-    }
-}
 
 /// A producer, with a background task on the runtime in which it was created. Dropping it discards unwritten
 /// records.
@@ -181,7 +140,30 @@ impl Producer {
         Self { shared, sender }
     }
 
-    /// Queues a record. Waits while the buffer is full.
+    /// Makes the first failed batch [stop](Self::stop) the producer, so that no partition receives records after a gap. Errors are
+    /// then also reported with acks = 0.
+    #[must_use]
+    pub fn stopping_on_failure(self) -> Self {
+        self.shared.queues.lock().stops_on_failure = true;
+        self
+    }
+
+    /// Cancels the queued records, and all later ones. Requests that are in flight complete, but are not retried.
+    pub fn stop(&self) {
+        self.shared.queues.lock().stop();
+        self.shared.settled.notify_waiters();
+    }
+
+    /// Obtains the producer ID now, instead of with the first record. With a transactional id, this aborts any transaction that an
+    /// earlier producer has left open, and fences that producer.
+    ///
+    /// # Errors
+    /// The coordinator is unreachable, or rejects the transactional id or the transaction timeout.
+    pub async fn init(&self) -> Result<(), ClientError> {
+        self.shared.identity.current(&self.shared.cluster).await.map(drop)
+    }
+
+    /// Queues a record. Waits while the buffer is full. Cancel safe: the record is queued only if this returns.
     ///
     /// # Errors
     /// The topic or partition does not exist, or the client is not authorized to see it.
@@ -256,6 +238,15 @@ impl Producer {
     /// The abort failed. The coordinator aborts the transaction when it times out.
     pub async fn abort_transaction(&self) -> Result<(), ClientError> {
         self.flush().await;
+        self.shared.identity.end(&self.shared.cluster, false).await
+    }
+
+    /// [Stops](Self::stop) the producer and aborts its transaction, without waiting for requests that are in flight.
+    ///
+    /// # Errors
+    /// See [`Self::abort_transaction`].
+    pub async fn abandon_transaction(&self) -> Result<(), ClientError> {
+        self.stop();
         self.shared.identity.end(&self.shared.cluster, false).await
     }
 }

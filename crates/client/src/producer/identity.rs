@@ -140,11 +140,22 @@ impl Identity {
             ..EndTxnRequest::default()
         };
         let target = Target::Coordinator(CoordinatorKind::Transaction, id);
-        until_settled(cluster, || async {
-            let response = cluster.send_at_most(target, END_TXN_VERSION_MAX, &request).await?;
-            Ok((response.error_code, ()))
-        })
-        .await?;
+        let deadline = Instant::now() + cluster.options().request_timeout;
+        let mut lost = None;
+        loop {
+            let ended = until_settled(cluster, || async {
+                let response = cluster.send_at_most(target, END_TXN_VERSION_MAX, &request).await?;
+                Ok((response.error_code, ()))
+            });
+            match ended.await {
+                Ok(()) => break,
+                // EndTxn is idempotent, so repeating it reveals the outcome of a request whose response was lost.
+                Err(error) if error.is_of_network() && Instant::now() < deadline => lost = Some(error),
+                // A refusal does not prove that an earlier request had no effect.
+                Err(error) => return Err(lost.unwrap_or(error)),
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
         self.added.lock().clear();
         if !is_committed {
             // Failed batches may have left gaps in the partitions' sequence numbers.

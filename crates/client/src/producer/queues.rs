@@ -8,9 +8,10 @@ use model::BatchBuilder;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::delivery::{BatchFailure, Outcome};
 use super::identity::ProducerIdentity;
-use super::{Delivery, Key, NewRecord, Outcome, ProducerOptions, partition_of};
-use crate::now_ms;
+use super::{Delivery, Key, NewRecord, ProducerOptions, partition_of};
+use crate::{ClientError, now_ms};
 
 /// Approximate size of a record's length and delta fields.
 const RECORD_OVERHEAD_BYTES: usize = 24;
@@ -22,6 +23,8 @@ pub(super) struct Queues {
     sticky: HashMap<Arc<str>, i32>,
     waiting_bytes: usize,
     is_flushing: bool,
+    pub(super) stops_on_failure: bool,
+    is_stopped: bool,
 }
 
 #[derive(Debug, Default)]
@@ -44,6 +47,10 @@ pub(super) struct Batch {
     bytes: usize,
     records: i32,
     pub(super) opened: Instant,
+    /// Whether an attempt has ended without saying if the batch was appended.
+    pub(super) may_be_written: bool,
+    /// Index of the record for which the broker rejected the batch.
+    pub(super) culprit: Option<i32>,
     outcome: watch::Sender<Option<Outcome>>,
 }
 
@@ -60,6 +67,10 @@ impl Queues {
     }
 
     pub(super) fn push(&mut self, options: &ProducerOptions, record: &NewRecord, count: i32) -> Delivery {
+        if self.is_stopped {
+            let (_, outcome) = watch::channel(Some(Err(BatchFailure::default())));
+            return Delivery { outcome, partition: -1, index: 0 };
+        }
         let partition = match (record.partition, &record.key) {
             (Some(partition), _) => partition,
             (None, Some(key)) => partition_of(key, count),
@@ -96,7 +107,7 @@ impl Queues {
         let added = batch.builder.size_bytes() - before;
         batch.bytes += added;
         self.waiting_bytes += added;
-        let index = i64::from(batch.records);
+        let index = batch.records;
         batch.records += 1;
         let outcome = batch.outcome.subscribe();
         queue.batches.push_back(batch);
@@ -158,14 +169,32 @@ impl Queues {
 
     /// Requeues a batch, to be retried at `pause_until`.
     pub(super) fn put_back(&mut self, key: &Key, batch: Batch, pause_until: Instant) {
-        if let Some(queue) = self.queues.get_mut(key) {
+        if self.is_stopped {
+            self.complete(key, &batch, Err(batch.failure(None)));
+        } else if let Some(queue) = self.queues.get_mut(key) {
             queue.batches.push_front(batch);
             (queue.is_busy, queue.pause_until) = (false, Some(pause_until));
         }
     }
 
     /// Completes a batch that was written or has failed permanently.
-    pub(super) fn settle(&mut self, key: &Key, batch: &Batch, outcome: Outcome) {
+    pub(super) fn settle(&mut self, key: &Key, batch: &Batch, result: Result<i64, ClientError>) {
+        if result.is_err() && self.stops_on_failure {
+            self.stop();
+        }
+        self.complete(key, batch, result.map_err(|error| batch.failure(Some(error))));
+    }
+
+    /// Cancels the batches that are not in flight.
+    pub(super) fn stop(&mut self) {
+        self.is_stopped = true;
+        for batch in self.queues.values_mut().flat_map(|queue| queue.batches.drain(..)) {
+            self.waiting_bytes = self.waiting_bytes.saturating_sub(batch.bytes);
+            batch.outcome.send_replace(Some(Err(batch.failure(None))));
+        }
+    }
+
+    fn complete(&mut self, key: &Key, batch: &Batch, outcome: Outcome) {
         self.waiting_bytes = self.waiting_bytes.saturating_sub(batch.bytes);
         if let Some(queue) = self.queues.get_mut(key) {
             (queue.is_busy, queue.pause_until) = (false, None);
@@ -178,6 +207,60 @@ impl Batch {
     fn new(options: &ProducerOptions) -> Self {
         let builder = BatchBuilder::new().with_compression(options.compression, options.compression_level);
         let (outcome, _) = watch::channel(None);
-        Self { builder, built: None, bytes: 0, records: 0, opened: Instant::now(), outcome }
+        Self {
+            builder,
+            built: None,
+            bytes: 0,
+            records: 0,
+            opened: Instant::now(),
+            may_be_written: false,
+            culprit: None,
+            outcome,
+        }
+    }
+
+    fn failure(&self, error: Option<ClientError>) -> BatchFailure {
+        let culprit = if self.records == 1 { Some(0) } else { self.culprit };
+        BatchFailure { error, may_be_written: self.may_be_written, culprit }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::DeliveryStatus;
+
+    #[test]
+    fn failure_stops_the_queues_and_each_record_has_its_own_status() {
+        let options = ProducerOptions::default();
+        let mut queues = Queues { stops_on_failure: true, ..Queues::default() };
+        let push = |queues: &mut Queues, partition| {
+            queues.push(&options, &NewRecord { partition: Some(partition), ..NewRecord::default() }, 3)
+        };
+        let sent = [0, 0, 1, 2].map(|partition| push(&mut queues, partition));
+        let (mut in_flight, _) = queues.take(&options, Instant::now());
+        in_flight.sort_by_key(|(key, _)| std::cmp::Reverse(key.1));
+        let queued = push(&mut queues, 0);
+
+        let error = ClientError::Invalid("rejected".to_owned());
+        let (key, mut batch) = in_flight.pop().unwrap();
+        batch.culprit = Some(1);
+        queues.settle(&key, &batch, Err(error.clone()));
+        let (key, mut batch) = in_flight.pop().unwrap();
+        batch.may_be_written = true;
+        queues.put_back(&key, batch, Instant::now());
+
+        let expected = [
+            DeliveryStatus::Failed(error.clone()),
+            DeliveryStatus::Rejected(error),
+            DeliveryStatus::Unknown(None),
+            DeliveryStatus::Pending,
+        ];
+        assert_eq!(sent.each_ref().map(Delivery::status), expected);
+        assert_eq!(queued.status(), DeliveryStatus::Cancelled);
+        assert_eq!(push(&mut queues, 1).status(), DeliveryStatus::Cancelled);
+        let (key, batch) = in_flight.pop().unwrap();
+        queues.settle(&key, &batch, Ok(7));
+        assert!(queues.flush() && queues.waiting_bytes() == 0);
     }
 }

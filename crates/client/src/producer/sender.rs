@@ -89,10 +89,18 @@ async fn exchange(
     let count = batches.len();
     match try_exchange(shared, leader, batches).await {
         Ok((request, response)) => {
-            let answers = batches.iter().map(|(key, _)| match partition_response(key, &request, &response) {
-                _ if shared.options.acks == 0 => Ok(-1),
-                Some(answer) => read(key, answer),
-                None => Err(ClientError::Invalid(format!("no response for {}-{}", key.0, key.1))),
+            let reports_errors = shared.queues.lock().stops_on_failure;
+            let answers = batches.iter_mut().map(|(key, batch)| {
+                let answer = partition_response(key, &request, &response);
+                batch.culprit = answer
+                    .and_then(|answer| answer.record_errors.iter().map(|error| error.batch_index).min());
+                let missing = || ClientError::Invalid(format!("no response for {}-{}", key.0, key.1));
+                let result = answer.ok_or_else(missing).and_then(|answer| read(key, answer));
+                batch.may_be_written |= result.as_ref().is_err_and(may_follow_append);
+                match result {
+                    result if shared.options.acks == 0 && (result.is_ok() || !reports_errors) => Ok(-1),
+                    result => result,
+                }
             });
             answers.collect()
         }
@@ -111,8 +119,27 @@ async fn try_exchange(
         (leader, _) => leader.unwrap_or_default(),
     };
     let version_max = if request.transactional_id.is_some() { PRODUCE_VERSION_MAX } else { i16::MAX };
-    let response = shared.cluster.send_at_most(Target::Broker(leader), version_max, &request).await?;
-    Ok((request, response))
+    let response = shared.cluster.send_at_most(Target::Broker(leader), version_max, &request).await;
+    if response.as_ref().is_err_and(may_follow_append) {
+        batches.iter_mut().for_each(|(_, batch)| batch.may_be_written = true);
+    }
+    Ok((request, response?))
+}
+
+/// Returns whether a Produce request can fail in this way although the leader has appended its batch.
+fn may_follow_append(error: &ClientError) -> bool {
+    match error {
+        ClientError::Unreachable { .. } | ClientError::UnsupportedVersion { .. } => false,
+        ClientError::Disconnected { .. } | ClientError::TimedOut { .. } | ClientError::Invalid(_) => true,
+        ClientError::Refused { code, .. } => matches!(
+            code,
+            ErrorCode::NotLeaderOrFollower
+                | ErrorCode::NotEnoughReplicasAfterAppend
+                | ErrorCode::RequestTimedOut
+                | ErrorCode::KafkaStorageError
+                | ErrorCode::UnknownServerError
+        ),
+    }
 }
 
 /// Finds a partition in the response, which identifies topics by name or by ID.
