@@ -9,6 +9,7 @@ mod decode;
 mod defaults;
 mod encode;
 mod java;
+mod layout;
 mod name;
 mod parse;
 mod print;
@@ -24,6 +25,7 @@ use self::print::Form;
 use self::types::Graph;
 use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
+use crate::layout::Layout;
 use crate::source::{Dependency, Strictness};
 
 #[derive(Debug)]
@@ -63,6 +65,10 @@ impl Schema {
 
     pub(crate) fn record_name(&self) -> Option<String> {
         self.0[self.0.root].named.as_ref().map(|named| named.full_name.clone())
+    }
+
+    pub(crate) fn layout(&self) -> Layout {
+        layout::layout(&self.0)
     }
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), PayloadError> {

@@ -10,6 +10,7 @@ mod comparer;
 mod failure;
 mod graph;
 mod keywords;
+mod layout;
 mod loader;
 mod number;
 mod object_rules;
@@ -25,6 +26,7 @@ mod validation;
 use crate::comparison::{Comparison, Policy};
 use crate::error::{PayloadError, SchemaError};
 use crate::json::Json;
+use crate::layout::Layout;
 use crate::source::{Dependency, Strictness};
 use graph::Graph;
 use number::Decimal;
@@ -78,6 +80,10 @@ impl Schema {
 
     pub(crate) fn record_name(&self) -> Option<String> {
         self.document.get("title")?.as_str().map(str::to_owned)
+    }
+
+    pub(crate) fn layout(&self) -> Layout {
+        layout::layout(&self.graph)
     }
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), PayloadError> {

@@ -12,6 +12,7 @@ mod error;
 pub mod framing;
 pub mod json;
 mod json_schema;
+pub mod layout;
 mod protobuf;
 mod schema;
 mod source;

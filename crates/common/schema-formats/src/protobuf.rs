@@ -18,6 +18,7 @@ mod compare;
 mod decode;
 mod encode;
 mod input;
+mod layout;
 mod lexer;
 mod link;
 mod literal;
@@ -39,6 +40,7 @@ use self::input::{Input, Origin};
 use self::types::Types;
 use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
+use crate::layout::Layout;
 use crate::source::{Dependency, Strictness};
 
 /// Number of message names that an error lists.
@@ -121,6 +123,11 @@ impl Schema {
             "the schema has {problem} named {name:.100}: use one of {}{more}",
             names.join(", ")
         )))
+    }
+
+    pub(crate) fn layout(&self, message_path: &[u32]) -> Layout {
+        let message = self.message(message_path);
+        message.map_or(Layout::Value(Vec::new()), |message| layout::layout(&message.descriptor))
     }
 
     pub(crate) fn validate(&self, message_path: &[u32], payload: &[u8]) -> Result<(), PayloadError> {

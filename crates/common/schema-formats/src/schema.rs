@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::comparison::{Comparison, Difference, Policy};
 use crate::error::{PayloadError, SchemaError};
+use crate::layout::Layout;
 use crate::source::{Format, Rendering, Source, Strictness};
 use crate::{avro, json_schema, protobuf};
 
@@ -133,6 +134,16 @@ impl Schema {
         match &self.0 {
             Parsed::Protobuf(schema) => schema.message_path(name),
             Parsed::Avro(_) | Parsed::Json(_) => Ok(Vec::new()),
+        }
+    }
+
+    /// Returns the top-level fields and their types.
+    #[must_use]
+    pub fn layout(&self, message_path: &[u32]) -> Layout {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.layout(),
+            Parsed::Json(schema) => schema.layout(),
+            Parsed::Protobuf(schema) => schema.layout(message_path),
         }
     }
 

@@ -1,6 +1,7 @@
 //! Encodes JSON with a schema. An id is written as a prefix, and a GUID in a header.
 
 use client::{NewRecord, SchemaId};
+use schema_formats::layout::Layout;
 use schema_formats::{Format, PayloadError, Schema, SchemaError, framing};
 use serde_json::Value;
 
@@ -34,6 +35,17 @@ impl Encoder {
             SchemaId::Guid(guid) => (framing::SchemaId::Guid(guid), true),
         };
         Ok(Self { part, tag: framing::tag(id, &message_path), schema, message_path, is_in_header })
+    }
+
+    #[must_use]
+    pub fn part(&self) -> Part {
+        self.part
+    }
+
+    /// Returns the schema's top-level fields and their types.
+    #[must_use]
+    pub fn layout(&self) -> Layout {
+        self.schema.layout(&self.message_path)
     }
 
     /// Replaces the JSON in the record's key or value with its encoding. Null stays null.
