@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use model::{Millis, Offset};
 
 use super::{Log, StorageError};
+use crate::fs::serving::run_blocking;
 
 impl Log {
     /// Removes the records from `offset` on, including the whole batch that holds it. Returns the new log end
@@ -110,11 +111,18 @@ impl Log {
     /// `Io`. The log must be reopened.
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset, now: Millis) -> Result<(), StorageError> {
         let failed_before = std::mem::replace(&mut self.failed, true);
+        let mut had_records = false;
         if let Some(mut stored) = self.stored.take() {
             stored.forget_zeros();
             for segment in stored.segments.iter().rev() {
+                had_records |= segment.size > 0;
                 segment.remove()?;
             }
+        }
+        // A power loss could otherwise keep the new segment and undo the removals, and the old records would return
+        // before a gap.
+        if had_records {
+            self.sync_dir()?;
         }
         self.epochs.clear();
         self.forget_copies_from(Offset(0));
@@ -128,8 +136,17 @@ impl Log {
             stored.epochs_changed = true;
         }
         self.store_epochs()?;
+        // The checkpoint may still list the old records, and a log without segments would look damaged.
+        if had_records {
+            self.sync_dir()?;
+        }
         self.failed = failed_before;
         Ok(())
+    }
+
+    fn sync_dir(&self) -> Result<(), StorageError> {
+        let dir = &self.location.dir;
+        run_blocking(|| self.location.fs.sync_dir(dir)).map_err(|error| StorageError::io(dir, error))
     }
 
     /// Advances the log start offset to `offset`, unless it is already higher. Returns the log start offset,

@@ -84,3 +84,20 @@ fn truncated_segment_of_a_new_log_does_not_return_behind_a_gap() {
         }
     }
 }
+
+#[test]
+fn discarded_records_do_not_return_after_a_restart_at_a_later_offset() {
+    let fs = SimFs::new();
+    fs.set_flushes_manually(true);
+    let (logs, tp) = (open(&fs, &["/a"]), partition("orders", 0));
+    let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+    let log = logs.get_or_create(&tp, id(7), config.clone(), NOW).unwrap();
+    append_and_flush(&log);
+    log.lock().unwrap().truncate_fully_and_start_at(Offset(100), NOW).unwrap();
+    log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW).unwrap();
+    for seed in 0..100 {
+        let logs = open(&fs.crash(seed), &["/a"]);
+        let log = logs.get_or_create(&tp, id(7), config.clone(), NOW).unwrap();
+        assert_eq!(log.lock().unwrap().log_start_offset(), Offset(100), "seed {seed}");
+    }
+}
