@@ -11,6 +11,7 @@
 //! - `UPDATE=1`: rewrites Ottla's output where it differs on purpose, and the page.
 
 mod cases;
+mod connections;
 mod normal;
 mod own;
 mod recorded;

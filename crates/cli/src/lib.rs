@@ -136,7 +136,7 @@ enum Verb {
     /// Generate TLS certificates for development
     #[command(subcommand)]
     Tls(tls::TlsVerb),
-    /// Install links that run ottla as Kafka's scripts: kafka-topics.sh and eleven others
+    /// Install links that run ottla as Kafka's scripts: kafka-topics.sh and twelve others
     #[command(after_help = "Examples:\n  ottla install-kafka-tools ~/.local/bin\n  \
                             kafka-topics.sh --bootstrap-server localhost:9092 --list")]
     InstallKafkaTools(install_tools::InstallArgs),

@@ -1,9 +1,11 @@
 //! A client's view of a cluster. Routes each request to the right broker.
 
+mod controllers;
 mod coordinators;
 mod erased_request;
 mod node;
 mod topics;
+mod waiting;
 
 use std::collections::HashMap;
 use std::pin::Pin;
@@ -33,6 +35,10 @@ pub struct Cluster {
     options: ClientOptions,
     /// See [`Cluster::preferring_forwarding`].
     prefers_forwarding: bool,
+    /// See [`Cluster::of_controllers`].
+    is_of_controllers: bool,
+    /// See [`Cluster::waiting_for_brokers`].
+    wait: Option<waiting::WaitOptions>,
     /// See [`Cluster::with_bootstrap_advertised_as`].
     bootstrap_alias: Option<(String, u16)>,
     state: Mutex<State>,
@@ -83,7 +89,14 @@ impl Cluster {
         let bootstrap =
             options.bootstrap.iter().map(|(host, port)| Arc::new(Node::new(&options, host, *port)));
         let state = State { bootstrap: bootstrap.collect(), ..State::default() };
-        Self { options, prefers_forwarding: false, bootstrap_alias: None, state: Mutex::new(state) }
+        Self {
+            options,
+            prefers_forwarding: false,
+            is_of_controllers: false,
+            wait: None,
+            bootstrap_alias: None,
+            state: Mutex::new(state),
+        }
     }
 
     /// Sends requests for the controller to the broker that is already connected, which forwards them. They then work
@@ -133,6 +146,9 @@ impl Cluster {
     }
 
     async fn ask_metadata(&self, topics: Topics<'_>, may_create: bool) -> Result<Metadata, ClientError> {
+        if self.is_of_controllers && matches!(topics, Topics::None) {
+            return Box::pin(self.discover_controllers()).await;
+        }
         let metadata: Metadata = self.send_any(&topics.request(may_create)).await?.into();
         self.learn(&metadata, matches!(topics, Topics::Named(_)));
         Ok(metadata)
@@ -242,7 +258,17 @@ impl Cluster {
         call_options: CallOptions,
         erased_request: &'a mut dyn ErasedRequest,
     ) -> Pin<Box<dyn Future<Output = Result<(), ClientError>> + Send + 'a>> {
-        Box::pin(self.ask_who_is_right(target, call_options, erased_request))
+        if !self.is_of_controllers {
+            return Box::pin(self.ask_who_is_right(target, call_options, erased_request));
+        }
+        Box::pin(async move {
+            if self.state.lock().brokers.is_empty() {
+                self.discover_controllers().await?;
+            }
+            self.ask_who_is_right(target, call_options, erased_request)
+                .await
+                .map_err(controllers::explain_missing_api)
+        })
     }
 
     async fn ask_who_is_right(
@@ -254,12 +280,13 @@ impl Cluster {
         let deadline = Instant::now() + self.options.request_timeout;
         if self.prefers_forwarding && target == Target::Controller {
             self.ask_any(call_options, erased_request).await?;
-            // A controller listener cannot name the active controller, so its NOT_CONTROLLER stands.
+            // If the node cannot name the active controller, its NOT_CONTROLLER stands.
             if !erased_request.has_moved() || self.controller().await.is_err() {
                 return Ok(());
             }
         }
         let mut pause = PAUSE;
+        let mut wait = self.begin_wait();
         loop {
             let node = match target {
                 Target::Any => return self.ask_any(call_options, erased_request).await,
@@ -271,6 +298,12 @@ impl Cluster {
                 Target::Coordinator(kind, key) => self.node(self.coordinator(kind, key).await?).await?,
             };
             let answered = node.send(call_options, erased_request).await;
+            if let Err(error @ ClientError::Unreachable { .. }) = &answered
+                && wait.retries(error).await
+            {
+                self.forget(target);
+                continue;
+            }
             let has_moved = match &answered {
                 Ok(()) => erased_request.has_moved(),
                 Err(ClientError::Unreachable { .. }) => !matches!(target, Target::Broker(_)),
@@ -290,29 +323,38 @@ impl Cluster {
         call_options: CallOptions,
         erased_request: &mut dyn ErasedRequest,
     ) -> Result<(), ClientError> {
-        let candidates: Vec<Arc<Node>> = {
-            let state = self.state.lock();
-            state.bootstrap.iter().chain(state.brokers.values()).cloned().collect()
-        };
-        let mut failed = None;
-        for node in candidates {
-            // If ApiVersions fails, the request itself was never sent, so it is safe to try another broker.
-            let answered = match node.versions().await {
-                Err(error) if error.is_of_network() => {
-                    failed.get_or_insert(error);
-                    continue;
-                }
-                _ => node.send(call_options, erased_request).await,
+        let mut wait = self.begin_wait();
+        loop {
+            let candidates: Vec<Arc<Node>> = {
+                let state = self.state.lock();
+                state.bootstrap.iter().chain(state.brokers.values()).cloned().collect()
             };
-            match answered {
-                Err(error @ ClientError::Unreachable { .. }) => _ = failed.get_or_insert(error),
-                answered => {
-                    self.prefer(&node);
-                    return answered;
+            let mut errors = Vec::new();
+            for node in candidates {
+                // If ApiVersions fails, the request itself was never sent, so it is safe to try another broker.
+                let answered = match node.versions().await {
+                    Err(error) if error.is_of_network() => {
+                        errors.push(error);
+                        continue;
+                    }
+                    _ => node.send(call_options, erased_request).await,
+                };
+                match answered {
+                    Err(error @ ClientError::Unreachable { .. }) => errors.push(error),
+                    answered => {
+                        self.prefer(&node);
+                        return answered;
+                    }
                 }
             }
+            // One broker's rejection of the credentials matters more than another's absence.
+            let error = errors.into_iter().min_by_key(ClientError::is_broker_absent);
+            let error =
+                error.unwrap_or_else(|| ClientError::Invalid("no bootstrap broker is configured".to_owned()));
+            if !wait.retries(&error).await {
+                return Err(error);
+            }
         }
-        Err(failed.unwrap_or_else(|| ClientError::Invalid("no bootstrap broker is configured".to_owned())))
     }
 
     /// Makes `node` the first broker to try.
@@ -331,7 +373,8 @@ impl Cluster {
         match target {
             Target::Controller => state.controller = None,
             Target::Coordinator(kind, key) => drop(state.coordinators.remove(&(kind, key.to_owned()))),
-            Target::Any | Target::Broker(_) => {}
+            Target::Broker(id) => drop(state.brokers.remove(&id)),
+            Target::Any => {}
         }
     }
 

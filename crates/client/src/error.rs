@@ -36,6 +36,14 @@ pub enum ClientError {
     Invalid(String),
 }
 
+/// The beginnings of the reasons, other than system errors, for which an absent broker is unreachable.
+const ABSENCES: [&str; 4] = [
+    "timed out while connecting",
+    "failed to lookup address",
+    "the peer closed the connection",
+    "unexpected end of file",
+];
+
 fn said(message: Option<&str>) -> String {
     message.filter(|text| !text.is_empty()).map_or_else(String::new, |text| format!(": {text}"))
 }
@@ -91,6 +99,24 @@ impl ClientError {
         matches!(self, Self::Unreachable { .. } | Self::Disconnected { .. } | Self::TimedOut { .. })
     }
 
+    /// Returns whether no broker answered, so that the same settings may work later. A failure of TLS or authentication is
+    /// not an absence.
+    #[must_use]
+    pub fn is_broker_absent(&self) -> bool {
+        match self {
+            Self::Unreachable { reason, .. } => {
+                let cause = reason.strip_prefix("TLS handshake failed: ").unwrap_or(reason);
+                // A bare system error comes from the socket. One with a prefix is about a file or an identity provider.
+                let is_of_socket = cause.contains("(os error") && !cause.contains(": ");
+                is_of_socket || ABSENCES.iter().any(|start| cause.starts_with(start))
+            }
+            // A port forwarder, such as Docker's, accepts and closes connections until the broker listens.
+            Self::Disconnected { reason, .. } => !reason.contains("TLS") && !reason.contains("frame size"),
+            Self::TimedOut { .. } => true,
+            _ => false,
+        }
+    }
+
     pub(crate) fn from_peer_error(error: PeerError, address: &str) -> Self {
         match error {
             PeerError::Unreachable { address, reason } => Self::Unreachable { address, reason },
@@ -99,5 +125,20 @@ impl ClientError {
             PeerError::Busy(..) => Self::Invalid(error.to_string()),
             PeerError::Protocol(error) => Self::Invalid(format!("{address}: {error}")),
         }
+    }
+}
+
+#[test]
+fn rejected_settings_are_not_an_absent_broker() {
+    for (reason, is_absent) in [
+        ("Connection refused (os error 111)", true),
+        ("TLS handshake failed: unexpected end of file", true),
+        ("failed to lookup address information: Name or service not known", true),
+        ("TLS handshake failed: the certificate is not from a trusted CA", false),
+        ("the peer rejected the credentials: Authentication failed", false),
+        ("no token in /token: No such file or directory (os error 2)", false),
+    ] {
+        let error = ClientError::Unreachable { address: "a:1".to_owned(), reason: reason.to_owned() };
+        assert_eq!(error.is_broker_absent(), is_absent, "{reason}");
     }
 }

@@ -73,7 +73,9 @@ fn address(text: &str) -> Result<(String, u16), PropertyError> {
     if !bare.contains(':') {
         return Ok((bare.to_owned(), PORT));
     }
-    let parts = split_address(bare).filter(|(host, _)| !host.is_empty());
+    // As in Java, `:9092` is a port of this machine.
+    let parts = split_address(bare)
+        .map(|(host, port)| (if host.is_empty() { "localhost".to_owned() } else { host }, port));
     parts.ok_or_else(|| PropertyError(format!("{text} is not a valid broker address: expected HOST:PORT")))
 }
 
@@ -121,6 +123,12 @@ mod tests {
             let PeerLogin::Password { mechanism, user, password } = &*login else { panic!("{login:?}") };
             assert_eq!((*mechanism, &**user, &*password.0), (Mechanism::Plain, "u", "p"));
         }
+    }
+
+    #[test]
+    fn address_without_a_host_is_local() {
+        assert_eq!(options("bootstrap.servers=:1").unwrap().bootstrap, [("localhost".to_owned(), 1)]);
+        assert!(options("bootstrap.servers=:").is_err());
     }
 
     #[test]

@@ -19,9 +19,10 @@ use super::{awaited, difference, end, failure, is_set, keyed, recorded};
 /// Interval between checks whether a tool has exited.
 const POLL: Duration = Duration::from_millis(2);
 
-pub(super) const TOOLS: [&str; 12] = [
+pub(super) const TOOLS: [&str; 13] = [
     "kafka-acls",
     "kafka-broker-api-versions",
+    "kafka-cluster",
     "kafka-configs",
     "kafka-console-consumer",
     "kafka-console-producer",

@@ -20,7 +20,7 @@ Both run without the feature `eligible.leader.replicas.version`, which is on in 
 
 ## Without Java
 
-Ottla has twelve of these tools itself. `ottla install-kafka-tools DIR` makes links in a directory, such as `kafka-topics.sh`; called by
+Ottla has thirteen of these tools itself. `ottla install-kafka-tools DIR` makes links in a directory, such as `kafka-topics.sh`; called by
 one of these names, with or without `.sh`, `ottla` takes the options of Apache Kafka's script, prints the same text and ends with the same exit code,
 in milliseconds and without a JVM. `tests/tools/kafka_tools` runs the same command lines with them against Ottla and compares what they say with what is
 recorded of Apache Kafka's: **own tool** counts those that are equal. With `OTTLA_TOOLS_ORACLE=1` they run against Apache Kafka.

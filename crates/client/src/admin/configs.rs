@@ -170,7 +170,10 @@ pub async fn alter(
             validate_only,
             ..IncrementalAlterConfigsRequest::default()
         };
-        let response = send(cluster, broker, Target::Controller, &request).await;
+        // The active controller changes any node's settings, but only a node itself changes its loggers.
+        let has_loggers = resources.iter().any(|resource| resource.kind == ResourceKind::BrokerLogger);
+        let receiver = broker.filter(|_| has_loggers || !cluster.is_of_controllers());
+        let response = send(cluster, receiver, Target::Controller, &request).await;
         let results: Results<'_, _> = response.as_ref().map(|response| {
             response.responses.iter().map(|it| ((it.resource_type, &*it.resource_name), it)).collect()
         });

@@ -72,7 +72,8 @@ fn run(options: &Options, console: &mut Console) -> Outcome {
         Some(bootstrap) => bootstrap,
         None => options.text_or_empty(&opt::BOOTSTRAP_CONTROLLER)?,
     };
-    let admin = admin(properties, bootstrap, "adminclient-1")?;
+    let admin = admin(properties, bootstrap, "adminclient-1")?
+        .of_controllers_if(options.has(&opt::BOOTSTRAP_CONTROLLER));
     if options.has(&opt::ADD) {
         let wanted = wanted::to_add(options)?;
         wait(add(&wanted, &admin, console))

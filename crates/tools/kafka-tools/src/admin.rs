@@ -5,6 +5,7 @@ mod acls;
 mod configs;
 mod groups;
 mod log_dirs;
+mod nodes;
 mod offsets;
 mod quotas;
 mod reassignments;
@@ -15,6 +16,7 @@ pub(crate) use acls::{AclEntry, Acls, Pattern, PatternKind};
 pub(crate) use configs::{Change, ConfigEntry, Resource, ResourceType, source_name};
 pub(crate) use groups::{Group, GroupListing, Member};
 pub(crate) use log_dirs::Replica;
+pub(crate) use nodes::Node;
 pub(crate) use offsets::{Committed, OffsetAt};
 pub(crate) use quotas::{Match, QuotaEntity};
 pub(crate) use reassignments::Reassignment;
@@ -29,7 +31,6 @@ use client::{ClientError, Cluster};
 use model::{BrokerId, ErrorCode};
 use protocol::Request;
 use protocol::messages::api_versions::ApiVersion;
-use protocol::messages::describe_cluster::{DescribeClusterBroker, DescribeClusterRequest};
 use tokio::time::Instant;
 
 use crate::throwable::{Throwable, check};
@@ -69,15 +70,6 @@ impl fmt::Display for Partition {
     }
 }
 
-/// A broker.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Node {
-    pub(crate) id: i32,
-    pub(crate) host: String,
-    pub(crate) port: i32,
-    pub(crate) rack: Option<String>,
-}
-
 /// One result per partition.
 pub(crate) type ByPartition<T> = BTreeMap<Partition, Result<T, Throwable>>;
 
@@ -97,6 +89,11 @@ impl Admin {
         Self { cluster: cluster.preferring_forwarding(), retry_timeout: TRY_MAX }
     }
 
+    /// Treats the bootstrap addresses as those of controllers, for `--bootstrap-controller`.
+    pub(crate) fn of_controllers_if(self, is_of_controllers: bool) -> Self {
+        if is_of_controllers { Self { cluster: self.cluster.of_controllers(), ..self } } else { self }
+    }
+
     /// Sets the time limit for retrying transient errors.
     pub(crate) fn with_retry_timeout(self, retry_timeout: Duration) -> Self {
         Self { retry_timeout, ..self }
@@ -109,22 +106,6 @@ impl Admin {
 
     async fn ask_broker<Q: Request>(&self, id: i32, request: &Q) -> Result<Q::Response, Throwable> {
         self.cluster.send_to(BrokerId(id), request).await.map_err(Throwable::from)
-    }
-
-    /// Returns the live brokers, sorted by ID.
-    pub(crate) async fn nodes(&self) -> Result<Vec<Node>, Throwable> {
-        let request = DescribeClusterRequest::default();
-        let response = self.ask(&request).await?;
-        check(response.error_code, response.error_message.as_deref())?;
-        let node = |broker: &DescribeClusterBroker| Node {
-            id: broker.broker_id,
-            host: broker.host.to_string(),
-            port: broker.port,
-            rack: broker.rack.as_deref().map(ToOwned::to_owned),
-        };
-        let mut nodes: Vec<Node> = response.brokers.iter().map(node).collect();
-        nodes.sort_by_key(|node| node.id);
-        Ok(nodes)
     }
 
     /// Returns the API versions that a broker supports.
@@ -197,6 +178,10 @@ pub(crate) fn thrown(error: &ClientError) -> Throwable {
         }
         ClientError::Invalid(_) => {
             Throwable::new("org.apache.kafka.common.KafkaException", error.to_string())
+        }
+        ClientError::Unreachable { .. } if error.is_broker_absent() => {
+            let message = format!("Timed out waiting for a node assignment. Last error: {error}");
+            Throwable::of_error_code(ErrorCode::RequestTimedOut, Some(&message))
         }
         _ => Throwable::of_error_code(ErrorCode::RequestTimedOut, Some(&error.to_string())),
     }

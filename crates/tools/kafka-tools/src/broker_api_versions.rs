@@ -10,10 +10,11 @@ use protocol::messages::api_versions::ApiVersion;
 
 use crate::Tool;
 use crate::admin::{Admin, Node};
-use crate::connect::{admin, properties, wait};
+use crate::connect::{API_TIMEOUT_KEY, admin, properties, wait};
 use crate::console::Console;
 use crate::end::{Outcome, caught};
 use crate::options::Options;
+use crate::throwable::Throwable;
 use options as opt;
 
 pub(crate) const TOOL: Tool = Tool { name: "kafka-broker-api-versions", options: opt::ALL, main };
@@ -30,13 +31,15 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
     let options = Options::parse(opt::ALL, arguments)?;
     options.check_help("Prints the API versions that each broker supports.")?;
     options.require(&[opt::BOOTSTRAP_SERVER])?;
-    let properties = properties(options.text(&opt::COMMAND_CONFIG)?)?;
+    let mut properties = properties(options.text(&opt::COMMAND_CONFIG)?)?;
+    // Java's tool does not wait for a broker, and health checks rely on that.
+    properties.set(API_TIMEOUT_KEY, "0");
     let admin = admin(properties, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "admin-1")?;
-    wait(print_versions(&admin, console))
+    wait(async { Ok(print_versions(&admin, console).await?) })
 }
 
-async fn print_versions(admin: &Admin, console: &mut Console) -> Outcome {
-    for Node { id, host, port, rack } in admin.nodes().await? {
+pub(crate) async fn print_versions(admin: &Admin, console: &mut Console) -> Result<(), Throwable> {
+    for Node { id, host, port, rack, .. } in admin.nodes().await? {
         let rack = rack.as_deref().unwrap_or("null");
         let said = match admin.api_versions(id).await {
             Ok(versions) => table(&versions),

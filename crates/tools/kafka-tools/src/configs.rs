@@ -42,7 +42,6 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
     let entities = Entities::new(&options)?;
     check(&options, &entities)?;
     let properties = properties(options.text(&opt::COMMAND_CONFIG)?)?;
-    // A controller is addressed in the same way as a broker.
     let bootstrap = match options.text(&opt::BOOTSTRAP_SERVER)? {
         Some(bootstrap) => bootstrap,
         None => options.text_or_empty(&opt::BOOTSTRAP_CONTROLLER)?,
@@ -50,7 +49,8 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
     if options.has(&opt::ALTER) && entities.types.len() != entities.names.len() {
         return Err(refused("An entity name must be specified for every entity type"));
     }
-    let admin = admin(properties, bootstrap, "adminclient-1")?;
+    let admin = admin(properties, bootstrap, "adminclient-1")?
+        .of_controllers_if(options.has(&opt::BOOTSTRAP_CONTROLLER));
     if options.has(&opt::ALTER) {
         wait(alter::alter(&options, &entities, &admin, console))
     } else {

@@ -1,16 +1,25 @@
 //! Builds a client from command-line options and runs a tool's async work.
 
+mod resolve;
+
 use std::fs::File;
 use std::path::Path;
 use std::pin::Pin;
+use std::sync::Once;
+use std::time::Duration;
 
-use client::{ClientOptions, Cluster, Properties};
+use client::{ClientError, ClientOptions, Cluster, Properties};
 use tokio::runtime::Builder;
 
 use crate::admin::Admin;
+use crate::console::Console;
 use crate::end::{Outcome, usage};
 use crate::jvm_options;
 use crate::throwable::Throwable;
+
+/// Java's time limit for one operation of the admin client, including the wait for a broker.
+pub(crate) const API_TIMEOUT_KEY: &str = "default.api.timeout.ms";
+const API_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Reads a properties file. Returns empty properties if `file` is `None`.
 pub(crate) fn properties(file: Option<&str>) -> Result<Properties, Throwable> {
@@ -47,17 +56,48 @@ pub(crate) fn client_options(
     }
     let options = jvm_options::apply(&mut properties, &jvm_options::of_process())
         .and_then(|()| ClientOptions::from_properties(&properties));
-    options.map_err(|error| {
-        let message = format!("Failed to create new {class}");
-        let cause = Throwable::new("org.apache.kafka.common.config.ConfigException", error.to_string());
-        Throwable::new("org.apache.kafka.common.KafkaException", message).because(cause)
+    let options = options.map_err(|error| config_exception(error.to_string())).and_then(|options| {
+        let limit = Duration::from_millis(number(&properties, resolve::TIMEOUT_KEY, 0)?);
+        let hosts: Vec<&str> = options.bootstrap.iter().map(|(host, _)| host.as_str()).collect();
+        resolve::await_any(&hosts, limit, &resolve::has_address)?;
+        Ok(options)
+    });
+    options.map_err(|cause| {
+        Throwable::new("org.apache.kafka.common.KafkaException", format!("Failed to create new {class}"))
+            .because(cause)
     })
 }
 
-/// Creates a tool's admin client. Does not connect yet.
+pub(crate) fn config_exception(message: String) -> Throwable {
+    Throwable::new("org.apache.kafka.common.config.ConfigException", message)
+}
+
+/// Returns a numeric setting, or `default` if it is not set.
+pub(crate) fn number(settings: &Properties, key: &str, default: u64) -> Result<u64, Throwable> {
+    let Some(text) = settings.get(key) else { return Ok(default) };
+    text.trim()
+        .parse()
+        .map_err(|_| config_exception(format!("Invalid value {text} for configuration {key}: Not a number")))
+}
+
+/// Returns how long an operation waits for a broker. As in Java, a longer `request.timeout.ms` raises the default.
+fn api_timeout(properties: &Properties) -> Result<Duration, Throwable> {
+    Ok(match properties.get(API_TIMEOUT_KEY) {
+        Some(_) => Duration::from_millis(number(properties, API_TIMEOUT_KEY, 0)?),
+        None => Duration::from_millis(number(properties, "request.timeout.ms", 0)?).max(API_TIMEOUT),
+    })
+}
+
+fn warn_once(error: &ClientError) {
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| Console::new().warn(&format!("{error}; waiting for the broker")));
+}
+
+/// Creates a tool's admin client, whose operations wait for a broker. Does not connect yet.
 pub(crate) fn admin(properties: Properties, bootstrap: &str, client_id: &str) -> Result<Admin, Throwable> {
+    let limit = api_timeout(&properties)?;
     let options = client_options(properties, bootstrap, ("KafkaAdminClient", client_id))?;
-    Ok(Admin::new(Cluster::new(options)))
+    Ok(Admin::new(Cluster::new(options).waiting_for_brokers(limit, warn_once)))
 }
 
 /// Runs `work` to completion on the current thread, which is enough because a tool does nothing else
@@ -81,4 +121,21 @@ fn block_on_runtime<T>(runtime: &mut Builder, work: impl Future<Output = Outcome
     // Do not wait for the client's background tasks.
     runtime.shutdown_background();
     outcome
+}
+
+#[test]
+fn wait_for_a_broker_follows_the_settings_of_java() {
+    for (text, seconds) in [
+        ("", 60),
+        ("request.timeout.ms=1000", 60),
+        ("request.timeout.ms=90000", 90),
+        ("request.timeout.ms=1000\ndefault.api.timeout.ms=2000", 2),
+    ] {
+        assert_eq!(
+            api_timeout(&Properties::parse(text).unwrap()),
+            Ok(Duration::from_secs(seconds)),
+            "{text}"
+        );
+    }
+    assert!(api_timeout(&Properties::parse("default.api.timeout.ms=soon").unwrap()).is_err());
 }

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use crate::Tool;
 use crate::admin::{Admin, Group};
-use crate::connect::{admin, properties, wait};
+use crate::connect::{API_TIMEOUT_KEY, admin, properties, wait};
 use crate::console::Console;
 use crate::end::{Outcome, Stop, usage};
 use crate::options::{Opt, Options, listed};
@@ -130,9 +130,10 @@ fn run(options: &Options, console: &mut Console) -> Outcome {
         });
         return Ok(());
     }
-    let properties = properties(options.text(&opt::COMMAND_CONFIG)?).map_err(Throwable::in_runtime)?;
-    let admin = admin(properties, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "adminclient-1")?;
+    let mut properties = properties(options.text(&opt::COMMAND_CONFIG)?).map_err(Throwable::in_runtime)?;
     let time_limit = options.long(&opt::TIMEOUT)?.and_then(|ms| u64::try_from(ms).ok()).unwrap_or_default();
+    properties.set(API_TIMEOUT_KEY, &time_limit.to_string());
+    let admin = admin(properties, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "adminclient-1")?;
     let admin = admin.with_retry_timeout(Duration::from_millis(time_limit));
     wait(act(options, &admin, console))
 }

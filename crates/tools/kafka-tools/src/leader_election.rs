@@ -4,7 +4,7 @@ mod options;
 
 use crate::Tool;
 use crate::admin::{Admin, Partition};
-use crate::connect::{admin, properties, wait};
+use crate::connect::{API_TIMEOUT_KEY, admin, properties, wait};
 use crate::console::Console;
 use crate::end::{Outcome, caught};
 use crate::options::Options;
@@ -43,7 +43,12 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
         );
         file = options.text(&opt::ADMIN_CONFIG)?;
     }
-    let admin = admin(properties(file)?, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "adminclient-1")?;
+    let mut properties = properties(file)?;
+    if properties.get(API_TIMEOUT_KEY).is_none() {
+        // Java's tool has its own default.
+        properties.set(API_TIMEOUT_KEY, "30000");
+    }
+    let admin = admin(properties, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "adminclient-1")?;
     wait(elect(&kind, partitions.as_deref(), &admin, console))
 }
 

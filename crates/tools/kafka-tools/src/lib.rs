@@ -13,6 +13,7 @@
 mod acls;
 mod admin;
 mod broker_api_versions;
+mod cluster;
 mod configs;
 mod connect;
 mod console;
@@ -55,9 +56,10 @@ pub struct Tool {
     main: fn(&[String], &mut Console) -> Outcome,
 }
 
-const TOOLS: [&Tool; 12] = [
+const TOOLS: [&Tool; 13] = [
     &acls::TOOL,
     &broker_api_versions::TOOL,
+    &cluster::TOOL,
     &configs::TOOL,
     &console_consumer::TOOL,
     &console_producer::TOOL,

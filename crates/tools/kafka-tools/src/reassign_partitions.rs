@@ -106,7 +106,8 @@ fn run(options: &Options, console: &mut Console) -> Outcome {
         Some(bootstrap) => bootstrap,
         None => options.text_or_empty(&opt::BOOTSTRAP_SERVER)?,
     };
-    let admin = admin(properties, bootstrap, "reassign-partitions-tool")?;
+    let admin = admin(properties, bootstrap, "reassign-partitions-tool")?
+        .of_controllers_if(options.has(&opt::BOOTSTRAP_CONTROLLER));
     wait(act(options, &admin, console))
 }
 

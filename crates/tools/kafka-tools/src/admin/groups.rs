@@ -100,6 +100,7 @@ impl Admin {
             }
             check(found.error_code, found.error_message.as_deref())?;
             return Ok(Node {
+                is_fenced: false,
                 id: found.node_id,
                 host: found.host.to_string(),
                 port: found.port,

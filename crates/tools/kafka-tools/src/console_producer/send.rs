@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 use super::input::Input;
 use super::lines::{LineReader, Parsed};
 use crate::admin::thrown;
-use crate::connect::{block_on_multi_thread, client_options};
+use crate::connect::{block_on_multi_thread, client_options, config_exception, number};
 use crate::console::Console;
 use crate::end::{Outcome, Stop};
 use crate::interrupt::Interrupts;
@@ -54,17 +54,6 @@ pub(super) fn send(send_options: SendOptions<'_>, reader: LineReader, console: &
         };
         sender.run(reader, failed, watcher, console).await
     })
-}
-
-fn config_exception(message: String) -> Throwable {
-    Throwable::new("org.apache.kafka.common.config.ConfigException", message)
-}
-
-fn number(settings: &Properties, key: &str, default: u64) -> Result<u64, Throwable> {
-    let Some(text) = settings.get(key) else { return Ok(default) };
-    text.trim()
-        .parse()
-        .map_err(|_| config_exception(format!("Invalid value {text} for configuration {key}: Not a number")))
 }
 
 fn producer_options(settings: &Properties) -> Result<ProducerOptions, Throwable> {

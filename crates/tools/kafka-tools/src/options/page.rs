@@ -91,7 +91,7 @@ mod tests {
     /// `testdata/usage` holds the usage pages of Apache Kafka's tools, reduced to these signatures.
     #[test]
     fn options_match_apache_kafka() {
-        for tool in crate::TOOLS {
+        for tool in crate::TOOLS.into_iter().filter(|tool| !tool.options.is_empty()) {
             let path = format!("{}/testdata/usage/{}.txt", env!("CARGO_MANIFEST_DIR"), tool.name);
             let mut options: Vec<&Opt> = tool.options.iter().chain(&[HELP, VERSION]).collect();
             options.sort_by_key(|option| option.name);

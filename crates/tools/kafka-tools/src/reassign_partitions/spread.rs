@@ -50,7 +50,13 @@ fn chosen(candidates: &[&Node], factor: usize) -> Vec<i32> {
 
 #[test]
 fn replicas_are_in_different_racks_and_leaders_on_all_brokers() {
-    let broker = |id, rack: &str| Node { id, host: String::new(), port: 0, rack: Some(rack.to_owned()) };
+    let broker = |id, rack: &str| Node {
+        id,
+        host: String::new(),
+        port: 0,
+        rack: Some(rack.to_owned()),
+        is_fenced: false,
+    };
     let brokers = [broker(1, "a"), broker(2, "a"), broker(3, "b"), broker(4, "b")];
     for start in 0..5 {
         let partitions = spread(&brokers, 8, 2, start);
