@@ -15,8 +15,11 @@ pub mod quorum;
 pub mod quotas;
 pub mod shares;
 pub mod streams;
+pub mod termination;
+pub mod topic_by_id;
 pub mod topics;
 pub mod transactions;
+pub mod undelete;
 pub mod users;
 
 pub use fan_out::on_all_brokers;

@@ -28,7 +28,7 @@ pub struct NewTopic {
     pub configs: Vec<(String, String)>,
 }
 
-fn timeout_ms(cluster: &Cluster) -> i32 {
+pub(super) fn timeout_ms(cluster: &Cluster) -> i32 {
     i32::try_from(cluster.options().request_timeout.as_millis()).unwrap_or(i32::MAX)
 }
 

@@ -3,13 +3,14 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use client::admin::termination::{self, OpenTransaction, Termination};
 use client::admin::transactions;
 use client::now_ms;
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
 use super::topic;
-use super::ui::{Column, Failure, Outcome, col, wide};
+use super::ui::{Column, Failure, Outcome, col, escape, wide};
 use super::words::{iso, parse_partitions, plural, span};
 
 #[derive(Subcommand, Debug)]
@@ -24,6 +25,17 @@ pub(crate) enum TxnVerb {
     /// Abort open transactions in partitions, to unblock read_committed consumers
     #[command(after_help = "Examples:\n  ottla txn abort orders:0 --dry-run")]
     Abort(PartitionsArgs),
+    /// Abort the open transaction of a transactional id in all its partitions, and fence its producer
+    #[command(after_help = "Examples:\n  ottla txn terminate payments-7")]
+    Terminate(TerminateArgs),
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct TerminateArgs {
+    #[arg(value_name = "TRANSACTIONAL-ID")]
+    id: String,
+    #[command(flatten)]
+    common: Common,
 }
 
 #[derive(Args, Debug)]
@@ -34,7 +46,8 @@ pub(crate) struct PlainArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct DescribeArgs {
-    #[arg(required = true, value_name = "TRANSACTIONAL-ID")]
+    /// The transactional ids to show [default: those with a transaction in progress]
+    #[arg(value_name = "TRANSACTIONAL-ID")]
     ids: Vec<String>,
     #[command(flatten)]
     common: Common,
@@ -61,6 +74,9 @@ pub(crate) fn run(verb: TxnVerb) -> ExitCode {
             args.common.clone().run("txn producers", async |s| producers(s, &args).await)
         }
         TxnVerb::Abort(args) => args.common.clone().run("txn abort", async |s| abort(s, &args).await),
+        TxnVerb::Terminate(args) => {
+            args.common.clone().run("txn terminate", async |s| terminate(s, &args.id).await)
+        }
     }
 }
 
@@ -95,7 +111,11 @@ const DETAILS: &[Column] = &[
 ];
 
 async fn describe(session: &Session, ids: &[String]) -> Result<Outcome, Failure> {
-    let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
+    let listed = if ids.is_empty() { transactions::list(&session.cluster).await? } else { Vec::new() };
+    let open =
+        listed.iter().filter(|(_, state)| termination::IN_PROGRESS.contains(&&*state.transaction_state));
+    let ids: Vec<&str> =
+        ids.iter().map(String::as_str).chain(open.map(|(_, state)| &*state.transactional_id)).collect();
     let (mut items, mut failures) = (Vec::new(), Vec::new());
     for (id, found) in transactions::describe(&session.cluster, &ids).await {
         let state = match found {
@@ -185,4 +205,27 @@ async fn abort(session: &Session, args: &PartitionsArgs) -> Result<Outcome, Fail
         }
     }
     Ok(failures.into_iter().fold(outcome, Outcome::failed))
+}
+
+async fn terminate(session: &Session, id: &str) -> Result<Outcome, Failure> {
+    let state = termination::describe(&session.cluster, id).await?;
+    let ended = |what: &str| Failure::new("INVALID_TXN_STATE", format!("transactional id {id} {what}"));
+    let open = OpenTransaction::of(&state).ok_or_else(|| ended("has no open transaction"))?;
+    let partitions = plural(state.topics.iter().map(|topic| topic.partitions.len()).sum(), "partition");
+    let prompt = format!("Abort the transaction of {id} in {partitions}, and fence its producer?");
+    let is_confirmed = session.confirm_destructive(&prompt)?;
+    if is_confirmed {
+        match termination::terminate(&session.cluster, id, open).await? {
+            Termination::Aborted => {}
+            Termination::AlreadyEnded => return Err(ended("has ended its transaction; nothing was changed")),
+            Termination::Raced => {
+                return Err(ended("has just ended its transaction, and may have committed it"));
+            }
+        }
+    }
+    let verb = if is_confirmed { "aborted" } else { "would abort" };
+    let item = json!({ "transactional_id": id, "producer_id": open.producer_id, "aborted": is_confirmed });
+    let mut outcome = Outcome::default();
+    outcome.done(&escape(&format!("{verb} the transaction of {id} in {partitions}")), item);
+    Ok(outcome)
 }

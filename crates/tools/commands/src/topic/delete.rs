@@ -1,7 +1,7 @@
 //! `ottla topic delete`
 
 use clap::Args;
-use client::admin::topics;
+use client::admin::topic_by_id;
 use model::ErrorCode;
 use serde_json::json;
 
@@ -39,7 +39,8 @@ pub(super) async fn run(session: &Session, args: &DeleteArgs) -> Result<Outcome,
         }
         return Ok(outcome);
     }
-    for (name, deleted) in topics::delete(&session.cluster, &names).await? {
+    let wanted: Vec<_> = found.iter().map(|topic| (&*topic.name, topic.id)).collect();
+    for (name, deleted) in topic_by_id::delete(&session.cluster, &wanted).await? {
         match deleted {
             Ok(()) => outcome.done(&format!("deleted {name}"), json!({ "topic": name, "deleted": true })),
             Err(error) => outcome.fail(error),

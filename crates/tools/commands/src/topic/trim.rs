@@ -1,7 +1,7 @@
 //! `ottla topic trim`
 
 use clap::Args;
-use client::admin::topics;
+use client::admin::topic_by_id;
 use serde_json::json;
 
 use crate::common::{Common, Session};
@@ -23,22 +23,22 @@ pub(crate) struct TrimArgs {
 pub(super) async fn run(session: &Session, args: &TrimArgs) -> Result<Outcome, Failure> {
     let (topic, requested) = &args.topic;
     let partitions = super::partitions(session, topic, requested.as_deref()).await?;
+    let id = session.cluster.topic(topic).await?.id;
     let starts = starts_of(&session.cluster, &partitions, Position::Start, false).await?;
     let before = super::targets_of(session, &partitions, args.before).await?;
     let records: i64 = starts.iter().zip(&before).map(|(start, before)| (before - start).max(0)).sum();
     let records = count(records.unsigned_abs());
-    let wanted: Vec<(String, i32, i64)> =
-        partitions.into_iter().zip(before).map(|((topic, index), before)| (topic, index, before)).collect();
+    let wanted: Vec<(i32, i64)> = partitions.iter().map(|(_, index)| *index).zip(before).collect();
     let mut outcome = Outcome::default();
     if !session.confirm_destructive(&format!("Delete up to {records} records of {topic}?"))? {
-        for (topic, index, before) in wanted {
+        for (index, before) in wanted {
             let item = json!({ "topic": topic, "partition": index, "start": before, "deleted": false });
             outcome.done(&format!("{topic}-{index} would start at {before}"), item);
         }
         return Ok(outcome);
     }
-    let trimmed = topics::delete_records(&session.cluster, &wanted).await;
-    for ((topic, index, _), start) in wanted.iter().zip(trimmed) {
+    let trimmed = topic_by_id::delete_records(&session.cluster, (topic, id), &wanted).await;
+    for ((index, _), start) in wanted.iter().zip(trimmed) {
         match start {
             Ok(start) => {
                 let item = json!({ "topic": topic, "partition": index, "start": start, "deleted": true });

@@ -1,20 +1,14 @@
 //! `ottla topic undelete`
 
-use std::time::Duration;
-
 use clap::Args;
-use client::admin::{deleted_topics, topics};
-use client::{Partition, Topics};
+use client::admin::deleted_topics;
+use client::admin::undelete::{self, Restoration};
 use protocol::deleted_topics::DeletedTopic;
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
 use crate::ui::{Column, Failure, Outcome, col};
 use crate::words::span;
-
-/// Number of polls for leaders. A broker checks for the files within a second or two.
-const LEADER_POLLS_MAX: u32 = 60;
-const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 #[derive(Args, Debug)]
 pub(crate) struct UndeleteArgs {
@@ -41,21 +35,18 @@ pub(super) async fn run(session: &Session, args: &UndeleteArgs) -> Result<Outcom
     };
     let topic = choose(&deleted, wanted)?;
     let (name, dry_run) = (&*topic.name, session.common.dry_run);
-    deleted_topics::bring_back(&session.cluster, topic, dry_run).await?;
     let mut outcome = Outcome::default();
     if dry_run {
+        deleted_topics::bring_back(&session.cluster, topic, true).await?;
         outcome.done(&format!("would restore {name}"), item(topic));
         return Ok(outcome);
     }
-    let leaderless = await_leaders(session, name).await?;
-    if leaderless.len() == usize::try_from(topic.partitions).unwrap_or(0) && !leaderless.is_empty() {
-        // Nothing was restored, so do not leave an empty topic behind.
-        topics::delete(&session.cluster, &[name]).await?;
+    let Restoration::Restored { leaderless } = undelete::restore(&session.cluster, topic).await? else {
         let message = format!("failed to restore topic {name}: no running broker has its files");
         return Err(Failure::new("FILES_GONE", message).with_hint(
             "if a broker that had them is down, start it and try again; --list shows how much time is left",
         ));
-    }
+    };
     outcome.done(&format!("restored topic {name}"), item(topic));
     if !leaderless.is_empty() {
         let message = format!(
@@ -97,20 +88,4 @@ fn choose<'a>(deleted: &'a [DeletedTopic], wanted: &str) -> Result<&'a DeletedTo
             )))
         }
     }
-}
-
-/// Waits a limited time for leaders and returns the partitions that still have none.
-async fn await_leaders(session: &Session, name: &str) -> Result<Vec<i32>, Failure> {
-    let mut leaderless = Vec::new();
-    for _ in 0..LEADER_POLLS_MAX {
-        let metadata = session.cluster.metadata(Topics::Named(&[name])).await?;
-        let partitions = metadata.topics.first().map(|topic| &topic.partitions[..]).unwrap_or_default();
-        let is_leaderless = |partition: &&Partition| partition.leader.is_none();
-        leaderless = partitions.iter().filter(is_leaderless).map(|partition| partition.index).collect();
-        if leaderless.is_empty() && !partitions.is_empty() {
-            break;
-        }
-        tokio::time::sleep(LEADER_POLL_INTERVAL).await;
-    }
-    Ok(leaderless)
 }
