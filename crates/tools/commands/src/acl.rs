@@ -51,6 +51,15 @@ pub(crate) struct FilterArgs {
     /// Only ACLs for this client address
     #[arg(long, value_name = "ADDRESS")]
     host: Option<String>,
+    /// Only ACLs that allow
+    #[arg(long, conflicts_with = "deny")]
+    allow: bool,
+    /// Only ACLs that deny
+    #[arg(long)]
+    deny: bool,
+    /// Take a trailing * in --resource as part of the name
+    #[arg(long, requires = "resource")]
+    literal: bool,
     #[command(flatten)]
     common: Common,
 }
@@ -72,6 +81,9 @@ pub(crate) struct CreateArgs {
     /// Deny the operations instead of allowing them
     #[arg(long)]
     deny: bool,
+    /// Take a trailing * in --resource as part of the name
+    #[arg(long)]
+    literal: bool,
     #[command(flatten)]
     common: Common,
 }
@@ -96,6 +108,15 @@ fn resource(text: &str) -> Result<(ResourceType, String, PatternType), String> {
             })
         }
         _ => Err("expected a resource as TYPE:NAME, such as topic:orders, or cluster".to_owned()),
+    }
+}
+
+/// Applies `--literal` to a parsed resource name.
+fn name_and_pattern(name: &str, pattern: PatternType, is_literal: bool) -> (String, PatternType) {
+    if is_literal && pattern == PatternType::Prefixed {
+        (format!("{name}*"), PatternType::Literal)
+    } else {
+        (name.to_owned(), pattern)
     }
 }
 
@@ -147,12 +168,16 @@ fn filter(args: &FilterArgs) -> DescribeAclsRequest {
         ..DescribeAclsRequest::all()
     };
     if let Some((kind, name, pattern)) = &args.resource {
+        let (name, pattern) = name_and_pattern(name, *pattern, args.literal);
         filter.resource_type_filter = kind.code();
         filter.resource_name_filter = Some(name.as_str().into());
         filter.pattern_type_filter = pattern.code();
     }
     if let Some(operation) = args.operation {
         filter.operation = operation.code();
+    }
+    if args.allow || args.deny {
+        filter.permission_type = if args.deny { Permission::Deny } else { Permission::Allow }.code();
     }
     filter
 }
@@ -185,6 +210,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure
         }
         for operation in &args.operation {
             for (kind, name, pattern) in &args.resource {
+                let (name, pattern) = name_and_pattern(name, *pattern, args.literal);
                 creations.push(AclCreation {
                     resource_type: kind.code(),
                     resource_name: name.as_str().into(),

@@ -16,8 +16,8 @@ pub(crate) enum ShareVerb {
     /// List share groups
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Show a share group's members and offsets
-    Describe(GroupArgs),
+    /// Show the members and offsets of share groups
+    Describe(DescribeArgs),
     /// Reset the offsets of a share group that has no members
     #[command(visible_alias = "reset", after_help = "Examples:\n  ottla share seek jobs orders --to start")]
     Seek(SeekArgs),
@@ -40,6 +40,14 @@ pub(crate) struct GroupArgs {
 }
 
 #[derive(Args, Debug)]
+pub(crate) struct DescribeArgs {
+    /// The share group to show [default: all]
+    group: Option<String>,
+    #[command(flatten)]
+    common: Common,
+}
+
+#[derive(Args, Debug)]
 pub(crate) struct SeekArgs {
     group: String,
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
@@ -55,7 +63,7 @@ pub(crate) fn run(verb: ShareVerb) -> ExitCode {
     match verb {
         ShareVerb::List(args) => args.common.run("share list", async |s| list(s, "share").await),
         ShareVerb::Describe(args) => {
-            args.common.clone().run("share describe", async |s| describe(s, &args.group).await)
+            args.common.clone().run("share describe", async |s| describe(s, args.group.as_deref()).await)
         }
         ShareVerb::Seek(args) => args.common.clone().run("share seek", async |s| seek(s, &args).await),
         ShareVerb::Delete(args) => {
@@ -77,7 +85,19 @@ const MEMBERS: &[Column] =
     &[col("CLIENT", "client"), col("HOST", "host"), col("MEMBER", "member"), col("TOPICS", "topics")];
 const OFFSETS: &[Column] = &[col("PARTITION", "partition"), col("START", "start"), col("LAG", "lag")];
 
-async fn describe(session: &Session, name: &str) -> Result<Outcome, Failure> {
+async fn describe(session: &Session, name: Option<&str>) -> Result<Outcome, Failure> {
+    let listed = if name.is_none() { groups::list(&session.cluster, &["share"]).await? } else { Vec::new() };
+    let (mut items, mut texts) = (Vec::new(), Vec::new());
+    for name in name.into_iter().chain(listed.iter().map(|group| &*group.group_id)) {
+        let (item, text) = description(session, name).await?;
+        items.push(item);
+        texts.push(text);
+    }
+    Ok(Outcome::table(GROUPS, items).text(texts.join("\n")))
+}
+
+/// Returns a share group as JSON and as text.
+async fn description(session: &Session, name: &str) -> Result<(Value, String), Failure> {
     let group = shares::describe(&session.cluster, name).await?;
     let offsets = shares::offsets(&session.cluster, name).await?;
     let members = group.members.iter().map(|member| {
@@ -108,7 +128,7 @@ async fn describe(session: &Session, name: &str) -> Result<Outcome, Failure> {
     }
     let item =
         json!({ "group": name, "state": &*group.group_state, "members": members, "partitions": partitions });
-    Ok(Outcome::table(GROUPS, vec![item]).text(text))
+    Ok((item, text))
 }
 
 async fn seek(session: &Session, args: &SeekArgs) -> Result<Outcome, Failure> {

@@ -7,6 +7,7 @@ use clap::Args;
 use client::schema_registry::{Reference, StoredSchema, Version};
 use client::{SchemaId, SchemaRegistry};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use regex::Regex;
 use schema_formats::{Format, diff};
 use serde_json::{Value, json};
 
@@ -39,6 +40,9 @@ const VERSION_COLUMNS: &[Column] = &[
 pub(crate) struct ListArgs {
     /// List the versions of this subject
     subject: Option<String>,
+    /// Only subjects whose names match this regular expression
+    #[arg(long = "match", value_name = "PATTERN", value_parser = Regex::new, conflicts_with = "subject")]
+    pattern: Option<Regex>,
     /// Include what is soft-deleted; such a subject is listed without a version
     #[arg(long)]
     deleted: bool,
@@ -55,8 +59,8 @@ pub(crate) struct GetArgs {
     /// The version of the subject
     #[arg(long, default_value = "latest", conflicts_with = "id")]
     version: Version,
-    /// The schema's id or GUID, instead of a subject
-    #[arg(long, conflicts_with = "subject")]
+    /// The schema's id or GUID, instead of a version. A subject selects the context of the id
+    #[arg(long)]
     id: Option<SchemaId>,
     /// Also find a soft-deleted version
     #[arg(long)]
@@ -74,6 +78,7 @@ pub(super) async fn list(session: &Session, args: &ListArgs) -> Result<Outcome, 
         (VERSION_COLUMNS, versions.map(|number| (subject.clone(), Version::Number(number))).collect())
     } else {
         let mut subjects = registry.subjects(args.deleted).await?;
+        subjects.retain(|subject| args.pattern.as_ref().is_none_or(|pattern| pattern.is_match(subject)));
         subjects.sort_unstable();
         (COLUMNS, subjects.into_iter().map(|subject| (subject, Version::Latest)).collect())
     };
@@ -130,13 +135,13 @@ fn summary(stored: &StoredSchema, subject: Option<&str>) -> Value {
 pub(super) async fn get(session: &Session, args: &GetArgs) -> Result<Outcome, Failure> {
     let registry = args.registry.open(session)?;
     let stored = match args.id {
-        Some(id) => registry.by_id(id, None).await?,
+        Some(id) => registry.by_id(id, args.subject.as_deref()).await?,
         None => {
             registry.version(args.subject.as_deref().unwrap_or_default(), args.version, args.deleted).await?
         }
     };
     let definition = &stored.definition;
-    let mut item = summary(&stored, args.subject.as_deref());
+    let mut item = summary(&stored, args.subject.as_deref().filter(|_| args.id.is_none()));
     item["schema"] = json!(definition.text);
     item["references"] = definition.references.iter().map(Reference::to_json).collect();
     item["metadata"] = json!(definition.metadata);
