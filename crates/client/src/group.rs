@@ -23,11 +23,11 @@ use tokio::time::Instant;
 
 use super::admin::groups;
 use super::admin::offsets::OffsetSpec;
-use super::{ClientError, Cluster, Reader, ReaderOptions, Record};
+use super::{ClientError, Cluster, RangeReader, ReaderOptions, Record, Seek, Unavailable};
 use heartbeat::{Heartbeat, MemberStatus};
 pub use member::ConsumerGroupMember;
 use membership::Membership;
-use starts::starts;
+use starts::seeks;
 
 #[derive(Clone, Debug)]
 pub struct GroupOptions {
@@ -96,13 +96,17 @@ pub struct GroupConsumer {
     committed_at: Instant,
     /// Start of the current series of failed joins.
     failing: Option<Instant>,
+    /// See [`Self::until_end`].
+    end: Option<Seek>,
+    /// Whether the subscription has changed since the member joined.
+    must_rejoin: bool,
 }
 
 #[derive(Debug)]
 struct Joined {
     membership: Membership,
     heartbeat: Heartbeat,
-    reader: Reader,
+    reader: RangeReader,
     /// Offsets after the records returned to the caller.
     given: Offsets,
     /// Offsets after the records that the caller has finished processing.
@@ -114,21 +118,54 @@ impl GroupConsumer {
     /// Creates a consumer, which joins the group on the first call to [`Self::next`].
     #[must_use]
     pub fn new(cluster: Arc<Cluster>, options: GroupOptions) -> Self {
-        let (joined, failing) = (None, None);
-        Self { cluster, options, member_id: String::new(), joined, committed_at: Instant::now(), failing }
+        Self {
+            cluster,
+            options,
+            member_id: String::new(),
+            joined: None,
+            committed_at: Instant::now(),
+            failing: None,
+            end: None,
+            must_rejoin: false,
+        }
+    }
+
+    /// Reads each partition only up to the end that it had when it was assigned. See [`Self::is_done`].
+    #[must_use]
+    pub fn until_end(self) -> Self {
+        Self { end: Some(Seek::END), ..self }
+    }
+
+    /// Makes the member rejoin with these topics, which also assigns new partitions. `start` replaces
+    /// [`GroupOptions::start`].
+    pub fn resubscribe(&mut self, topics: Subscription, start: Option<OffsetSpec>) {
+        (self.options.topics, self.options.start) = (topics, start);
+        self.must_rejoin = true;
+    }
+
+    /// Returns whether the member has partitions, and [`RangeReader::is_done`] holds for them.
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        !self.assigned().is_empty() && self.joined.as_ref().is_some_and(|joined| joined.reader.is_done())
+    }
+
+    /// Returns the assigned partitions that cannot be read at present. They are retried while the others continue.
+    pub fn unavailable(&self) -> impl Iterator<Item = Unavailable> {
+        self.joined.iter().flat_map(|joined| joined.reader.unavailable())
     }
 
     /// Returns the next records, possibly none. Must be called again within the rebalance timeout. Each call
     /// marks the previous call's records as processed, so they may be committed.
     ///
     /// # Errors
-    /// The group cannot be joined, or a partition cannot be read.
+    /// The group cannot be joined, or a partition has a permanent error.
     pub async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         self.mark_done();
+        self.check_partitions()?;
         if let Some(joined) = &mut self.joined {
             match joined.heartbeat.standing() {
-                MemberStatus::Stable => {}
-                MemberStatus::Rebalancing => {
+                MemberStatus::Stable if !self.must_rejoin => {}
+                MemberStatus::Stable | MemberStatus::Rebalancing => {
                     if self.options.commit_interval.is_some() {
                         // If this fails, the partition's next owner reads these records again.
                         drop(self.commit_done().await);
@@ -150,7 +187,7 @@ impl GroupConsumer {
                 }
                 Err(error) => return Err(error),
             }
-            self.failing = None;
+            (self.failing, self.must_rejoin) = (None, false);
             self.committed_at = Instant::now();
         }
         if self.options.commit_interval.is_some_and(|interval| self.committed_at.elapsed() >= interval) {
@@ -158,6 +195,8 @@ impl GroupConsumer {
             match self.commit_done().await {
                 // The next heartbeat determines the member's state.
                 Err(error) if error.is_of_network() || is_rebalance_error(&error) => {}
+                // A subscribed topic was deleted. The other topics' offsets are committed.
+                Err(error) if is_topic_deleted(&error) => {}
                 committed => committed?,
             }
         }
@@ -166,11 +205,25 @@ impl GroupConsumer {
             tokio::time::sleep(self.options.reader.max_wait).await;
             return Ok(Vec::new());
         }
-        let records = joined.reader.next().await?;
+        let records = joined.reader.next().await;
         for record in &records {
             joined.given.insert((record.topic.to_string(), record.partition), record.offset + 1);
         }
         Ok(records)
+    }
+
+    /// Returns a partition's permanent error. A recreated topic only needs a new assignment.
+    fn check_partitions(&mut self) -> Result<(), ClientError> {
+        let Some(failed) = self.unavailable().find(|partition| partition.is_permanent) else { return Ok(()) };
+        if failed.error.code() != Some(ErrorCode::InconsistentTopicId) {
+            return Err(failed.into());
+        }
+        if let Some(joined) = &mut self.joined {
+            joined.given.retain(|(topic, _), _| **topic != *failed.topic);
+        }
+        self.mark_done();
+        self.must_rejoin = true;
+        Ok(())
     }
 
     /// Excludes this record and all later ones of its partition from commits, so that another consumer reads
@@ -193,9 +246,10 @@ impl GroupConsumer {
         self.joined.as_ref().map_or(&[], |joined| &joined.membership.assigned)
     }
 
-    /// Returns the next offset to read in each partition.
+    /// Returns the next offset to read in each partition whose start is known.
     pub fn positions(&self) -> impl Iterator<Item = (&str, i32, i64)> {
-        self.joined.iter().flat_map(|joined| joined.reader.positions())
+        let ranges = self.joined.iter().flat_map(|joined| joined.reader.ranges());
+        ranges.map(|(topic, partition, range)| (topic, partition, range.start))
     }
 
     /// Commits the offsets after all records returned so far.
@@ -259,10 +313,9 @@ impl GroupConsumer {
     async fn join(&mut self) -> Result<Joined, ClientError> {
         let membership = Membership::join(&self.cluster, &self.options, &mut self.member_id).await?;
         let heartbeat = Heartbeat::start(Arc::clone(&self.cluster), &membership, &self.options);
-        let mut reader = Reader::new(Arc::clone(&self.cluster), self.options.reader.clone());
-        let starts = starts(&self.cluster, &self.options, &membership.assigned).await?;
-        for ((topic, partition), offset) in &starts {
-            reader.add(topic, *partition, *offset, None);
+        let mut reader = RangeReader::new(Arc::clone(&self.cluster), self.options.reader.clone());
+        for ((topic, partition), start) in seeks(&self.cluster, &self.options, &membership.assigned).await? {
+            reader.add(&topic, partition, start, self.end);
         }
         Ok(Joined {
             membership,
@@ -280,4 +333,8 @@ fn is_rebalance_error(error: &ClientError) -> bool {
         error.code(),
         Some(ErrorCode::RebalanceInProgress | ErrorCode::IllegalGeneration | ErrorCode::UnknownMemberId)
     )
+}
+
+fn is_topic_deleted(error: &ClientError) -> bool {
+    matches!(error.code(), Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId))
 }

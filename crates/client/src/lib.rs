@@ -2,7 +2,7 @@
 //! benchmarks.
 //!
 //! ```text
-//! admin, Producer, Reader, GroupConsumer
+//! admin, Producer, Reader, RangeReader, GroupConsumer, ShareConsumer
 //!         │ requests
 //! Cluster: leaders, coordinators, version negotiation ──▶ transport's PeerClient, two per broker
 //! ```
@@ -28,6 +28,7 @@ mod properties;
 mod reader;
 mod record;
 pub mod schema_registry;
+pub mod share;
 pub mod text;
 mod tls;
 
@@ -40,6 +41,7 @@ pub use metadata::{Broker, Metadata, Partition, Topic, Topics};
 pub use options::ClientOptions;
 pub use producer::{Delivered, Delivery, DeliveryStatus, NewRecord, Producer, ProducerOptions};
 pub use properties::{Properties, PropertyError};
-pub use reader::{AbortedTransactions, RawBatches, Reader, ReaderOptions};
+pub use reader::{AbortedTransactions, RangeReader, RawBatches, Reader, ReaderOptions, Seek, Unavailable};
 pub use record::Record;
 pub use schema_registry::{RegisteredSchema, SchemaId, SchemaRegistry};
+pub use share::ShareConsumer;

@@ -1,27 +1,36 @@
-//! Reads partitions from given offsets, without a group.
+//! Reads partitions without a group. [`Reader`] starts at given offsets and fails if any partition does. [`RangeReader`] looks
+//! up its offsets, and continues with the partitions that are available.
 
 mod aborted;
-mod batches;
+pub(crate) mod batches;
+mod fetch;
+pub(crate) mod outage;
+mod ranges;
 mod raw;
+mod seek;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{BrokerId, ErrorCode};
+use model::{BrokerId, ErrorCode, Uuid};
 use protocol::Records;
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
+use protocol::messages::fetch::PartitionData;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::admin::offsets::{self, OffsetSpec, Wanted};
-use super::cluster::{CallOptions, Cluster, Lane, Target};
+use super::cluster::Cluster;
 use super::error::is_leader_change;
 use super::{ClientError, Record};
 pub use aborted::AbortedTransactions;
 use batches::Fetched;
+use fetch::{Fetch, Response};
+pub use outage::Unavailable;
+pub use ranges::RangeReader;
 pub use raw::RawBatches;
+pub use seek::Seek;
 
 /// Backoff before retrying a failed fetch.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -107,8 +116,7 @@ struct Answer {
     broker: BrokerId,
     /// The fetch offset of each requested partition.
     asked: HashMap<Key, i64>,
-    names: HashMap<model::Uuid, Arc<str>>,
-    response: Result<FetchResponse, ClientError>,
+    response: Result<Response, ClientError>,
 }
 
 impl Reader {
@@ -183,74 +191,25 @@ impl Reader {
 
     /// Sends a fetch to each leader that has none in flight.
     async fn ask(&mut self) -> Result<(), ClientError> {
-        let mut by_leader: BTreeMap<BrokerId, Vec<(Key, i64)>> = BTreeMap::new();
+        let mut by_leader: BTreeMap<BrokerId, Vec<(Key, Uuid, i64)>> = BTreeMap::new();
         for (key, position) in self.positions.iter().filter(|(_, position)| position.next < position.end) {
             let leader = self.cluster.leader(&key.0, key.1).await?;
             if !self.asked.contains(&leader) {
-                by_leader.entry(leader).or_default().push((key.clone(), position.next));
+                let topic_id = self.cluster.topic(&key.0).await?.id;
+                by_leader.entry(leader).or_default().push((key.clone(), topic_id, position.next));
             }
         }
         for (broker, wanted) in by_leader {
-            let (request, names) = self.request(&wanted).await?;
-            let (cluster, options) = (Arc::clone(&self.cluster), self.options.clone());
+            let (cluster, fetch) = (Arc::clone(&self.cluster), Fetch::new(&self.options, self.turn, &wanted));
             self.asked.insert(broker);
             self.turn = self.turn.wrapping_add(1);
             self.fetches.spawn(async move {
-                let timeout = cluster.options().request_timeout + options.max_wait;
-                let call_options = CallOptions { version_max: i16::MAX, lane: Lane::Waiting, timeout };
-                let response = cluster.call(Target::Broker(broker), &request, call_options).await;
-                Answer { broker, asked: wanted.into_iter().collect(), names, response }
+                let response = fetch.send(&cluster, broker).await;
+                let asked = wanted.into_iter().map(|(key, _, offset)| (key, offset)).collect();
+                Answer { broker, asked, response }
             });
         }
         Ok(())
-    }
-
-    async fn request(
-        &self,
-        wanted: &[(Key, i64)],
-    ) -> Result<(FetchRequest, HashMap<model::Uuid, Arc<str>>), ClientError> {
-        let mut topics: Vec<FetchTopic> = Vec::new();
-        let mut names = HashMap::new();
-        for ((name, index), offset) in wanted {
-            let partition = FetchPartition {
-                partition: *index,
-                fetch_offset: *offset,
-                partition_max_bytes: self.options.partition_bytes_max,
-                ..FetchPartition::default()
-            };
-            match topics.last_mut().filter(|topic| topic.topic == **name) {
-                Some(topic) => topic.partitions.push(partition),
-                None => {
-                    let topic_id = self.cluster.topic(name).await?.id;
-                    names.insert(topic_id, Arc::clone(name));
-                    let topic = (&**name).into();
-                    topics.push(FetchTopic {
-                        topic,
-                        topic_id,
-                        partitions: vec![partition],
-                        ..FetchTopic::default()
-                    });
-                }
-            }
-        }
-        // Rotate the order, so that earlier partitions cannot starve later ones. The counter is hashed
-        // because, with two brokers taking turns, one would always get even numbers.
-        let turn = self.turn.wrapping_mul(0x9e37_79b9) >> 8;
-        for topic in &mut topics {
-            let first = turn % topic.partitions.len().max(1);
-            topic.partitions.rotate_left(first);
-        }
-        let first = (turn >> 8) % topics.len().max(1);
-        topics.rotate_left(first);
-        let request = FetchRequest {
-            max_wait_ms: i32::try_from(self.options.max_wait.as_millis()).unwrap_or(i32::MAX),
-            min_bytes: 1,
-            max_bytes: self.options.bytes_max,
-            isolation_level: i8::from(self.options.committed_only),
-            topics,
-            ..FetchRequest::default()
-        };
-        Ok((request, names))
     }
 
     async fn take<T: Readable>(&mut self, answer: Answer) -> Result<Vec<T>, ClientError> {
@@ -258,44 +217,37 @@ impl Reader {
             Ok(response) => response,
             Err(error) => return self.tolerate_network_errors(&answer.asked, error).await,
         };
-        ClientError::check(response.error_code, None, || "a fetch".to_owned())?;
         let mut records = Vec::new();
-        for topic in response.responses {
-            let name = answer.names.get(&topic.topic_id).filter(|_| !topic.topic_id.is_zero());
-            let name = name.map_or_else(|| Arc::from(&*topic.topic), Arc::clone);
-            for partition in topic.partitions {
-                let key = (Arc::clone(&name), partition.partition_index);
-                let position = self.positions.get(&key).copied();
-                // Skip partitions that were repositioned or removed since the fetch was sent.
-                let Some(position) =
-                    position.filter(|position| answer.asked.get(&key) == Some(&position.next))
-                else {
-                    continue;
-                };
-                let before = records.len();
-                let next = if partition.error_code == 0 {
-                    self.failing = None;
-                    T::take(&key, position.next..position.end, partition, &mut records)
-                        .map_err(|error| ClientError::Invalid(format!("{}-{}: {error}", key.0, key.1)))
-                } else {
-                    self.recover(&key, position, partition.error_code).await
-                };
-                let next = match next {
-                    Ok(next) => next,
-                    Err(error) => {
-                        records.truncate(before);
-                        if let Some(told) = T::failed(&key, &error) {
-                            records.push(told);
-                            self.positions.remove(&key);
-                            continue;
-                        }
-                        // Return the other partitions' records first. The next fetch of this one fails again.
-                        return if records.is_empty() { Err(error) } else { Ok(records) };
+        for (key, partition) in response.partitions {
+            let position = self.positions.get(&key).copied();
+            // Skip partitions that were repositioned or removed since the fetch was sent.
+            let Some(position) = position.filter(|position| answer.asked.get(&key) == Some(&position.next))
+            else {
+                continue;
+            };
+            let before = records.len();
+            let next = if partition.error_code == 0 {
+                self.failing = None;
+                T::take(&key, position.next..position.end, partition, &mut records)
+                    .map_err(|error| ClientError::Invalid(format!("{}-{}: {error}", key.0, key.1)))
+            } else {
+                self.recover(&key, position, partition.error_code).await
+            };
+            let next = match next {
+                Ok(next) => next,
+                Err(error) => {
+                    records.truncate(before);
+                    if let Some(told) = T::failed(&key, &error) {
+                        records.push(told);
+                        self.positions.remove(&key);
+                        continue;
                     }
-                };
-                if let Some(position) = self.positions.get_mut(&key) {
-                    position.next = next;
+                    // Return the other partitions' records first. The next fetch of this one fails again.
+                    return if records.is_empty() { Err(error) } else { Ok(records) };
                 }
+            };
+            if let Some(position) = self.positions.get_mut(&key) {
+                position.next = next;
             }
         }
         Ok(records)

@@ -86,6 +86,11 @@ impl Cluster {
         }
     }
 
+    /// Returns a topic's cached metadata.
+    pub(crate) fn known_topic(&self, name: &str) -> Option<Arc<Topic>> {
+        self.state.lock().topics.get(name).cloned()
+    }
+
     /// Returns the partition's leader according to the cached metadata.
     pub(crate) fn known_leader(&self, topic: &str, partition: i32) -> Option<BrokerId> {
         let state = self.state.lock();

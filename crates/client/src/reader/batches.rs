@@ -12,14 +12,14 @@ use super::aborted::AbortedTransactions;
 use crate::Record;
 
 /// The fetched data of one partition.
-pub(super) struct Fetched<'a> {
-    pub(super) topic: &'a Arc<str>,
-    pub(super) partition: i32,
-    pub(super) bytes: Bytes,
+pub(crate) struct Fetched<'a> {
+    pub(crate) topic: &'a Arc<str>,
+    pub(crate) partition: i32,
+    pub(crate) bytes: Bytes,
     /// Records outside this range are skipped, because brokers return whole batches.
-    pub(super) wanted: Range<i64>,
+    pub(crate) wanted: Range<i64>,
     /// Producer ID and first offset of each aborted transaction.
-    pub(super) aborted: Vec<AbortedTransaction>,
+    pub(crate) aborted: Vec<AbortedTransaction>,
 }
 
 impl Fetched<'_> {
@@ -27,7 +27,7 @@ impl Fetched<'_> {
     ///
     /// # Errors
     /// Describes the data that could not be decoded.
-    pub(super) fn decode(self, out: &mut Vec<Record>) -> Result<i64, String> {
+    pub(crate) fn decode(self, out: &mut Vec<Record>) -> Result<i64, String> {
         let mut aborted = AbortedTransactions::new(&self.aborted);
         let mut next = self.wanted.start;
         let bytes = self.bytes.clone();

@@ -1,0 +1,236 @@
+//! Reads ranges of partitions, which fail independently of each other.
+//!
+//! ```text
+//! add ─▶ look up the start and end ─▶ fetch ─▶ done
+//!              ▲     │ error            │ error
+//!              │     ▼                  ▼
+//!              └── pause, refresh the metadata
+//! ```
+//!
+//! Every request runs in a task of its own, so a broker that is down or hangs delays only its own partitions.
+
+mod cursor;
+mod responses;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::{BrokerId, Uuid};
+use tokio::task::JoinSet;
+
+use super::fetch::{Fetch, Response};
+use super::outage::Unavailable;
+use super::seek::{Found, Lookup, Seek};
+use super::{Key, PAUSE, RawBatches, Readable, ReaderOptions};
+use crate::{ClientError, Cluster, Metadata, Record, Topic, Topics, now_ms};
+use cursor::{Cursor, Step};
+
+const PAUSE_MAX: Duration = Duration::from_millis(500);
+
+/// A reader whose methods do not fail: a partition that cannot be read is retried while the others continue, and is
+/// listed by [`Self::unavailable`]. Prefetches one response per broker. All methods are cancel safe.
+#[derive(Debug)]
+pub struct RangeReader {
+    cluster: Arc<Cluster>,
+    options: ReaderOptions,
+    cursors: BTreeMap<Key, Cursor>,
+    tasks: JoinSet<Finished>,
+    /// The requests in flight to brokers.
+    busy: BTreeSet<(BrokerId, Kind)>,
+    is_refreshing: bool,
+    /// Delay of the next metadata refresh, which paces all retries.
+    pause: Duration,
+    /// Number of requests sent to brokers.
+    turn: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Kind {
+    Seek,
+    CheckGap,
+    Fetch,
+}
+
+#[derive(Debug)]
+enum Finished {
+    Refresh { topics: BTreeSet<Arc<str>>, metadata: Result<Metadata, ClientError> },
+    Request { broker: BrokerId, kind: Kind, number: usize, reply: Result<Reply, ClientError> },
+}
+
+#[derive(Debug)]
+enum Reply {
+    Ranges(Found<Range<i64>>),
+    LocalStarts(Found<i64>),
+    Fetched(Response),
+}
+
+/// The partitions of one request. Only the list for the request's kind is filled.
+#[derive(Default)]
+struct Request {
+    number: usize,
+    seeks: Vec<(Key, [Seek; 2])>,
+    gaps: Vec<Key>,
+    fetches: Vec<(Key, Uuid, i64)>,
+}
+
+impl RangeReader {
+    #[must_use]
+    pub fn new(cluster: Arc<Cluster>, options: ReaderOptions) -> Self {
+        let (cursors, tasks, busy) = (BTreeMap::new(), JoinSet::new(), BTreeSet::new());
+        Self { cluster, options, cursors, tasks, busy, is_refreshing: false, pause: Duration::ZERO, turn: 0 }
+    }
+
+    /// Adds a partition to read from `start` up to but excluding `end`, or indefinitely if that is `None`. A partition
+    /// that was already added starts again.
+    pub fn add(&mut self, topic: &str, partition: i32, start: Seek, end: Option<Seek>) {
+        self.cursors.insert((topic.into(), partition), Cursor::new(start, end, now_ms()));
+    }
+
+    pub fn remove(&mut self, topic: &str, partition: i32) {
+        self.cursors.remove(&(Arc::from(topic), partition));
+    }
+
+    /// Returns whether every partition has been read to its end, or is not worth waiting for: it has a permanent error, has
+    /// failed for the request timeout, or has been offline from the start for a tenth of that. Check [`Self::unavailable`].
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        self.cursors.values().all(|cursor| cursor.is_at_end() || cursor.availability.is_overdue())
+    }
+
+    /// Returns the partitions that cannot be read at present, in order.
+    pub fn unavailable(&self) -> impl Iterator<Item = Unavailable> {
+        self.cursors.iter().filter_map(|(key, cursor)| {
+            cursor.availability.report(key, cursor.range.as_ref().map(|range| range.start))
+        })
+    }
+
+    /// Returns the offsets that are left to read in each partition whose start and end are known. An unbounded range
+    /// ends at `i64::MAX`.
+    pub fn ranges(&self) -> impl Iterator<Item = (&str, i32, Range<i64>)> {
+        self.cursors
+            .iter()
+            .filter_map(|((topic, index), cursor)| Some((&**topic, *index, cursor.range.clone()?)))
+    }
+
+    /// Looks up the start and end of each partition without reading. Afterwards each is in [`Self::ranges`] or in
+    /// [`Self::unavailable`].
+    pub async fn locate(&mut self) {
+        while self.cursors.values().any(|cursor| cursor.range.is_none() && !cursor.availability.is_overdue())
+        {
+            self.send(false);
+            let Some(Ok(finished)) = self.tasks.join_next().await else { return self.fail_all() };
+            self.apply::<Record>(finished, None);
+        }
+    }
+
+    /// Waits for the next response and returns its records, possibly none. They are in order within each partition.
+    pub async fn next(&mut self) -> Vec<Record> {
+        self.next_as().await
+    }
+
+    /// Like [`Self::next`], but returns undecoded batches. [`RawBatches::read`] is never an error.
+    pub async fn next_batches(&mut self) -> Vec<RawBatches> {
+        self.next_as().await
+    }
+
+    async fn next_as<T: Readable>(&mut self) -> Vec<T> {
+        let mut items = Vec::new();
+        self.send(true);
+        match self.tasks.join_next().await {
+            Some(Ok(finished)) => self.apply(finished, Some(&mut items)),
+            Some(Err(_)) => self.fail_all(),
+            // Nothing is left to read. Wait like an empty fetch, so that a caller that follows does not spin.
+            None => tokio::time::sleep(self.options.max_wait).await,
+        }
+        if !items.is_empty() {
+            // Prefetch while the caller processes these records.
+            self.send(true);
+        }
+        items
+    }
+
+    /// Starts every request that is needed, unless one of its kind is in flight to that broker.
+    fn send(&mut self, may_fetch: bool) {
+        let timeout = self.cluster.options().request_timeout;
+        let mut requests: BTreeMap<(BrokerId, Kind), Request> = BTreeMap::new();
+        let mut stale = BTreeSet::new();
+        let mut topic: Option<Arc<Topic>> = None;
+        for (key, cursor) in &mut self.cursors {
+            let Some(step) = cursor.step().filter(|_| may_fetch || cursor.range.is_none()) else { continue };
+            if topic.as_ref().is_none_or(|topic| topic.name != *key.0) {
+                topic = self.cluster.known_topic(&key.0);
+            }
+            let known = topic.as_ref().filter(|_| !cursor.needs_metadata);
+            let leader = match known.map(|topic| cursor.leader(topic, key.1)) {
+                Some(Ok(leader)) => leader,
+                unknown => {
+                    if let Some(Err((error, severity))) = unknown {
+                        cursor.fail(timeout, error, severity);
+                    }
+                    cursor.needs_metadata = true;
+                    stale.insert(Arc::clone(&key.0));
+                    continue;
+                }
+            };
+            let kind = match step {
+                Step::Seek(_) => Kind::Seek,
+                Step::CheckGap => Kind::CheckGap,
+                Step::Fetch(_) => Kind::Fetch,
+            };
+            if self.busy.contains(&(leader.id, kind)) {
+                continue;
+            }
+            let request = requests.entry((leader.id, kind)).or_insert_with(|| {
+                self.turn = self.turn.wrapping_add(1);
+                Request { number: self.turn, ..Request::default() }
+            });
+            cursor.request = Some((request.number, leader));
+            match step {
+                Step::Seek(seeks) => request.seeks.push((key.clone(), seeks)),
+                Step::CheckGap => request.gaps.push(key.clone()),
+                Step::Fetch(offset) => request.fetches.push((key.clone(), cursor.topic_id, offset)),
+            }
+        }
+        for ((broker, kind), request) in requests {
+            self.spawn_request(broker, kind, request);
+        }
+        if stale.is_empty() {
+            if !self.cursors.values().any(|cursor| cursor.availability.is_failing()) {
+                self.pause = Duration::ZERO;
+            }
+        } else if !self.is_refreshing {
+            self.spawn_refresh(stale);
+        }
+    }
+
+    fn spawn_request(&mut self, broker: BrokerId, kind: Kind, request: Request) {
+        let (cluster, options) = (Arc::clone(&self.cluster), self.options.clone());
+        self.busy.insert((broker, kind));
+        self.tasks.spawn(async move {
+            let lookup = Lookup { cluster: &cluster, broker, committed_only: options.committed_only };
+            let reply = match kind {
+                Kind::Seek => lookup.ranges(&request.seeks).await.map(Reply::Ranges),
+                Kind::CheckGap => lookup.local_starts(&request.gaps).await.map(Reply::LocalStarts),
+                Kind::Fetch => {
+                    let fetch = Fetch::new(&options, request.number, &request.fetches);
+                    fetch.send(&cluster, broker).await.map(Reply::Fetched)
+                }
+            };
+            Finished::Request { broker, kind, number: request.number, reply }
+        });
+    }
+
+    fn spawn_refresh(&mut self, topics: BTreeSet<Arc<str>>) {
+        let (cluster, pause) = (Arc::clone(&self.cluster), self.pause);
+        self.pause = (pause * 2).clamp(PAUSE, PAUSE_MAX);
+        self.is_refreshing = true;
+        self.tasks.spawn(async move {
+            tokio::time::sleep(pause).await;
+            let names: Vec<&str> = topics.iter().map(AsRef::as_ref).collect();
+            let metadata = cluster.metadata(Topics::Named(&names)).await;
+            Finished::Refresh { topics, metadata }
+        });
+    }
+}

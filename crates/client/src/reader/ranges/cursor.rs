@@ -1,0 +1,160 @@
+//! The state of one partition of a [`RangeReader`](super::RangeReader). Pure: no I/O.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use model::{ErrorCode, Uuid};
+use tokio::time::Instant;
+
+use crate::admin::offsets::OffsetSpec;
+use crate::reader::outage::{Availability, Leader, Severity};
+use crate::reader::seek::Seek;
+use crate::{ClientError, Topic};
+
+/// The end of a range that has none.
+pub(super) const UNBOUNDED: i64 = i64::MAX;
+/// Empty fetches allowed before we check whether the rest of a range is a compaction gap.
+const EMPTY_FETCHES_MAX: u8 = 3;
+
+#[derive(Debug)]
+pub(super) struct Cursor {
+    /// The offsets that are left to read, once they are known.
+    pub(super) range: Option<Range<i64>>,
+    /// The start and end that must be looked up before the next fetch.
+    seeks: Option<[Seek; 2]>,
+    added_ms: i64,
+    pub(super) topic_id: Uuid,
+    /// The number of the latest request for this partition, and its destination. Other responses are outdated.
+    pub(super) request: Option<(usize, Leader)>,
+    /// Whether the topic's metadata must be refreshed before the next request.
+    pub(super) needs_metadata: bool,
+    /// Consecutive fetches that were empty, although the log goes on.
+    pub(super) empty_fetches: u8,
+    pub(super) availability: Availability,
+}
+
+/// What a partition needs from its leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    Seek([Seek; 2]),
+    CheckGap,
+    Fetch(i64),
+}
+
+impl Cursor {
+    pub(super) fn new(start: Seek, end: Option<Seek>, now_ms: i64) -> Self {
+        let seeks = [start, end.unwrap_or(Seek::Exact(UNBOUNDED))];
+        let range = if let [Seek::Exact(start), Seek::Exact(end)] = seeks { Some(start..end) } else { None };
+        Self {
+            seeks: range.is_none().then_some(seeks),
+            range,
+            added_ms: now_ms,
+            topic_id: Uuid::default(),
+            request: None,
+            needs_metadata: false,
+            empty_fetches: 0,
+            availability: Availability::default(),
+        }
+    }
+
+    pub(super) fn is_at_end(&self) -> bool {
+        self.range.as_ref().is_some_and(Range::is_empty)
+    }
+
+    /// Returns `None` if the partition is finished or has failed permanently.
+    pub(super) fn step(&self) -> Option<Step> {
+        if self.is_at_end() || self.availability.is_permanent() {
+            return None;
+        }
+        Some(match self.seeks {
+            // Records may have arrived between the partition's return and this look-up.
+            Some([Seek::END, end @ Seek::Exact(UNBOUNDED)]) if self.availability.is_failing() => {
+                Step::Seek([Seek::At(OffsetSpec::At(self.added_ms)), end])
+            }
+            Some(seeks) => Step::Seek(seeks),
+            None if self.empty_fetches >= EMPTY_FETCHES_MAX => Step::CheckGap,
+            None => Step::Fetch(self.range.as_ref()?.start),
+        })
+    }
+
+    /// Returns the partition's leader. Offsets are meaningless in a recreated topic, so that is a permanent error.
+    pub(super) fn leader(&mut self, topic: &Topic, index: i32) -> Result<Leader, (ClientError, Severity)> {
+        if self.topic_id.is_zero() {
+            self.topic_id = topic.id;
+        }
+        if self.topic_id != topic.id && !topic.id.is_zero() {
+            let (message, what) =
+                (Some("it was deleted and recreated".to_owned()), format!("topic {}", topic.name));
+            let error = ClientError::Refused { code: ErrorCode::InconsistentTopicId, message, what };
+            return Err((error, Severity::Permanent));
+        }
+        Leader::of(topic, index).map_err(|error| (error, Severity::Offline))
+    }
+
+    pub(super) fn fail(&mut self, timeout: Duration, error: ClientError, severity: Severity) {
+        self.availability.fail(Instant::now(), timeout, error, severity);
+        self.needs_metadata = true;
+    }
+
+    /// Handles OFFSET_OUT_OF_RANGE: if the records were deleted, for example by retention, reading continues at the log start.
+    pub(super) fn seek_into_log(&mut self) {
+        self.seeks = self.range.as_ref().map(|range| [Seek::Clamped(range.start), Seek::Exact(range.end)]);
+    }
+
+    /// Applies the result of [`Step::Seek`].
+    pub(super) fn found(&mut self, range: Range<i64>) -> Result<(), ClientError> {
+        if let Some(refused) = self.range.as_ref().filter(|refused| range.start <= refused.start) {
+            let (message, what) =
+                (Some("it is beyond the end of the log".to_owned()), format!("offset {}", refused.start));
+            return Err(ClientError::Refused { code: ErrorCode::OffsetOutOfRange, message, what });
+        }
+        (self.range, self.seeks) = (Some(range), None);
+        Ok(())
+    }
+
+    /// Applies the result of [`Step::CheckGap`]. Reads from tiered storage can be empty because they are slow. A local
+    /// read is empty only if compaction has removed every later record.
+    pub(super) fn found_local_start(&mut self, local_start: i64) {
+        self.empty_fetches = 0;
+        if let Some(range) = self.range.as_mut().filter(|range| range.start >= local_start) {
+            range.start = range.end;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(range: Range<i64>) -> Cursor {
+        Cursor::new(Seek::Exact(range.start), Some(Seek::Exact(range.end)), 0)
+    }
+
+    #[test]
+    fn deleted_records_are_skipped_but_an_offset_beyond_the_end_is_an_error() {
+        let mut cursor = at(5..50);
+        cursor.seek_into_log();
+        assert_eq!(cursor.step(), Some(Step::Seek([Seek::Clamped(5), Seek::Exact(50)])));
+        assert_eq!(cursor.found(3..50).unwrap_err().code(), Some(ErrorCode::OffsetOutOfRange));
+        cursor.found(9..50).unwrap();
+        assert_eq!(cursor.step(), Some(Step::Fetch(9)));
+    }
+
+    #[test]
+    fn range_that_stays_empty_ends_unless_it_is_in_tiered_storage() {
+        for (local_start, step) in [(6, Some(Step::Fetch(5))), (5, None)] {
+            let mut cursor = Cursor { empty_fetches: EMPTY_FETCHES_MAX, ..at(5..50) };
+            assert_eq!(cursor.step(), Some(Step::CheckGap));
+            cursor.found_local_start(local_start);
+            assert_eq!(cursor.step(), step);
+        }
+    }
+
+    #[test]
+    fn following_an_offline_partition_from_its_end_starts_at_the_time_it_was_added() {
+        let mut cursor = Cursor::new(Seek::END, None, 77);
+        assert_eq!(cursor.step(), Some(Step::Seek([Seek::END, Seek::Exact(UNBOUNDED)])));
+        cursor.fail(Duration::ZERO, ClientError::Invalid(String::new()), Severity::Offline);
+        assert_eq!(cursor.step(), Some(Step::Seek([Seek::At(OffsetSpec::At(77)), Seek::Exact(UNBOUNDED)])));
+    }
+}
