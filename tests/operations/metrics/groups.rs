@@ -120,7 +120,7 @@ fn trailing_transaction_marker_adds_no_time_lag() {
 }
 
 #[test]
-fn lag_is_reported_for_partitions_that_the_coordinator_has_no_replica_of() {
+fn lag_is_reported_for_partitions_that_the_coordinator_does_not_lead() {
     let port = free_ports(1);
     let mut cluster =
         Cluster::start_with_separate_roles(2, 1, &[KEEPS_OLD_RECORDS, "offsets.topic.replication.factor=1"]);
@@ -128,14 +128,18 @@ fn lag_is_reported_for_partitions_that_the_coordinator_has_no_replica_of() {
     cluster.set_override(&format!("ottla.metrics.listener=127.0.0.1:{port}"));
     cluster.restart(1);
     cluster.create_topic(assigned_topic("__consumer_offsets", &[&[1]]));
+    // The coordinator has no replica of the first partition, and follows the second.
     cluster.create_topic(assigned_topic("orders", &[&[2]]));
+    cluster.create_topic(assigned_topic("followed", &[&[2, 1]]));
     let mut client = cluster.client();
-    client.produce("orders", 0, RawBatch::of(&["a", "b", "c"], LONG_AGO_MS));
-    client.commit_offset("billing", "orders", 0, 1);
-    let partition = [("consumergroup", "billing"), ("topic", "orders"), ("partition", "0")];
-    until("the lag is reported in offsets and in time", || {
-        let samples = Samples::parse(&get(([127, 0, 0, 1], port).into(), "/metrics").body);
-        samples.get("kafka_consumergroup_lag", &partition) == Some(2.0)
-            && samples.value("ottla_group_lag_seconds", &partition) > 0.0
-    });
+    for topic in ["orders", "followed"] {
+        client.produce(topic, 0, RawBatch::of(&["a", "b", "c"], LONG_AGO_MS));
+        client.commit_offset("billing", topic, 0, 1);
+        let partition = [("consumergroup", "billing"), ("topic", topic), ("partition", "0")];
+        until("the lag is reported in offsets and in time", || {
+            let samples = Samples::parse(&get(([127, 0, 0, 1], port).into(), "/metrics").body);
+            samples.get("kafka_consumergroup_lag", &partition) == Some(2.0)
+                && samples.get("ottla_group_lag_seconds", &partition).is_some_and(|seconds| seconds > 0.0)
+        });
+    }
 }

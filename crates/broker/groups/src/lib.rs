@@ -7,6 +7,8 @@ mod collector;
 pub mod group_cluster;
 pub mod group_coordinator;
 mod handlers;
+mod lag;
+pub mod lag_sampler;
 pub mod replies;
 mod streams_topics;
 
@@ -24,6 +26,7 @@ use node::shards::{self, ShardLoader};
 
 use collector::GroupCollector;
 use group_coordinator::GroupCoordinator;
+use lag_sampler::LagSampler;
 use streams_topics::StreamsTopics;
 
 type Context = ServiceContext<Groups>;
@@ -32,6 +35,7 @@ type Context = ServiceContext<Groups>;
 pub struct Groups {
     node: Arc<Node>,
     pub coordinator: Arc<GroupCoordinator>,
+    pub lag_history: Arc<LagSampler>,
     streams_topics: StreamsTopics,
 }
 
@@ -39,7 +43,12 @@ impl Groups {
     #[must_use]
     pub fn new(node: &Arc<Node>) -> Arc<Self> {
         let coordinator = Arc::new(GroupCoordinator::new(&node.config, ShardLoader::of(node)));
-        Arc::new(Self { node: Arc::clone(node), coordinator, streams_topics: StreamsTopics::default() })
+        Arc::new(Self {
+            node: Arc::clone(node),
+            coordinator,
+            lag_history: LagSampler::new(),
+            streams_topics: StreamsTopics::default(),
+        })
     }
 }
 
@@ -64,6 +73,9 @@ impl Service for Groups {
         Box::pin(async move {
             if tick.every(shards::RETRY_TICKS) {
                 self.coordinator.retry_loads(&self.node.image());
+            }
+            if self.node.is_broker() {
+                self.lag_history.tick(&self.node, &self.coordinator);
             }
         })
     }

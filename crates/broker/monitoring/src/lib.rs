@@ -1,5 +1,5 @@
-//! Reports what a node does: metrics scrapes, client telemetry, Cruise Control's metrics topic and the audit
-//! log.
+//! Reports what a node does: metrics scrapes, the history for the console's charts, client telemetry, Cruise
+//! Control's metrics topic and the audit log.
 //!
 //! A scrape sums the node's counters, reads the metadata image, the logs and the process's statistics, and
 //! calls the collector of each service.
@@ -8,30 +8,34 @@ mod audit_log;
 mod clients;
 mod cruise_control;
 mod handlers;
+mod sampler;
 mod scrape;
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use network::task;
 use node::Node;
 use node::api::Api;
 use node::service::ServiceRegistry;
-use node::service::{Service, Tasks};
+use node::service::{Service, Tasks, Tick};
 
 use audit_log::AuditLog;
 pub use clients::clients;
+pub use sampler::Sampler;
 pub use scrape::Scraper;
 
 #[derive(Debug)]
 pub struct Monitoring {
     pub node: Arc<Node>,
+    pub history: Arc<Sampler>,
     services: Arc<ServiceRegistry>,
 }
 
 impl Monitoring {
     #[must_use]
     pub fn new(node: &Arc<Node>, services: &Arc<ServiceRegistry>) -> Arc<Self> {
-        Arc::new(Self { node: Arc::clone(node), services: Arc::clone(services) })
+        Arc::new(Self { node: Arc::clone(node), history: Sampler::new(), services: Arc::clone(services) })
     }
 }
 
@@ -49,5 +53,12 @@ impl Service for Monitoring {
         if self.node.is_broker() {
             task::spawn(cruise_control::report(self));
         }
+    }
+
+    fn tick(&self, _: Tick) -> BoxFuture<'_, ()> {
+        if self.node.is_broker() {
+            self.history.tick(&self.node);
+        }
+        Box::pin(async {})
     }
 }

@@ -76,7 +76,7 @@ impl Scraper {
         let mut families = Families::new(dialect);
         families.set(catalog::BUILD_INFO, &[env!("CARGO_PKG_VERSION")], 1);
         families.set(catalog::BROKER_STATE, &[], state(monitoring.map(|it| &*it.node)));
-        if let Some(Monitoring { node, services }) = monitoring {
+        if let Some(Monitoring { node, services, .. }) = monitoring {
             requests::collect(node, &mut memory, now.monotonic, &mut families);
             resources::collect(node, &mut families);
             quotas::collect(node, &mut families);

@@ -11,7 +11,9 @@ pub mod waiting;
 use std::sync::Arc;
 
 use flushes::FlushTimes;
+use network::counters::histogram::Histogram;
 use network::counters::requests::RequestMetrics;
+use network::counters::shards::Shards;
 use network::counters::traffic::ListenerTraffic;
 use replication::counters::Counter;
 use retention::RetentionCounters;
@@ -22,6 +24,9 @@ use waiting::Waiting;
 #[derive(Debug)]
 pub struct NodeCounters {
     pub requests: RequestMetrics,
+    /// The time until a consumer's fetch has its response, without the wait for new records. `requests` cannot tell that
+    /// wait from one for the disk.
+    pub fetch_latency: Shards<Histogram>,
     pub waiting: Waiting,
     pub listeners: Vec<Arc<ListenerTraffic>>,
     pub flushes: Arc<FlushTimes>,
@@ -42,6 +47,7 @@ impl NodeCounters {
     pub fn new(listener_names: impl Iterator<Item = Arc<str>>) -> Self {
         Self {
             requests: RequestMetrics::default(),
+            fetch_latency: Shards::default(),
             waiting: Waiting::default(),
             listeners: listener_names.map(|name| Arc::new(ListenerTraffic::new(name))).collect(),
             flushes: Arc::default(),

@@ -35,6 +35,7 @@ pub mod responses;
 pub mod schemas_topic;
 pub mod service;
 pub mod shards;
+pub mod slot_timer;
 pub mod topic_writer;
 pub mod topics;
 

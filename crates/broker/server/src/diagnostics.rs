@@ -2,6 +2,8 @@
 //!
 //! Each section authorizes its caller, as `DIAGNOSTICS_PERMISSIONS` lists. It runs on a blocking thread, so it may read files.
 
+mod charts;
+
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -36,10 +38,8 @@ fn read_section(
     runtime: &Handle,
 ) -> Result<Vec<u8>, ApiError> {
     match request.section.as_str() {
-        "history" => {
-            require(access, Operation::Describe, (ResourceType::Cluster, CLUSTER_NAME))?;
-            Ok(broker.node.node_id.to_string().into_bytes())
-        }
+        history::SECTION => charts::traffic(broker, request, access),
+        history::LAG_SECTION => charts::lag(broker, request, access),
         // These name every topic, group and user, so they are for administrators only.
         "metrics" => {
             require(access, Operation::Alter, (ResourceType::Cluster, CLUSTER_NAME))?;

@@ -23,6 +23,8 @@ pub(crate) struct Services {
     pub(crate) membership: Arc<Membership>,
     /// The HTTP listener uses this one directly.
     pub(crate) monitoring: Arc<Monitoring>,
+    /// The Diagnostics API uses this one directly, for the lag history.
+    pub(crate) groups: Arc<Groups>,
     /// Dispatch uses this one directly, for its private API.
     pub(crate) registry: Arc<Registry>,
 }
@@ -50,6 +52,6 @@ impl Services {
             monitoring.clone(),
         ];
         all.extend(Tiering::open(node)?.map(|tiering| tiering as _));
-        Ok(Self { all: all.into(), membership, monitoring, registry })
+        Ok(Self { all: all.into(), membership, monitoring, groups, registry })
     }
 }

@@ -4,6 +4,7 @@
 //! cache line is already local. Sums are computed on demand.
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::time::Duration;
 
 macro_rules! counters {
     ($($(#[doc = $doc:literal])+ $name:ident),*) => {
@@ -36,6 +37,8 @@ counters! {
     messages_in,
     /// Bytes of batches that were appended.
     bytes_in,
+    /// Records sent to consumers from the local log, counted by their offsets.
+    messages_out,
     /// Bytes of batches sent to consumers.
     bytes_out,
     /// Bytes of batches that were too large.
@@ -44,6 +47,12 @@ counters! {
     produce_requests,
     /// Consumer fetch requests that included the partition.
     fetch_requests,
+    /// Produce requests that appended to the partition and no longer wait for its replicas.
+    timed_produces,
+    /// The sum of the latencies of `timed_produces`, in microseconds.
+    produce_us,
+    /// The sum of the latencies of `fetch_requests` in microseconds, without the wait for new records.
+    fetch_us,
     /// Produce requests that failed for the partition.
     failed_produce_requests,
     /// Fetch requests that failed for the partition.
@@ -58,6 +67,14 @@ counters! {
     replication_bytes_out
 }
 
+impl PartitionCounters {
+    #[inline]
+    pub fn time_produce(&self, latency: Duration) {
+        self.timed_produces.add(1);
+        self.produce_us.add_micros(latency);
+    }
+}
+
 /// A monotonically increasing counter.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
@@ -66,6 +83,11 @@ impl Counter {
     #[inline]
     pub fn add(&self, n: u64) {
         self.0.fetch_add(n, Ordering::Relaxed);
+    }
+
+    #[inline]
+    pub fn add_micros(&self, duration: Duration) {
+        self.add(u64::try_from(duration.as_micros()).unwrap_or(0));
     }
 
     #[must_use]

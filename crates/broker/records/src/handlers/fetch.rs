@@ -47,7 +47,7 @@ use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData,
 };
 use protocol::{Str, UnknownTags};
-use replication::{FetchIsolation, Partition, PartitionRead};
+use replication::{FetchIsolation, Partition, PartitionRead, Watch};
 use security::acl;
 use storage::log::LogSlice;
 use tokio::time::Instant;
@@ -217,6 +217,8 @@ struct Fetch {
     is_watching: bool,
     round: ScanResults,
     memory_wait: MemoryWait,
+    /// Time spent waiting for new records, which is not latency.
+    polled: Duration,
 }
 
 impl Fetch {
@@ -237,7 +239,8 @@ impl Fetch {
         let rack = is_sent.then(|| request.rack_id.clone());
         let is_watching = session.session_id != 0;
         let (round, memory_wait) = (ScanResults::default(), MemoryWait::default());
-        Self { context, session, limits, rack, min_bytes, may_wait, is_watching, round, memory_wait }
+        let polled = Duration::ZERO;
+        Self { context, session, limits, rack, min_bytes, may_wait, is_watching, round, memory_wait, polled }
     }
 
     /// Returns a redirect if another replica is in the consumer's rack.
@@ -288,7 +291,7 @@ impl Fetch {
             }
         }
         let watch = Arc::clone(&self.session.session.lock().watch);
-        while self.wait_for_change(&watch, deadline).await {
+        while self.poll(&watch, deadline).await {
             self.scan();
             self = self.finish_scan().await;
             if self.is_done() {
@@ -297,6 +300,17 @@ impl Fetch {
         }
         self.scan();
         self.finish_scan().await
+    }
+
+    /// Like [`Self::wait_for_change`], and times a consumer's wait unless it is for memory or remote storage.
+    async fn poll(&mut self, watch: &Watch, deadline: Instant) -> bool {
+        let is_polling = self.limits.replica.is_none()
+            && !matches!(self.memory_wait, MemoryWait::Awaited(_))
+            && self.remote_wait().is_none();
+        let began = is_polling.then(Instant::now);
+        let has_changed = self.wait_for_change(watch, deadline).await;
+        self.polled += began.map_or(Duration::ZERO, |began| began.elapsed());
+        has_changed
     }
 
     /// Finishes the last check on a blocking thread, if it stopped to avoid waiting for the disk.
@@ -316,7 +330,7 @@ impl Fetch {
         self.context.api_version >= TOPIC_IDS_SINCE
     }
 
-    /// Updates the partitions' byte counters and, for consumers only, their request counters.
+    /// Updates the partitions' byte counters and, for consumers only, their request counters and the latency.
     fn count(&self) {
         if self.limits.replica.is_some() {
             for partition_result in &self.round.partition_results {
@@ -329,6 +343,8 @@ impl Fetch {
             }
             return;
         }
+        let latency = self.context.stamp.received.elapsed().saturating_sub(self.polled);
+        self.context.node.metrics.fetch_latency.here().record(latency);
         for partition_result in &self.round.partition_results {
             let Some(partition) = &partition_result.partition else {
                 self.context.node.metrics.unknown_partitions.fetch.add(1);
@@ -336,8 +352,10 @@ impl Fetch {
             };
             let counters = &partition.counters;
             counters.fetch_requests.add(1);
+            counters.fetch_us.add_micros(latency);
             match &partition_result.found {
                 ReadOutcome::Read(read) => {
+                    counters.messages_out.add(read.offset_count);
                     counters.bytes_out.add(read.slice.as_ref().map_or(0, LogSlice::len) as u64);
                 }
                 ReadOutcome::Failed { .. } => counters.failed_fetch_requests.add(1),

@@ -145,6 +145,7 @@ async fn wait(
     let _wait = context.node.metrics.waiting.begin(Operation::Produce);
     for Pending { topic, index, partition, end } in pending {
         let waited = partition.wait_until_committed(end, deadline).await;
+        partition.counters.time_produce(context.stamp.received.elapsed());
         let slot =
             response.responses.get_mut(topic).and_then(|topic| topic.partition_responses.get_mut(index));
         if let (Err(error), Some(slot)) = (waited, slot) {
@@ -296,6 +297,9 @@ impl<'a> Appender<'a> {
         let counters = &partition.counters;
         counters.produce_requests.add(1);
         counters.failed_produce_requests.add(u64::from(appended.is_err()));
+        if let Ok((_, None)) = &appended {
+            counters.time_produce(self.context.stamp.received.elapsed());
+        }
         appended
     }
 

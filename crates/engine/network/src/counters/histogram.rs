@@ -85,6 +85,11 @@ impl Counted {
         self.sum_us
     }
 
+    /// Returns each bucket's exclusive upper bound in microseconds and its number of samples, in ascending order.
+    pub fn buckets(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.buckets.iter().enumerate().map(|(bucket, count)| (end_us(bucket), *count))
+    }
+
     /// Returns the number of samples below `2^doubling` microseconds.
     #[must_use]
     pub fn below(&self, doubling: u32) -> u64 {

@@ -175,6 +175,16 @@ impl RequestMetrics {
         }
     }
 
+    /// Returns a snapshot of the total times of one kind.
+    #[must_use]
+    pub fn times(&self, kind: RequestKind) -> Counted {
+        let mut times = Counted::default();
+        for of_kind in self.shards.iter().filter_map(|kinds| kinds.0.get(kind.index())?.get()) {
+            of_kind.times.add_to(&mut times);
+        }
+        times
+    }
+
     /// Returns a snapshot for each kind that has had requests.
     #[must_use]
     pub fn counted(&self) -> Vec<(RequestKind, CountedRequests)> {

@@ -51,6 +51,8 @@ pub struct PartitionRead {
     pub log_start_offset: Offset,
     pub log_end_offset: Offset,
     pub slice: Option<LogSlice>,
+    /// The number of offsets from the requested one to the end of the slice. 0 for records from remote storage.
+    pub offset_count: u64,
     /// There are records for this reader, even if they did not fit.
     pub has_more: bool,
     /// The records are only in remote storage. If there is no slice, they are still being fetched.
@@ -108,6 +110,7 @@ impl PartitionRead {
             log_start_offset: offsets.log_start_offset,
             log_end_offset: offsets.log_end_offset,
             slice: None,
+            offset_count: 0,
             has_more: false,
             is_remote: false,
             aborted_transactions: Vec::new(),
@@ -223,6 +226,9 @@ impl Partition {
             if request.isolation == FetchIsolation::TxnCommitted && found.slice.is_some() {
                 let aborted = log.aborted_transactions(request.offset, found.next_offset);
                 read.aborted_transactions = aborted.map_err(|error| failed(&open.log, error))?;
+            }
+            if found.slice.is_some() {
+                read.offset_count = u64::try_from(found.next_offset.0 - request.offset.0).unwrap_or(0);
             }
             read.slice = found.slice;
         } else if request.isolation != FetchIsolation::LogEnd {

@@ -49,6 +49,20 @@ impl Partition {
         }
         drop(state);
         let closed = self.host.log_manager.closed(&self.id);
+        // Recovery after a crash opens a log before its partition uses it.
+        if closed.is_none()
+            && let Some(managed) = self.host.log_manager.get(&self.id)
+        {
+            let high_watermark = managed.high_watermark();
+            let log = managed.lock().ok()?;
+            return Some(PartitionStatus {
+                log_start_offset: log.log_start_offset(),
+                high_watermark: high_watermark.min(log.log_end_offset()),
+                log_end_offset: log.log_end_offset(),
+                segment_count: log.segment_count(),
+                size: LogSize::Known(log.size_bytes()),
+            });
+        }
         Some(PartitionStatus {
             log_start_offset: closed.as_ref().map_or(Offset(0), |log| log.log_start_offset),
             high_watermark: closed.as_ref().map_or(Offset(0), |log| log.high_watermark),

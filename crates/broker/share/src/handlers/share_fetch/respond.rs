@@ -103,7 +103,10 @@ fn count<'a>(
     built: &BTreeMap<PartitionKey, (PartitionData, Option<LogSlice>)>,
 ) {
     for (key, partition) in fetched {
-        if let Some((_, Some(slice))) = built.get(key) {
+        if let Some((data, Some(slice))) = built.get(key) {
+            let acquired =
+                data.acquired_records.iter().map(|range| range.last_offset.abs_diff(range.first_offset) + 1);
+            partition.partition.counters.messages_out.add(acquired.sum());
             partition.partition.counters.bytes_out.add(slice.len() as u64);
         }
     }

@@ -1,0 +1,198 @@
+//! Measures how far groups are behind, in records and in time, for metrics and for the lag history.
+
+mod end_history;
+
+use std::collections::{BTreeSet, HashMap};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordinator::group::GroupSnapshot;
+use metadata::MetadataImage;
+use model::batch::{BATCH_HEADER_LEN, BatchHeader, TimestampType};
+use model::{LeaderEpoch, Millis, Offset, TopicPartition};
+use node::Node;
+use replication::{FetchIsolation, Partition, ReadRequest};
+use tokio::runtime::Handle;
+
+use end_history::EndHistory;
+
+/// Records whose timestamps are looked up in one measurement. The others wait for a later one.
+const LOOKUPS_MAX: usize = 1000;
+/// How long a measurement waits for the end offsets of partitions that have no replica on this broker.
+const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
+/// Consecutive transaction markers that are skipped in search of the next record.
+const MARKERS_MAX: usize = 16;
+
+/// The timestamps of the records that groups have to read next, by group, topic and partition. Known for one offset.
+type Timestamps = HashMap<(Arc<str>, Arc<str>, i32), (Offset, NextBatch)>;
+
+/// The state that carries over from one measurement to the next.
+#[derive(Debug, Default)]
+pub(crate) struct LagMeter {
+    timestamps: Timestamps,
+    remote_ends: EndHistory,
+}
+
+impl LagMeter {
+    /// Begins a measurement of `groups`. Blocks while it asks other brokers for end offsets.
+    pub(crate) fn begin(
+        &mut self,
+        node: &Node,
+        image: &MetadataImage,
+        groups: &[GroupSnapshot],
+        now: Millis,
+    ) -> Lookups<'_> {
+        self.remote_ends.update(remote_ends(node, image, groups), now);
+        let known = std::mem::take(&mut self.timestamps);
+        Lookups { remote_ends: &self.remote_ends, known, next: &mut self.timestamps, left: LOOKUPS_MAX, now }
+    }
+}
+
+fn local_replica(node: &Node, image: &MetadataImage, topic: &str, index: i32) -> Option<Arc<Partition>> {
+    let topic = image.topic(topic)?;
+    topic.partition(index).filter(|partition| partition.replicas.contains(&node.node_id))?;
+    node.replicas.topic_by_id(topic.id)?.partition(index)
+}
+
+/// Asks the leaders for the end offsets of the partitions that `groups` read and that have no replica here.
+fn remote_ends(
+    node: &Node,
+    image: &MetadataImage,
+    groups: &[GroupSnapshot],
+) -> Vec<(TopicPartition, Option<Offset>)> {
+    let offsets = groups.iter().flat_map(|group| &group.offsets);
+    let remote = offsets.filter(|(topic, index, _)| local_replica(node, image, topic, *index).is_none());
+    let wanted: BTreeSet<TopicPartition> = remote
+        .map(|(topic, index, _)| TopicPartition { topic: Arc::clone(topic), partition: *index })
+        .collect();
+    if wanted.is_empty() {
+        return Vec::new();
+    }
+    let request = node.end_offsets.get(wanted.iter().cloned().collect());
+    let timed = async { tokio::time::timeout(LEADERS_TIMEOUT, request).await.ok() };
+    // A timer must not outlive the runtime.
+    let ends =
+        Handle::current().block_on(node.shutdown.run_until_cancelled(timed)).flatten().unwrap_or_default();
+    let with_end = |id: TopicPartition| {
+        let end = ends.get(&id).and_then(|end| end.ok());
+        (id, end)
+    };
+    wanted.into_iter().map(with_end).collect()
+}
+
+/// One measurement. It reuses the timestamps of the last one for offsets that have not changed.
+pub(crate) struct Lookups<'a> {
+    remote_ends: &'a EndHistory,
+    known: Timestamps,
+    next: &'a mut Timestamps,
+    left: usize,
+    now: Millis,
+}
+
+impl Lookups<'_> {
+    /// Returns a partition's end offset and, if it is known, the age in seconds of the group's next record.
+    pub(crate) fn position(
+        &mut self,
+        node: &Node,
+        image: &MetadataImage,
+        group: &Arc<str>,
+        (topic, index): (&Arc<str>, i32),
+        committed: Offset,
+    ) -> Option<(Offset, Option<f64>)> {
+        let Some(partition) = local_replica(node, image, topic, index) else {
+            let id = TopicPartition { topic: Arc::clone(topic), partition: index };
+            let (end, since) = self.remote_ends.position(&id, committed)?;
+            return Some((end, since.map_or(Some(0.0), |since| seconds_since(since.0, self.now))));
+        };
+        let status = partition.status()?;
+        let unread = committed.max(status.log_start_offset)..status.high_watermark;
+        let key = (Arc::clone(group), Arc::clone(topic), index);
+        let seconds = if unread.is_empty() { Some(0.0) } else { self.lag_seconds(key, &partition, unread) };
+        Some((status.high_watermark, seconds))
+    }
+
+    /// Returns the age of the first record in `unread`, or 0 if the range holds only transaction markers.
+    fn lag_seconds(
+        &mut self,
+        key: (Arc<str>, Arc<str>, i32),
+        partition: &Partition,
+        unread: Range<Offset>,
+    ) -> Option<f64> {
+        let next = match self.known.get(&key).filter(|(start, _)| *start == unread.start) {
+            Some((_, next @ NextBatch::Records { .. })) => *next,
+            Some((_, next @ NextBatch::OnlyMarkers { end })) if *end == unread.end => *next,
+            _ => {
+                self.left = self.left.checked_sub(1)?;
+                next_batch(partition, unread.clone(), self.now)?
+            }
+        };
+        self.next.insert(key, (unread.start, next));
+        match next {
+            NextBatch::Records { timestamp } => seconds_since(timestamp, self.now),
+            NextBatch::OnlyMarkers { .. } => Some(0.0),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+enum NextBatch {
+    /// The timestamp of the batch's first record, or its append time.
+    Records { timestamp: i64 },
+    /// There are only transaction markers before the offset `end`.
+    OnlyMarkers { end: Offset },
+}
+
+/// Finds the first batch of records in `unread`. Many clients never commit past a trailing marker, which must not count as lag in time.
+fn next_batch(partition: &Partition, mut unread: Range<Offset>, now: Millis) -> Option<NextBatch> {
+    for _ in 0..MARKERS_MAX {
+        let header = header_at(partition, unread.start, now)?;
+        if !header.attributes.is_control() {
+            let timestamp = match header.attributes.timestamp_type() {
+                TimestampType::LogAppendTime => header.max_timestamp,
+                TimestampType::CreateTime => header.base_timestamp,
+            };
+            return Some(NextBatch::Records { timestamp });
+        }
+        unread.start = header.next_offset();
+        if unread.is_empty() {
+            return Some(NextBatch::OnlyMarkers { end: unread.end });
+        }
+    }
+    None
+}
+
+/// Producers' clocks may be ahead. A record without a timestamp tells nothing.
+#[allow(clippy::cast_precision_loss)]
+fn seconds_since(timestamp: i64, now: Millis) -> Option<f64> {
+    (timestamp >= 0).then(|| now.0.saturating_sub(timestamp).max(0) as f64 / 1e3)
+}
+
+/// Reads the header of the batch that holds `offset`, without holding the partition's lock.
+fn header_at(partition: &Partition, offset: Offset, now: Millis) -> Option<BatchHeader> {
+    let request = ReadRequest {
+        offset,
+        max_bytes: 1,
+        min_one_batch: true,
+        // The caller stays below the high watermark. At this level, a read never starts a download from remote storage.
+        isolation: FetchIsolation::LogEnd,
+        current_leader_epoch: LeaderEpoch::NONE,
+        last_fetched_epoch: LeaderEpoch::NONE,
+    };
+    let slice = partition.read_local(request, now).ok()?.slice?;
+    let mut header = [0; BATCH_HEADER_LEN];
+    let read = platform::file::read_at(slice.descriptor()?, &mut header, slice.position()).ok()?;
+    BatchHeader::parse(header.get(..read)?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lag_in_time_is_never_negative_and_unknown_without_a_timestamp() {
+        assert_eq!(seconds_since(1000, Millis(3500)), Some(2.5));
+        assert_eq!(seconds_since(9000, Millis(3500)), Some(0.0));
+        assert_eq!(seconds_since(-1, Millis(3500)), None);
+    }
+}

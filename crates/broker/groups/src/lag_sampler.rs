@@ -1,0 +1,105 @@
+//! Samples the lag of this broker's groups once a minute, for the console's charts.
+
+use std::sync::Arc;
+
+use coordinator::group::GroupSnapshot;
+use history::{FINE_STEP_MS, GroupLag, LAG_STEP_MS, LagRecorder, LagReport};
+use metadata::MetadataImage;
+use network::file_work;
+use node::slot_timer::SlotTimer;
+use node::{Node, clock};
+use parking_lot::Mutex;
+
+use crate::group_coordinator::GroupCoordinator;
+use crate::lag::{LagMeter, Lookups};
+
+/// A sample ends at about this many committed offsets, which bounds its time and memory.
+const OFFSETS_MAX: usize = 10_000;
+
+/// The lag history of the groups that this broker coordinates.
+#[derive(Debug)]
+pub struct LagSampler {
+    timer: SlotTimer,
+    /// Paces the samples while there is no history, so that a broker that has just started has a first point soon.
+    first_timer: SlotTimer,
+    /// Held while a sample is taken, which may wait for a disk or another broker. Locked before `recorder`.
+    meter: Mutex<LagMeter>,
+    recorder: Mutex<LagRecorder>,
+}
+
+impl LagSampler {
+    pub(crate) fn new() -> Arc<Self> {
+        Arc::new(Self {
+            timer: SlotTimer::new(LAG_STEP_MS, clock::now()),
+            first_timer: SlotTimer::new(FINE_STEP_MS, clock::now()),
+            meter: Mutex::default(),
+            recorder: Mutex::default(),
+        })
+    }
+
+    /// See [`LagRecorder::report`].
+    #[must_use]
+    pub fn report(&self, is_wanted: &dyn Fn(&str) -> bool, is_visible: &dyn Fn(&str) -> bool) -> LagReport {
+        self.recorder.lock().report(clock::now().0, is_wanted, is_visible)
+    }
+
+    /// Starts a sample on a blocking thread, if one is due and the last one has finished.
+    pub(crate) fn tick(self: &Arc<Self>, node: &Arc<Node>, coordinator: &Arc<GroupCoordinator>) {
+        let now = clock::now();
+        let is_first_due =
+            self.first_timer.is_due(now) && self.recorder.try_lock().is_some_and(|it| it.is_empty());
+        if self.timer.is_due(now) || is_first_due {
+            let (sampler, node, coordinator) = (Arc::clone(self), Arc::clone(node), Arc::clone(coordinator));
+            drop(file_work::begin(move || sampler.sample(&node, &coordinator)));
+        }
+    }
+
+    fn sample(&self, node: &Node, coordinator: &GroupCoordinator) {
+        let Some(mut meter) = self.meter.try_lock() else { return };
+        let (groups, image, now) = (coordinator.snapshot(OFFSETS_MAX), node.image(), clock::now());
+        let mut lookups = meter.begin(node, &image, &groups, now);
+        // A lookup may open a log, which must not happen while the logs are being closed.
+        let groups = groups.iter().take_while(|_| !node.shutdown.is_cancelled());
+        let lags: Vec<_> = groups.filter_map(|group| lag(node, &image, group, &mut lookups)).collect();
+        self.recorder.lock().record(now.0, &lags);
+    }
+}
+
+/// Sums a group's lag. Returns `None` if it has no offset in any existing partition.
+fn lag(
+    node: &Node,
+    image: &MetadataImage,
+    group: &GroupSnapshot,
+    lookups: &mut Lookups<'_>,
+) -> Option<GroupLag> {
+    let mut lag = GroupLag {
+        group: Arc::clone(&group.group_id),
+        topics: Vec::new(),
+        records: Some(0),
+        behind_ms: None,
+    };
+    for (topic, index, committed) in &group.offsets {
+        if image.topic(topic).and_then(|topic| topic.partition(*index)).is_none() {
+            continue;
+        }
+        if lag.topics.last() != Some(topic) {
+            lag.topics.push(Arc::clone(topic));
+        }
+        let Some((end, seconds)) =
+            lookups.position(node, image, &group.group_id, (topic, *index), *committed)
+        else {
+            // The sum of the other partitions would look like a recovery.
+            lag.records = None;
+            continue;
+        };
+        let records = end.0.saturating_sub(committed.0).max(0);
+        lag.records = lag.records.map(|sum| sum.saturating_add(records));
+        if records > 0 {
+            lag.behind_ms = lag.behind_ms.max(seconds.map(|seconds| (seconds * 1e3) as i64));
+        }
+    }
+    if lag.records == Some(0) {
+        lag.behind_ms = Some(0);
+    }
+    (!lag.topics.is_empty()).then_some(lag)
+}
