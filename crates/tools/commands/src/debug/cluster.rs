@@ -1,5 +1,7 @@
 //! The files of a bundle that come from Kafka's own APIs.
 
+use std::sync::Arc;
+
 use client::admin::configs::{self, Details, Resource, ResourceKind};
 use client::admin::{groups, log_dirs, quorum};
 use client::{ClientError, Cluster, Metadata};
@@ -19,7 +21,7 @@ const DEFAULT_SOURCE: i8 = 5;
 const TOPIC_SOURCE: i8 = 1;
 const HIDDEN: &str = "[hidden]";
 
-pub(super) async fn collect(cluster: &Cluster, metadata: Result<&Metadata, &ClientError>) -> Vec<Entry> {
+pub(super) async fn collect(cluster: &Arc<Cluster>, metadata: Result<&Metadata, &ClientError>) -> Vec<Entry> {
     let metadata = match metadata {
         Ok(metadata) => metadata,
         Err(error) => return vec![Entry::json("metadata.json", Err(error.clone()))],
@@ -43,7 +45,7 @@ pub(super) async fn collect(cluster: &Cluster, metadata: Result<&Metadata, &Clie
     entries
 }
 
-async fn findings(cluster: &Cluster) -> Result<Value, ClientError> {
+async fn findings(cluster: &Arc<Cluster>) -> Result<Value, ClientError> {
     let controllers = Cluster::new(cluster.options().clone());
     let snapshot = Snapshot::collect(cluster, &controllers, PROBE_TIMEOUT).await?;
     let findings = health::inspect(cluster, &snapshot, PROBE_TIMEOUT).await;
