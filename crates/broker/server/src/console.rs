@@ -169,6 +169,8 @@ fn options(
         },
         bootstrap_advertised: advertised,
         is_read_only: config.get_bool(keys::OTTLA_CONSOLE_READ_ONLY),
+        audit_topic: (config.get_str(keys::OTTLA_AUDIT) == "topic")
+            .then(|| config.get_str(keys::OTTLA_AUDIT_TOPIC)),
         security,
         mechanisms,
         names,

@@ -8,6 +8,7 @@ use axum::response::Response;
 use client::ClientError;
 use client::schema_registry::RegistryError;
 use model::ErrorCode;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::ask::Missing;
@@ -119,6 +120,15 @@ impl From<RegistryError> for Failure {
     }
 }
 
+/// Parses a request body.
+pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
+    serde_json::from_slice(body).map_err(|error| Failure::bad(format!("invalid request: {error}")))
+}
+
+pub(crate) fn not_found() -> Failure {
+    Failure::new(StatusCode::NOT_FOUND, "not found")
+}
+
 /// Converts an error code from a broker's response into a `Result`. `what` names the subject of the request.
 pub(crate) fn refused(code: i16, said: Option<&str>, what: &str) -> Result<(), Failure> {
     let code = ErrorCode::from_code(code);
@@ -136,6 +146,8 @@ pub(crate) fn describe_error(code: ErrorCode) -> String {
         ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId => "there is no such topic",
         ErrorCode::InvalidTopicException => "invalid topic name",
         ErrorCode::GroupIdNotFound => "there is no such group",
+        ErrorCode::TransactionalIdNotFound => "there is no such transactional id",
+        ErrorCode::NonEmptyGroup => "the group has members; stop them first",
         ErrorCode::LeaderNotAvailable => "the partition has no leader",
         ErrorCode::TopicAuthorizationFailed => "you are not authorized to access this topic",
         ErrorCode::GroupAuthorizationFailed => "you are not authorized to access this group",
@@ -154,6 +166,7 @@ fn status(code: ErrorCode) -> StatusCode {
         ErrorCode::UnknownTopicOrPartition
         | ErrorCode::UnknownTopicId
         | ErrorCode::GroupIdNotFound
+        | ErrorCode::TransactionalIdNotFound
         | ErrorCode::ResourceNotFound
         | ErrorCode::InvalidTopicException => StatusCode::NOT_FOUND,
         ErrorCode::TopicAuthorizationFailed
@@ -163,10 +176,16 @@ fn status(code: ErrorCode) -> StatusCode {
         ErrorCode::InvalidRequest
         | ErrorCode::InvalidConfig
         | ErrorCode::InvalidPartitions
+        | ErrorCode::InvalidReplicaAssignment
         | ErrorCode::UnacceptableCredential => StatusCode::BAD_REQUEST,
-        ErrorCode::TopicAlreadyExists | ErrorCode::DuplicateResource | ErrorCode::SecurityDisabled => {
-            StatusCode::CONFLICT
-        }
+        ErrorCode::NonEmptyGroup
+        | ErrorCode::PolicyViolation
+        | ErrorCode::TopicDeletionDisabled
+        | ErrorCode::InconsistentTopicId
+        | ErrorCode::NoReassignmentInProgress
+        | ErrorCode::TopicAlreadyExists
+        | ErrorCode::DuplicateResource
+        | ErrorCode::SecurityDisabled => StatusCode::CONFLICT,
         _ => StatusCode::BAD_GATEWAY,
     }
 }

@@ -14,7 +14,7 @@ impl Command {
         Self(format!("{tool} --bootstrap-server {}{login}", shell::quote(bootstrap)))
     }
 
-    /// Starts an `ottla` command, for tasks that Kafka's tools handle less well.
+    /// Starts an `ottla` command against this broker.
     pub(crate) fn ottla(verb: &str, bootstrap: &str, needs_login: bool) -> Self {
         let login = if needs_login { " --config client.properties" } else { "" };
         Self(format!("ottla {verb} --brokers {}{login}", shell::quote(bootstrap)))
@@ -33,10 +33,21 @@ impl Command {
         Self(shell::with_operand(&self.0, value, ""))
     }
 
+    /// Appends several untrusted positional arguments. No option may follow them.
+    pub(crate) fn arguments(self, values: &[String]) -> Self {
+        let command = if values.iter().any(|value| value.starts_with('-')) { self.with("--") } else { self };
+        values.iter().fold(command, |command, value| command.with(&shell::quote(value)))
+    }
+
     /// Appends an option with an untrusted value.
     pub(crate) fn option(self, name: &str, value: &str) -> Self {
         self.with(&shell::option(name, value))
     }
+}
+
+/// Joins commands so that each runs only if the one before has succeeded.
+pub(crate) fn all_of(commands: impl IntoIterator<Item = Command>) -> String {
+    commands.into_iter().map(String::from).collect::<Vec<_>>().join(" && ")
 }
 
 impl From<Command> for String {

@@ -2,7 +2,7 @@
 
 mod unread;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use model::{BrokerId, ErrorCode, Uuid};
 use protocol::messages::list_groups::ListGroupsRequest;
@@ -110,6 +110,25 @@ pub(crate) async fn positions(
     missing: &mut Missing,
 ) -> Vec<Group> {
     user.clear_stale_history();
+    let mut groups = committed(user, topology, listed, missing).await;
+    let key = |position: &Position| (position.topic.clone(), position.partition);
+    let partition_keys: BTreeSet<PartitionKey> =
+        groups.iter().flat_map(|group| &group.positions).map(key).collect();
+    let ends = find(user, topology, partition_keys, LATEST, missing).await;
+    for position in groups.iter_mut().flat_map(|group| &mut group.positions) {
+        position.end = ends.get(&key(position)).copied();
+    }
+    unread::date(user, topology, &mut groups).await;
+    groups
+}
+
+/// Fetches only the groups' committed offsets.
+pub(crate) async fn committed(
+    user: &User,
+    topology: &Topology,
+    listed: Vec<Listed>,
+    missing: &mut Missing,
+) -> Vec<Group> {
     let readers: Vec<Listed> = listed.into_iter().filter(|group| group.kind != SHARE).collect();
     let mut requested: BTreeMap<BrokerId, Vec<OffsetFetchRequestGroup>> = BTreeMap::new();
     for group in &readers {
@@ -133,28 +152,11 @@ pub(crate) async fn positions(
             committed.insert(group.group_id.to_string(), group_positions(group, topology));
         }
     }
-    let partition_keys =
-        committed.values().flatten().map(|position| (position.topic.clone(), position.partition));
-    let ends = find(
-        user,
-        topology,
-        partition_keys.collect::<std::collections::BTreeSet<PartitionKey>>(),
-        LATEST,
-        missing,
-    )
-    .await;
-    let mut groups: Vec<Group> = readers
-        .into_iter()
-        .map(|Listed { id, kind, state, coordinator }| {
-            let mut positions = committed.remove(&id).unwrap_or_default();
-            for position in &mut positions {
-                position.end = ends.get(&(position.topic.clone(), position.partition)).copied();
-            }
-            Group { id, kind, state, coordinator, positions }
-        })
-        .collect();
-    unread::date(user, topology, &mut groups).await;
-    groups
+    let group = |Listed { id, kind, state, coordinator }| {
+        let positions = committed.remove(&id).unwrap_or_default();
+        Group { id, kind, state, coordinator, positions }
+    };
+    readers.into_iter().map(group).collect()
 }
 
 fn group_positions(group: OffsetFetchResponseGroup, topology: &Topology) -> Vec<Position> {

@@ -7,6 +7,7 @@
 //! ```text
 //! browser ──▶ guard ──▶ routes ──┬─▶ assets    HTML, CSS and JavaScript embedded in the binary
 //!                                ├─▶ sessions  user authentication
+//!                                ├─▶ changes   preview a change, then apply exactly that
 //!                                └─▶ pages/*   query the brokers and return JSON
 //! ```
 
@@ -16,6 +17,7 @@ mod arrival;
 mod ask;
 mod assets;
 mod browser;
+mod changes;
 mod command;
 mod compute;
 mod forwarded;

@@ -37,6 +37,8 @@ pub struct Options {
     pub trusted_proxies: Vec<HostPattern>,
     /// Whether every change is refused.
     pub is_read_only: bool,
+    /// The topic of the audit log, which the console does not change.
+    pub audit_topic: Option<String>,
     pub access: Arc<dyn AccessControl>,
 }
 

@@ -12,14 +12,14 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
 use bytes::Bytes;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::answer::{Failure, Page, respond};
+use crate::answer::{Failure, Page, not_found, parse, respond};
 use crate::arrival::Arrival;
 use crate::assets::{SHELL, asset};
 use crate::browser::{Browser, PeerAddress};
+use crate::changes;
 use crate::guard::{Guard, protect};
 use crate::options::Options;
 use crate::pages::{
@@ -152,6 +152,9 @@ impl Console {
             }
             ["topics", topic, "groups"] => topics::topic_groups(user, topic).await,
             ["topics", topic, "configs"] => topics::topic_configs(user, topic).await,
+            ["topics", topic, "manage"] => changes::manage_page(user, topic).await,
+            ["deleted-topics"] => changes::deleted_topics_page(user).await,
+            ["moves"] => changes::moves_page(user).await,
             ["topics", topic, "schemas"] => schemas::of_topic(user, topic).await,
             ["schemas"] => schemas::page(user, query).await,
             ["schemas", subject] => schemas::subject(user, subject, query).await,
@@ -198,7 +201,7 @@ async fn change(user: &User, path: &[&str], body: &[u8]) -> Result<Page, Failure
         ["users", name, "delete", "preview"] => users::preview_deletion(user, name).await,
         ["quotas"] => quotas::alter(user, &parse(body)?).await,
         ["quotas", "preview"] => quotas::preview(user, &parse(body)?),
-        _ => Err(not_found()),
+        _ => changes::route(user, path, body).await,
     }
 }
 
@@ -239,16 +242,8 @@ async fn receive(body: Body) -> Result<Bytes, Failure> {
     whole.map_err(too_long)
 }
 
-fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
-    serde_json::from_slice(body).map_err(|error| Failure::bad(format!("invalid request: {error}")))
-}
-
 fn number<T: std::str::FromStr>(text: &str) -> Result<T, Failure> {
     text.parse().map_err(|_| Failure::bad(format!("{text:?} is not a number in the valid range")))
-}
-
-fn not_found() -> Failure {
-    Failure::new(StatusCode::NOT_FOUND, "not found")
 }
 
 fn wants_json(headers: &HeaderMap) -> bool {

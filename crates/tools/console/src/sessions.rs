@@ -240,6 +240,7 @@ mod tests {
             bootstrap: ("localhost".to_owned(), 0),
             bootstrap_advertised: ("localhost".to_owned(), 0),
             is_read_only: false,
+            audit_topic: None,
             security: PeerSecurity::default(),
             mechanisms: vec![Mechanism::Plain],
             names: Vec::new(),

@@ -46,7 +46,7 @@ impl Topology {
         Ok(Self::new(metadata))
     }
 
-    fn new(metadata: Metadata) -> Self {
+    pub(crate) fn new(metadata: Metadata) -> Self {
         let brokers = metadata.brokers.iter().map(|broker| broker.id).collect();
         let mut topology = Self { brokers, ..Self::default() };
         for topic in metadata.topics.into_iter().filter(|topic| !topic.error.is_error()) {

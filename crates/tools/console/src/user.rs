@@ -72,6 +72,10 @@ impl User {
         Command::ottla(verb, &self.options.advertised, self.name.is_some())
     }
 
+    pub(crate) fn is_audit_topic(&self, name: &str) -> bool {
+        self.options.audit_topic.as_deref() == Some(name)
+    }
+
     /// Returns the time in milliseconds since the epoch.
     pub(crate) fn now(&self) -> i64 {
         (self.options.now)().0

@@ -41,7 +41,7 @@ fn anywhere() -> String {
 }
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
-    let command = user.command("kafka-acls.sh").with("--list");
+    let command = user.ottla_command("acl list");
     let body = match acls::describe(&user.cluster, &DescribeAclsRequest::all()).await {
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => {
             json!({ "is_on": false, "acls": [] })

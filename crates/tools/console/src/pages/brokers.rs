@@ -24,16 +24,13 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let (described, topology) = (described?, topology?);
     let dirs = log_dirs(user, &topology.brokers, &mut missing).await;
     let body = to_json(&described, &topology, &dirs);
-    Ok(Page::new(body, user.command("kafka-broker-api-versions.sh"), missing))
+    Ok(Page::new(body, user.ottla_command("broker list"), missing))
 }
 
 /// Shows one broker's configuration, as reported by that broker.
 pub(crate) async fn broker(user: &User, id: i32) -> Result<Page, Failure> {
     let configs = configs(user, Resource::Broker(BrokerId(id))).await?;
-    let command = user
-        .command("kafka-configs.sh")
-        .with("--describe --all --entity-type brokers")
-        .option("--entity-name", &id.to_string());
+    let command = user.ottla_command("config get").with(&format!("--all broker:{id}"));
     Ok(Page::new(json!({ "broker": id, "configs": configs }), command, Missing::default()))
 }
 

@@ -24,10 +24,10 @@ pub(crate) async fn create(user: &User, form: &CreateTopicForm) -> Result<Page, 
     let created = response.topics.into_iter().next().unwrap_or_default();
     refused(created.error_code, created.error_message.as_deref(), &form.name)?;
     let body = json!({ "name": form.name, "partitions": created.num_partitions, "replicas": created.replication_factor });
-    let command = user.command("kafka-topics.sh").with("--create").option("--topic", &form.name);
+    let command = user.ottla_command("topic create");
     let command = match form.partitions {
         Some(partitions) => command.with(&format!("--partitions {partitions}")),
         None => command,
     };
-    Ok(Page::new(body, command, Missing::default()))
+    Ok(Page::new(body, command.argument(&form.name), Missing::default()))
 }

@@ -34,7 +34,7 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
         shown
     };
     let body = json!({ "groups": groups.iter().map(row).collect::<Value>(), "since": user.history.since() });
-    Ok(Page::new(body, user.command("kafka-consumer-groups.sh").with("--describe --all-groups"), missing))
+    Ok(Page::new(body, user.ottla_command("group lag"), missing))
 }
 
 pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
@@ -47,11 +47,7 @@ pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
     body["positions"] = group.positions.iter().map(|position| position_json(position, now)).collect();
     body["curve"] = user.history.curve(id);
     body["since"] = user.history.since().into();
-    Ok(Page::new(
-        body,
-        user.command("kafka-consumer-groups.sh").with("--describe").option("--group", id),
-        missing,
-    ))
+    Ok(Page::new(body, user.ottla_command("group describe").argument(id), missing))
 }
 
 /// Finds a group and its offsets. Queries all brokers, because its coordinator may be down.

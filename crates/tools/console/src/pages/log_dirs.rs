@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use model::{BrokerId, ErrorCode};
-use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
+use protocol::messages::describe_log_dirs::{
+    DescribableLogDirTopic, DescribeLogDirsRequest, DescribeLogDirsResponse,
+};
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page, describe_error};
@@ -47,12 +49,39 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let topology = Topology::of_all(user).await?;
     let dirs = log_dirs(user, &topology.brokers, &mut missing).await;
     let body = json!({ "log_dirs": dirs.iter().map(to_json).collect::<Value>() });
-    Ok(Page::new(body, user.command("kafka-log-dirs.sh").with("--describe"), missing))
+    Ok(Page::new(body, user.ottla_command("broker disks"), missing))
 }
 
 pub(crate) async fn log_dirs(user: &User, brokers: &[BrokerId], missing: &mut Missing) -> Vec<LogDir> {
     // `None` requests all topics.
-    let request = DescribeLogDirsRequest { topics: None, ..DescribeLogDirsRequest::default() };
+    describe(user, brokers, None, missing).await
+}
+
+/// Like [`log_dirs`], but lists only the logs of the given topics and partitions.
+pub(crate) async fn log_dirs_of(
+    user: &User,
+    brokers: &[BrokerId],
+    partitions: Vec<(&str, Vec<i32>)>,
+    missing: &mut Missing,
+) -> Vec<LogDir> {
+    let mut topics = Vec::new();
+    for (name, partitions) in partitions {
+        topics.push(DescribableLogDirTopic {
+            topic: name.into(),
+            partitions,
+            ..DescribableLogDirTopic::default()
+        });
+    }
+    describe(user, brokers, Some(topics), missing).await
+}
+
+async fn describe(
+    user: &User,
+    brokers: &[BrokerId],
+    topics: Option<Vec<DescribableLogDirTopic>>,
+    missing: &mut Missing,
+) -> Vec<LogDir> {
+    let request = DescribeLogDirsRequest { topics, ..DescribeLogDirsRequest::default() };
     let mut dirs = Vec::new();
     for (broker, response) in all(user, brokers, &request, missing).await {
         let code = ErrorCode::from_code(response.error_code);

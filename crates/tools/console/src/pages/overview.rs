@@ -2,20 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use health::{Area, Finding, Severity, Snapshot};
+use health::{Area, Finding, Problem, Severity, Snapshot};
 use model::BrokerId;
 use serde_json::{Value, json};
 
 use super::log_dirs::{LogDir, log_dirs, sizes};
 use crate::answer::{Failure, Page};
 use crate::ask::{BROKER_TIMEOUT, Missing};
+use crate::lag::{committed, groups};
+use crate::topology::Topology;
 use crate::user::User;
 
 const LARGEST: usize = 5;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let snapshot = Snapshot::collect(&user.cluster, &user.controllers, BROKER_TIMEOUT).await?;
-    let (metadata, findings) = (&snapshot.metadata, health::evaluate(&snapshot));
+    let (metadata, mut findings) = (&snapshot.metadata, health::evaluate(&snapshot));
     let mut missing = Missing::default();
     for (what, reason) in &snapshot.skipped {
         missing.add(what, reason);
@@ -25,11 +27,16 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     }
     let alive: Vec<BrokerId> = metadata.brokers.iter().map(|broker| broker.id).collect();
     let dirs = log_dirs(user, &alive, &mut missing).await;
+    if findings.iter().any(|finding| finding.check == health::checks::PARTITIONS_OFFLINE.name) {
+        findings.extend(blocked_groups(user, &snapshot, &mut missing).await);
+        findings.sort_by_key(|finding| finding.severity);
+    }
     let names: BTreeSet<&str> = metadata.topics.iter().map(|topic| &*topic.name).collect();
     let body = json!({
         "sentence": summary(&findings, missing.is_empty()),
         "is_well": findings.is_empty() && missing.is_empty(),
         "findings": findings.iter().map(to_json).collect::<Value>(),
+        "problems": health::by_cause(&snapshot, &findings).iter().map(problem_json).collect::<Value>(),
         "cluster_id": metadata.cluster_id.as_deref().unwrap_or_default(),
         "brokers": alive.iter().chain(&snapshot.fenced).collect::<BTreeSet<_>>().len(),
         "brokers_up": alive.len(),
@@ -38,6 +45,16 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         "largest": largest(&names, &dirs),
     });
     Ok(Page::new(body, user.ottla_command("doctor"), missing))
+}
+
+async fn blocked_groups(user: &User, snapshot: &Snapshot, missing: &mut Missing) -> Option<Finding> {
+    let topology = Topology::new(snapshot.metadata.clone());
+    let listed = groups(user, &topology.brokers, missing).await;
+    let groups = committed(user, &topology, listed, missing).await;
+    let offsets = groups.iter().flat_map(|group| {
+        group.positions.iter().map(|position| (&*group.id, &*position.topic, position.partition))
+    });
+    health::blocked_groups(snapshot, offsets)
 }
 
 fn summary(findings: &[Finding], is_complete: bool) -> &'static str {
@@ -50,8 +67,20 @@ fn summary(findings: &[Finding], is_complete: bool) -> &'static str {
     }
 }
 
+fn level(severity: Severity) -> &'static str {
+    if severity == Severity::Critical { "bad" } else { "warning" }
+}
+
+fn problem_json(problem: &Problem) -> Value {
+    json!({
+        "level": level(problem.severity()),
+        "causes": problem.causes.iter().map(to_json).collect::<Value>(),
+        "consequences": problem.consequences.iter().map(to_json).collect::<Value>(),
+    })
+}
+
 fn to_json(finding: &Finding) -> Value {
-    let level = if finding.severity == Severity::Critical { "bad" } else { "warning" };
+    let level = level(finding.severity);
     let page = match finding.area {
         Area::Controllers => "/quorum",
         Area::Brokers | Area::Load => "/brokers",

@@ -14,7 +14,7 @@ use crate::user::User;
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let (quorum, nodes) = quorum(user).await?;
     let body = to_json(&quorum, &nodes, user.now());
-    let command = user.command("kafka-metadata-quorum.sh").with("describe --status");
+    let command = user.ottla_command("cluster quorum");
     Ok(Page::new(body, command, Missing::default()))
 }
 

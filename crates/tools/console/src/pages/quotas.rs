@@ -7,7 +7,10 @@ use serde_json::{Map, Value, json};
 
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
+use crate::command::{Command, all_of};
 use crate::user::User;
+
+const DEFAULT: &str = "default";
 
 /// The quotas of a user, client ID, user and client ID, or IP address, in the form that the page displays and
 /// submits.
@@ -98,7 +101,21 @@ fn entity_type(kind: &str) -> Option<&'static str> {
 fn command(user: &User, quota: &Quota, limits: &[(String, Option<f64>)]) -> String {
     let set = limits.iter().filter_map(|(key, value)| Some(format!("{key}={}", (*value)?)));
     let removed = limits.iter().filter(|(_, value)| value.is_none()).map(|(key, _)| key.clone());
-    let changes = [("--add-config", set.collect::<Vec<_>>()), ("--delete-config", removed.collect())];
+    let (set, removed): (Vec<String>, Vec<String>) = (set.collect(), removed.collect());
+    // To `ottla quota`, this name means the default entity.
+    if quota.of.iter().any(|part| part.name.as_deref() == Some(DEFAULT)) {
+        return kafka_command(user, quota, &[("--add-config", set), ("--delete-config", removed)]);
+    }
+    let verbs = [("quota set", set), ("quota delete", removed)];
+    all_of(verbs.into_iter().filter(|(_, words)| !words.is_empty()).map(|(verb, words)| {
+        let entity = |command: Command, part: &Part| {
+            command.option(&format!("--{}", part.kind), part.name.as_deref().unwrap_or(DEFAULT))
+        };
+        quota.of.iter().fold(user.ottla_command(verb), entity).arguments(&words)
+    }))
+}
+
+fn kafka_command(user: &User, quota: &Quota, changes: &[(&str, Vec<String>)]) -> String {
     let mut command = user.command("kafka-configs.sh").with("--alter");
     for (option, values) in changes.iter().filter(|(_, values)| !values.is_empty()) {
         command = command.option(option, &values.join(","));

@@ -14,6 +14,7 @@ use serde_json::json;
 use super::groups::find as find_group;
 use crate::answer::{Failure, Page, describe_error};
 use crate::ask::{Missing, each};
+use crate::command::{Command, all_of};
 use crate::lag::Group;
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::Topology;
@@ -63,7 +64,7 @@ pub(crate) async fn preview(user: &User, id: &str, form: &ResetForm) -> Result<P
     let starts = find(user, &topology, partition_keys.clone(), EARLIEST, &mut missing).await;
     let ends = find(user, &topology, partition_keys.clone(), LATEST, &mut missing).await;
     let timed = match form.to {
-        To::Time(time) => find(user, &topology, partition_keys.clone(), time, &mut missing).await,
+        To::Time(time) => find(user, &topology, partition_keys.clone(), time.max(0), &mut missing).await,
         _ => HashMap::new(),
     };
     let steps: Vec<Step> = partition_keys
@@ -72,7 +73,7 @@ pub(crate) async fn preview(user: &User, id: &str, form: &ResetForm) -> Result<P
         .collect();
     let obstacle = obstacle(&group);
     let body = json!({ "group": id, "steps": steps, "obstacle": obstacle });
-    Ok(Page::new(body, command(user, id, form), missing))
+    Ok(Page::new(body, command(user, id, form, &steps), missing))
 }
 
 /// Applies the previewed changes.
@@ -192,21 +193,32 @@ fn step(
     Some(Step { topic: partition_key.0.clone(), partition: partition_key.1, from, to, lag: end - to })
 }
 
-fn command(user: &User, id: &str, form: &ResetForm) -> String {
-    let command = user.command("kafka-consumer-groups.sh").with("--reset-offsets").option("--group", id);
+fn command(user: &User, id: &str, form: &ResetForm, steps: &[Step]) -> String {
+    let seek = || user.ottla_command("group seek");
+    let command = match form.to {
+        To::Earliest => seek().with("--to start"),
+        To::Latest => seek().with("--to end"),
+        To::Shift(by) => seek().with(&format!("--by {by}")),
+        To::Time(time) => seek().with(&format!("--to @{}", time.max(0))),
+        // The command refuses an offset beyond the end of a partition, so those partitions are named separately.
+        To::Offset(offset) if steps.iter().any(|step| step.to < offset) => {
+            let (short, long): (Vec<&Step>, Vec<&Step>) = steps.iter().partition(|step| step.to < offset);
+            let parts = [("end".to_owned(), short), (offset.to_string(), long)];
+            return all_of(parts.into_iter().filter(|(_, steps)| !steps.is_empty()).map(|(to, steps)| {
+                let add = |command: Command, step: &Step| {
+                    command.option("--topic", &format!("{}:{}", step.topic, step.partition))
+                };
+                steps.into_iter().fold(seek().option("--to", &to), add).argument(id)
+            }));
+        }
+        To::Offset(offset) => seek().with(&format!("--to {}", offset.max(0))),
+    };
     let command = match (&form.topic, form.partition) {
-        (None, _) => command.with("--all-topics"),
+        (None, _) => command,
         (Some(topic), None) => command.option("--topic", topic),
         (Some(topic), Some(partition)) => command.option("--topic", &format!("{topic}:{partition}")),
     };
-    let command = match form.to {
-        To::Earliest => command.with("--to-earliest"),
-        To::Latest => command.with("--to-latest"),
-        To::Offset(offset) => command.with(&format!("--to-offset {offset}")),
-        To::Shift(by) => command.with(&format!("--shift-by {by}")),
-        To::Time(time) => command.with(&format!("--by-duration PT{}S", (user.now() - time).max(0) / 1000)),
-    };
-    command.with("--dry-run").into()
+    command.argument(id).into()
 }
 
 #[cfg(test)]

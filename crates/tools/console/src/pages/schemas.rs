@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 use super::configs::{Resource, configs};
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
+use crate::command::{Command, all_of};
 use crate::compute;
 use crate::parameters::Parameters;
 use crate::user::User;
@@ -45,7 +46,11 @@ pub(crate) async fn page(user: &User, query: &Parameters) -> Result<Page, Failur
         Ok(config) => body[LEVEL] = config.get(LEVEL).cloned().into(),
         Err(error) => missing.add("the global compatibility level", error),
     }
-    Ok(Page::new(body, user.ottla_command("schema list"), missing))
+    let command = match user.ottla_command("schema list") {
+        command if search.is_empty() => command,
+        command => command.option("--match", &format!("(?i){}", regex::escape(&search))),
+    };
+    Ok(Page::new(body, command, missing))
 }
 
 /// Lists a topic's subjects and its validation settings.
@@ -67,7 +72,8 @@ pub(crate) async fn of_topic(user: &User, topic: &str) -> Result<Page, Failure> 
         }
         Err(error) => missing.add("the topic's validation settings", error),
     }
-    Ok(Page::new(body, user.ottla_command("schema list"), missing))
+    let pattern = format!("^{}-[^-]*$", regex::escape(topic));
+    Ok(Page::new(body, user.ottla_command("schema list").option("--match", &pattern), missing))
 }
 
 async fn subjects(registry: &SchemaRegistry, is_wanted: impl Fn(&str) -> bool) -> Result<Value, Failure> {
@@ -115,7 +121,15 @@ pub(crate) async fn subject(user: &User, name: &str, query: &Parameters) -> Resu
         Ok(config) => body[LEVEL] = config.get(LEVEL).cloned().into(),
         Err(error) => missing.add("the compatibility level", error),
     }
-    let command = user.ottla_command("schema get").with(&format!("--version {version}")).argument(name);
+    let get = user.ottla_command("schema get").with(&format!("--version {version}")).argument(name);
+    let diff = body["against"].as_i64().map(|against| {
+        user.ottla_command("schema diff").arguments(&[
+            name.to_owned(),
+            against.to_string(),
+            version.to_string(),
+        ])
+    });
+    let command = all_of([get].into_iter().chain(diff));
     Ok(Page::new(body, command, missing))
 }
 
@@ -124,7 +138,9 @@ pub(crate) async fn by_id(user: &User, id: &str, query: &Parameters) -> Result<P
     let id: SchemaId =
         id.parse().map_err(|_| Failure::bad(format!("{id:?} is neither a schema id nor a GUID")))?;
     let body = describe(&registry(user).by_id(id, query.get("subject")).await?).await?;
-    Ok(Page::new(body, user.ottla_command("schema get").with(&format!("--id {id}")), Missing::default()))
+    let command = user.ottla_command("schema get").with(&format!("--id {id}"));
+    let command = query.get("subject").into_iter().fold(command, Command::argument);
+    Ok(Page::new(body, command, Missing::default()))
 }
 
 async fn describe(schema: &StoredSchema) -> Result<Value, Failure> {

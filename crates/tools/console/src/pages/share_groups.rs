@@ -55,7 +55,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let described = described.into_iter().flat_map(|(_, response)| response.groups);
     let rows = described.map(|group| to_json(&group, positions.get(&*group.group_id)));
     let body = json!({ "share_groups": rows.collect::<Value>() });
-    Ok(Page::new(body, user.command("kafka-share-groups.sh").with("--describe --all-groups"), missing))
+    Ok(Page::new(body, user.ottla_command("share describe"), missing))
 }
 
 fn to_json(group: &DescribedGroup, offsets: Option<&DescribeShareGroupOffsetsResponseGroup>) -> Value {

@@ -31,7 +31,7 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
         shown
     };
     let body = json!({ "topics": topology.topics.iter().map(row).collect::<Value>() });
-    Ok(Page::new(body, user.command("kafka-topics.sh").with("--describe"), missing))
+    Ok(Page::new(body, user.ottla_command("topic list"), missing))
 }
 
 /// Shows a topic's partitions with their offsets and replicas.
@@ -62,13 +62,13 @@ pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
     body["name"] = name.into();
     body["id"] = topic.id.to_string().into();
     body["partition_list"] = topic.partitions.iter().map(row).collect();
-    Ok(Page::new(body, user.command("kafka-topics.sh").with("--describe").option("--topic", name), missing))
+    Ok(Page::new(body, user.ottla_command("topic describe").argument(name), missing))
 }
 
 /// Returns the topic data for the form that produces a record.
 pub(crate) async fn produce(user: &User, name: &str) -> Result<Page, Failure> {
     let shown = topic(user, name).await?;
-    Ok(Page { command: user.command("kafka-console-producer.sh").option("--topic", name).into(), ..shown })
+    Ok(Page { command: user.ottla_command("produce").argument(name).into(), ..shown })
 }
 
 /// Shows the groups that consume the topic.
@@ -88,15 +88,12 @@ pub(crate) async fn topic_groups(user: &User, name: &str) -> Result<Page, Failur
         (!own.is_empty()).then(|| json!({ "group": group.id, "state": group.state, "positions": own }))
     });
     let body = json!({ "name": name, "groups": reading.collect::<Value>() });
-    Ok(Page::new(body, user.command("kafka-consumer-groups.sh").with("--describe --all-groups"), missing))
+    Ok(Page::new(body, user.ottla_command("group lag").with("--partitions").option("--topic", name), missing))
 }
 
 pub(crate) async fn topic_configs(user: &User, name: &str) -> Result<Page, Failure> {
     let configs = configs(user, Resource::Topic(name.to_owned())).await?;
-    let command = user
-        .command("kafka-configs.sh")
-        .with("--describe --all --entity-type topics")
-        .option("--entity-name", name);
+    let command = user.ottla_command("config get").with("--all").argument(&format!("topic:{name}"));
     Ok(Page::new(json!({ "name": name, "configs": configs }), command, Missing::default()))
 }
 

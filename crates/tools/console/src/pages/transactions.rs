@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use client::admin::termination::IN_PROGRESS;
 use model::ErrorCode;
 use protocol::messages::describe_transactions::{DescribeTransactionsRequest, TransactionState};
 use protocol::messages::list_transactions::ListTransactionsRequest;
@@ -13,13 +14,11 @@ use crate::ask::{Missing, all, each};
 use crate::topology::Topology;
 use crate::user::User;
 
-const IN_FLIGHT: [&str; 3] = ["Ongoing", "PrepareCommit", "PrepareAbort"];
-
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let topology = Topology::of_all(user).await?;
     let request = ListTransactionsRequest {
-        state_filters: IN_FLIGHT.map(Into::into).to_vec(),
+        state_filters: IN_PROGRESS.map(Into::into).to_vec(),
         ..ListTransactionsRequest::default()
     };
     let mut requested = Vec::new();
@@ -44,7 +43,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         let open = response
             .transaction_states
             .into_iter()
-            .filter(|state| IN_FLIGHT.contains(&&*state.transaction_state));
+            .filter(|state| IN_PROGRESS.contains(&&*state.transaction_state));
         found.extend(
             open.map(|state| {
                 (state.transactional_id.to_string(), to_json(&state, coordinator.0, user.now()))
@@ -52,7 +51,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         );
     }
     let body = json!({ "transactions": found.into_values().collect::<Value>() });
-    Ok(Page::new(body, user.command("kafka-transactions.sh").with("list"), missing))
+    Ok(Page::new(body, user.ottla_command("txn describe"), missing))
 }
 
 fn to_json(state: &TransactionState, coordinator: i32, now: i64) -> Value {

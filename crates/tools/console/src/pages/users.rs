@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
+use crate::command::all_of;
 use crate::pages::quotas::quotas;
 use crate::user::User;
 
@@ -21,7 +22,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         part.map_err(|error| missing.add(what, error)).unwrap_or_default()
     };
     let body = json!({ "users": part("users", users), "quotas": part("quotas", quotas) });
-    Ok(Page::new(body, user.command("kafka-configs.sh").with("--describe --entity-type users"), missing))
+    Ok(Page::new(body, all_of(["user list", "quota list"].map(|verb| user.ottla_command(verb))), missing))
 }
 
 async fn users(user: &User) -> Result<Value, Failure> {

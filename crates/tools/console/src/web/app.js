@@ -4,6 +4,9 @@ import { Failure, get, post } from '/assets/api.js';
 import { el, text } from '/assets/dom.js';
 import { clock } from '/assets/format.js';
 import { field, gaps, notice, terminal } from '/assets/parts.js';
+import { moves } from '/assets/changes/moves.js';
+import { manage } from '/assets/changes/topic.js';
+import { deletedTopics } from '/assets/changes/undelete.js';
 import { acls, users } from '/assets/pages/access.js';
 import { broker, brokers, logDirs, quorum } from '/assets/pages/brokers.js';
 import { group, groups } from '/assets/pages/groups.js';
@@ -27,6 +30,9 @@ const PAGES = [
   ['topics/*/configs', topicConfigs],
   ['topics/*/produce', produce],
   ['topics/*/schemas', topicSchemas],
+  ['topics/*/manage', manage],
+  ['deleted-topics', deletedTopics],
+  ['moves', moves],
   ['schemas', subjects],
   ['schemas/*', subject],
   ['schema-ids/*', schemaById],
@@ -45,7 +51,7 @@ const PAGES = [
 /** @type {[string | null, string[][]][]} */
 const NAVIGATION = [
   [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/schemas', 'Schemas'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions']]],
-  ['Cluster', [['/brokers', 'Brokers'], ['/log-dirs', 'Log directories'], ['/quorum', 'Quorum']]],
+  ['Cluster', [['/brokers', 'Brokers'], ['/log-dirs', 'Log directories'], ['/moves', 'Partition moves'], ['/quorum', 'Quorum']]],
   ['Access', [['/acls', 'ACLs'], ['/users', 'Users and quotas']]],
 ];
 

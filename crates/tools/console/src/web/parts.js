@@ -27,7 +27,8 @@ export function empty(...children) {
   return el('p', { class: 'empty' }, ...children);
 }
 
-// columns: { label, cell(row), by(row) to sort, number: true }. `keep` preserves sort order, search and length across refreshes.
+// columns: { label, cell(row), by(row) to sort, number: true, writes: true to hide it in read-only mode }.
+// `keep` preserves sort order, search and length across refreshes.
 export function table(keep, name, columns, rows, options = {}) {
   const state = (keep[name] ??= { by: null, down: false, search: '', all: false });
   const container = el('div', { class: 'tabled' });
@@ -59,6 +60,10 @@ function sorted(rows, by, down) {
   return down ? result.reverse() : result;
 }
 
+function columnClass(column) {
+  return column.writes ? 'writes' : column.number && 'number';
+}
+
 // The ARIA roles are explicit because narrow windows style rows as cards, and browsers then drop the table semantics.
 function grid(columns, rows, state, draw, caption) {
   const head = columns.map((column, index) => {
@@ -68,9 +73,9 @@ function grid(columns, rows, state, draw, caption) {
     const label = column.by
       ? el('button', { type: 'button', class: 'sort', onclick: sort }, column.label, el('span', { 'aria-hidden': 'true' }, isSortColumn ? (state.down ? ' ↓' : ' ↑') : ''))
       : column.label;
-    return el('th', { scope: 'col', role: 'columnheader', class: column.number && 'number', 'aria-sort': order }, label);
+    return el('th', { scope: 'col', role: 'columnheader', class: columnClass(column), 'aria-sort': order }, label);
   });
-  const cell = (column, row) => el('td', { role: 'cell', class: column.number && 'number', 'data-label': column.label }, el('div', null, column.cell(row)));
+  const cell = (column, row) => el('td', { role: 'cell', class: columnClass(column), 'data-label': column.label }, el('div', null, column.cell(row)));
   return el('table', { role: 'table' },
     caption && el('caption', null, caption),
     el('thead', { role: 'rowgroup' }, el('tr', { role: 'row' }, head)),
@@ -97,12 +102,12 @@ export function tabs(current, list) {
 
 export function topicTabs(topic, current) {
   const path = (...more) => address('topics', topic, ...more);
-  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('groups'), 'Groups'], [path('schemas'), 'Schemas'], [path('configs'), 'Configuration'], [path('produce'), 'Produce']];
+  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('groups'), 'Groups'], [path('schemas'), 'Schemas'], [path('configs'), 'Configuration'], [path('produce'), 'Produce'], [path('manage'), 'Manage']];
   return tabs(path(...current), list);
 }
 
 // Lists configuration values with their sources. Defaults are hidden until requested.
-export function configs(keep, list) {
+export function configs(keep, list, moreColumns = []) {
   const state = (keep.configs ??= { defaults: false });
   const container = el('div');
   const value = (config) => (config.is_secret ? el('span', { class: 'quiet' }, 'hidden') : config.value === null || config.value === '' ? el('span', { class: 'quiet' }, 'empty') : el('code', null, text(config.value)));
@@ -110,6 +115,7 @@ export function configs(keep, list) {
     { label: 'Key', by: (config) => config.name, cell: (config) => el('div', null, el('code', null, config.name), config.about && el('details', { class: 'about' }, el('summary', null, 'Description'), text(config.about))) },
     { label: 'Value', cell: value },
     { label: 'Set by', by: (config) => config.source, cell: (config) => el('div', null, config.source, config.below.length > 0 && el('div', { class: 'quiet' }, 'overrides ', config.below.map((below, index) => [index > 0 && ', ', text(below.value ?? 'hidden'), ` (${below.source})`]))) },
+    ...moreColumns,
   ];
   const draw = () => {
     const shown = state.defaults ? list : list.filter((config) => !config.is_default);
@@ -127,7 +133,7 @@ export function field(label, input, hint) {
 // Shows a shell command with a copy button.
 export function terminal(command) {
   const line = el('code', { class: 'command' }, command);
-  return el('div', { class: 'terminal' }, line, el('button', { type: 'button', onclick: (event) => copyCommand(event.target, command, line) }, 'Copy command'));
+  return el('div', { class: 'terminal' }, el('span', { class: 'caption' }, 'The same in a terminal'), line, el('button', { type: 'button', onclick: (event) => copyCommand(event.target, command, line) }, 'Copy command'));
 }
 
 async function copyCommand(button, command, line) {

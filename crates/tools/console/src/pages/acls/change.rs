@@ -155,37 +155,40 @@ impl<'a> CheckedRule<'a> {
         format!("{principal} {verb} {operation}: {of}{from}")
     }
 
-    /// Returns the `kafka-acls.sh` command without its `--operation` options.
+    /// Returns the `ottla acl` command without its `--operation` options.
     fn options(&self, user: &User, verb: Verb) -> Command {
-        let (who, host) = match self.rule.may {
-            true => ("--allow-principal", "--allow-host"),
-            false => ("--deny-principal", "--deny-host"),
-        };
-        let tool = user.command("kafka-acls.sh");
-        let command = tool.with(match verb {
-            Verb::Add => "--add",
-            Verb::Remove => "--remove",
+        let command = user.ottla_command(match verb {
+            Verb::Add => "acl create",
+            Verb::Remove => "acl delete",
         });
-        let command = command.option(who, &self.rule.principal).option(host, &self.rule.host);
-        let command = match self.kind {
-            ResourceType::Cluster => command.with("--cluster"),
-            ResourceType::Topic => command.option("--topic", self.name()),
-            ResourceType::Group => command.option("--group", self.name()),
-            ResourceType::TransactionalId => command.option("--transactional-id", self.name()),
-            ResourceType::DelegationToken => command.option("--delegation-token", self.name()),
-            ResourceType::User => command.option("--user-principal", self.name()),
+        let (kind, name) = (self.kind.title().to_lowercase(), self.name());
+        let resource = match self.kind {
+            ResourceType::Cluster => kind,
+            _ => format!("{kind}:{name}{}", if self.rule.is_prefix { "*" } else { "" }),
         };
-        if self.rule.is_prefix { command.with("--resource-pattern-type prefixed") } else { command }
+        let command = command.option("--principal", &self.rule.principal).option("--resource", &resource);
+        let looks_like_prefix = !self.rule.is_prefix && name != "*" && name.ends_with('*');
+        let command = if looks_like_prefix { command.with("--literal") } else { command };
+        // An option that `acl delete` is not given matches every value.
+        let command = match (verb, &*self.rule.host) {
+            (Verb::Add, "*") => command,
+            (_, host) => command.option("--host", host),
+        };
+        match (verb, self.rule.may) {
+            (_, false) => command.with("--deny"),
+            (Verb::Remove, true) => command.with("--allow"),
+            (Verb::Add, true) => command,
+        }
     }
 }
 
-/// Builds one command for each set of rules that differ only in their operation.
+/// Builds the commands. Rules that differ only in their operation are created by one.
 fn command(user: &User, verb: Verb, rules: &[CheckedRule<'_>]) -> String {
     let mut calls: Vec<(String, String)> = Vec::new();
     for rule in rules {
         let options = String::from(rule.options(user, verb));
         let operation = format!(" --operation {}", rule.operation.title());
-        match calls.iter_mut().find(|(known, _)| *known == options) {
+        match calls.iter_mut().find(|(known, _)| matches!(verb, Verb::Add) && *known == options) {
             Some((_, operations)) => operations.push_str(&operation),
             None => calls.push((options, operation)),
         }

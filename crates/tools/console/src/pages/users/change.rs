@@ -59,7 +59,7 @@ pub(crate) async fn delete(user: &User, name: &str) -> Result<Page, Failure> {
     for (_, altered) in users::alter(&user.controllers, &[], &deleted).await? {
         altered?;
     }
-    Ok(Page::new(json!({ "name": name, "done": true }), command(user, name, &mechanisms), Missing::default()))
+    Ok(Page::new(json!({ "name": name, "done": true }), deletion_command(user, name), Missing::default()))
 }
 
 /// The user and mechanism of a password preview.
@@ -82,9 +82,9 @@ pub(crate) fn preview_password(user: &User, named: &Named) -> Result<Page, Failu
 
 /// Returns the equivalent command, and whether the caller would delete their own user.
 pub(crate) async fn preview_deletion(user: &User, name: &str) -> Result<Page, Failure> {
-    let mechanisms = mechanisms(user, name).await?;
+    mechanisms(user, name).await?;
     let body = json!({ "name": name, "is_you": user.name.as_deref() == Some(name) });
-    Ok(Page::new(body, command(user, name, &mechanisms), Missing::default()))
+    Ok(Page::new(body, deletion_command(user, name), Missing::default()))
 }
 
 /// Returns the mechanisms for which the user has a credential.
@@ -97,9 +97,6 @@ async fn mechanisms(user: &User, name: &str) -> Result<Vec<ScramMechanism>, Fail
     Ok(credentials.filter_map(|credential| ScramMechanism::from_id(credential.mechanism)).collect())
 }
 
-fn command(user: &User, name: &str, mechanisms: &[ScramMechanism]) -> String {
-    let names: Vec<&str> = mechanisms.iter().map(|mechanism| mechanism.name()).collect();
-    let command =
-        user.command("kafka-configs.sh").with("--alter").option("--delete-config", &names.join(","));
-    command.with("--entity-type users").option("--entity-name", name).into()
+fn deletion_command(user: &User, name: &str) -> String {
+    user.ottla_command("user delete").argument(name).into()
 }

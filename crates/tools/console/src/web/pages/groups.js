@@ -1,5 +1,6 @@
 // Consumer groups and their lag, now and over the last day.
 
+import { deleteGroupButton } from '/assets/changes/groups.js';
 import { curve, spark } from '/assets/chart.js';
 import { address, el, text } from '/assets/dom.js';
 import { count, duration, plural, time } from '/assets/format.js';
@@ -58,6 +59,7 @@ export const group = {
       el('h2', null, 'Members'),
       data.members?.length ? table(keep, 'members', MEMBERS, data.members) : empty('The group has no members.'),
       (keep.reset ??= reset(data, route)),
+      deleteGroupButton(data.id, () => route.go('/groups')),
     ];
   },
 };

@@ -15,8 +15,8 @@ export const overview = {
     return [
       el('section', { class: `state ${kind}` },
         el('span', { class: 'sign', 'aria-hidden': 'true' }, sign),
-        el('p', { role: 'status' }, data.sentence)),
-      data.findings.length > 0 && el('ol', { class: 'findings' }, data.findings.map(finding)),
+        el('p', { role: 'status' }, headline(data))),
+      data.problems.length > 0 && el('ol', { class: 'findings' }, data.problems.map(problem)),
       gaps(data.missing),
       el('dl', { class: 'facts' },
         fact('Brokers', data.brokers_up === data.brokers ? count(data.brokers) : `${data.brokers_up} of ${data.brokers}`, '/brokers'),
@@ -27,8 +27,29 @@ export const overview = {
   },
 };
 
-function finding({ level, what, remedy, page }) {
-  return el('li', { class: level }, el('p', null, el('strong', null, text(what)), '.'), el('p', null, remedy, ' ', link(page, 'Details')));
+/**
+ * Names the root cause of the most urgent problem, if it has consequences.
+ * @param {{ sentence: string, problems: any[] }} data
+ */
+function headline({ sentence, problems: [first] }) {
+  if (!first?.consequences.length) return sentence;
+  // The text after a colon is an error message, which the list below shows.
+  const causes = first.causes.slice(0, 3).map((cause) => `${cause.what.split(': ')[0]}. `);
+  return [text(causes.join('')), el('span', { class: 'verdict' }, sentence)];
+}
+
+/** @param {{ level: string, causes: any[], consequences: any[] }} problem */
+function problem({ level, causes, consequences }) {
+  return el('li', { class: level }, causes.map(finding), consequences.length > 0 && [
+    el('h2', null, 'As a result'),
+    el('ul', { class: 'consequences' }, consequences.map((consequence) => el('li', { class: consequence.level }, finding(consequence)))),
+  ]);
+}
+
+/** @param {{ what: string, remedy: string, page: string }} finding */
+function finding({ what, remedy, page }) {
+  const parts = remedy.split('`').map((part, index) => (index % 2 ? el('code', null, text(part)) : text(part)));
+  return [el('p', null, el('strong', null, text(what)), '.'), el('p', { class: 'remedy' }, parts, ' ', link(page, 'Details'))];
 }
 
 function fact(name, value, path) {

@@ -1,9 +1,10 @@
 // The list of topics with their consumer groups, and the details of one topic.
 
 import { post } from '/assets/api.js';
-import { address, el, text } from '/assets/dom.js';
+import { editableConfigs } from '/assets/changes/settings.js';
+import { address, el, link, text } from '/assets/dom.js';
 import { count, duration, plural, size } from '/assets/format.js';
-import { configs, empty, field, groupLink, mark, notice, table, topicLink, topicTabs } from '/assets/parts.js';
+import { empty, field, groupLink, mark, notice, table, topicLink, topicTabs } from '/assets/parts.js';
 
 export const topics = {
   title: () => 'Topics',
@@ -17,6 +18,7 @@ export const topics = {
     return [
       table(keep, 'topics', COLUMNS, shown, { search: (topic) => topic.name, hint: 'Search topics', none: 'There are no topics yet.' }),
       internal.length > 0 && el('label', { class: 'check' }, box, ` Show ${plural(internal.length, 'internal topic')}`),
+      el('p', null, link('/deleted-topics', 'Recently deleted topics')),
       (keep.create ??= create(route, shown.length === 0)),
     ];
   },
@@ -112,5 +114,5 @@ export const topicGroups = {
 export const topicConfigs = {
   ...named(['configs']),
   api: (route) => address('topics', route.parts[1], 'configs'),
-  draw: (data, { keep }) => configs(keep, data.configs),
+  draw: editableConfigs,
 };

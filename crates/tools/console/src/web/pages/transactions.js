@@ -1,5 +1,6 @@
 // Open transactions.
 
+import { abortButton } from '/assets/changes/groups.js';
 import { el, text } from '/assets/dom.js';
 import { duration } from '/assets/format.js';
 import { assigned, empty, mark, table } from '/assets/parts.js';
@@ -8,11 +9,12 @@ export const transactions = {
   title: () => 'Open transactions',
   api: () => '/transactions',
   every: 5,
-  draw(data, { keep }) {
+  draw(data, { keep, reload }) {
+    const action = { label: 'Action', writes: true, cell: (row) => row.state === 'Ongoing' && abortButton(row.id, reload) };
     if (!data.transactions.length) return empty('No transaction is open.');
     return [
       el('p', null, 'Consumers with isolation.level=read_committed wait for the oldest open transaction of each partition.'),
-      table(keep, 'transactions', COLUMNS, data.transactions, { search: (row) => row.id, hint: 'Search transactional ids' }),
+      table(keep, 'transactions', [...COLUMNS, action], data.transactions, { search: (row) => row.id, hint: 'Search transactional ids' }),
     ];
   },
 };

@@ -1,0 +1,196 @@
+//! Adds partitions to a topic, which changes the partition that most keys map to.
+
+use std::collections::BTreeSet;
+
+use client::admin::topics;
+use client::producer::partition_of;
+use futures_util::future::join_all;
+use protocol::messages::fetch::PartitionData;
+use security::acl::Operation;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use super::permission::Permission;
+use super::preview::{Preview, applied, outdated};
+use super::target::{Ranges, Target, has_policy};
+use crate::answer::{Failure, Page};
+use crate::ask::{BROKER_TIMEOUT, Missing};
+use crate::compute;
+use crate::reading::{FetchPosition, fetch, visit};
+use crate::text::shown;
+use crate::user::User;
+
+/// Keys are sampled from the last records of this many partitions.
+const SAMPLED_PARTITIONS: usize = 8;
+const SAMPLED_RECORDS: usize = 100;
+const FETCH_BYTES_MAX: i32 = 256 << 10;
+const EXAMPLES_MAX: usize = 5;
+const KEY_BYTES_SHOWN: usize = 80;
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Form {
+    /// The new total number of partitions.
+    count: i32,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Plan {
+    topic_id: String,
+    from: usize,
+    to: i32,
+}
+
+/// What a new partition count does to the keys of recent records.
+#[derive(Debug, Default)]
+struct Sample {
+    keys: usize,
+    moved: usize,
+    /// Whether a key is not where Java's partitioner puts it.
+    has_other_partitioner: bool,
+    examples: Vec<Value>,
+}
+
+pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page, Failure> {
+    let target = Target::load(user, name).await?.unprotected()?;
+    let (from, to) = (i32::try_from(target.partitions.len()).unwrap_or(i32::MAX), form.count);
+    if to <= from {
+        return Err(Failure::bad(format!(
+            "count: {to} must be more than the current {from}; partitions cannot be removed"
+        )));
+    }
+    grow(user, name, to, true).await?;
+    let mut preview = Preview::default();
+    let ranges = target.ranges(&mut preview.missing).await;
+    let fetched = last_batches(&target, &ranges, &mut preview.missing).await;
+    let sample = compute::run(move || Sample::of(&fetched, from, to)).await?;
+    let groups = target.readers(&ranges, &mut preview.missing).await;
+    if has_policy(target.settings(&mut preview.missing).await.text("cleanup.policy"), "compact") {
+        preview.warnings.push("The topic is compacted. The old value of a key that moves stays in its old partition, where no new value or tombstone replaces it.".to_owned());
+    }
+    if sample.has_other_partitioner {
+        preview.warnings.push("Some keys are not where the Java client's partitioner puts them, so their producers may move other keys than those shown.".to_owned());
+    }
+    if !groups.is_empty() {
+        preview.warnings.push("Consumers with auto.offset.reset=latest miss the records that reach a new partition before they discover it.".to_owned());
+    }
+    preview.confirm = (sample.keys > 0 || !preview.missing.is_empty()).then(|| name.to_owned());
+    let body = json!({
+        "topic": name,
+        "from": from,
+        "to": to,
+        "moved_percent": moved_percent(from, to),
+        "sample": { "keys": sample.keys, "moved": sample.moved, "examples": sample.examples },
+        "groups": groups,
+    });
+    let plan = json!({ "topic_id": target.id.to_string(), "from": from, "to": to });
+    let command = user.ottla_command("topic add-partitions").with(&format!("--to {to}")).argument(name);
+    Ok(preview.into_page(body, plan, command))
+}
+
+pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, Failure> {
+    let target = Target::load(user, name).await?.unprotected()?.previewed_as(&plan.topic_id)?;
+    let count = target.partitions.len();
+    if count != plan.from {
+        return Err(outdated(format_args!(
+            "{name} has {count} partitions now, and had {} in the preview",
+            plan.from
+        )));
+    }
+    grow(user, name, plan.to, false).await?;
+    Ok(applied(json!({ "topic": name, "partitions": plan.to }), Missing::default()))
+}
+
+async fn grow(user: &User, name: &str, count: i32, validate_only: bool) -> Result<(), Failure> {
+    let failure = |error| Permission::Topic(Operation::Alter, name).failure("add partitions", error);
+    let wanted = [(name.to_owned(), count, Vec::new())];
+    let answers = topics::add_partitions(&user.controllers, &wanted, validate_only).await.map_err(failure)?;
+    answers.into_iter().try_for_each(|(_, added)| added.map_err(failure))
+}
+
+/// Returns the share of all keys that a partitioner of the form `hash % count` moves, rounded down.
+///
+/// A key stays if `hash % lcm(from, to) < from`, which holds for `gcd(from, to) / to` of the hashes.
+fn moved_percent(from: i32, to: i32) -> i64 {
+    let (mut gcd, mut rest) = (to, from);
+    while rest != 0 {
+        (gcd, rest) = (rest, gcd % rest);
+    }
+    i64::from(to - gcd) * 100 / i64::from(to)
+}
+
+/// Fetches the last records of some partitions. Returns each response with the first offset that counts.
+async fn last_batches(
+    target: &Target<'_>,
+    ranges: &Ranges,
+    missing: &mut Missing,
+) -> Vec<(PartitionData, i64)> {
+    let mut fetches = Vec::new();
+    for (partition, (start, end)) in
+        ranges.iter().filter(|(_, (start, end))| start < end).take(SAMPLED_PARTITIONS)
+    {
+        let Some(leader) = target.topology.leader(target.name, *partition) else { continue };
+        let offset = (end - SAMPLED_RECORDS as i64).max(*start);
+        let position = FetchPosition { topic: target.name.to_owned(), partition: *partition, offset };
+        fetches.push(timeout(BROKER_TIMEOUT, async move {
+            fetch(&target.user.cluster, leader, target.id, &position, FETCH_BYTES_MAX)
+                .await
+                .map(|data| (data, offset))
+        }));
+    }
+    let mut fetched = Vec::new();
+    for result in join_all(fetches).await {
+        match result {
+            Ok(Ok(batches)) => fetched.push(batches),
+            Ok(Err(error)) => missing.add("a sample of the keys", Failure::from(error)),
+            Err(_) => missing.add("a sample of the keys", "a broker does not respond"),
+        }
+    }
+    fetched
+}
+
+impl Sample {
+    fn of(fetched: &[(PartitionData, i64)], from: i32, to: i32) -> Self {
+        // Holds hashes, so that large keys are not kept.
+        let mut seen = BTreeSet::new();
+        let mut sample = Self::default();
+        for (data, offset) in fetched {
+            let mut left = SAMPLED_RECORDS;
+            visit(data, *offset, |visited| {
+                let Some(key) = visited.record.key.filter(|_| left > 0) else { return };
+                left -= 1;
+                if seen.insert(model::murmur2(key)) {
+                    sample.add(key, data.partition_index, (partition_of(key, from), partition_of(key, to)));
+                }
+            });
+        }
+        sample
+    }
+
+    fn add(&mut self, key: &[u8], found_in: i32, (old, new): (i32, i32)) {
+        self.keys += 1;
+        self.has_other_partitioner |= found_in != old;
+        if old != new {
+            self.moved += 1;
+            if self.examples.len() < EXAMPLES_MAX {
+                self.examples
+                    .push(json!({ "key": shown(Some(key), KEY_BYTES_SHOWN), "from": old, "to": new }));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_share_of_moved_keys_matches_a_count_over_all_hashes() {
+        for (from, to) in [(1, 2), (3, 6), (3, 4), (4, 6), (12, 30), (7, 100)] {
+            let moved = (0..from * to).filter(|hash| hash % from != hash % to).count();
+            assert_eq!(moved_percent(from, to), moved as i64 * 100 / i64::from(from * to), "{from} to {to}");
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! The partition moves in progress.
+
+use std::collections::BTreeMap;
+
+use client::Topics;
+use client::admin::partitions;
+use model::BrokerId;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::answer::{Failure, Page};
+use crate::ask::{Missing, from_controller};
+use crate::pages::log_dirs::{log_dirs_of, sizes};
+use crate::user::User;
+
+/// The move of one partition.
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Move {
+    pub(super) partition: i32,
+    /// The replicas before the move.
+    pub(super) from: Vec<i32>,
+    /// The replicas after the move, with the preferred leader first.
+    pub(super) to: Vec<i32>,
+}
+
+impl Move {
+    pub(super) fn adding(&self) -> impl Iterator<Item = i32> {
+        self.to.iter().copied().filter(|id| !self.from.contains(id))
+    }
+}
+
+pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
+    let mut missing = Missing::default();
+    let topics =
+        in_progress(user).await.map_err(|error| missing.add("partition moves", error)).unwrap_or_default();
+    let body = json!({ "moves": progress(user, &topics, &mut missing).await? });
+    Ok(Page::new(body, user.ottla_command("partition moves"), missing))
+}
+
+/// Returns the moves in progress by topic, sorted by partition.
+pub(super) async fn in_progress(user: &User) -> Result<BTreeMap<String, Vec<Move>>, Failure> {
+    let mut topics = BTreeMap::new();
+    for topic in from_controller(partitions::reassignments(&user.controllers)).await? {
+        let mut moves = Vec::new();
+        for found in &topic.partitions {
+            let without =
+                |ids: &[i32]| found.replicas.iter().copied().filter(|id| !ids.contains(id)).collect();
+            let (from, to) = (without(&found.adding_replicas), without(&found.removing_replicas));
+            moves.push(Move { partition: found.partition_index, from, to });
+        }
+        moves.sort_by_key(|one| one.partition);
+        topics.insert(topic.name.to_string(), moves);
+    }
+    Ok(topics)
+}
+
+/// Returns a row for each move, with the bytes that its new replicas need and have.
+pub(super) async fn progress(
+    user: &User,
+    topics: &BTreeMap<String, Vec<Move>>,
+    missing: &mut Missing,
+) -> Result<Vec<Value>, Failure> {
+    if topics.is_empty() {
+        return Ok(Vec::new());
+    }
+    let alive: Vec<BrokerId> =
+        user.cluster.metadata(Topics::None).await?.brokers.iter().map(|b| b.id).collect();
+    let mut wanted = Vec::new();
+    for (topic, moves) in topics {
+        wanted.push((&**topic, moves.iter().map(|one| one.partition).collect()));
+    }
+    let dirs = log_dirs_of(user, &alive, wanted, missing).await;
+    let (sizes, none) = (sizes(&dirs), BTreeMap::new());
+    let mut rows = Vec::new();
+    for (topic, moves) in topics {
+        for one in moves {
+            let bytes = bytes(one, sizes.get(&(&**topic, one.partition)).unwrap_or(&none));
+            rows.push(json!({
+                "topic": topic,
+                "partition": one.partition,
+                "from": one.from,
+                "to": one.to,
+                "bytes": bytes.map(|(_, total)| total),
+                "copied": bytes.map(|(copied, _)| copied),
+                "down": one.adding().filter(|id| !alive.contains(&BrokerId(*id))).collect::<Vec<_>>(),
+            }));
+        }
+    }
+    Ok(rows)
+}
+
+/// Returns the bytes that the new replicas have and need, or `None` if no old replica reports its size.
+fn bytes(one: &Move, sizes: &BTreeMap<BrokerId, i64>) -> Option<(i64, i64)> {
+    let size = |id: i32| sizes.get(&BrokerId(id)).copied();
+    let full = one.from.iter().copied().filter_map(size).max()?;
+    Some(
+        one.adding()
+            .fold((0, 0), |(copied, total), id| (copied + size(id).unwrap_or(0).min(full), total + full)),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_compares_the_new_replicas_with_the_largest_old_one() {
+        let one = Move { partition: 0, from: vec![1, 2], to: vec![2, 3, 4, 5] };
+        let sizes = [(1, 100), (2, 90), (3, 40), (4, 120)].map(|(id, bytes)| (BrokerId(id), bytes));
+        assert_eq!(bytes(&one, &BTreeMap::from(sizes)), Some((140, 300)));
+        assert_eq!(bytes(&one, &BTreeMap::from([(BrokerId(3), 40)])), None);
+    }
+}

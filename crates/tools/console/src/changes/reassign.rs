@@ -1,0 +1,267 @@
+//! Moves partitions of a topic to other brokers.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::http::StatusCode;
+use client::Topics;
+use client::admin::partitions;
+use client::text::{plural, size};
+use model::BrokerId;
+use security::acl::Operation;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::moves::{Move, in_progress};
+use super::permission::Permission;
+use super::preview::{Preview, applied, outdated};
+use super::target::{Target, join, partitions_operand};
+use crate::answer::{Failure, Page};
+use crate::ask::Missing;
+use crate::command::all_of;
+use crate::pages::log_dirs::LogDir;
+use crate::user::User;
+
+pub(super) const PERMISSION: Permission<'static> = Permission::Cluster(Operation::Alter);
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Form {
+    /// If absent, all partitions.
+    partitions: Option<BTreeSet<i32>>,
+    /// The brokers over which the partitions are spread, in turn.
+    brokers: Vec<i32>,
+    /// The new replication factor. If absent, each partition gets a replica on all `brokers`.
+    replicas: Option<usize>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Plan {
+    pub(super) topic_id: String,
+    pub(super) moves: Vec<Move>,
+}
+
+pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page, Failure> {
+    let target = Target::load(user, name).await?;
+    let current =
+        target.partitions.iter().map(|(index, partition)| (*index, &partition.replicas[..])).collect();
+    let moves = spread(&current, &form, &target.topology.brokers)?;
+    check_protection(&target, &moves)?;
+    let mut preview = Preview::default();
+    preview.block(PERMISSION.obstacle(user).await);
+    match already_moving(&target, &moves).await {
+        Ok(index) => {
+            preview.block(index.map(|index| {
+                format!("Partition {index} is already moving. Wait for it, or cancel that move.")
+            }))
+        }
+        Err(error) => preview.missing.add("the moves in progress", error),
+    }
+    preview.block(moves.is_empty().then(|| "The partitions are already on these brokers.".to_owned()));
+    let dirs = target.log_dirs(&mut preview.missing).await;
+    let sizes = Target::partition_sizes(&dirs);
+    let min_isr = target.settings(&mut preview.missing).await.number("min.insync.replicas");
+    let brokers = user.cluster.metadata(Topics::None).await?.brokers;
+    let racks = brokers.iter().filter_map(|broker| Some((broker.id.0, broker.rack.as_deref()?))).collect();
+    preview.warnings.extend(redundancy_warnings(&moves, &racks, min_isr));
+    preview.warnings.extend(space_warnings(&moves, &sizes, &dirs));
+    preview.confirm = moves.iter().any(|one| one.to.len() < one.from.len()).then(|| name.to_owned());
+    let to_copy = |one: &Move| Some(sizes.get(&one.partition)? * one.adding().count() as i64);
+    let row = |one: &Move| json!({ "partition": one.partition, "from": one.from, "to": one.to, "bytes": to_copy(one) });
+    let body = json!({
+        "topic": name,
+        "moves": moves.iter().map(row).collect::<Value>(),
+        "bytes": moves.iter().map(to_copy).sum::<Option<i64>>(),
+    });
+    let plan = json!({ "topic_id": target.id.to_string(), "moves": moves });
+    Ok(preview.into_page(body, plan, command(user, name, &moves)))
+}
+
+pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, Failure> {
+    let target = Target::load(user, name).await?.previewed_as(&plan.topic_id)?;
+    let is_stale =
+        |one: &&Move| target.partitions.get(&one.partition).is_none_or(|known| known.replicas != one.from);
+    if let Some(stale) = plan.moves.iter().find(is_stale) {
+        return Err(outdated(format_args!(
+            "the replicas of partition {} have changed since the preview",
+            stale.partition
+        )));
+    }
+    check_protection(&target, &plan.moves)?;
+    let wanted = plan.moves.into_iter().map(|one| (name.to_owned(), one.partition, Some(one.to))).collect();
+    submit(user, name, "move the partitions", wanted).await
+}
+
+/// Starts or cancels reassignments.
+pub(super) async fn submit(
+    user: &User,
+    name: &str,
+    action: &str,
+    wanted: Vec<(String, i32, Option<Vec<i32>>)>,
+) -> Result<Page, Failure> {
+    let answers = partitions::reassign(&user.controllers, &wanted).await;
+    let answers = answers.map_err(|error| PERMISSION.failure(action, error))?;
+    let has_succeeded = answers.iter().any(|(_, answer)| answer.is_ok());
+    let mut failures = Missing::default();
+    for (partition, answer) in answers {
+        match answer {
+            Ok(()) => {}
+            Err(error) if has_succeeded => failures.add(partition, Failure::from(error)),
+            Err(error) => return Err(PERMISSION.failure(action, error)),
+        }
+    }
+    Ok(applied(json!({ "topic": name }), failures))
+}
+
+/// An internal topic may move, as it must before a broker is removed, but may not lose replicas.
+fn check_protection(target: &Target<'_>, moves: &[Move]) -> Result<(), Failure> {
+    if target.is_protected && moves.iter().any(|one| one.to.len() < one.from.len()) {
+        let message =
+            format!("{} is an internal topic, whose replicas the console does not reduce", target.name);
+        return Err(Failure::new(StatusCode::FORBIDDEN, message));
+    }
+    Ok(())
+}
+
+async fn already_moving(target: &Target<'_>, moves: &[Move]) -> Result<Option<i32>, Failure> {
+    let moving = in_progress(target.user).await?.remove(target.name).unwrap_or_default();
+    let moving: BTreeSet<i32> = moving.iter().map(|one| one.partition).collect();
+    Ok(moves.iter().map(|one| one.partition).find(|index| moving.contains(index)))
+}
+
+/// Assigns the selected partitions to the form's brokers. Each partition starts one broker further on, which spreads the leaders.
+fn spread(current: &BTreeMap<i32, &[i32]>, form: &Form, alive: &[BrokerId]) -> Result<Vec<Move>, Failure> {
+    let mut distinct = BTreeSet::new();
+    if let Some(id) =
+        form.brokers.iter().find(|id| !distinct.insert(**id) || !alive.contains(&BrokerId(**id)))
+    {
+        let alive: Vec<i32> = alive.iter().map(|broker| broker.0).collect();
+        return Err(Failure::bad(format!(
+            "brokers: {id} is repeated or not running; choose from {}",
+            join(&alive)
+        )));
+    }
+    let count = form.brokers.len();
+    let replicas = form.replicas.unwrap_or(count);
+    if !(1..=count).contains(&replicas) {
+        let message = format!(
+            "replicas: cannot place {replicas} on {}; choose a broker for each replica",
+            plural(count, "broker")
+        );
+        return Err(Failure::bad(message));
+    }
+    let selected = form.partitions.clone().unwrap_or_else(|| current.keys().copied().collect());
+    let mut moves = Vec::new();
+    for (turn, partition) in selected.into_iter().enumerate() {
+        let from = current.get(&partition).ok_or_else(|| {
+            Failure::bad(format!(
+                "partitions: there is no partition {partition}; the topic has {}",
+                current.len()
+            ))
+        })?;
+        let to: Vec<i32> = form.brokers.iter().copied().cycle().skip(turn % count).take(replicas).collect();
+        if to != *from {
+            moves.push(Move { partition, from: from.to_vec(), to });
+        }
+    }
+    Ok(moves)
+}
+
+fn redundancy_warnings(moves: &[Move], racks: &BTreeMap<i32, &str>, min_isr: Option<i64>) -> Vec<String> {
+    let rack_count = |ids: &[i32]| ids.iter().filter_map(|id| racks.get(id)).collect::<BTreeSet<_>>().len();
+    let mut warnings = Vec::new();
+    let mut warn = |applies: &dyn Fn(&Move) -> bool, consequence: &str| {
+        let count = moves.iter().filter(|one| applies(one)).count();
+        warnings.extend((count > 0).then(|| format!("{} will {consequence}.", plural(count, "partition"))));
+    };
+    warn(&|one| one.to.len() < one.from.len(), "have fewer replicas than now");
+    warn(&|one| rack_count(&one.to) < rack_count(&one.from), "be in fewer racks than now");
+    if let Some(min_isr) = min_isr.and_then(|min_isr| usize::try_from(min_isr).ok()) {
+        warn(
+            &|one| one.to.len() < min_isr,
+            &format!("have fewer replicas than min.insync.replicas={min_isr}"),
+        );
+    }
+    warnings
+}
+
+fn space_warnings(moves: &[Move], sizes: &BTreeMap<i32, i64>, dirs: &[LogDir]) -> Vec<String> {
+    let mut incoming: BTreeMap<i32, i64> = BTreeMap::new();
+    for one in moves {
+        one.adding().for_each(|id| {
+            *incoming.entry(id).or_default() += sizes.get(&one.partition).copied().unwrap_or(0)
+        });
+    }
+    let warning = |(id, bytes): (i32, i64)| {
+        let free = dirs
+            .iter()
+            .filter(|dir| dir.broker.0 == id)
+            .filter_map(|dir| dir.usable)
+            .reduce(i64::saturating_add)?;
+        let (needed, left) = (size(bytes.unsigned_abs()), size(free.unsigned_abs()));
+        (bytes > free).then(|| format!("Broker {id} will receive {needed}, and has only {left} free."))
+    };
+    incoming.into_iter().filter_map(warning).collect()
+}
+
+/// Builds one command for each list of new replicas.
+fn command(user: &User, name: &str, moves: &[Move]) -> String {
+    let mut by_replicas: BTreeMap<&[i32], Vec<i32>> = BTreeMap::new();
+    for one in moves {
+        by_replicas.entry(&one.to).or_default().push(one.partition);
+    }
+    all_of(by_replicas.into_iter().map(|(to, indexes)| {
+        user.ottla_command("partition move")
+            .option("--to", &join(to))
+            .argument(&partitions_operand(name, &indexes))
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn spread_of(form: Value) -> Result<Vec<(i32, Vec<i32>)>, String> {
+        let current = BTreeMap::from([(0, &[1, 2][..]), (1, &[1, 2]), (2, &[1, 2]), (3, &[2, 1])]);
+        let moves = spread(&current, &serde_json::from_value(form).unwrap(), &[1, 2, 3].map(BrokerId));
+        Ok(moves
+            .map_err(|failure| failure.to_string())?
+            .into_iter()
+            .map(|one| (one.partition, one.to))
+            .collect())
+    }
+
+    #[test]
+    fn partitions_take_the_brokers_in_turn_and_stay_if_they_are_in_place() {
+        let all = spread_of(json!({ "brokers": [1, 2, 3], "replicas": 2 }));
+        assert_eq!(all, Ok(vec![(1, vec![2, 3]), (2, vec![3, 1]), (3, vec![1, 2])]));
+        assert_eq!(spread_of(json!({ "partitions": [2], "brokers": [3, 1] })), Ok(vec![(2, vec![3, 1])]));
+    }
+
+    #[test]
+    fn an_impossible_placement_names_its_field() {
+        for (form, message) in [
+            (json!({ "brokers": [1, 1] }), "brokers: 1 is repeated"),
+            (json!({ "brokers": [9] }), "choose from 1,2,3"),
+            (json!({ "brokers": [] }), "replicas: cannot place 0"),
+            (json!({ "brokers": [1], "replicas": 2 }), "replicas: cannot place 2 on 1 broker"),
+            (json!({ "brokers": [1], "partitions": [4] }), "there is no partition 4"),
+        ] {
+            let error = spread_of(form).unwrap_err();
+            assert!(error.contains(message), "{error}");
+        }
+    }
+
+    #[test]
+    fn lost_redundancy_and_full_disks_are_warned_of() {
+        let moves = [Move { partition: 0, from: vec![1, 2], to: vec![3] }];
+        let racks = BTreeMap::from([(1, "a"), (2, "b"), (3, "a")]);
+        assert_eq!(redundancy_warnings(&moves, &racks, Some(2)).len(), 3);
+        let same = [Move { partition: 0, from: vec![1, 2], to: vec![3, 2] }];
+        assert_eq!(redundancy_warnings(&same, &racks, Some(2)), [""; 0]);
+        let dirs = [LogDir { broker: BrokerId(3), usable: Some(100), ..LogDir::default() }];
+        let warnings = |bytes| space_warnings(&moves, &BTreeMap::from([(0, bytes)]), &dirs);
+        assert_eq!(warnings(101), ["Broker 3 will receive 101 B, and has only 100 B free."]);
+        assert!(warnings(100).is_empty());
+    }
+}

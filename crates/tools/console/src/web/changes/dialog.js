@@ -1,0 +1,109 @@
+// The dialog in which a change is previewed, confirmed and applied.
+
+import { post } from '/assets/api.js';
+import { el, text } from '/assets/dom.js';
+import { plural } from '/assets/format.js';
+import { notice, table, terminal } from '/assets/parts.js';
+
+/**
+ * @typedef {object} Change
+ * @property {string} title
+ * @property {string} label Text of the button that applies the change.
+ * @property {string} path The change's API path. Its preview is at `path/preview`.
+ * @property {object} [form] The request for the preview.
+ * @property {(preview: any) => any} describe Renders the consequences.
+ * @property {(result: any) => void} done Called when the change has been applied in full.
+ */
+
+/**
+ * Shows the change's preview, and applies the previewed plan once the user confirms it.
+ * @param {Change} change
+ */
+export function review(change) {
+  const content = el('div', { 'aria-live': 'polite' });
+  const dialog = el('dialog', { class: 'review', 'aria-labelledby': 'review-title', onclose: () => dialog.remove() },
+    el('h2', { id: 'review-title' }, text(change.title)), content);
+  const close = (label) => el('button', { type: 'button', class: 'close', onclick: () => dialog.close() }, label);
+  const show = (...children) => {
+    content.replaceChildren(el('div', null, children));
+    // Enter must not apply a change that has not been read.
+    (content.querySelector('input') ?? content.querySelector('.close')).focus({ preventScroll: true });
+  };
+  const open = () => {
+    document.body.append(dialog);
+    dialog.showModal();
+  };
+  const fail = (...message) => {
+    // The user may have closed the dialog while the change was running.
+    if (!dialog.open) open();
+    show(notice('bad', ...message), el('div', { class: 'buttons' }, el('button', { type: 'button', onclick: load }, 'Preview again'), close('Close')));
+  };
+  const apply = async (plan) => {
+    show(el('p', { class: 'quiet', role: 'status' }, 'Applying the change…'), el('div', { class: 'buttons' }, close('Close')));
+    try {
+      const result = await post(change.path, plan);
+      if (!result.done) return fail('The change was applied only in part.', gapList(result.missing));
+      dialog.close();
+      change.done(result);
+    } catch (failure) {
+      fail(text(failure.message));
+    }
+  };
+  async function load() {
+    show(el('p', { class: 'quiet', role: 'status' }, 'Working out the consequences…'), el('div', { class: 'buttons' }, close('Cancel')));
+    try {
+      const preview = await post(`${change.path}/preview`, change.form ?? {});
+      if (preview.obstacle) return show(notice('warning', text(preview.obstacle)), el('div', { class: 'buttons' }, close('Close')));
+      show(change.describe(preview),
+        preview.warnings.map((warning) => notice('warning', text(warning))),
+        preview.missing.length > 0 && notice('warning', 'This preview is incomplete.', gapList(preview.missing)),
+        terminal(preview.command),
+        confirmation(preview.confirm, change.label, () => apply(preview.plan), close('Cancel')));
+    } catch (failure) {
+      show(notice('bad', text(failure.message)), el('div', { class: 'buttons' }, close('Close')));
+    }
+  }
+  open();
+  load();
+}
+
+/**
+ * Returns the form that applies a change. If `name` is not null, the user must type it first.
+ * @param {string | null} name
+ * @param {string} label
+ * @param {() => void} apply
+ * @param {Element} cancel
+ */
+function confirmation(name, label, apply, cancel) {
+  // A text field cannot take control characters, so they need not be typed.
+  const expected = name?.replace(/\p{C}/gu, '');
+  const button = el('button', { class: name === null ? 'main' : 'danger', disabled: Boolean(expected) }, label);
+  const input = el('input', { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', oninput: () => { button.disabled = input.value.replace(/\p{C}/gu, '') !== expected; } });
+  return el('form', { onsubmit: (event) => { event.preventDefault(); apply(); } },
+    Boolean(expected) && el('label', { class: 'field' }, el('span', null, 'Type ', el('code', null, text(name)), ' to confirm'), input),
+    el('div', { class: 'buttons' }, button, cancel));
+}
+
+/** @param {{ what: string, why: string }[]} gaps */
+function gapList(gaps) {
+  return el('ul', null, gaps.map((gap) => el('li', null, text(gap.what), gap.why && [': ', text(gap.why)])));
+}
+
+/**
+ * Lists the groups that a change affects.
+ * @param {{ group: string, state: string, unread: number }[]} groups
+ * @param {(group: any) => string} effect
+ */
+export function affectedGroups(groups, effect) {
+  if (!groups.length) return el('p', { class: 'quiet' }, 'No consumer group has offsets in this topic.');
+  return table({}, 'groups', [
+    { label: 'Group', cell: (group) => text(group.group) },
+    { label: 'State', cell: (group) => (group.state === 'Empty' ? 'no members' : 'has members') },
+    { label: 'Effect', cell: effect },
+  ], groups);
+}
+
+/** @param {{ unread: number }} group */
+export function lostRecords({ unread }) {
+  return unread ? `loses ${plural(unread, 'unread record')}` : 'has read them all';
+}

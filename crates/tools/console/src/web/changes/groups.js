@@ -1,0 +1,45 @@
+// The buttons that delete a group and abort a transaction.
+
+import { review } from '/assets/changes/dialog.js';
+import { address, el, text } from '/assets/dom.js';
+import { count, duration, plural } from '/assets/format.js';
+import { notice, table } from '/assets/parts.js';
+
+const PARTITION = [
+  { label: 'Topic', cell: (row) => text(row.topic) },
+  { label: 'Partition', number: true, cell: (row) => row.partition },
+];
+
+/**
+ * @param {string} id
+ * @param {() => void} done
+ */
+export function deleteGroupButton(id, done) {
+  const describe = ({ offsets, lag, kind }) => [
+    el('p', null, 'This deletes the group and its ', el('strong', null, `offsets in ${plural(offsets.length, 'partition')}`), '. ',
+      lag > 0 && `It has ${plural(lag, 'unread record')}. `,
+      `Consumers that use its name again start where ${kind === 'share' ? 'share.auto.offset.reset' : 'their auto.offset.reset'} says, and skip or repeat records.`),
+    offsets.length > 0 && table({}, 'offsets', [...PARTITION, { label: 'Offset', number: true, cell: (row) => count(row.offset) }], offsets),
+    notice('bad', 'This cannot be undone.'),
+  ];
+  const onclick = () => review({ title: `Delete group ${id}`, label: 'Delete the group', path: address('groups', id, 'delete'), describe, done });
+  return el('button', { type: 'button', class: 'risky writes', onclick }, 'Delete group…');
+}
+
+/**
+ * @param {string} id
+ * @param {() => void} done
+ */
+export function abortButton(id, done) {
+  const describe = ({ partitions, age_ms, timeout_ms }) => [
+    el('p', null, 'This ', el('strong', null, `discards the transaction’s records in ${plural(partitions.length, 'partition')}`),
+      ' and fences its producer, which usually has to be restarted. Consumers with isolation.level=read_committed then continue with the other records.'),
+    table({}, 'partitions', [...PARTITION,
+      { label: 'Open since offset', number: true, cell: (row) => count(row.first_offset) },
+      { label: 'Records held back', number: true, cell: (row) => count(row.held_back) },
+    ], partitions),
+    el('p', null, `It has been open for ${duration(age_ms)}. The broker aborts it by itself after ${duration(timeout_ms)}.`),
+  ];
+  const onclick = () => review({ title: `Abort the transaction of ${id}`, label: 'Abort the transaction', path: address('transactions', id, 'abort'), describe, done });
+  return el('button', { type: 'button', class: 'risky', onclick }, 'Abort…');
+}

@@ -1,0 +1,125 @@
+// A topic's Manage tab: add and move partitions, empty the topic, delete it.
+
+import { affectedGroups, lostRecords, review } from '/assets/changes/dialog.js';
+import { moveForm } from '/assets/changes/moves.js';
+import { address, el, text } from '/assets/dom.js';
+import { count, duration, plural, size, time } from '/assets/format.js';
+import { field, notice, table, topicTabs } from '/assets/parts.js';
+
+export const manage = {
+  title: (route) => route.parts[1],
+  tabs: (route) => topicTabs(route.parts[1], ['manage']),
+  api: (route) => address(...route.parts),
+  draw(topic, route) {
+    const { message } = route.keep;
+    const done = (sentence) => {
+      route.keep.message = sentence;
+      route.reload();
+    };
+    const move = panel('Move partitions', 'Copies replicas to other brokers while the topic stays available. The first broker of a partition becomes its preferred leader.', moveForm(topic, route));
+    if (topic.is_protected) return [notice('warning', 'This is an internal topic. The console only moves its partitions.'), move];
+    return [
+      message && notice('good', message),
+      panel('Add partitions', `The topic has ${plural(topic.partitions, 'partition')}. Partitions cannot be removed again.`, partitionsForm(topic, done)),
+      move,
+      panel('Empty the topic', 'Deletes its records, and keeps its settings and the offsets of its groups.',
+        el('button', { type: 'button', id: 'empty', class: 'risky', onclick: () => empty(topic.name, done) }, 'Empty…')),
+      panel('Delete the topic', 'Deletes its records, its settings and the offsets of its groups.',
+        el('button', { type: 'button', id: 'delete', class: 'risky', onclick: () => remove(topic.name, route) }, 'Delete…')),
+    ];
+  },
+};
+
+/**
+ * @param {string} title
+ * @param {string} description
+ * @param {Element} control
+ */
+function panel(title, description, control) {
+  return el('section', { class: 'panel action writes' }, el('h2', null, title), el('p', { class: 'quiet' }, description), control);
+}
+
+/**
+ * @param {{ name: string, partitions: number }} topic
+ * @param {(sentence: string) => void} done
+ */
+function partitionsForm(topic, done) {
+  const total = el('input', { id: 'partition-count', type: 'number', required: true, min: topic.partitions + 1, max: 1_000_000 });
+  const submit = (event) => {
+    event.preventDefault();
+    review({
+      title: `Add partitions to ${topic.name}`,
+      label: 'Add partitions',
+      path: address('topics', topic.name, 'partitions'),
+      form: { count: Number(total.value) },
+      describe: describeGrowth,
+      done: (result) => done(`The topic has ${plural(result.partitions, 'partition')} now.`),
+    });
+  };
+  return el('form', { class: 'row', onsubmit: submit }, field('New total', total), el('button', null, 'Preview…'));
+}
+
+/** @param {{ from: number, to: number, moved_percent: number, sample: any, groups: any[] }} preview */
+function describeGrowth({ from, to, moved_percent, sample, groups }) {
+  const key = (example) => el('code', null, text(example.key.text ?? `0x${example.key.hex}`), example.key.bytes && '…');
+  return [
+    el('p', null, `The topic grows from ${count(from)} to `, el('strong', null, plural(to, 'partition')), '. Existing records stay where they are.'),
+    el('p', null, 'About ', el('strong', null, `${moved_percent} % of all keys`), ' will be written to another partition, so their new records can be read before their old ones. ',
+      sample.keys ? `That applies to ${count(sample.moved)} of ${plural(sample.keys, 'key')} found in recent records.` : 'No key was found in recent records.'),
+    sample.examples.length > 0 && table({}, 'keys', [
+      { label: 'Example key', cell: key },
+      { label: 'Partition now', number: true, cell: (example) => example.from },
+      { label: 'Afterwards', number: true, cell: (example) => example.to },
+    ], sample.examples),
+    affectedGroups(groups, (group) => (group.state === 'Empty' ? 'has no offsets for the new partitions' : 'rebalances')),
+  ];
+}
+
+/** @param {{ records: number, bytes: number | null, partitions: number }} preview */
+function contents({ records, bytes, partitions }) {
+  return [records ? 'up to ' : '', el('strong', null, plural(records, 'record')), ` in ${plural(partitions, 'partition')}`, bytes !== null && `, ${size(bytes)} on the brokers’ disks`];
+}
+
+/**
+ * @param {string} name
+ * @param {(sentence: string) => void} done
+ */
+function empty(name, done) {
+  review({
+    title: `Empty ${name}`,
+    label: 'Delete the records',
+    path: address('topics', name, 'empty'),
+    describe: (preview) => [
+      el('p', null, 'This deletes ', contents(preview), '. Records that arrive after this preview are kept.'),
+      affectedGroups(preview.groups, lostRecords),
+      notice('bad', 'This cannot be undone.'),
+    ],
+    done: () => done('The records were deleted.'),
+  });
+}
+
+/**
+ * @param {string} name
+ * @param {{ go: (path: string) => void }} route
+ */
+function remove(name, route) {
+  review({
+    title: `Delete ${name}`,
+    label: 'Delete the topic',
+    path: address('topics', name, 'delete'),
+    describe: (preview) => [
+      el('p', null, 'This deletes the topic with ', contents(preview), '. If more records arrive first, nothing is deleted.'),
+      affectedGroups(preview.groups, lostRecords),
+      undeleteWindow(preview.undelete_ms),
+    ],
+    done: (result) => route.go(result.undelete_until === null ? '/topics' : '/deleted-topics'),
+  });
+}
+
+/** @param {number | null} ms */
+function undeleteWindow(ms) {
+  if (ms === null) return notice('warning', 'You may not read the topic’s file.delete.delay.ms, so do not count on undeleting it.');
+  if (ms <= 0) return notice('bad', 'This cannot be undone, because file.delete.delay.ms is 0.');
+  const until = ms < 1e13 && `, until ${time(Date.now() + ms).slice(0, 19)} if you delete it now`;
+  return el('p', null, 'You can ', el('strong', null, `undelete it for ${duration(ms)}`), until, ' (file.delete.delay.ms). A broker with a full disk removes its files at once.');
+}
