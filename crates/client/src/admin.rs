@@ -3,10 +3,12 @@
 
 pub mod acls;
 pub mod configs;
+mod coordinators;
 pub mod copies;
 pub mod delegation_tokens;
 pub mod deleted_topics;
-mod fan_out;
+pub(crate) mod fan_out;
+pub mod features;
 pub mod groups;
 pub mod log_dirs;
 pub mod offsets;
@@ -21,8 +23,10 @@ pub mod topics;
 pub mod transactions;
 pub mod undelete;
 pub mod users;
+mod wait;
 
 pub use fan_out::on_all_brokers;
+pub use wait::Wait;
 
 use super::ClientError;
 

@@ -28,6 +28,8 @@ use node::Node;
 /// Initial backoff between retries after a transient error.
 const PAUSE: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Topics that one Metadata request names. A broker limits the memory of a decoded request, to 512 KiB at the least.
+const TOPICS_PER_REQUEST: usize = 2_000;
 
 /// A cluster handle that connects on demand and caches metadata. Cheap to share behind an `Arc`.
 #[derive(Debug)]
@@ -149,7 +151,21 @@ impl Cluster {
         if self.is_of_controllers && matches!(topics, Topics::None) {
             return Box::pin(self.discover_controllers()).await;
         }
-        let metadata: Metadata = self.send_any(&topics.request(may_create)).await?.into();
+        let (first, rest) = match topics {
+            Topics::Named(names) if names.len() > TOPICS_PER_REQUEST => {
+                let (first, rest) = names.split_at(TOPICS_PER_REQUEST);
+                (Topics::Named(first), rest)
+            }
+            _ => (topics, &[][..]),
+        };
+        let mut response = self.send_any(&first.request(may_create)).await?;
+        for names in rest.chunks(TOPICS_PER_REQUEST) {
+            response.topics.extend(self.send_any(&Topics::Named(names).request(may_create)).await?.topics);
+        }
+        let mut metadata = Metadata::from(response);
+        if !rest.is_empty() {
+            metadata.topics.dedup_by(|a, b| a.name == b.name);
+        }
         self.learn(&metadata, matches!(topics, Topics::Named(_)));
         Ok(metadata)
     }
@@ -368,7 +384,7 @@ impl Cluster {
         state.bootstrap.truncate(len);
     }
 
-    fn forget(&self, target: Target<'_>) {
+    pub(crate) fn forget(&self, target: Target<'_>) {
         let mut state = self.state.lock();
         match target {
             Target::Controller => state.controller = None,
@@ -399,6 +415,11 @@ impl Cluster {
             Some(id) => Ok(Some(id)),
             None => Ok(self.metadata(Topics::None).await?.controller),
         }
+    }
+
+    /// Returns whether the latest metadata lists the broker.
+    pub(crate) fn has_broker(&self, id: BrokerId) -> bool {
+        self.state.lock().brokers.contains_key(&id)
     }
 
     async fn node(&self, id: BrokerId) -> Result<Arc<Node>, ClientError> {

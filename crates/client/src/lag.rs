@@ -1,13 +1,17 @@
 //! Consumer lag, in records and in time.
 
-use std::collections::BTreeMap;
+mod timestamps;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use model::ErrorCode;
 
-use crate::admin::groups;
-use crate::admin::offsets::{self, OffsetSpec, Wanted};
-use crate::{ClientError, Cluster, Reader, ReaderOptions, now_ms};
+use crate::admin::Wait;
+use crate::admin::groups::{self, GroupOffset};
+use crate::admin::offsets::{self, Listed, OffsetSpec, Wanted};
+use crate::{ClientError, Cluster, now_ms};
 
 /// A group's position in one partition.
 #[derive(Clone, Debug)]
@@ -57,43 +61,92 @@ impl GroupLag {
 /// # Errors
 /// The coordinator or a partition leader fails or refuses.
 pub async fn measure(cluster: &Arc<Cluster>, group: &str) -> Result<GroupLag, ClientError> {
-    let committed = groups::offsets(cluster, group).await?;
-    let wanted = committed.iter().map(|found| Wanted::new(&found.topic, found.partition, OffsetSpec::Latest));
-    let listed = offsets::list(cluster, &wanted.collect::<Vec<_>>(), false).await?;
-    let mut partitions = Vec::new();
-    for (found, (_, end)) in committed.into_iter().zip(listed) {
-        // The offsets of a deleted topic remain for a while.
-        if end.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::UnknownTopicOrPartition)) {
-            continue;
+    measure_all(cluster, &[group], Wait::ForFailover).await.pop().unwrap_or_else(|| Ok(GroupLag::default()))
+}
+
+/// Like [`measure`] for many groups, with requests that they share. Returns one result per group, in input order.
+pub async fn measure_all(
+    cluster: &Cluster,
+    groups: &[&str],
+    wait: Wait,
+) -> Vec<Result<GroupLag, ClientError>> {
+    let committed = groups::offsets_of_all(cluster, groups, wait).await;
+    let partitions = partitions_of(&committed);
+    let ends = end_offsets(cluster, partitions, wait).await;
+    let mut lags: Vec<_> = committed.iter().map(|committed| in_records(committed, &ends)).collect();
+    let ages = ages(cluster, &lags, wait).await;
+    for lag in &mut lags {
+        let aged = lag.iter_mut().flat_map(|lag| &mut lag.partitions).try_for_each(|partition| {
+            let age = ages.get(&(partition.topic.clone(), partition.partition, partition.committed));
+            partition.behind_ms = age.cloned().transpose()?.unwrap_or(0);
+            Ok(())
+        });
+        if let Err(error) = aged {
+            *lag = Err(error);
         }
-        let end = end?;
-        let (topic, partition, committed) = (found.topic, found.partition, found.offset);
-        partitions.push(PartitionLag { topic, partition, committed, end: end.offset, behind_ms: 0 });
     }
-    let ages = ages(cluster, &partitions).await?;
-    for partition in &mut partitions {
-        partition.behind_ms = ages.get(&(partition.topic.clone(), partition.partition)).copied().unwrap_or(0);
+    lags
+}
+
+/// The end offset of each partition, by topic and index.
+pub type EndOffsets<'a> = BTreeMap<(&'a str, i32), Result<Listed, ClientError>>;
+
+/// Looks up the end offsets of `partitions`.
+pub async fn end_offsets<'a>(
+    cluster: &Cluster,
+    partitions: BTreeSet<(&'a str, i32)>,
+    wait: Wait,
+) -> EndOffsets<'a> {
+    let wanted: Vec<Wanted> =
+        partitions.iter().map(|(topic, index)| Wanted::new(topic, *index, OffsetSpec::Latest)).collect();
+    let ends = offsets::list_with(cluster, &wanted, wait).await;
+    partitions.into_iter().zip(ends).collect()
+}
+
+type Committed = Result<Vec<GroupOffset>, ClientError>;
+
+fn partitions_of(committed: &[Committed]) -> BTreeSet<(&str, i32)> {
+    committed.iter().flatten().flatten().map(|found| (found.topic.as_str(), found.partition)).collect()
+}
+
+fn in_records(committed: &Committed, ends: &EndOffsets<'_>) -> Result<GroupLag, ClientError> {
+    let mut partitions = Vec::new();
+    for found in committed.as_ref().map_err(Clone::clone)? {
+        let end = match ends.get(&(found.topic.as_str(), found.partition)) {
+            Some(Ok(end)) => end.offset,
+            Some(Err(error)) if error.code() != Some(ErrorCode::UnknownTopicOrPartition) => {
+                return Err(error.clone());
+            }
+            // The offsets of a deleted topic remain for a while.
+            _ => continue,
+        };
+        let (topic, partition, committed) = (found.topic.clone(), found.partition, found.offset);
+        partitions.push(PartitionLag { topic, partition, committed, end, behind_ms: 0 });
     }
     Ok(GroupLag { partitions })
 }
 
-/// Returns the age of the next record to read in each partition that has one.
+/// Returns the age of the next record to read, by topic, partition and committed offset, wherever a group has lag.
 async fn ages(
-    cluster: &Arc<Cluster>,
-    partitions: &[PartitionLag],
-) -> Result<BTreeMap<(String, i32), i64>, ClientError> {
-    let options = ReaderOptions { partition_bytes_max: 1, ..ReaderOptions::default() };
-    let mut reader = Reader::new(Arc::clone(cluster), options);
-    for partition in partitions.iter().filter(|partition| partition.lag() > 0) {
-        reader.add(&partition.topic, partition.partition, partition.committed, Some(partition.end));
-    }
-    let (now, mut ages) = (now_ms(), BTreeMap::new());
-    while !reader.is_done() {
-        for record in reader.next().await? {
-            reader.remove(&record.topic, record.partition);
-            let age = if record.timestamp < 0 { 0 } else { (now - record.timestamp).max(0) };
-            ages.entry((record.topic.to_string(), record.partition)).or_insert(age);
-        }
-    }
-    Ok(ages)
+    cluster: &Cluster,
+    lags: &[Result<GroupLag, ClientError>],
+    wait: Wait,
+) -> BTreeMap<(String, i32, i64), Result<i64, ClientError>> {
+    let ranges = unread_ranges(lags);
+    let now = now_ms();
+    let timestamps = timestamps::first(cluster, &ranges, wait).await;
+    let age = |timestamp: Option<i64>| timestamp.filter(|ms| *ms >= 0).map_or(0, |ms| (now - ms).max(0));
+    let ages = ranges.iter().zip(timestamps).map(|((topic, partition, offsets), timestamp)| {
+        (((*topic).to_owned(), *partition, offsets.start), timestamp.map(age))
+    });
+    ages.collect()
+}
+
+/// Returns the distinct ranges of offsets that groups have yet to read.
+fn unread_ranges(lags: &[Result<GroupLag, ClientError>]) -> Vec<(&str, i32, Range<i64>)> {
+    let behind =
+        lags.iter().flatten().flat_map(|lag| &lag.partitions).filter(|partition| partition.lag() > 0);
+    let distinct: BTreeSet<_> =
+        behind.map(|it| (it.topic.as_str(), it.partition, it.committed, it.end)).collect();
+    distinct.into_iter().map(|(topic, partition, start, end)| (topic, partition, start..end)).collect()
 }

@@ -64,7 +64,14 @@ impl Metadata {
 
     #[must_use]
     pub fn topic(&self, name: &str) -> Option<&Topic> {
-        self.topics.iter().find(|topic| topic.name == name)
+        self.topics.get(self.topics.binary_search_by(|topic| topic.name.as_str().cmp(name)).ok()?)
+    }
+}
+
+impl Topic {
+    #[must_use]
+    pub fn partition(&self, index: i32) -> Option<&Partition> {
+        self.partitions.get(self.partitions.binary_search_by_key(&index, |partition| partition.index).ok()?)
     }
 }
 

@@ -26,6 +26,7 @@ use super::error::is_leader_change;
 use super::{ClientError, Record};
 pub use aborted::AbortedTransactions;
 use batches::Fetched;
+pub(crate) use batches::first_timestamp;
 use fetch::{Fetch, Response};
 pub use outage::Unavailable;
 pub use ranges::RangeReader;

@@ -5,6 +5,7 @@ use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsMatchingAcl, DeleteAclsRequest};
 use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResource};
 
+use super::fan_out::{CHANGES_PER_REQUEST, add_batch};
 use crate::{ClientError, Cluster};
 
 /// Returns the ACLs that match `filter`, grouped by resource.
@@ -28,12 +29,24 @@ pub async fn create(
     cluster: &Cluster,
     creations: Vec<AclCreation>,
 ) -> Result<Vec<Result<(), ClientError>>, ClientError> {
-    let request = CreateAclsRequest { creations, ..CreateAclsRequest::default() };
-    let response = cluster.send_to_controller(&request).await?;
-    let checked = response.results.iter().map(|result| {
-        ClientError::check(result.error_code, result.error_message.as_deref(), || "the ACL".to_owned())
-    });
-    Ok(checked.collect())
+    let (mut creations, mut answers) = (creations.into_iter().peekable(), Vec::new());
+    while creations.peek().is_some() {
+        let creations = creations.by_ref().take(CHANGES_PER_REQUEST).collect();
+        let request = CreateAclsRequest { creations, ..CreateAclsRequest::default() };
+        let created = cluster.send_to_controller(&request).await.map(|response| {
+            let checked = response.results.iter().map(|result| {
+                (
+                    (),
+                    ClientError::check(result.error_code, result.error_message.as_deref(), || {
+                        "the ACL".to_owned()
+                    }),
+                )
+            });
+            checked.collect()
+        });
+        add_batch(&mut answers, created, request.creations.iter().map(|_| ()))?;
+    }
+    Ok(answers.into_iter().map(|((), answer)| answer).collect())
 }
 
 /// Deletes the ACLs that match `filters`, and returns them.

@@ -12,8 +12,12 @@ use protocol::messages::incremental_alter_configs::{
 };
 use protocol::messages::list_config_resources::ListConfigResourcesRequest;
 
+use super::fan_out::CHANGES_PER_REQUEST;
 use crate::cluster::Target;
 use crate::{ClientError, Cluster};
+
+/// Resources in one DescribeConfigs request. Each has dozens of keys, and a broker refuses those that exceed its memory budget.
+const DESCRIBED_PER_REQUEST: usize = 200;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ResourceKind {
@@ -116,7 +120,7 @@ pub async fn describe_with(
     details: Details,
 ) -> ConfigAnswers<Vec<DescribeConfigsResourceResult>> {
     let mut answers = Vec::with_capacity(resources.len());
-    for (broker, resources) in by_broker(resources.iter()) {
+    for (broker, resources) in batches(resources, |resource| resource, DESCRIBED_PER_REQUEST) {
         let resource = |resource: &&Resource| DescribeConfigsResource {
             resource_type: resource.kind as i8,
             resource_name: resource.name.as_str().into(),
@@ -151,22 +155,21 @@ pub async fn alter(
     validate_only: bool,
 ) -> ConfigAnswers<()> {
     let mut answers = Vec::with_capacity(changes.len());
-    for (broker, resources) in by_broker(changes.iter().map(|(resource, _)| resource)) {
+    for (broker, changes) in batches(changes, |(resource, _)| resource, CHANGES_PER_REQUEST) {
         let config = |(name, change, value): &KeyChange| AlterableConfig {
             name: name.as_str().into(),
             config_operation: *change as i8,
             value: value.as_deref().map(Into::into),
             ..AlterableConfig::default()
         };
-        let of_these = changes.iter().filter(|(resource, _)| resource.broker() == broker);
-        let resource = |(resource, changes): &(Resource, Vec<KeyChange>)| AlterConfigsResource {
+        let resource = |(resource, changes): &&(Resource, Vec<KeyChange>)| AlterConfigsResource {
             resource_type: resource.kind as i8,
             resource_name: resource.name.as_str().into(),
             configs: changes.iter().map(config).collect(),
             ..AlterConfigsResource::default()
         };
         let request = IncrementalAlterConfigsRequest {
-            resources: of_these.map(resource).collect(),
+            resources: changes.iter().map(resource).collect(),
             validate_only,
             ..IncrementalAlterConfigsRequest::default()
         };
@@ -177,7 +180,7 @@ pub async fn alter(
         let results: Results<'_, _> = response.as_ref().map(|response| {
             response.responses.iter().map(|it| ((it.resource_type, &*it.resource_name), it)).collect()
         });
-        for resource in resources {
+        for (resource, _) in changes {
             let answer = result_of(resource, &results).and_then(|found| {
                 ClientError::check(found.error_code, found.error_message.as_deref(), || resource.what())
             });
@@ -196,12 +199,18 @@ fn result_of<'a, T>(resource: &'a Resource, results: &Results<'a, T>) -> Result<
     found.ok_or_else(|| ClientError::Invalid(format!("no response for {}", resource.what())))
 }
 
-fn by_broker<'a>(
-    resources: impl Iterator<Item = &'a Resource>,
-) -> BTreeMap<Option<BrokerId>, Vec<&'a Resource>> {
-    let mut by_broker: BTreeMap<_, Vec<&Resource>> = BTreeMap::new();
-    resources.for_each(|resource| by_broker.entry(resource.broker()).or_default().push(resource));
-    by_broker
+/// Splits `items` into requests of at most `len_max`, each with the broker that must handle it.
+fn batches<T>(
+    items: &[T],
+    resource_of: fn(&T) -> &Resource,
+    len_max: usize,
+) -> Vec<(Option<BrokerId>, Vec<&T>)> {
+    let mut by_broker: BTreeMap<_, Vec<&T>> = BTreeMap::new();
+    items.iter().for_each(|item| by_broker.entry(resource_of(item).broker()).or_default().push(item));
+    let batches = by_broker
+        .iter()
+        .flat_map(|(broker, items)| items.chunks(len_max).map(|batch| (*broker, batch.to_vec())));
+    batches.collect()
 }
 
 async fn send<Q: Request>(

@@ -1,13 +1,15 @@
 //! Appends batches from another cluster at their original offsets. Only Ottla brokers support this.
 
+use std::collections::HashMap;
+
 use bytes::Bytes;
-use model::ErrorCode;
+use model::{ErrorCode, Uuid};
 use protocol::Records;
 use protocol::messages::produce::{
-    PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData, TopicProduceResponse,
+    PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
 };
 
-use super::fan_out::AtLeaders as _;
+use super::fan_out::{AtLeaders as _, Entries, by_topic};
 use crate::{ClientError, Cluster};
 
 /// Tagged field with the log start offset in requests and the log end offset in responses. See
@@ -41,6 +43,8 @@ pub enum Appended {
 /// written, and the next attempt may return [`Appended::Taken`].
 pub async fn append(cluster: &Cluster, copies: &[Copies]) -> Vec<Result<Appended, ClientError>> {
     // Newer request versions identify topics by ID.
+    let topics: Vec<&str> = copies.iter().map(|copies| &*copies.topic).collect();
+    cluster.load_topics(&topics).await;
     let mut items = Vec::with_capacity(copies.len());
     for copies in copies {
         let id = cluster.topic(&copies.topic).await.map(|topic| topic.id);
@@ -55,8 +59,9 @@ struct Appending {
 }
 
 impl super::fan_out::AtLeaders for Appending {
-    type Item = (Copies, model::Uuid);
+    type Item = (Copies, Uuid);
     type Request = ProduceRequest;
+    type Entry = PartitionProduceResponse;
     type Answer = Appended;
 
     fn partition((copies, _): &Self::Item) -> (&str, i32) {
@@ -68,8 +73,7 @@ impl super::fan_out::AtLeaders for Appending {
     }
 
     fn request(&self, items: &[&Self::Item]) -> ProduceRequest {
-        let mut topic_data: Vec<TopicProduceData> = Vec::new();
-        for (copies, topic_id) in items {
+        let partition = |(copies, _): &&Self::Item| {
             let mut partition = PartitionProduceData {
                 index: copies.partition,
                 records: Records::Bytes(copies.batches.clone()),
@@ -77,33 +81,39 @@ impl super::fan_out::AtLeaders for Appending {
             };
             let start = Bytes::copy_from_slice(&copies.log_start_offset.to_be_bytes());
             partition.unknown_tags.push(COPIES_TAG, start);
-            match topic_data.iter_mut().find(|topic| topic.name == *copies.topic) {
-                Some(topic) => topic.partition_data.push(partition),
-                None => topic_data.push(TopicProduceData {
-                    name: copies.topic.as_str().into(),
-                    topic_id: *topic_id,
-                    partition_data: vec![partition],
-                    ..TopicProduceData::default()
-                }),
-            }
+            partition
+        };
+        let topics = by_topic(items.iter().map(|item| (&*item.0.topic, *item))).into_iter();
+        let topics = topics.map(|(name, items)| TopicProduceData {
+            name: name.into(),
+            topic_id: items.first().map_or(Uuid::ZERO, |(_, id)| *id),
+            partition_data: items.iter().map(partition).collect(),
+            ..TopicProduceData::default()
+        });
+        ProduceRequest {
+            acks: -1,
+            timeout_ms: self.timeout_ms,
+            topic_data: topics.collect(),
+            ..ProduceRequest::default()
         }
-        ProduceRequest { acks: -1, timeout_ms: self.timeout_ms, topic_data, ..ProduceRequest::default() }
     }
 
-    fn answer(
-        response: &ProduceResponse,
-        (copies, id): &Self::Item,
-    ) -> Option<Result<Appended, ClientError>> {
-        let is_it = |topic: &&TopicProduceResponse| {
-            topic.name == *copies.topic || (!id.is_zero() && topic.topic_id == *id)
-        };
-        let mut partitions =
-            response.responses.iter().filter(is_it).flat_map(|topic| &topic.partition_responses);
-        let found = partitions.find(|found| found.index == copies.partition)?;
+    fn entries<'a>(response: &'a ProduceResponse, items: &[&'a Self::Item]) -> Entries<'a, Self::Entry> {
+        let names: HashMap<Uuid, &str> = items.iter().map(|item| (item.1, &*item.0.topic)).collect();
+        let mut entries = Entries::new();
+        for topic in &response.responses {
+            let name =
+                names.get(&topic.topic_id).copied().filter(|_| topic.name.is_empty()).unwrap_or(&topic.name);
+            entries.extend(topic.partition_responses.iter().map(|entry| ((name, entry.index), entry)));
+        }
+        entries
+    }
+
+    fn answer(found: &Self::Entry, (copies, _): &Self::Item) -> Result<Appended, ClientError> {
         let end = found.unknown_tags.get(COPIES_TAG).and_then(|field| field.as_ref().try_into().ok());
         let end = end.map(i64::from_be_bytes);
         let what = || format!("imported records for {}-{}", copies.topic, copies.partition);
-        Some(match (ErrorCode::from_code(found.error_code), end) {
+        match (ErrorCode::from_code(found.error_code), end) {
             (ErrorCode::None, Some(end)) => Ok(Appended::Until(end)),
             (ErrorCode::OffsetOutOfRange, Some(end)) => Ok(Appended::Taken(end)),
             (ErrorCode::None | ErrorCode::InvalidRecord | ErrorCode::CorruptMessage, None) if copies.batches.is_empty() => {
@@ -115,6 +125,6 @@ impl super::fan_out::AtLeaders for Appending {
             }
             (code, _) => ClientError::check(code.code(), found.error_message.as_deref(), what)
                 .and_then(|()| Err(ClientError::Invalid(format!("{}: the response has no log end offset", what())))),
-        })
+        }
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use model::ErrorCode;
 use protocol::Str;
-use protocol::messages::delete_groups::DeleteGroupsRequest;
+use protocol::messages::delete_groups::{DeletableGroupResult, DeleteGroupsRequest};
 use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
 use protocol::messages::offset_commit::{
@@ -16,10 +16,13 @@ use protocol::messages::offset_commit::{
 use protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
+use protocol::messages::offset_fetch::{
+    OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchResponseGroup,
+};
 use tokio::time::Instant;
 
-use super::{Answers, on_all_brokers};
+use super::coordinators::AtCoordinators;
+use super::{Answers, Wait, on_all_brokers};
 use crate::cluster::Target;
 use crate::{ClientError, Cluster, CoordinatorKind};
 
@@ -27,7 +30,8 @@ use crate::{ClientError, Cluster, CoordinatorKind};
 const LOAD_BACKOFF: Duration = Duration::from_millis(100);
 
 pub use describe::{
-    GroupDescription, GroupKind, GroupMember, RawDescription, decode_assignment, describe, describe_raw,
+    GroupDescription, GroupKind, GroupMember, RawDescription, decode_assignment, describe, describe_all_raw,
+    describe_raw,
 };
 
 /// The last version that identifies topics by name.
@@ -96,54 +100,91 @@ async fn list_once(cluster: &Cluster, types: &[&str]) -> Result<Vec<ListedGroup>
 /// # Errors
 /// The coordinator rejects the request.
 pub async fn offsets(cluster: &Cluster, group: &str) -> Result<Vec<GroupOffset>, ClientError> {
-    let target = Target::Coordinator(CoordinatorKind::Group, group);
-    let wanted = OffsetFetchRequestGroup {
-        group_id: group.into(),
-        topics: None,
-        ..OffsetFetchRequestGroup::default()
+    offsets_of_all(cluster, &[group], Wait::ForFailover).await.pop().unwrap_or_else(|| Ok(Vec::new()))
+}
+
+/// Like [`offsets`] for many groups. Returns one result per group, in input order.
+pub async fn offsets_of_all(
+    cluster: &Cluster,
+    groups: &[&str],
+    wait: Wait,
+) -> Vec<Result<Vec<GroupOffset>, ClientError>> {
+    let api = AtCoordinators::<OffsetFetchRequest, OffsetFetchResponseGroup> {
+        kind: CoordinatorKind::Group,
+        version_max: NAMED_VERSION_MAX,
+        request: |groups| {
+            let all_topics = |group_id| OffsetFetchRequestGroup {
+                group_id,
+                topics: None,
+                ..OffsetFetchRequestGroup::default()
+            };
+            OffsetFetchRequest {
+                groups: groups.into_iter().map(all_topics).collect(),
+                ..OffsetFetchRequest::default()
+            }
+        },
+        entries: |response| response.groups,
+        status: |group| (group.group_id.clone(), group.error_code),
     };
-    let request = OffsetFetchRequest { groups: vec![wanted], ..OffsetFetchRequest::default() };
-    let what = || format!("offsets of group {group}");
-    let mut offsets = Vec::new();
-    match cluster.send_at_most(target, NAMED_VERSION_MAX, &request).await {
-        Ok(response) => {
-            for group in response.groups {
-                ClientError::check(group.error_code, None, what)?;
-                for topic in group.topics {
-                    for found in topic.partitions.into_iter().filter(|found| found.committed_offset >= 0) {
-                        ClientError::check(found.error_code, None, what)?;
-                        offsets.push(GroupOffset {
-                            topic: topic.name.to_string(),
-                            partition: found.partition_index,
-                            offset: found.committed_offset,
-                            leader_epoch: found.committed_leader_epoch,
-                            metadata: found.metadata.unwrap_or_default().to_string(),
-                        });
-                    }
-                }
-            }
+    let fetched = api.ask(cluster, groups, wait).await;
+    let mut results = Vec::with_capacity(groups.len());
+    for (group, fetched) in groups.iter().zip(fetched) {
+        let mut offsets = match fetched {
+            Ok((_, fetched)) => committed(fetched),
+            Err(ClientError::UnsupportedVersion { .. }) => offsets_before_kafka_3(cluster, group).await,
+            Err(error) => Err(error),
+        };
+        if let Ok(offsets) = &mut offsets {
+            offsets.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
         }
-        // Before Kafka 3.0.
-        Err(ClientError::UnsupportedVersion { .. }) => {
-            let request =
-                OffsetFetchRequest { group_id: group.into(), topics: None, ..OffsetFetchRequest::default() };
-            let response = cluster.send(target, &request).await?;
-            ClientError::check(response.error_code, None, what)?;
-            for topic in response.topics {
-                for found in topic.partitions.into_iter().filter(|found| found.committed_offset >= 0) {
-                    offsets.push(GroupOffset {
-                        topic: topic.name.to_string(),
-                        partition: found.partition_index,
-                        offset: found.committed_offset,
-                        leader_epoch: found.committed_leader_epoch,
-                        metadata: found.metadata.unwrap_or_default().to_string(),
-                    });
-                }
-            }
-        }
-        Err(error) => return Err(error),
+        results.push(offsets);
     }
-    offsets.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+    results
+}
+
+/// Finds a partition's entry in the result of [`offsets`].
+#[must_use]
+pub fn find_offset<'a>(offsets: &'a [GroupOffset], topic: &str, partition: i32) -> Option<&'a GroupOffset> {
+    offsets
+        .get(offsets.binary_search_by(|it| (it.topic.as_str(), it.partition).cmp(&(topic, partition))).ok()?)
+}
+
+fn committed(group: OffsetFetchResponseGroup) -> Result<Vec<GroupOffset>, ClientError> {
+    let what = || format!("offsets of group {}", group.group_id);
+    ClientError::check(group.error_code, None, what)?;
+    let mut offsets = Vec::new();
+    for topic in group.topics {
+        for found in topic.partitions.into_iter().filter(|found| found.committed_offset >= 0) {
+            ClientError::check(found.error_code, None, what)?;
+            offsets.push(GroupOffset {
+                topic: topic.name.to_string(),
+                partition: found.partition_index,
+                offset: found.committed_offset,
+                leader_epoch: found.committed_leader_epoch,
+                metadata: found.metadata.unwrap_or_default().to_string(),
+            });
+        }
+    }
+    Ok(offsets)
+}
+
+async fn offsets_before_kafka_3(cluster: &Cluster, group: &str) -> Result<Vec<GroupOffset>, ClientError> {
+    let request =
+        OffsetFetchRequest { group_id: group.into(), topics: None, ..OffsetFetchRequest::default() };
+    let response = cluster.send_to_coordinator(CoordinatorKind::Group, group, &request).await?;
+    ClientError::check(response.error_code, None, || format!("offsets of group {group}"))?;
+    let mut offsets = Vec::new();
+    for topic in response.topics {
+        for found in topic.partitions.into_iter().filter(|found| found.committed_offset >= 0) {
+            offsets.push(GroupOffset {
+                topic: topic.name.to_string(),
+                partition: found.partition_index,
+                offset: found.committed_offset,
+                leader_epoch: found.committed_leader_epoch,
+                metadata: found.metadata.unwrap_or_default().to_string(),
+            });
+        }
+    }
     Ok(offsets)
 }
 
@@ -226,21 +267,23 @@ pub async fn commit_all(
 
 /// Deletes groups that have no members, with their offsets.
 pub async fn delete(cluster: &Cluster, groups: &[&str]) -> Answers<()> {
-    let mut answers = Vec::with_capacity(groups.len());
-    for group in groups {
-        let request =
-            DeleteGroupsRequest { groups_names: vec![(*group).into()], ..DeleteGroupsRequest::default() };
-        let answered = cluster.send_to_coordinator(CoordinatorKind::Group, group, &request).await;
-        let answer = answered.and_then(|response| match response.results.first() {
-            Some(found) => {
-                let message = found.error_message.as_deref();
-                ClientError::check(found.error_code, message, || format!("group {group}"))
-            }
-            None => Err(ClientError::Invalid(format!("no response for group {group}"))),
+    let api = AtCoordinators::<DeleteGroupsRequest, DeletableGroupResult> {
+        kind: CoordinatorKind::Group,
+        version_max: i16::MAX,
+        request: |groups_names| DeleteGroupsRequest { groups_names, ..DeleteGroupsRequest::default() },
+        entries: |response| response.results,
+        status: |result| (result.group_id.clone(), result.error_code),
+    };
+    let results = api.ask(cluster, groups, Wait::ForFailover).await;
+    let answers = groups.iter().zip(results).map(|(group, result)| {
+        let answer = result.and_then(|(_, result)| {
+            ClientError::check(result.error_code, result.error_message.as_deref(), || {
+                format!("group {group}")
+            })
         });
-        answers.push(((*group).to_owned(), answer));
-    }
-    answers
+        ((*group).to_owned(), answer)
+    });
+    answers.collect()
 }
 
 /// Deletes a group's committed offsets for partitions that it is not consuming. Results are keyed by

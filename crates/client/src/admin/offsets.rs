@@ -1,10 +1,12 @@
 //! ListOffsets: start offsets, end offsets and lookups by timestamp.
 
 use protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
+    ListOffsetsTopic,
 };
 
-use super::fan_out::{AtLeaders as _, by_topic};
+use super::Wait;
+use super::fan_out::{AtLeaders as _, Entries, by_topic};
 use crate::{ClientError, Cluster};
 
 /// Selects an offset in a partition.
@@ -73,6 +75,11 @@ pub async fn list(
     Ok(wanted.iter().cloned().zip(found).collect())
 }
 
+/// Like [`list`] without `committed_only`, but with a choice of how long to wait for leaders.
+pub async fn list_with(cluster: &Cluster, wanted: &[Wanted], wait: Wait) -> Vec<Result<Listed, ClientError>> {
+    OffsetQuery { committed_only: false }.ask_with(cluster, wanted, wait).await
+}
+
 /// Like [`list`], but falls back to the end offset if no record is at or after the timestamp.
 ///
 /// # Errors
@@ -122,6 +129,7 @@ struct OffsetQuery {
 impl super::fan_out::AtLeaders for OffsetQuery {
     type Item = Wanted;
     type Request = ListOffsetsRequest;
+    type Entry = ListOffsetsPartitionResponse;
     type Answer = Listed;
 
     fn partition(item: &Wanted) -> (&str, i32) {
@@ -137,15 +145,19 @@ impl super::fan_out::AtLeaders for OffsetQuery {
         }
     }
 
-    fn answer(response: &ListOffsetsResponse, item: &Wanted) -> Option<Result<Listed, ClientError>> {
-        let topic = response.topics.iter().find(|topic| topic.name == *item.topic)?;
-        let found = topic.partitions.iter().find(|found| found.partition_index == item.partition)?;
-        let what = || format!("offsets of {}-{}", item.topic, item.partition);
-        let checked = ClientError::check(found.error_code, None, what);
-        Some(checked.map(|()| Listed {
-            offset: found.offset,
-            timestamp: found.timestamp,
-            leader_epoch: found.leader_epoch,
-        }))
+    fn entries<'a>(response: &'a ListOffsetsResponse, _: &[&'a Wanted]) -> Entries<'a, Self::Entry> {
+        let topics = response.topics.iter();
+        topics
+            .flat_map(|topic| {
+                topic.partitions.iter().map(|entry| ((&*topic.name, entry.partition_index), entry))
+            })
+            .collect()
+    }
+
+    fn answer(found: &Self::Entry, item: &Wanted) -> Result<Listed, ClientError> {
+        ClientError::check(found.error_code, None, || {
+            format!("offsets of {}-{}", item.topic, item.partition)
+        })?;
+        Ok(Listed { offset: found.offset, timestamp: found.timestamp, leader_epoch: found.leader_epoch })
     }
 }

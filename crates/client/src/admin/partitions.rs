@@ -1,5 +1,7 @@
 //! Partition reassignment and leader election.
 
+use std::collections::HashSet;
+
 use model::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
@@ -9,7 +11,7 @@ use protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics, OngoingTopicReassignment,
 };
 
-use super::fan_out::by_topic;
+use super::fan_out::{PARTITIONS_PER_REQUEST, add_batch, by_topic};
 use super::{Answers, PartitionAnswers};
 use crate::{ClientError, Cluster};
 
@@ -43,6 +45,19 @@ pub async fn reassign(
 /// # Errors
 /// The controller rejects the whole request.
 pub async fn reassign_with(
+    cluster: &Cluster,
+    moves: &[(String, i32, Option<Vec<i32>>)],
+    options: ReassignOptions,
+) -> Result<PartitionAnswers<()>, ClientError> {
+    let mut answers = Vec::with_capacity(moves.len());
+    for batch in moves.chunks(PARTITIONS_PER_REQUEST) {
+        let started = reassign_batch(cluster, batch, options).await;
+        add_batch(&mut answers, started, batch.iter().map(|(topic, index, _)| (topic.clone(), *index)))?;
+    }
+    Ok(answers)
+}
+
+async fn reassign_batch(
     cluster: &Cluster,
     moves: &[(String, i32, Option<Vec<i32>>)],
     options: ReassignOptions,
@@ -99,7 +114,9 @@ pub async fn reassignments_of(
         partition_indexes,
         ..ListPartitionReassignmentsTopics::default()
     };
-    let topics = partitions.map(|partitions| indexes_by_topic(partitions).map(topic).collect());
+    // A list that is too long for one request is applied to the response instead.
+    let named = partitions.filter(|partitions| partitions.len() <= PARTITIONS_PER_REQUEST);
+    let topics = named.map(|partitions| indexes_by_topic(partitions).map(topic).collect());
     let request = ListPartitionReassignmentsRequest {
         topics,
         timeout_ms,
@@ -107,7 +124,16 @@ pub async fn reassignments_of(
     };
     let response = cluster.send_to_controller(&request).await?;
     ClientError::check(response.error_code, response.error_message.as_deref(), || "moves".to_owned())?;
-    Ok(response.topics)
+    let mut topics = response.topics;
+    if let Some(partitions) = partitions.filter(|_| named.is_none()) {
+        let wanted: HashSet<(&str, i32)> =
+            partitions.iter().map(|(topic, index)| (&**topic, *index)).collect();
+        for OngoingTopicReassignment { name, partitions, .. } in &mut topics {
+            partitions.retain(|partition| wanted.contains(&(name.as_str(), partition.partition_index)));
+        }
+        topics.retain(|topic| !topic.partitions.is_empty());
+    }
+    Ok(topics)
 }
 
 /// Elects the preferred leaders or, with `unclean`, any live replica, which may lose records. `None` selects
@@ -134,6 +160,23 @@ pub async fn elect(
 /// # Errors
 /// The controller rejects the whole request.
 pub async fn elect_leaders(
+    cluster: &Cluster,
+    partitions: Option<&[(String, i32)]>,
+    unclean: bool,
+    timeout_ms: i32,
+) -> Result<PartitionAnswers<()>, ClientError> {
+    let Some(many) = partitions.filter(|partitions| partitions.len() > PARTITIONS_PER_REQUEST) else {
+        return elect_batch(cluster, partitions, unclean, timeout_ms).await;
+    };
+    let mut answers = Vec::with_capacity(many.len());
+    for batch in many.chunks(PARTITIONS_PER_REQUEST) {
+        let elected = elect_batch(cluster, Some(batch), unclean, timeout_ms).await;
+        add_batch(&mut answers, elected, batch.iter().cloned())?;
+    }
+    Ok(answers)
+}
+
+async fn elect_batch(
     cluster: &Cluster,
     partitions: Option<&[(String, i32)]>,
     unclean: bool,

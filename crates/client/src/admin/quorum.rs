@@ -5,8 +5,8 @@ use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, Node, RequestPartitionData, RequestTopicData, ResponsePartitionData,
 };
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
-use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
+use super::features::{self, Direction};
 use crate::{ClientError, Cluster};
 
 /// Returns the metadata quorum's leader, voters and observers, and the nodes' endpoints.
@@ -39,22 +39,7 @@ pub async fn update_feature(
     level: i16,
     validate_only: bool,
 ) -> Result<(), ClientError> {
-    let update =
-        FeatureUpdateKey { feature: feature.into(), max_version_level: level, ..FeatureUpdateKey::default() };
-    let request = UpdateFeaturesRequest {
-        feature_updates: vec![update],
-        validate_only,
-        ..UpdateFeaturesRequest::default()
-    };
-    let response = cluster.send_to_controller(&request).await?;
-    ClientError::check(response.error_code, response.error_message.as_deref(), || {
-        format!("feature {feature}")
-    })?;
-    response.results.iter().try_for_each(|result| {
-        ClientError::check(result.error_code, result.error_message.as_deref(), || {
-            format!("feature {feature}")
-        })
-    })
+    features::update(cluster, &[(feature.to_owned(), level)], Direction::Upgrade, validate_only).await
 }
 
 /// Unregisters a broker that is permanently gone.

@@ -9,13 +9,19 @@ use protocol::messages::create_topics::{
     CreateTopicsRequest,
 };
 use protocol::messages::delete_records::{
-    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopic,
+    DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse,
+    DeleteRecordsTopic,
 };
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 
 use super::Answers;
-use super::fan_out::{AtLeaders as _, by_topic};
+use super::fan_out::{AtLeaders as _, CHANGES_PER_REQUEST, Entries, add_batch, by_topic};
 use crate::{ClientError, Cluster};
+
+/// New partitions in one request. Apache Kafka refuses more than 10,000 metadata records.
+const NEW_PARTITIONS_PER_REQUEST: usize = 5_000;
+/// The assumed size of a topic that gets the cluster's default number of partitions.
+const DEFAULT_PARTITIONS: usize = 20;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NewTopic {
@@ -28,6 +34,31 @@ pub struct NewTopic {
     pub configs: Vec<(String, String)>,
 }
 
+impl NewTopic {
+    /// Estimates the number of metadata records for the topic's partitions and settings.
+    fn records(&self) -> usize {
+        let requested = self.partitions.and_then(|count| usize::try_from(count).ok());
+        requested.unwrap_or(DEFAULT_PARTITIONS).max(self.assignments.len()) + self.configs.len()
+    }
+}
+
+/// Splits `topics` into requests that the controller accepts. A topic that is too large by itself gets its own.
+fn batches<T>(topics: &[T], partitions_of: fn(&T) -> usize) -> Vec<&[T]> {
+    let (mut batches, mut start, mut partitions) = (Vec::new(), 0, 0);
+    for (at, topic) in topics.iter().enumerate() {
+        let added = partitions_of(topic);
+        if at > start
+            && (at - start == CHANGES_PER_REQUEST || partitions + added > NEW_PARTITIONS_PER_REQUEST)
+        {
+            batches.push(&topics[start..at]);
+            (start, partitions) = (at, 0);
+        }
+        partitions += added;
+    }
+    batches.extend(Some(&topics[start..]).filter(|rest| !rest.is_empty()));
+    batches
+}
+
 pub(super) fn timeout_ms(cluster: &Cluster) -> i32 {
     i32::try_from(cluster.options().request_timeout.as_millis()).unwrap_or(i32::MAX)
 }
@@ -37,6 +68,19 @@ pub(super) fn timeout_ms(cluster: &Cluster) -> i32 {
 /// # Errors
 /// The controller does not respond.
 pub async fn create(
+    cluster: &Cluster,
+    topics: &[NewTopic],
+    validate_only: bool,
+) -> Result<Answers<CreatableTopicResult>, ClientError> {
+    let mut answers = Vec::with_capacity(topics.len());
+    for batch in batches(topics, NewTopic::records) {
+        let created = create_batch(cluster, batch, validate_only).await;
+        add_batch(&mut answers, created, batch.iter().map(|topic| topic.name.clone()))?;
+    }
+    Ok(answers)
+}
+
+async fn create_batch(
     cluster: &Cluster,
     topics: &[NewTopic],
     validate_only: bool,
@@ -85,6 +129,15 @@ pub fn create_request(topics: &[NewTopic], timeout_ms: i32) -> CreateTopicsReque
 /// # Errors
 /// The controller does not respond.
 pub async fn delete(cluster: &Cluster, names: &[&str]) -> Result<Answers<()>, ClientError> {
+    let mut answers = Vec::with_capacity(names.len());
+    for batch in names.chunks(CHANGES_PER_REQUEST) {
+        let deleted = delete_batch(cluster, batch).await;
+        add_batch(&mut answers, deleted, batch.iter().map(|name| (*name).to_owned()))?;
+    }
+    Ok(answers)
+}
+
+async fn delete_batch(cluster: &Cluster, names: &[&str]) -> Result<Answers<()>, ClientError> {
     let state =
         |name: &&str| DeleteTopicState { name: Some(Str::from(*name)), ..DeleteTopicState::default() };
     let timeout_ms = timeout_ms(cluster);
@@ -149,6 +202,19 @@ pub async fn create_partitions(
     topics: &[NewPartitions],
     validate_only: bool,
 ) -> Result<Answers<()>, ClientError> {
+    let mut answers = Vec::with_capacity(topics.len());
+    for batch in batches(topics, |new| usize::try_from(new.count).unwrap_or(0)) {
+        let added = create_partitions_batch(cluster, batch, validate_only).await;
+        add_batch(&mut answers, added, batch.iter().map(|new| new.topic.clone()))?;
+    }
+    Ok(answers)
+}
+
+async fn create_partitions_batch(
+    cluster: &Cluster,
+    topics: &[NewPartitions],
+    validate_only: bool,
+) -> Result<Answers<()>, ClientError> {
     let assignment = |brokers: &Vec<i32>| CreatePartitionsAssignment {
         broker_ids: brokers.clone(),
         ..CreatePartitionsAssignment::default()
@@ -209,6 +275,7 @@ struct Deletion {
 impl super::fan_out::AtLeaders for Deletion {
     type Item = (String, i32, i64);
     type Request = DeleteRecordsRequest;
+    type Entry = DeleteRecordsPartitionResult;
     type Answer = i64;
 
     fn partition(item: &Self::Item) -> (&str, i32) {
@@ -220,11 +287,27 @@ impl super::fan_out::AtLeaders for Deletion {
         delete_records_request(before, self.timeout_ms)
     }
 
-    fn answer(response: &DeleteRecordsResponse, item: &Self::Item) -> Option<Result<i64, ClientError>> {
-        let topic = response.topics.iter().find(|topic| topic.name == *item.0)?;
-        let found = topic.partitions.iter().find(|found| found.partition_index == item.1)?;
-        let checked =
-            ClientError::check(found.error_code, None, || format!("records of {}-{}", item.0, item.1));
-        Some(checked.map(|()| found.low_watermark))
+    fn entries<'a>(response: &'a DeleteRecordsResponse, _: &[&'a Self::Item]) -> Entries<'a, Self::Entry> {
+        let topics = response.topics.iter();
+        topics
+            .flat_map(|topic| {
+                topic.partitions.iter().map(|entry| ((&*topic.name, entry.partition_index), entry))
+            })
+            .collect()
     }
+
+    fn answer(found: &Self::Entry, item: &Self::Item) -> Result<i64, ClientError> {
+        ClientError::check(found.error_code, None, || format!("records of {}-{}", item.0, item.1))?;
+        Ok(found.low_watermark)
+    }
+}
+
+#[test]
+fn requests_are_limited_by_topics_and_by_partitions() {
+    let sizes = |partitions: &[usize]| {
+        batches(partitions, |count| *count).iter().map(|batch| batch.len()).collect::<Vec<_>>()
+    };
+    assert_eq!(sizes(&[1; 2_001]), [1_000, 1_000, 1]);
+    assert_eq!(sizes(&[9_000, 3_000, 2_000, 1]), [1, 2, 1]);
+    assert!(sizes(&[]).is_empty());
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use model::BrokerId;
 use protocol::messages::describe_producers::{
-    DescribeProducersRequest, DescribeProducersResponse, ProducerState, TopicRequest,
+    DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState, TopicRequest,
 };
 use protocol::messages::describe_transactions::{self as described, DescribeTransactionsRequest};
 use protocol::messages::list_transactions::{ListTransactionsRequest, TransactionState};
@@ -12,8 +12,9 @@ use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
 
-use super::fan_out::AtLeaders as _;
-use super::{Answers, on_all_brokers};
+use super::coordinators::AtCoordinators;
+use super::fan_out::{AtLeaders as _, Entries};
+use super::{Answers, Wait, on_all_brokers};
 use crate::{ClientError, Cluster, CoordinatorKind};
 
 /// Lists all transactional IDs, sorted, each with its coordinator.
@@ -33,22 +34,25 @@ pub async fn list(cluster: &Cluster) -> Result<Vec<(BrokerId, TransactionState)>
 
 /// Describes each transactional ID.
 pub async fn describe(cluster: &Cluster, ids: &[&str]) -> Answers<described::TransactionState> {
-    let mut answers = Vec::with_capacity(ids.len());
-    for id in ids {
-        let request = DescribeTransactionsRequest {
-            transactional_ids: vec![(*id).into()],
+    let api = AtCoordinators::<DescribeTransactionsRequest, described::TransactionState> {
+        kind: CoordinatorKind::Transaction,
+        version_max: i16::MAX,
+        request: |transactional_ids| DescribeTransactionsRequest {
+            transactional_ids,
             ..DescribeTransactionsRequest::default()
-        };
-        let response = cluster.send_to_coordinator(CoordinatorKind::Transaction, id, &request).await;
-        let answer = response.and_then(|response| {
-            let found = response.transaction_states.into_iter().next();
-            let found = found.ok_or_else(|| ClientError::Invalid(format!("no response for {id}")))?;
-            ClientError::check(found.error_code, None, || format!("transactional id {id}"))?;
-            Ok(found)
+        },
+        entries: |response| response.transaction_states,
+        status: |state| (state.transactional_id.clone(), state.error_code),
+    };
+    let found = api.ask(cluster, ids, Wait::ForFailover).await;
+    let answers = ids.iter().zip(found).map(|(id, found)| {
+        let answer = found.and_then(|(_, state)| {
+            ClientError::check(state.error_code, None, || format!("transactional id {id}"))?;
+            Ok(state)
         });
-        answers.push(((*id).to_owned(), answer));
-    }
-    answers
+        ((*id).to_owned(), answer)
+    });
+    answers.collect()
 }
 
 /// Returns each partition's active producers and the start offsets of their open transactions.
@@ -94,6 +98,7 @@ struct ProducersQuery;
 impl super::fan_out::AtLeaders for ProducersQuery {
     type Item = (String, i32);
     type Request = DescribeProducersRequest;
+    type Entry = PartitionResponse;
     type Answer = Vec<ProducerState>;
 
     fn partition(item: &Self::Item) -> (&str, i32) {
@@ -114,14 +119,21 @@ impl super::fan_out::AtLeaders for ProducersQuery {
         }
     }
 
-    fn answer(
-        response: &DescribeProducersResponse,
-        item: &Self::Item,
-    ) -> Option<Result<Vec<ProducerState>, ClientError>> {
-        let topic = response.topics.iter().find(|topic| topic.name == *item.0)?;
-        let found = topic.partitions.iter().find(|found| found.partition_index == item.1)?;
+    fn entries<'a>(
+        response: &'a DescribeProducersResponse,
+        _: &[&'a Self::Item],
+    ) -> Entries<'a, Self::Entry> {
+        let topics = response.topics.iter();
+        topics
+            .flat_map(|topic| {
+                topic.partitions.iter().map(|entry| ((&*topic.name, entry.partition_index), entry))
+            })
+            .collect()
+    }
+
+    fn answer(found: &Self::Entry, item: &Self::Item) -> Result<Vec<ProducerState>, ClientError> {
         let what = || format!("producers of {}-{}", item.0, item.1);
-        let checked = ClientError::check(found.error_code, found.error_message.as_deref(), what);
-        Some(checked.map(|()| found.active_producers.clone()))
+        ClientError::check(found.error_code, found.error_message.as_deref(), what)?;
+        Ok(found.active_producers.clone())
     }
 }

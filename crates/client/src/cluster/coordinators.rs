@@ -1,5 +1,7 @@
 //! Finds and caches the coordinators of groups, transactions and share partitions.
 
+use std::collections::HashMap;
+
 use model::{BrokerId, ErrorCode};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use tokio::time::Instant;
@@ -7,64 +9,89 @@ use tokio::time::Instant;
 use super::{Cluster, CoordinatorKind, PAUSE, PAUSE_MAX};
 use crate::ClientError;
 
+const KEYS_PER_REQUEST: usize = 2_000;
+
+type Found = Result<BrokerId, ClientError>;
+
 impl Cluster {
     /// Returns the coordinator of a group, transactional ID or share partition.
     ///
     /// # Errors
     /// No coordinator is found within the request timeout.
     pub async fn coordinator(&self, kind: CoordinatorKind, key: &str) -> Result<BrokerId, ClientError> {
-        let known = self.state.lock().coordinators.get(&(kind, key.to_owned())).copied();
-        if let Some(known) = known {
-            return Ok(known);
-        }
         let deadline = Instant::now() + self.options.request_timeout;
         let mut pause = PAUSE;
         loop {
-            let (code, message, id) = self.find_coordinator(kind, key).await?;
-            let what = || format!("the coordinator of {key}");
-            match ClientError::check(code, message.as_deref(), what) {
-                Ok(()) => {
-                    self.state.lock().coordinators.insert((kind, key.to_owned()), id);
-                    return Ok(id);
-                }
+            match self.find_coordinators(kind, &[key]).await.pop().unwrap_or_else(|| missing(key)) {
                 Err(error)
-                    if error.code() != Some(ErrorCode::CoordinatorNotAvailable)
-                        || Instant::now() + pause > deadline =>
-                {
-                    return Err(error);
-                }
-                Err(_) => tokio::time::sleep(pause).await,
+                    if error.code() == Some(ErrorCode::CoordinatorNotAvailable)
+                        && Instant::now() + pause <= deadline => {}
+                found => return found,
             }
+            tokio::time::sleep(pause).await;
             pause = (pause * 2).min(PAUSE_MAX);
         }
     }
 
-    async fn find_coordinator(
-        &self,
-        kind: CoordinatorKind,
-        key: &str,
-    ) -> Result<(i16, Option<String>, BrokerId), ClientError> {
+    /// Returns the coordinator of each key, in input order, from the cache if possible. Does not wait for one to be elected.
+    pub(crate) async fn find_coordinators(&self, kind: CoordinatorKind, keys: &[&str]) -> Vec<Found> {
+        let mut found: HashMap<&str, Found> = HashMap::new();
+        let mut unknown = Vec::new();
+        for key in keys {
+            let cached = self.state.lock().coordinators.get(&(kind, (*key).to_owned())).copied();
+            match cached {
+                Some(id) => drop(found.insert(*key, Ok(id))),
+                None => unknown.push(*key),
+            }
+        }
+        for batch in unknown.chunks(KEYS_PER_REQUEST) {
+            let requested = self.request_coordinators(kind, batch).await;
+            for (key, coordinator) in batch.iter().zip(requested) {
+                if let Ok(id) = &coordinator {
+                    self.state.lock().coordinators.insert((kind, (*key).to_owned()), *id);
+                }
+                found.insert(*key, coordinator);
+            }
+        }
+        keys.iter().map(|key| found.get(key).cloned().unwrap_or_else(|| missing(key))).collect()
+    }
+
+    async fn request_coordinators(&self, kind: CoordinatorKind, keys: &[&str]) -> Vec<Found> {
         let key_type = kind as i8;
-        let several = FindCoordinatorRequest {
-            key_type,
-            coordinator_keys: vec![key.into()],
-            ..FindCoordinatorRequest::default()
-        };
-        let text = |message: Option<protocol::Str>| message.map(|text| text.to_string());
+        let coordinator_keys = keys.iter().map(|key| (*key).into()).collect();
+        let several =
+            FindCoordinatorRequest { key_type, coordinator_keys, ..FindCoordinatorRequest::default() };
         match self.send_any(&several).await {
             Ok(response) => {
-                let found = response.coordinators.into_iter().next();
-                let found = found.ok_or_else(|| ClientError::Invalid(format!("no response for {key}")))?;
-                Ok((found.error_code, text(found.error_message), BrokerId(found.node_id)))
+                let entries: HashMap<&str, _> =
+                    response.coordinators.iter().map(|it| (&*it.key, it)).collect();
+                let found = keys.iter().map(|key| match entries.get(key) {
+                    Some(it) => checked(key, it.error_code, it.error_message.as_deref(), it.node_id),
+                    None => missing(key),
+                });
+                return found.collect();
             }
             // Before Kafka 3.0.
-            Err(ClientError::UnsupportedVersion { .. }) => {
-                let one =
-                    FindCoordinatorRequest { key: key.into(), key_type, ..FindCoordinatorRequest::default() };
-                let found = self.send_any(&one).await?;
-                Ok((found.error_code, text(found.error_message), BrokerId(found.node_id)))
-            }
-            Err(error) => Err(error),
+            Err(ClientError::UnsupportedVersion { .. }) => {}
+            Err(error) => return vec![Err(error); keys.len()],
         }
+        let mut found = Vec::with_capacity(keys.len());
+        for key in keys {
+            let one =
+                FindCoordinatorRequest { key: (*key).into(), key_type, ..FindCoordinatorRequest::default() };
+            let response = self.send_any(&one).await;
+            found.push(
+                response.and_then(|it| checked(key, it.error_code, it.error_message.as_deref(), it.node_id)),
+            );
+        }
+        found
     }
+}
+
+fn checked(key: &str, code: i16, message: Option<&str>, node_id: i32) -> Found {
+    ClientError::check(code, message, || format!("the coordinator of {key}")).map(|()| BrokerId(node_id))
+}
+
+fn missing(key: &str) -> Found {
+    Err(ClientError::Invalid(format!("no response for {key}")))
 }

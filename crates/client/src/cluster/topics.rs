@@ -1,5 +1,6 @@
 //! The cache of topic metadata and partition leaders.
 
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use model::{BrokerId, ErrorCode, Uuid};
@@ -29,6 +30,36 @@ impl Cluster {
             )),
             what: format!("topic {name}{}", cluster.unwrap_or_default()),
         })
+    }
+
+    /// Fetches the metadata of those `names` that are not cached, so that [`Self::topic`] needs no request for each. Returns
+    /// the error of each topic that could not be loaded.
+    pub async fn load_topics(&self, names: &[&str]) -> HashMap<String, ClientError> {
+        let missing: Vec<&str> = {
+            let state = self.state.lock();
+            let missing = names.iter().copied().filter(|name| !state.topics.contains_key(*name));
+            missing.collect::<BTreeSet<_>>().into_iter().collect()
+        };
+        if missing.is_empty() {
+            return HashMap::new();
+        }
+        match self.metadata(Topics::Named(&missing)).await {
+            Ok(metadata) => {
+                let errors = metadata.topics.iter().filter_map(|topic| {
+                    let checked =
+                        ClientError::check(topic.error.code(), None, || format!("topic {}", topic.name));
+                    Some((topic.name.to_string(), checked.err()?))
+                });
+                errors.collect()
+            }
+            Err(error) => missing.iter().map(|name| ((*name).to_owned(), error.clone())).collect(),
+        }
+    }
+
+    /// Caches topics from a response for [`Topics::All`], which [`Self::metadata`] does not do because most callers use few of them.
+    pub fn cache_topics(&self, topics: &[Topic]) {
+        let valid = topics.iter().filter(|topic| topic.error == ErrorCode::None);
+        self.state.lock().topics.extend(valid.map(|topic| (topic.name.to_string(), Arc::new(topic.clone()))));
     }
 
     /// Binds `name` to a topic id. If the topic is deleted and recreated, looking it up fails with `INCONSISTENT_TOPIC_ID`, so readers and
@@ -94,7 +125,7 @@ impl Cluster {
     /// Returns the partition's leader according to the cached metadata.
     pub(crate) fn known_leader(&self, topic: &str, partition: i32) -> Option<BrokerId> {
         let state = self.state.lock();
-        state.topics.get(topic)?.partitions.iter().find(|known| known.index == partition)?.leader
+        state.topics.get(topic)?.partition(partition)?.leader
     }
 
     /// Drops a topic's cached metadata, so that the next use fetches it again.
@@ -110,24 +141,30 @@ impl Cluster {
         let deadline = Instant::now() + self.options.request_timeout;
         let mut pause = PAUSE;
         loop {
-            let known = self.topic(topic).await?;
-            let found = known.partitions.iter().find(|known| known.index == partition);
-            let what = || format!("partition {topic}-{partition}");
-            let Some(found) = found else {
-                let code = ErrorCode::UnknownTopicOrPartition;
-                let message = Some(format!("the topic has {} partitions", known.partitions.len()));
-                return Err(ClientError::Refused { code, message, what: what() });
-            };
-            if let Some(leader) = found.leader {
-                return Ok(leader);
-            }
-            if Instant::now() + pause > deadline {
-                let code = ErrorCode::LeaderNotAvailable;
-                return Err(ClientError::Refused { code, message: None, what: what() });
+            match self.current_leader(topic, partition).await {
+                Err(error)
+                    if error.code() == Some(ErrorCode::LeaderNotAvailable)
+                        && Instant::now() + pause <= deadline => {}
+                found => return found,
             }
             self.forget_topic(topic);
             tokio::time::sleep(pause).await;
             pause = (pause * 2).min(PAUSE_MAX);
         }
+    }
+
+    /// Like [`Self::leader`], but fails at once with `LEADER_NOT_AVAILABLE` if the partition has none.
+    pub(crate) async fn current_leader(&self, topic: &str, partition: i32) -> Result<BrokerId, ClientError> {
+        let known = self.topic(topic).await?;
+        let refused = |code, message| ClientError::Refused {
+            code,
+            message,
+            what: format!("partition {topic}-{partition}"),
+        };
+        let found = known.partition(partition).ok_or_else(|| {
+            let message = format!("the topic has {} partitions", known.partitions.len());
+            refused(ErrorCode::UnknownTopicOrPartition, Some(message))
+        })?;
+        found.leader.ok_or_else(|| refused(ErrorCode::LeaderNotAvailable, None))
     }
 }

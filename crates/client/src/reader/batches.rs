@@ -87,6 +87,23 @@ impl Fetched<'_> {
     }
 }
 
+/// Returns the timestamp of the first record in `wanted`, and the offset after the batches that were read. Decodes no batch
+/// after that record's.
+pub(crate) fn first_timestamp(bytes: &Bytes, wanted: Range<i64>) -> Result<(Option<i64>, i64), String> {
+    let (topic, mut records, mut next) = (Arc::<str>::from(""), Vec::new(), wanted.start);
+    for batch in Batches::new(bytes) {
+        let (_, whole) = batch.map_err(|error| error.to_string())?;
+        let (bytes, wanted) = (bytes.slice_ref(whole), next..wanted.end);
+        let end = wanted.end;
+        next = Fetched { topic: &topic, partition: 0, bytes, wanted, aborted: Vec::new() }
+            .decode(&mut records)?;
+        if !records.is_empty() || next >= end {
+            break;
+        }
+    }
+    Ok((records.first().map(|record| record.timestamp), next))
+}
+
 #[cfg(test)]
 mod tests {
     use model::{BatchBuilder, ControlRecordType, Offset, ProducerEpoch, ProducerId};

@@ -1,7 +1,6 @@
 //! Describes groups of both the classic and the consumer protocol.
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 use model::{BrokerId, ErrorCode};
 use protocol::messages::consumer_group_describe::{
     self as newer, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse,
@@ -10,7 +9,8 @@ use protocol::messages::describe_groups::{self as classic, DescribeGroupsRequest
 use protocol::records::data::consumer_protocol_assignment::ConsumerProtocolAssignment;
 use protocol::records::data::consumer_protocol_subscription::ConsumerProtocolSubscription;
 
-use super::super::Answers;
+use super::super::coordinators::AtCoordinators;
+use super::super::{Answers, Wait};
 use crate::consumer_protocol::without_version;
 use crate::{ClientError, Cluster, CoordinatorKind, Target};
 
@@ -51,26 +51,71 @@ pub struct GroupMember {
 
 /// Describes each group and its members.
 pub async fn describe(cluster: &Cluster, groups: &[&str]) -> Answers<GroupDescription> {
-    let asked = groups.iter().map(|group| async move { ((*group).to_owned(), one(cluster, group).await) });
-    join_all(asked).await
+    let described = describe_all_raw(cluster, groups).await;
+    let answers = groups.iter().zip(described).map(|(group, described)| {
+        let answer = described.and_then(|(coordinator, description)| match description {
+            RawDescription::Consumer(found) => Ok(from_consumer_group(found, coordinator)),
+            // Brokers before Kafka 4.0 report a missing group as `Dead`.
+            RawDescription::Classic(found) if found.group_state == "Dead" => Err(ClientError::Refused {
+                code: ErrorCode::GroupIdNotFound,
+                message: None,
+                what: format!("group {group}"),
+            }),
+            RawDescription::Classic(found) => Ok(from_classic_group(found, coordinator)),
+        });
+        ((*group).to_owned(), answer)
+    });
+    answers.collect()
 }
 
-async fn one(cluster: &Cluster, group: &str) -> Result<GroupDescription, ClientError> {
-    let kind = CoordinatorKind::Group;
-    match describe_raw(cluster, Target::Coordinator(kind, group), group).await? {
-        RawDescription::Consumer(found) => {
-            Ok(from_consumer_group(found, cluster.coordinator(kind, group).await?))
+/// Like [`describe_raw`] for many groups. Returns each group's coordinator and description, in input order.
+pub async fn describe_all_raw(
+    cluster: &Cluster,
+    groups: &[&str],
+) -> Vec<Result<(BrokerId, RawDescription), ClientError>> {
+    let consumer_api = AtCoordinators::<ConsumerGroupDescribeRequest, newer::DescribedGroup> {
+        kind: CoordinatorKind::Group,
+        version_max: i16::MAX,
+        request: |group_ids| ConsumerGroupDescribeRequest {
+            group_ids,
+            ..ConsumerGroupDescribeRequest::default()
+        },
+        entries: |response| response.groups,
+        status: |group| (group.group_id.clone(), group.error_code),
+    };
+    let classic_api = AtCoordinators::<DescribeGroupsRequest, classic::DescribedGroup> {
+        kind: CoordinatorKind::Group,
+        version_max: i16::MAX,
+        request: |groups| DescribeGroupsRequest { groups, ..DescribeGroupsRequest::default() },
+        entries: |response| response.groups,
+        status: |group| (group.group_id.clone(), group.error_code),
+    };
+    let check = |code, message: Option<&str>, group: &str| {
+        ClientError::check(code, message, || format!("group {group}"))
+    };
+    let (mut results, mut others, mut other_names) =
+        (Vec::with_capacity(groups.len()), Vec::new(), Vec::new());
+    let described = consumer_api.ask(cluster, groups, Wait::ForFailover).await;
+    for (group, found) in groups.iter().zip(described) {
+        let result = found.and_then(|(coordinator, found)| {
+            check(found.error_code, found.error_message.as_deref(), group)?;
+            Ok((coordinator, RawDescription::Consumer(found)))
+        });
+        if result.as_ref().err().and_then(ClientError::code).is_some_and(|code| super::is_other(code.code()))
+        {
+            others.push(results.len());
+            other_names.push(*group);
         }
-        // Brokers before Kafka 4.0 report a missing group as `Dead`.
-        RawDescription::Classic(found) if found.group_state == "Dead" => Err(ClientError::Refused {
-            code: ErrorCode::GroupIdNotFound,
-            message: None,
-            what: format!("group {group}"),
-        }),
-        RawDescription::Classic(found) => {
-            Ok(from_classic_group(found, cluster.coordinator(kind, group).await?))
-        }
+        results.push(result);
     }
+    let described = classic_api.ask(cluster, &other_names, Wait::ForFailover).await;
+    for (at, found) in others.into_iter().zip(described) {
+        results[at] = found.and_then(|(coordinator, found)| {
+            check(found.error_code, found.error_message.as_deref(), groups[at])?;
+            Ok((coordinator, RawDescription::Classic(found)))
+        });
+    }
+    results
 }
 
 /// A group's description with every field that the coordinator sent.
