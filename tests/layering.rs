@@ -37,6 +37,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "commands",
         &[
             "model",
+            "metadata",
             "protocol",
             "security",
             "config",

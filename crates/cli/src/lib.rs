@@ -82,6 +82,12 @@ enum Verb {
     /// Show the state, controllers and features of a cluster
     #[command(disable_help_flag = true)]
     Cluster(Rest),
+    /// Show, raise and lower the cluster's feature levels
+    #[command(alias = "features", disable_help_flag = true)]
+    Feature(Rest),
+    /// Manage subscriptions to the metrics that clients push
+    #[command(disable_help_flag = true)]
+    ClientMetrics(Rest),
     /// List brokers and their disks; drain and unregister brokers
     #[command(alias = "brokers", disable_help_flag = true)]
     Broker(Rest),
@@ -286,6 +292,8 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::Consume(_)) => command("consume"),
         Some(Verb::Group(_)) => command("group"),
         Some(Verb::Cluster(_)) => command("cluster"),
+        Some(Verb::Feature(_)) => command("feature"),
+        Some(Verb::ClientMetrics(_)) => command("client-metrics"),
         Some(Verb::Broker(_)) => command("broker"),
         Some(Verb::Partition(_)) => command("partition"),
         Some(Verb::Remote(_)) => command(remote::NOUN),

@@ -26,7 +26,9 @@ fn output_is_available_as_table_csv_yaml_or_names() {
     fixture.stdout_of(&["topic", "create", "b", "a", "-n", "2"]);
     assert_eq!(
         fixture.stdout_of(&["topic", "list"]),
-        "TOPIC  PARTITIONS  REPLICAS\na               2         1\nb               2         1\n"
+        "TOPIC  PARTITIONS  REPLICAS  RECORDS  SIZE\n\
+         a               2         1        0   0 B\n\
+         b               2         1        0   0 B\n"
     );
     assert_eq!(fixture.stdout_of(&["topics", "ls", "-o", "name", "^b"]), "b\n");
     assert!(fixture.stdout_of(&["topic", "list", "-o", "csv"]).starts_with("topic,partitions,replicas,"));

@@ -2,6 +2,7 @@
 
 mod removal;
 
+use std::collections::HashMap;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
@@ -98,9 +99,25 @@ const BROKERS: &[Column] = &[
     col("STATE", "state"),
 ];
 
+/// A broker's numbers of partitions.
+#[derive(Clone, Copy, Debug, Default)]
+struct Load {
+    leads: usize,
+    replicas: usize,
+    not_in_sync: usize,
+}
+
 async fn list(session: &Session) -> Result<Outcome, Failure> {
     let metadata = session.cluster.metadata(Topics::All).await?;
-    let partitions = || metadata.topics.iter().flat_map(|topic| &topic.partitions);
+    let mut loads: HashMap<BrokerId, Load> = HashMap::new();
+    for partition in metadata.topics.iter().flat_map(|topic| &topic.partitions) {
+        for id in &partition.replicas {
+            let load = loads.entry(*id).or_default();
+            load.leads += usize::from(partition.leader == Some(*id));
+            load.replicas += 1;
+            load.not_in_sync += usize::from(!partition.isr.contains(id));
+        }
+    }
     let mut brokers = metadata.brokers.clone();
     let fenced = health::fenced_brokers(&session.cluster).await?.into_iter();
     let fenced = fenced.filter(|broker| metadata.broker(BrokerId(broker.broker_id)).is_none());
@@ -112,15 +129,15 @@ async fn list(session: &Session) -> Result<Outcome, Failure> {
     }));
     brokers.sort_by_key(|broker| broker.id);
     let item = |broker: &client::Broker| {
-        let (id, has) = (broker.id, |ids: &[BrokerId]| ids.contains(&broker.id));
+        let (id, load) = (broker.id, loads.get(&broker.id).copied().unwrap_or_default());
         json!({
             "broker": id.0,
             "host": &*broker.host,
             "port": broker.port,
             "rack": broker.rack.as_deref(),
-            "leads": partitions().filter(|partition| partition.leader == Some(id)).count(),
-            "replicas": partitions().filter(|partition| has(&partition.replicas)).count(),
-            "not_in_sync": partitions().filter(|p| has(&p.replicas) && !has(&p.isr)).count(),
+            "leads": load.leads,
+            "replicas": load.replicas,
+            "not_in_sync": load.not_in_sync,
             "state": if metadata.broker(id).is_some() { "up" } else { "down" },
         })
     };

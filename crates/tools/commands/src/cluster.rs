@@ -6,11 +6,12 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use client::Topics;
 use client::admin::quorum;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::common::{Common, Session};
 use super::controllers;
 use super::doctor::cluster_health;
+use super::feature;
 use super::ui::{Column, Failure, Outcome, col, escape};
 use super::words::{iso, parse_span, plural};
 
@@ -25,7 +26,7 @@ pub(crate) enum ClusterVerb {
     Health(HealthArgs),
     /// Show the metadata quorum: its leader, and each member's progress
     Quorum(PlainArgs),
-    /// Show or set feature levels
+    /// Show or raise feature levels; ottla feature also lowers them
     #[command(
         after_help = "Examples:\n  ottla cluster features\n  ottla cluster features --set share.version=1 --dry-run"
     )]
@@ -135,9 +136,6 @@ async fn quorum(session: &Session) -> Result<Outcome, Failure> {
     Ok(Outcome::table(QUORUM, voters.chain(observers).map(item).collect()))
 }
 
-const FEATURES: &[Column] =
-    &[col("FEATURE", "feature"), col("LEVEL", "level"), col("LOWEST", "lowest"), col("HIGHEST", "highest")];
-
 async fn features(session: &Session, set: Option<&(String, i16)>) -> Result<Outcome, Failure> {
     if let Some((feature, level)) = set {
         let is_dry_run = session.common.dry_run;
@@ -147,22 +145,5 @@ async fn features(session: &Session, set: Option<&(String, i16)>) -> Result<Outc
         outcome.done(&format!("{feature} {verb} {level}"), json!({ "feature": feature, "level": level }));
         return Ok(outcome);
     }
-    let versions = session.cluster.versions(None).await?;
-    let level = |name: &str| {
-        versions.finalized_features.iter().find(|f| f.name == *name).map(|f| f.max_version_level)
-    };
-    let mut items: Vec<Value> = versions
-        .supported_features
-        .iter()
-        .map(|feature| {
-            json!({
-                "feature": &*feature.name,
-                "level": level(&feature.name).unwrap_or(0),
-                "lowest": feature.min_version,
-                "highest": feature.max_version,
-            })
-        })
-        .collect();
-    items.sort_by_key(|item| item["feature"].as_str().unwrap_or_default().to_owned());
-    Ok(Outcome::table(FEATURES, items))
+    feature::list(session).await
 }

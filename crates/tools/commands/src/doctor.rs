@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::{ClientError, Cluster};
-use health::{Area, Finding, Snapshot};
+use health::{Area, Finding, Problem, Snapshot};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -41,7 +41,8 @@ const HEALTH: &[Column] = &[col("HEALTHY", "healthy")];
 async fn doctor(session: &Session) -> Result<Outcome, Failure> {
     let snapshot = collect(session).await?;
     let findings = health::inspect(&session.cluster, &snapshot, PROBE_TIMEOUT).await;
-    let mut text: String = findings.iter().map(lines).collect();
+    let problems = health::by_cause(&snapshot, &findings);
+    let mut text: String = problems.iter().map(lines).collect();
     let verdict = match findings.len() {
         0 => "All is well".to_owned(),
         count => plural(count, "finding"),
@@ -50,7 +51,7 @@ async fn doctor(session: &Session) -> Result<Outcome, Failure> {
     let topics = plural(snapshot.metadata.topics.len(), "topic");
     text.push_str(&format!("{verdict}: checked {brokers} and {topics}.\n"));
     let has_failed = findings.iter().any(Finding::is_failure);
-    Ok(Outcome::table(COLUMNS, findings.iter().map(item).collect()).text(text).unhealthy_if(has_failed))
+    Ok(Outcome::table(COLUMNS, problems.iter().flat_map(items).collect()).text(text).unhealthy_if(has_failed))
 }
 
 /// Runs the quick checks, again and again for up to `wait`, until none has failed.
@@ -75,13 +76,14 @@ pub(crate) async fn cluster_health(session: &Session, wait: Option<Duration>) ->
 fn health_answer(snapshot: &Snapshot, failures: &[Finding]) -> Outcome {
     let brokers = snapshot.metadata.brokers.len();
     let verdict = if failures.is_empty() { "healthy" } else { "not healthy" };
-    let details: String = failures.iter().map(lines).collect();
+    let problems = health::by_cause(snapshot, failures);
+    let details: String = problems.iter().map(lines).collect();
     let row = json!({
         "healthy": failures.is_empty(),
         "brokers": brokers,
         "without_leader": health::offline_partitions(snapshot),
         "under_replicated": health::under_replicated_partitions(snapshot),
-        "findings": failures.iter().map(item).collect::<Value>(),
+        "findings": problems.iter().flat_map(items).collect::<Value>(),
     });
     let text = format!("{verdict}: {}\n{details}", plural(brokers, "broker"));
     Outcome::table(HEALTH, vec![row]).text(text).unhealthy_if(!failures.is_empty())
@@ -96,16 +98,33 @@ fn severity(finding: &Finding) -> &'static str {
     if finding.is_failure() { "wrong" } else { "warning" }
 }
 
-fn lines(finding: &Finding) -> String {
-    format!("{:7}  {}\n         {}\n", severity(finding), escape(&finding.message), escape(&finding.remedy))
+/// Formats the causes of a problem, with their consequences indented beneath them.
+fn lines(problem: &Problem) -> String {
+    let entry = |indent: &str, finding: &Finding| {
+        let (message, remedy) = (escape(&finding.message), escape(&finding.remedy));
+        format!("{indent}{:7}  {message}\n{indent}         {remedy}\n", severity(finding))
+    };
+    let mut text: String = problem.causes.iter().map(|finding| entry("", finding)).collect();
+    if !problem.consequences.is_empty() {
+        text.push_str("         As a result:\n");
+        text.extend(problem.consequences.iter().map(|finding| entry("         ", finding)));
+    }
+    text
 }
 
-fn item(finding: &Finding) -> Value {
+fn items(problem: &Problem) -> Vec<Value> {
+    let causes: Vec<&str> = problem.causes.iter().map(|cause| &*cause.subject).collect();
+    let consequences = problem.consequences.iter().map(|finding| item(finding, &causes));
+    problem.causes.iter().map(|finding| item(finding, &[])).chain(consequences).collect()
+}
+
+fn item(finding: &Finding, caused_by: &[&str]) -> Value {
     json!({
         "check": finding.check,
         "severity": severity(finding),
         "subject": finding.subject,
         "finding": finding.message,
         "remedy": finding.remedy,
+        "caused_by": caused_by,
     })
 }

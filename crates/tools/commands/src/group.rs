@@ -4,6 +4,7 @@ mod delete;
 mod describe;
 mod lag;
 mod list;
+mod offsets;
 mod seek;
 
 use std::process::ExitCode;
@@ -15,7 +16,7 @@ pub(crate) enum GroupVerb {
     /// List groups
     #[command(visible_alias = "ls", after_help = "Examples:\n  ottla group list --type consumer")]
     List(list::ListArgs),
-    /// Show a group's members and their assignments
+    /// Show a group's members, and its committed offset, lag and owner for each partition
     #[command(after_help = "Examples:\n  ottla group describe billing")]
     Describe(describe::DescribeArgs),
     /// Show the lag of groups in records and in time, and how long they will take to catch up

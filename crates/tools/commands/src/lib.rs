@@ -11,6 +11,7 @@
 mod acl;
 mod bench;
 mod broker;
+mod client_metrics;
 mod cluster;
 mod common;
 mod config;
@@ -18,6 +19,7 @@ mod consume;
 mod controllers;
 mod debug;
 mod doctor;
+mod feature;
 mod group;
 mod import;
 mod partition;
@@ -25,6 +27,7 @@ mod produce;
 mod profile;
 mod quota;
 mod registry;
+mod report;
 mod schema;
 mod share;
 mod streams;
@@ -44,13 +47,15 @@ pub use common::{Common, Session};
 use ui::Output;
 pub use ui::{Column, Failure, Outcome, col};
 
-const NOUNS: [&str; 21] = [
+const NOUNS: [&str; 23] = [
     "topic",
     "produce",
     "consume",
     "group",
     "config",
     "cluster",
+    "feature",
+    "client-metrics",
     "broker",
     "doctor",
     "debug",
@@ -86,6 +91,8 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "group" => verbs(noun, &arguments, group::run),
         "config" => verbs(noun, &arguments, config::run),
         "cluster" => verbs(noun, &arguments, cluster::run),
+        "feature" => verbs(noun, &arguments, feature::run),
+        "client-metrics" => verbs(noun, &arguments, client_metrics::run),
         "broker" => verbs(noun, &arguments, broker::run),
         "doctor" => verb(noun, &arguments, doctor::run),
         "debug" => verbs(noun, &arguments, debug::run),
@@ -120,6 +127,8 @@ pub fn command(noun: &str) -> Option<Command> {
         "group" => group::GroupVerb::augment_subcommands(command),
         "config" => config::ConfigVerb::augment_subcommands(command),
         "cluster" => cluster::ClusterVerb::augment_subcommands(command),
+        "feature" => feature::FeatureVerb::augment_subcommands(command),
+        "client-metrics" => client_metrics::ClientMetricsVerb::augment_subcommands(command),
         "broker" => broker::BrokerVerb::augment_subcommands(command),
         "doctor" => doctor::DoctorArgs::augment_args(command),
         "debug" => debug::DebugVerb::augment_subcommands(command),

@@ -2,6 +2,7 @@
 
 pub(crate) mod plan;
 
+use std::collections::{HashMap, HashSet};
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -229,9 +230,10 @@ pub(crate) async fn reassign(
         .collect();
     let begun =
         if is_confirmed { partitions::reassign(&session.cluster, &wanted).await? } else { Vec::new() };
+    let begun: HashMap<_, _> = begun.into_iter().collect();
     for placed in plan {
         let name = format!("{}-{}", placed.topic, placed.index);
-        if let Some((_, Err(error))) = begun.iter().find(|(known, begun)| *known == name && begun.is_err()) {
+        if let Some(Err(error)) = begun.get(&name) {
             outcome.fail(error.clone());
             continue;
         }
@@ -248,12 +250,13 @@ pub(crate) async fn reassign(
 
 /// Waits until these topics have no reassignment in progress.
 async fn wait(session: &Session, topics: &[&str]) -> Result<(), Failure> {
+    let topics: HashSet<&str> = topics.iter().copied().collect();
     let mut before = usize::MAX;
     loop {
         let in_progress = partitions::reassignments(&session.cluster).await?;
         let left = in_progress
             .iter()
-            .filter(|moving| topics.contains(&&*moving.name))
+            .filter(|moving| topics.contains(&*moving.name))
             .map(|moving| moving.partitions.len());
         let left: usize = left.sum();
         if left == 0 {
@@ -290,10 +293,7 @@ async fn moves(session: &Session) -> Result<Outcome, Failure> {
 }
 
 async fn elect(session: &Session, args: &ElectArgs) -> Result<Outcome, Failure> {
-    let mut wanted = Vec::new();
-    for (name, requested) in &args.topics {
-        wanted.extend(topic::partitions(session, name, requested.as_deref()).await?);
-    }
+    let wanted = topic::partitions_of_all(session, &args.topics).await?;
     let mut outcome = Outcome::default();
     let is_dangerous = args.unclean;
     if session.common.dry_run || is_dangerous {

@@ -7,6 +7,7 @@ mod describe;
 mod list;
 mod trim;
 mod undelete;
+mod usage;
 
 use std::process::ExitCode;
 
@@ -21,13 +22,15 @@ use super::words::{Position, starts_of};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum TopicVerb {
-    /// List topics
+    /// List topics with their record counts and sizes
     #[command(
         visible_alias = "ls",
-        after_help = "Examples:\n  ottla topic list\n  ottla topic list '^orders' -o wide"
+        after_help = "RECORDS is the end offset minus the start offset, an upper bound on compacted and transactional topics. \
+                      SIZE is one replica on disk and DISK all replicas; neither counts tiered storage.\n\n\
+                      Examples:\n  ottla topic list\n  ottla topic list '^orders' -o wide"
     )]
     List(list::ListArgs),
-    /// Show the partitions, offsets and configuration of topics
+    /// Show the partitions, offsets, sizes and configuration of topics
     #[command(after_help = "Examples:\n  ottla topic describe orders")]
     Describe(describe::DescribeArgs),
     /// Create topics
@@ -129,6 +132,23 @@ pub(crate) async fn partitions(
     }
     let all: Vec<i32> = known.partitions.iter().map(|partition| partition.index).collect();
     Ok(requested.unwrap_or(&all).iter().map(|index| (topic.to_owned(), *index)).collect())
+}
+
+/// Like [`partitions`] for many topics, whose metadata is fetched together.
+pub(crate) async fn partitions_of_all(
+    session: &Session,
+    topics: &[(String, Option<Vec<i32>>)],
+) -> Result<Vec<(String, i32)>, Failure> {
+    let names: Vec<&str> = topics.iter().map(|(name, _)| &**name).collect();
+    let mut errors = session.cluster.load_topics(&names).await;
+    let mut all = Vec::new();
+    for (name, requested) in topics {
+        if let Some(error) = errors.remove(name) {
+            return Err(error.into());
+        }
+        all.extend(partitions(session, name, requested.as_deref()).await?);
+    }
+    Ok(all)
 }
 
 /// Like [`starts_of`], for commands that delete or skip records: an offset beyond the end of a partition is refused, not taken for the end.

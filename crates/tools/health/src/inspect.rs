@@ -1,4 +1,4 @@
-//! Checks that cost a request per topic, group or address, or that depend on where the client runs.
+//! Checks that read the settings of all topics or the lag of all groups, or that depend on where the client runs.
 
 mod clients;
 mod listeners;
@@ -18,14 +18,15 @@ pub async fn inspect(cluster: &Arc<Cluster>, snapshot: &Snapshot, timeout: Durat
     findings.extend(snapshot.skipped.iter().map(|(what, reason)| skipped(what, reason)));
     findings.extend(listeners::inspect(cluster, snapshot, timeout).await);
     let topics: Vec<&Topic> = snapshot.metadata.topics.iter().collect();
-    match within(timeout, snapshot::min_isr(cluster, &topics)).await {
+    match snapshot::min_isr(cluster, &topics, timeout).await {
         Ok(min_isr) => findings.extend(rules::topic_settings(snapshot, &min_isr)),
         Err(error) => findings.push(skipped("topic settings", &error)),
     }
     // Every group would wait for the timeout.
     if snapshot.unreachable.is_empty() {
-        findings
-            .extend(clients::groups(cluster, timeout).await.unwrap_or_else(|e| vec![skipped("groups", &e)]));
+        findings.extend(
+            clients::groups(cluster, snapshot, timeout).await.unwrap_or_else(|e| vec![skipped("groups", &e)]),
+        );
         let transactions = within(timeout, clients::transactions(cluster)).await;
         findings.extend(transactions.unwrap_or_else(|error| vec![skipped("transactions", &error)]));
     } else {

@@ -76,7 +76,7 @@ impl Snapshot {
         let (probes, fenced, min_isr, (described, adding)) = tokio::join!(
             join_all(probes),
             within(timeout, fenced_brokers(cluster)),
-            within(timeout, min_isr(cluster, &degraded)),
+            min_isr(cluster, &degraded, timeout),
             async {
                 let described = within(timeout, quorum::describe(controllers)).await;
                 let is_needed = described.is_ok() && !degraded.is_empty();
@@ -166,10 +166,11 @@ async fn probe(cluster: &Cluster, id: BrokerId) -> Result<BrokerState, ClientErr
     Ok(BrokerState { log_dirs: response.results, report, clock_offset_ms })
 }
 
-/// Returns `min.insync.replicas` of those `topics` that the user may describe.
+/// Returns `min.insync.replicas` of those `topics` that the user may describe. `timeout` limits each request.
 pub(crate) async fn min_isr(
     cluster: &Cluster,
     topics: &[&Topic],
+    timeout: Duration,
 ) -> Result<BTreeMap<String, usize>, ClientError> {
     let resource = |topic: &&Topic| DescribeConfigsResource {
         resource_type: TOPIC_RESOURCE,
@@ -181,7 +182,7 @@ pub(crate) async fn min_isr(
     for chunk in topics.chunks(TOPICS_PER_REQUEST) {
         let resources = chunk.iter().map(resource).collect();
         let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
-        for topic in cluster.send_any(&request).await?.results {
+        for topic in within(timeout, cluster.send_any(&request)).await?.results {
             let value = topic.configs.first().and_then(|config| config.value.as_ref()?.parse::<usize>().ok());
             values.extend(value.map(|value| (topic.resource_name.to_string(), value)));
         }

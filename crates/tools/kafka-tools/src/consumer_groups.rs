@@ -165,20 +165,14 @@ async fn describe(options: &Options, admin: &Admin, console: &mut Console) -> Re
     let mut names = chosen(options, admin).await?;
     names.sort_unstable();
     names.dedup();
-    let mut groups = Vec::new();
-    for name in &names {
-        groups.push(admin.describe_group(name).await.map_err(Throwable::in_execution)?);
-    }
+    let groups = admin.describe_groups(&names).await.map_err(Throwable::in_execution)?;
     let is_verbose = options.has(&opt::VERBOSE);
     if options.has(&opt::MEMBERS) {
         groups.iter().try_for_each(|group| members::print_line(group, is_verbose, console))
     } else if options.has(&opt::STATE) {
         groups.iter().try_for_each(|group| state::print_line(group, is_verbose, console))
     } else {
-        let mut tables = Vec::new();
-        for group in &groups {
-            tables.push(offsets::rows(group, admin).await?);
-        }
+        let tables = offsets::tables(&groups, admin).await?;
         let mut described = groups.iter().zip(&tables);
         described.try_for_each(|(group, rows)| offsets::print_line(group, rows, is_verbose, console))
     }

@@ -4,8 +4,10 @@ use clap::Args;
 use client::admin::groups::{self, GroupDescription, GroupKind, GroupMember};
 use serde_json::{Value, json};
 
+use super::offsets::{self, Offsets};
 use crate::common::{Common, Session};
 use crate::ui::{Column, Failure, Outcome, Output, col, escape, table, wide};
+use crate::words::count;
 
 #[derive(Args, Debug)]
 pub(crate) struct DescribeArgs {
@@ -15,7 +17,7 @@ pub(crate) struct DescribeArgs {
     pub(crate) common: Common,
 }
 
-const GROUPS: &[Column] = &[col("GROUP", "group")];
+const GROUPS: &[Column] = &[col("GROUP", "group"), col("LAG", "lag")];
 const MEMBERS: &[Column] = &[
     col("CLIENT", "client"),
     col("HOST", "host"),
@@ -24,37 +26,56 @@ const MEMBERS: &[Column] = &[
     wide("INSTANCE", "instance"),
     wide("TOPICS", "topics"),
 ];
+const OFFSETS: &[Column] = &[
+    col("TOPIC", "topic"),
+    col("PARTITION", "partition"),
+    col("COMMITTED", "committed"),
+    col("END", "end"),
+    col("LAG", "lag"),
+    wide("CLIENT", "client"),
+    col("HOST", "host"),
+    col("MEMBER", "member"),
+];
 
 pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Outcome, Failure> {
     let names: Vec<&str> = args.groups.iter().map(String::as_str).collect();
-    let (mut items, mut text, mut failed) = (Vec::new(), String::new(), Vec::new());
-    for (_, found) in groups::describe(&session.cluster, &names).await {
-        match found {
-            Ok(group) => {
-                let members: Vec<Value> = group.members.iter().map(member).collect();
-                text.push_str(&format!(
-                    "{}  {}, coordinator {}",
-                    escape(&group.group),
-                    group.state,
-                    group.coordinator
-                ));
-                if !group.assignor.is_empty() {
-                    text.push_str(&format!(", assignor {}", escape(&group.assignor)));
-                }
-                text.push('\n');
-                if !members.is_empty() {
-                    text.push_str(&table(MEMBERS, &members, session.common.output == Output::Wide));
-                }
-                items.push(item(&group, &members));
-            }
+    let (mut found, mut failed) = (Vec::new(), Vec::new());
+    for (_, described) in groups::describe(&session.cluster, &names).await {
+        match described {
+            Ok(group) => found.push(group),
             Err(error) => failed.push(error),
         }
     }
-    let outcome = Outcome::table(GROUPS, items).text(text);
+    let all_offsets: Vec<Offsets> = match session.common.output {
+        Output::Name => found.iter().map(|_| Offsets::default()).collect(),
+        _ => offsets::read(session, &found).await,
+    };
+    let (mut items, mut texts) = (Vec::new(), Vec::new());
+    for (group, offsets) in found.iter().zip(all_offsets) {
+        let members: Vec<Value> = group.members.iter().map(member).collect();
+        let tables =
+            [(MEMBERS, &members), (OFFSETS, &offsets.rows)].into_iter().filter(|(_, rows)| !rows.is_empty());
+        let is_wide = session.common.output == Output::Wide;
+        let tables: Vec<String> = tables.map(|(columns, rows)| table(columns, rows, is_wide)).collect();
+        texts.push(format!("{}\n{}", heading(group, &offsets), tables.join("\n")));
+        items.push(item(group, &members, &offsets));
+    }
+    let outcome = Outcome::table(GROUPS, items).text(texts.join("\n"));
     Ok(failed.into_iter().fold(outcome, Outcome::failed))
 }
 
-fn item(group: &GroupDescription, members: &[Value]) -> Value {
+fn heading(group: &GroupDescription, offsets: &Offsets) -> String {
+    let mut text = format!("{}  {}, coordinator {}", escape(&group.group), group.state, group.coordinator);
+    if !group.assignor.is_empty() {
+        text.push_str(&format!(", assignor {}", escape(&group.assignor)));
+    }
+    if let Some(lag) = offsets.lag.filter(|_| !offsets.rows.is_empty()) {
+        text.push_str(&format!(", lag {}", count(lag.unsigned_abs())));
+    }
+    text
+}
+
+fn item(group: &GroupDescription, members: &[Value], offsets: &Offsets) -> Value {
     json!({
         "group": group.group,
         "state": group.state,
@@ -64,6 +85,8 @@ fn item(group: &GroupDescription, members: &[Value]) -> Value {
         "coordinator": group.coordinator.0,
         "epoch": group.epoch,
         "members": members,
+        "lag": offsets.lag,
+        "offsets": offsets.rows,
     })
 }
 

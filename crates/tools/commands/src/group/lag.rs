@@ -1,14 +1,13 @@
 //! `ottla group lag`: how far behind groups are.
 //!
-//! Behind in time is how old the first record is that the group has not committed. How long it takes to catch up is known after
-//! two looks: what it reads in that time, less what is written.
+//! Time lag is the age of the first record that the group has not committed. The time to catch up comes from two samples: the rate at
+//! which the group reads, less the rate at which records are written.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
-use client::admin::groups;
-use client::lag::{GroupLag, PartitionLag, measure};
+use client::admin::{Wait, groups};
+use client::lag::{GroupLag, PartitionLag, measure_all};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
@@ -62,7 +61,7 @@ const PARTITIONS: &[Column] = &[
 
 pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Failure> {
     let cluster = &session.cluster;
-    let names = if args.groups.is_empty() {
+    let names: Vec<String> = if args.groups.is_empty() {
         let listed = groups::list(cluster, &[]).await?;
         let reads = |kind: &str| !matches!(kind.to_ascii_lowercase().as_str(), "share");
         listed
@@ -73,16 +72,17 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     } else {
         args.groups.clone()
     };
-    let mut before = BTreeMap::new();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    let mut before: Vec<GroupLag> = Vec::new();
     if let Some(sample) = args.sample {
-        for name in &names {
-            before.insert(name, measure(cluster, name).await?);
-        }
+        before =
+            measure_all(cluster, &names, Wait::ForFailover).await.into_iter().collect::<Result<_, _>>()?;
         tokio::time::sleep(sample).await;
     }
     let (mut items, mut failures, mut is_late) = (Vec::new(), Vec::new(), false);
-    for name in &names {
-        let lag = match measure(cluster, name).await {
+    let measured = measure_all(cluster, &names, Wait::ForFailover).await;
+    for (at, (name, lag)) in names.iter().zip(measured).enumerate() {
+        let lag = match lag {
             Ok(lag) => lag,
             Err(error) => {
                 failures.push(Failure::from(error));
@@ -104,7 +104,7 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
         if args.partitions {
             items.extend(lag.partitions.iter().map(|partition| partition_item(name, partition)));
         } else {
-            let sample = args.sample.and_then(|time| Some((before.get(name)?, time)));
+            let sample = args.sample.and_then(|time| Some((before.get(at)?, time)));
             items.push(group_item(name, &lag, sample));
         }
     }

@@ -1,5 +1,7 @@
 //! `ottla group seek`
 
+use std::collections::HashMap;
+
 use clap::Args;
 use client::admin::groups::{self, GroupOffset};
 use serde_json::json;
@@ -36,16 +38,13 @@ pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Outcome, F
         Some(group) => groups::offsets(cluster, group).await?,
         None => Vec::new(),
     };
-    let mut partitions: Vec<(String, i32)> = Vec::new();
-    for (name, requested) in &args.topics {
-        partitions.extend(topic::partitions(session, name, requested.as_deref()).await?);
-    }
+    let mut partitions = topic::partitions_of_all(session, &args.topics).await?;
     if args.topics.is_empty() {
         let all = if args.to_group.is_some() { &other } else { &committed };
         partitions.extend(all.iter().map(|found| (found.topic.clone(), found.partition)));
     }
     let find = |all: &[GroupOffset], (topic, index): &(String, i32)| {
-        all.iter().find(|found| found.topic == *topic && found.partition == *index).map(|found| found.offset)
+        groups::find_offset(all, topic, *index).map(|found| found.offset)
     };
     if args.to_group.is_some() {
         partitions.retain(|key| find(&other, key).is_some());
@@ -80,12 +79,11 @@ pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Outcome, F
     let is_confirmed = session.confirm_destructive(&prompt)?;
     let mut outcome = Outcome::default();
     let refused = if is_confirmed { groups::commit(cluster, &args.group, &moves).await? } else { Vec::new() };
+    let refused: HashMap<_, _> = refused.into_iter().collect();
     for (topic, index, offset) in &moves {
         let name = format!("{topic}-{index}");
         let before = find(&committed, &(topic.clone(), *index));
-        if let Some((_, Err(error))) =
-            refused.iter().find(|(known, result)| *known == name && result.is_err())
-        {
+        if let Some(Err(error)) = refused.get(&name) {
             outcome.fail(error.clone());
             continue;
         }

@@ -1,6 +1,6 @@
 //! Copies ACLs and quotas, and reports SCRAM users, whose passwords cannot be copied.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::quotas::Entity;
 use client::admin::{acls, quotas, users};
@@ -80,9 +80,10 @@ async fn all_acls(cluster: &Cluster) -> Result<Vec<AclCreation>, ClientError> {
 /// Sets the quotas that differ between source and target.
 pub(super) async fn copy_quotas(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let here = quotas::describe(&import.to).await?;
+    let here: BTreeMap<Entity, &EntryData> = here.iter().map(|known| (entity(known), known)).collect();
     for entry in quotas::describe(&import.from).await? {
         let of = entity(&entry);
-        let known = here.iter().find(|known| entity(known) == of);
+        let known = here.get(&of);
         let known =
             |key: &str| known?.values.iter().find(|value| *value.key == *key).map(|value| value.value);
         let values = entry.values.iter().filter(|value| known(&value.key) != Some(value.value));
@@ -119,8 +120,9 @@ fn entity(entry: &EntryData) -> Entity {
 /// copied.
 pub(super) async fn report_missing_users(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let here = users::describe(&import.to).await?;
+    let here: BTreeMap<_, _> = here.iter().map(|known| (&known.user, known)).collect();
     for there in users::describe(&import.from).await? {
-        let known = here.iter().find(|known| known.user == there.user);
+        let known = here.get(&there.user);
         for credential in &there.credential_infos {
             let is_match = |known: &i8| *known == credential.mechanism;
             if known.is_some_and(|known| {

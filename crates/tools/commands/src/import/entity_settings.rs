@@ -1,6 +1,6 @@
 //! Copies per-group settings and client metrics subscriptions.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::configs::{self, Change, KeyChange, Resource, ResourceKind};
 use client::admin::groups;
@@ -31,13 +31,13 @@ pub(super) async fn copy_client_metrics(import: &Import<'_>, outcome: &mut Outco
 
 /// Applies the settings that are missing or different in the target.
 async fn copy(import: &Import<'_>, resources: Vec<Resource>, outcome: &mut Outcome) -> Result<(), Failure> {
-    let mut wanted = Vec::new();
+    let mut wanted = BTreeMap::new();
     for (resource, found) in configs::describe(&import.from, &resources, false).await {
         match found {
             Ok(found) => {
                 let set = entity_overrides(&found);
                 if !set.is_empty() {
-                    wanted.push((resource, set));
+                    wanted.insert(resource, set);
                 }
             }
             // Groups have no settings before Kafka 4.0.
@@ -45,21 +45,22 @@ async fn copy(import: &Import<'_>, resources: Vec<Resource>, outcome: &mut Outco
             Err(error) => outcome.fail(error),
         }
     }
-    let resources: Vec<Resource> = wanted.iter().map(|(resource, _)| resource.clone()).collect();
+    let resources: Vec<Resource> = wanted.keys().cloned().collect();
     for (resource, known) in configs::describe(&import.to, &resources, false).await {
         let known = known.map(|known| entity_overrides(&known)).unwrap_or_default();
-        if let Some((_, set)) = wanted.iter_mut().find(|(wanted, _)| *wanted == resource) {
+        if let Some(set) = wanted.get_mut(&resource) {
             set.retain(|setting| !known.contains(setting));
         }
     }
-    wanted.retain(|(_, set)| !set.is_empty());
+    wanted.retain(|_, set| !set.is_empty());
+    let changes: Vec<_> = wanted.clone().into_iter().collect();
     let is_dry_run = import.is_dry_run();
-    for (resource, altered) in configs::alter(&import.to, &wanted, is_dry_run).await {
+    for (resource, altered) in configs::alter(&import.to, &changes, is_dry_run).await {
         if let Err(error) = altered {
             outcome.fail(error);
             continue;
         }
-        let set = wanted.iter().find(|(wanted, _)| *wanted == resource).map(|(_, set)| set.as_slice());
+        let set = wanted.get(&resource).map(Vec::as_slice);
         let text = set.unwrap_or_default().iter();
         let text: Vec<String> =
             text.map(|(key, _, value)| format!("{key}={}", value.as_deref().unwrap_or_default())).collect();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use client::admin::Wait;
 use client::admin::groups::{self, Committer, GroupOffset};
 use client::{ClientError, Cluster};
 use model::ErrorCode;
@@ -17,6 +18,8 @@ use crate::ui::{Failure, Outcome};
 use crate::words::plural;
 
 const BACKOFF: Duration = Duration::from_millis(200);
+/// Groups whose offsets are read together. With few, the target's offsets are still current when they are compared and replaced.
+const GROUPS_AT_ONCE: usize = 100;
 
 /// The result of the latest copy of each group.
 #[derive(Debug, Default)]
@@ -36,25 +39,49 @@ impl Groups {
     /// Scans all groups in the source and commits their new offsets in the target.
     pub(super) async fn copy(&mut self, import: &Import<'_>, ends: &Ends) -> Result<(), Failure> {
         self.failed.clear();
-        for listed in list(&import.from).await? {
-            let name = listed.group_id.to_string();
-            let has_members = !matches!(&*listed.group_state, "Empty" | "Dead" | "");
-            let copied = if listed.group_type.eq_ignore_ascii_case("share") {
-                shares::copy(import, &name, ends).await
-            } else {
-                copy_offsets(import, &name, ends).await
-            };
-            match copied {
-                Ok(0) => {}
-                Ok(partitions) => {
-                    self.copied.insert(name, Group { partitions, has_members });
+        let (share_groups, others): (Vec<_>, Vec<_>) = list(&import.from)
+            .await?
+            .into_iter()
+            .partition(|group| group.group_type.eq_ignore_ascii_case("share"));
+        for group in &share_groups {
+            self.record(group, shares::copy(import, &group.group_id, ends).await);
+        }
+        for batch in others.chunks(GROUPS_AT_ONCE) {
+            let names: Vec<&str> = batch.iter().map(|group| &*group.group_id).collect();
+            let there = groups::offsets_of_all(&import.from, &names, Wait::ForFailover).await;
+            let mut pending = Vec::new();
+            for (group, there) in batch.iter().zip(there) {
+                match there.map(|there| in_target(there, ends)) {
+                    Ok(offsets) if offsets.is_empty() => {}
+                    Ok(offsets) => pending.push((group, offsets)),
+                    Err(error) => self.record(group, Err(error.into())),
                 }
-                Err(failure) => {
-                    self.failed.insert(name, failure);
-                }
+            }
+            let names: Vec<&str> = pending.iter().map(|(group, _)| &*group.group_id).collect();
+            let here = groups::offsets_of_all(&import.to, &names, Wait::ForFailover).await;
+            for ((group, offsets), here) in pending.iter().zip(here) {
+                let copied = match here {
+                    Ok(here) => commit_new(import, &group.group_id, offsets, &here).await,
+                    Err(error) => Err(error.into()),
+                };
+                self.record(group, copied);
             }
         }
         Ok(())
+    }
+
+    fn record(&mut self, group: &ListedGroup, copied: Result<usize, Failure>) {
+        let name = group.group_id.to_string();
+        let has_members = !matches!(&*group.group_state, "Empty" | "Dead" | "");
+        match copied {
+            Ok(0) => {}
+            Ok(partitions) => {
+                self.copied.insert(name, Group { partitions, has_members });
+            }
+            Err(failure) => {
+                self.failed.insert(name, failure);
+            }
+        }
     }
 
     pub(super) fn report_copied(self, is_dry_run: bool, outcome: &mut Outcome) {
@@ -89,21 +116,25 @@ async fn list(cluster: &Cluster) -> Result<Vec<ListedGroup>, ClientError> {
     }
 }
 
-/// Copies one group's offsets and returns the number of partitions.
-async fn copy_offsets(import: &Import<'_>, name: &str, ends: &Ends) -> Result<usize, Failure> {
-    let there = groups::offsets(&import.from, name).await?;
+/// Returns those of a group's offsets in the source whose partitions are copied, limited to the records that the target has.
+fn in_target(there: Vec<GroupOffset>, ends: &Ends) -> Vec<GroupOffset> {
     let offsets = there.into_iter().filter_map(|found| {
         let end = ends.get(&(found.topic.as_str().into(), found.partition))?;
         // The source's leader epochs do not apply in the target.
         Some(GroupOffset { offset: found.offset.min(*end), leader_epoch: -1, ..found })
     });
-    let offsets: Vec<GroupOffset> = offsets.collect();
-    if offsets.is_empty() {
-        return Ok(0);
-    }
-    let here = groups::offsets(&import.to, name).await?;
+    offsets.collect()
+}
+
+/// Commits those of `offsets` that are newer than the target's. Returns the number of partitions.
+async fn commit_new(
+    import: &Import<'_>,
+    name: &str,
+    offsets: &[GroupOffset],
+    here: &[GroupOffset],
+) -> Result<usize, Failure> {
     let new: Vec<GroupOffset> =
-        offsets.iter().filter(|wanted| should_commit(&here, wanted)).cloned().collect();
+        offsets.iter().filter(|wanted| should_commit(here, wanted)).cloned().collect();
     if !new.is_empty() && !import.is_dry_run() {
         let answers = groups::commit_all(&import.to, name, &Committer::outsider(), &new).await?;
         for (_, outcome) in answers {
@@ -126,7 +157,7 @@ async fn copy_offsets(import: &Import<'_>, name: &str, ends: &Ends) -> Result<us
 /// Returns whether `wanted` should be committed. Consumers may have moved to the target before producers, so
 /// a group that is further ahead there is not rewound.
 fn should_commit(here: &[GroupOffset], wanted: &GroupOffset) -> bool {
-    let known = here.iter().find(|known| known.topic == wanted.topic && known.partition == wanted.partition);
+    let known = groups::find_offset(here, &wanted.topic, wanted.partition);
     known.is_none_or(|known| {
         known.offset < wanted.offset || known.offset == wanted.offset && known.metadata != wanted.metadata
     })

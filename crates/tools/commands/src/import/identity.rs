@@ -16,7 +16,7 @@ use super::Import;
 use crate::ui::Failure;
 
 pub(super) const SOURCE_ID: &str = OTTLA_IMPORT_SOURCE_TOPIC_ID.name();
-/// Topics in one IncrementalAlterConfigs request.
+/// Topics in one request for configurations.
 const TOPICS_PER_REQUEST: usize = 100;
 
 /// The source ids that copies have recorded, by topic name.
@@ -34,14 +34,17 @@ impl Sources {
             configuration_keys: Some(vec![SOURCE_ID.into()]),
             ..DescribeConfigsResource::default()
         };
-        let resources = topics.map(resource).collect();
-        let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
+        let resources: Vec<DescribeConfigsResource> = topics.map(resource).collect();
         let mut ids = BTreeMap::new();
-        for result in cluster.send_any(&request).await?.results {
-            let id = result.configs.into_iter().find(|config| *config.name == *SOURCE_ID);
-            ids.extend(
-                id.and_then(|id| id.value).map(|id| (result.resource_name.to_string(), id.to_string())),
-            );
+        for batch in resources.chunks(TOPICS_PER_REQUEST) {
+            let request =
+                DescribeConfigsRequest { resources: batch.to_vec(), ..DescribeConfigsRequest::default() };
+            for result in cluster.send_any(&request).await?.results {
+                let id = result.configs.into_iter().find(|config| *config.name == *SOURCE_ID);
+                ids.extend(
+                    id.and_then(|id| id.value).map(|id| (result.resource_name.to_string(), id.to_string())),
+                );
+            }
         }
         Ok(Self(ids))
     }

@@ -55,28 +55,27 @@ pub(crate) fn drain(
 /// where possible.
 pub(crate) fn balance(all: &[Assignment], brokers: &Brokers) -> Vec<Assignment> {
     let mut placed = all.to_vec();
-    // Each iteration narrows the gap between two brokers. The bound covers cases that cannot be balanced.
-    for _ in 0..placed.len() * brokers.len() {
-        let counts = count(&placed, brokers, |placed| &placed.replicas);
-        let fits = |placed: &Assignment, from, to| {
-            placed.replicas.contains(&from)
-                && !placed.replicas.contains(&to)
-                && placed.neighbours(brokers, from, to) <= placed.neighbours(brokers, from, from)
-        };
-        let Some((at, from, to)) = next_move(&placed, &counts, fits) else { break };
-        placed[at].replicas.iter_mut().filter(|id| **id == from).for_each(|id| *id = to);
-    }
-    for _ in 0..placed.len() * brokers.len() {
-        let counts = count(&placed, brokers, |placed| placed.replicas.get(..1).unwrap_or_default());
-        let fits = |placed: &Assignment, from, to| {
-            placed.replicas.first() == Some(&from) && placed.replicas.contains(&to)
-        };
-        let Some((at, _, to)) = next_move(&placed, &counts, fits) else { break };
-        let replicas = &mut placed[at].replicas;
-        if let Some(second) = replicas.iter().position(|id| *id == to) {
-            replicas.swap(0, second);
+    let replica_fits = |placed: &Assignment, from: i32, to: i32| {
+        !placed.replicas.contains(&to)
+            && placed.neighbours(brokers, from, to) <= placed.neighbours(brokers, from, from)
+    };
+    let move_replica = |placed: &mut Assignment, from: i32, to: i32| {
+        placed.replicas.iter_mut().filter(|id| **id == from).for_each(|id| *id = to);
+    };
+    even_out(&mut placed, brokers, |placed| &placed.replicas, &replica_fits, move_replica);
+    let leader_fits = |placed: &Assignment, _: i32, to: i32| placed.replicas.contains(&to);
+    let move_leader = |placed: &mut Assignment, _: i32, to: i32| {
+        if let Some(second) = placed.replicas.iter().position(|id| *id == to) {
+            placed.replicas.swap(0, second);
         }
-    }
+    };
+    even_out(
+        &mut placed,
+        brokers,
+        |placed| placed.replicas.get(..1).unwrap_or_default(),
+        &leader_fits,
+        move_leader,
+    );
     placed.into_iter().zip(all).filter(|(after, before)| after != *before).map(|(after, _)| after).collect()
 }
 
@@ -90,18 +89,48 @@ fn count(all: &[Assignment], brokers: &Brokers, of: fn(&Assignment) -> &[i32]) -
     counts
 }
 
-/// Finds a move from the most loaded broker to the least loaded one for which a partition fits.
+/// Moves what `of` selects from loaded brokers to less loaded ones, for as long as a partition `fits`. Every move narrows the gap
+/// between two brokers, so this ends.
+///
+/// In one pass, each pair of brokers considers a partition once. A move can make a partition fit that did not, so passes are repeated.
+fn even_out(
+    all: &mut [Assignment],
+    brokers: &Brokers,
+    of: fn(&Assignment) -> &[i32],
+    fits: &dyn Fn(&Assignment, i32, i32) -> bool,
+    apply: fn(&mut Assignment, i32, i32),
+) {
+    let mut counts = count(all, brokers, of);
+    let mut has_moved = true;
+    while std::mem::take(&mut has_moved) {
+        let mut held: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
+        for (at, placed) in all.iter().enumerate() {
+            of(placed).iter().for_each(|id| held.entry(*id).or_default().push(at));
+        }
+        let mut candidates: BTreeMap<(i32, i32), std::slice::Iter<'_, usize>> = BTreeMap::new();
+        while let Some((at, from, to)) = next_move(&counts, |from, to| {
+            let of_broker = held.get(&from)?;
+            let left = candidates.entry((from, to)).or_insert_with(|| of_broker.iter());
+            left.find(|at| of(&all[**at]).contains(&from) && fits(&all[**at], from, to)).copied()
+        }) {
+            apply(&mut all[at], from, to);
+            counts.entry(from).and_modify(|count| *count -= 1);
+            counts.entry(to).and_modify(|count| *count += 1);
+            has_moved = true;
+        }
+    }
+}
+
+/// Finds a move from the most loaded broker to the least loaded one for which `candidate` returns a partition.
 fn next_move(
-    all: &[Assignment],
     counts: &BTreeMap<i32, usize>,
-    fits: impl Fn(&Assignment, i32, i32) -> bool,
+    mut candidate: impl FnMut(i32, i32) -> Option<usize>,
 ) -> Option<(usize, i32, i32)> {
     let mut by_count: Vec<(i32, usize)> = counts.iter().map(|(id, count)| (*id, *count)).collect();
     by_count.sort_by_key(|(_, count)| *count);
     for (from, most) in by_count.iter().rev() {
-        for (to, fewest) in by_count.iter().take_while(|(_, fewest)| most - fewest.min(most) > 1) {
-            debug_assert!(fewest < most);
-            if let Some(at) = all.iter().position(|placed| fits(placed, *from, *to)) {
+        for (to, _) in by_count.iter().take_while(|(_, fewest)| most.saturating_sub(*fewest) > 1) {
+            if let Some(at) = candidate(*from, *to) {
                 return Some((at, *from, *to));
             }
         }
@@ -148,6 +177,26 @@ mod tests {
         let kept: usize = after.iter().zip(&all).map(|pair| kept(&pair)).sum();
         assert_eq!(kept, 8, "four replicas move");
         assert_eq!(balance(&after, &rackless(&[1, 2, 3])), []);
+    }
+
+    #[test]
+    fn balance_considers_each_partition_once() {
+        let mut all = placed(&[&[1][..]].repeat(3_000));
+        let checks = std::cell::Cell::new(0);
+        // Only the later half can move, so a search that starts anew for each move passes the first half every time.
+        let fits = |placed: &Assignment, _: i32, _: i32| {
+            checks.set(checks.get() + 1);
+            placed.index >= 1_500
+        };
+        even_out(
+            &mut all,
+            &rackless(&[1, 2]),
+            |placed| &placed.replicas,
+            &fits,
+            |placed, _, to| placed.replicas = vec![to],
+        );
+        assert_eq!(spread(&all, &[1, 2], |placed| &placed.replicas), [1_500, 1_500]);
+        assert_eq!(checks.get(), 3_000);
     }
 
     #[test]

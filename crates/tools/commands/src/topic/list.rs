@@ -5,8 +5,9 @@ use client::{Topic, Topics};
 use regex::Regex;
 use serde_json::{Value, json};
 
+use super::usage::Usage;
 use crate::common::{Common, Session};
-use crate::ui::{Column, Failure, Outcome, col, wide};
+use crate::ui::{Column, Failure, Outcome, Output, col, wide};
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
@@ -16,6 +17,9 @@ pub(crate) struct ListArgs {
     /// Include internal topics
     #[arg(long)]
     internal: bool,
+    /// Leave out record counts and sizes, which take requests to every broker
+    #[arg(long)]
+    no_sizes: bool,
     #[command(flatten)]
     pub(crate) common: Common,
 }
@@ -27,15 +31,28 @@ const COLUMNS: &[Column] = &[
     wide("UNDER-REPLICATED", "under_replicated"),
     wide("WITHOUT-LEADER", "without_leader"),
     wide("ID", "id"),
+    col("RECORDS", "records"),
+    col("SIZE", "bytes").of_bytes(),
+    wide("DISK", "disk_bytes").of_bytes(),
 ];
+/// Number of columns before the record count.
+const METADATA_COLUMNS: usize = 6;
 
 pub(super) async fn run(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
-    let topics = session.cluster.metadata(Topics::All).await?.topics;
-    let is_wanted = |topic: &&Topic| {
+    let mut topics = session.cluster.metadata(Topics::All).await?.topics;
+    topics.retain(|topic| {
         (args.internal || !topic.is_internal)
             && args.pattern.as_ref().is_none_or(|pattern| pattern.is_match(&topic.name))
-    };
-    Ok(Outcome::table(COLUMNS, topics.iter().filter(is_wanted).map(item).collect()))
+    });
+    let mut items: Vec<Value> = topics.iter().map(item).collect();
+    if args.no_sizes || session.common.output == Output::Name {
+        return Ok(Outcome::table(&COLUMNS[..METADATA_COLUMNS], items));
+    }
+    let usage = Usage::read(session, &topics, |_| false).await;
+    for (item, topic) in items.iter_mut().zip(&topics) {
+        usage.add_to(item, topic, &topic.partitions);
+    }
+    Ok(Outcome::table(COLUMNS, items))
 }
 
 fn item(topic: &Topic) -> Value {

@@ -10,15 +10,29 @@ pub struct Column {
     head: &'static str,
     key: &'static str,
     is_wide: bool,
+    /// Whether a table shows the value, a number of bytes, with a unit.
+    is_size: bool,
+}
+
+impl Column {
+    /// Makes this a column of sizes. Machine-readable output keeps the number of bytes.
+    pub(crate) const fn of_bytes(self) -> Self {
+        Self { is_size: true, ..self }
+    }
+
+    fn cell(&self, row: &Value) -> String {
+        let value = row.get(self.key);
+        value.and_then(Value::as_u64).filter(|_| self.is_size).map_or_else(|| cell(value), client::text::size)
+    }
 }
 
 pub const fn col(head: &'static str, key: &'static str) -> Column {
-    Column { head, key, is_wide: false }
+    Column { head, key, is_wide: false, is_size: false }
 }
 
 /// Returns a column that is shown only with `-o wide` and in machine-readable output.
 pub(crate) const fn wide(head: &'static str, key: &'static str) -> Column {
-    Column { head, key, is_wide: true }
+    Column { head, key, is_wide: true, is_size: false }
 }
 
 fn cell(value: Option<&Value>) -> String {
@@ -44,7 +58,7 @@ fn cell(value: Option<&Value>) -> String {
 pub(crate) fn table(columns: &[Column], rows: &[Value], is_wide: bool) -> String {
     let columns: Vec<&Column> = columns.iter().filter(|column| is_wide || !column.is_wide).collect();
     let mut lines: Vec<Vec<String>> = vec![columns.iter().map(|column| column.head.to_owned()).collect()];
-    lines.extend(rows.iter().map(|row| columns.iter().map(|column| cell(row.get(column.key))).collect()));
+    lines.extend(rows.iter().map(|row| columns.iter().map(|column| column.cell(row)).collect()));
     let width = |at: usize| lines.iter().map(|line| line[at].chars().count()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..columns.len()).map(width).collect();
     let is_number = |column: &&Column| {

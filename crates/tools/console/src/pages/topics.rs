@@ -23,11 +23,12 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     let listed = groups(user, &topology.brokers, &mut missing).await;
     let groups = positions(user, &topology, listed, &mut missing).await;
     let bytes = bytes_by_topic(&dirs);
+    let readers = readers(&groups, user.now());
     let row = |(name, topic): (&String, &Topic)| {
         let mut shown = summary(topic);
         shown["name"] = name.as_str().into();
         shown["bytes"] = bytes.get(&**name).copied().into();
-        shown["readers"] = readers(&groups, name, user.now());
+        shown["readers"] = readers.get(&**name).cloned().unwrap_or_else(|| json!([]));
         shown
     };
     let body = json!({ "topics": topology.topics.iter().map(row).collect::<Value>() });
@@ -116,19 +117,22 @@ fn bytes_by_topic(dirs: &[LogDir]) -> BTreeMap<&str, i64> {
     bytes
 }
 
-/// Returns the groups that have offsets for `topic`, largest lag first.
-fn readers(groups: &[Group], topic: &str, now: i64) -> Value {
-    let mut readers: Vec<(Option<i64>, Option<i64>, &str)> = Vec::new();
+/// Returns the groups that have offsets for each topic, largest lag first.
+fn readers(groups: &[Group], now: i64) -> BTreeMap<&str, Value> {
+    let mut by_topic: BTreeMap<&str, Vec<_>> = BTreeMap::new();
     for group in groups {
-        let own = || group.positions.iter().filter(|position| position.topic == topic);
-        if own().next().is_some() {
-            let lag = total_lag(own());
-            readers.push((lag, own().filter_map(|position| position.behind_ms(now)).max(), &group.id));
+        // Positions are sorted by topic.
+        for own in group.positions.chunk_by(|a, b| a.topic == b.topic) {
+            let behind_ms = own.iter().filter_map(|position| position.behind_ms(now)).max();
+            by_topic.entry(&own[0].topic).or_default().push((total_lag(own.iter()), behind_ms, &*group.id));
         }
     }
-    readers.sort_by_key(|(lag, _, id)| (-lag.unwrap_or_default(), *id));
-    let reader = |(lag, behind_ms, group)| json!({ "group": group, "lag": lag, "behind_ms": behind_ms });
-    readers.into_iter().map(reader).collect()
+    let reader = |(lag, behind_ms, group): (Option<i64>, Option<i64>, &str)| json!({ "group": group, "lag": lag, "behind_ms": behind_ms });
+    let sorted = by_topic.into_iter().map(|(topic, mut readers)| {
+        readers.sort_by_key(|(lag, _, id)| (-lag.unwrap_or_default(), *id));
+        (topic, readers.into_iter().map(reader).collect())
+    });
+    sorted.collect()
 }
 
 #[cfg(test)]
@@ -155,6 +159,6 @@ mod tests {
             { "group": "slow", "lag": 8, "behind_ms": 500 },
             { "group": "quick", "lag": 0, "behind_ms": 0 },
         ]);
-        assert_eq!(readers(&groups, "orders", 1000), expected);
+        assert_eq!(readers(&groups, 1000)["orders"], expected);
     }
 }

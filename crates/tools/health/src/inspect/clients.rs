@@ -1,41 +1,37 @@
 //! Checks of consumer groups and transactions.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::{groups, transactions};
+use client::admin::{Wait, groups, transactions};
 use client::lag::{self, GroupLag};
-use client::text::{count, span};
+use client::text::{count, plural, span};
 use client::{ClientError, Cluster, now_ms};
-use futures_util::future::join_all;
+use model::ErrorCode;
 
-use crate::checks;
 use crate::finding::Finding;
-use crate::snapshot::within;
+use crate::snapshot::{Snapshot, within};
+use crate::{checks, rules};
 
 const LAG_MAX_S: u64 = 600;
 /// How long a lagging group is watched for a commit: longer than the default `auto.commit.interval.ms`.
 const PROGRESS_WINDOW: Duration = Duration::from_secs(6);
-/// Groups and transactions beyond this number are not checked; each costs several requests.
-const CHECKED_MAX: usize = 200;
-const GROUPS_AT_ONCE: usize = 8;
 /// Time for the coordinator to abort an expired transaction, which Apache Kafka does only periodically.
 const ABORT_GRACE_MS: i64 = 60_000;
 
-pub(super) async fn groups(cluster: &Arc<Cluster>, timeout: Duration) -> Result<Vec<Finding>, ClientError> {
+pub(super) async fn groups(
+    cluster: &Cluster,
+    snapshot: &Snapshot,
+    timeout: Duration,
+) -> Result<Vec<Finding>, ClientError> {
     let mut listed = within(timeout, groups::list(cluster, &[])).await?;
     listed.retain(|group| !group.group_type.eq_ignore_ascii_case("share"));
-    let mut findings = Vec::new();
-    if listed.len() > CHECKED_MAX {
-        let message = format!("Checked only {CHECKED_MAX} of {} groups", listed.len());
-        let remedy = "Run `ottla group lag` to see all groups.".to_owned();
-        findings.push(Finding { remedy, ..checks::CHECK_SKIPPED.finding("groups", message) });
-        listed.truncate(CHECKED_MAX);
-    }
     let names: Vec<&str> = listed.iter().map(|group| &*group.group_id).collect();
+    let wait = Wait::AtMost(timeout);
+    let lags = lag::measure_all(cluster, &names, wait).await;
+    let mut findings = unmeasured(cluster, snapshot, &names, &lags, wait).await;
     let mut active = Vec::new();
-    for (group, lag) in listed.iter().zip(measure(cluster, &names, timeout).await) {
-        let Some(lag) = lag.filter(is_far_behind) else { continue };
+    for (group, lag) in listed.iter().zip(lags) {
+        let Some(lag) = lag.ok().filter(is_far_behind) else { continue };
         if &*group.group_state == "Empty" {
             findings.push(finding(checks::GROUP_ABANDONED, &group.group_id, &lag, " and has no members"));
         } else {
@@ -48,8 +44,8 @@ pub(super) async fn groups(cluster: &Arc<Cluster>, timeout: Duration) -> Result<
     // Old timestamps alone prove nothing: the group may be replaying history at full speed.
     tokio::time::sleep(PROGRESS_WINDOW).await;
     let names: Vec<&str> = active.iter().map(|(name, _)| *name).collect();
-    for ((name, before), after) in active.iter().zip(measure(cluster, &names, timeout).await) {
-        let Some(after) = after.filter(is_far_behind) else { continue };
+    for ((name, before), after) in active.iter().zip(lag::measure_all(cluster, &names, wait).await) {
+        let Some(after) = after.ok().filter(is_far_behind) else { continue };
         let committed = |lag: &GroupLag| lag.partitions.iter().map(|p| p.committed).collect::<Vec<_>>();
         findings.push(if committed(before) == committed(&after) {
             finding(checks::GROUP_STALLED, name, &after, " and commits nothing")
@@ -60,14 +56,31 @@ pub(super) async fn groups(cluster: &Arc<Cluster>, timeout: Duration) -> Result<
     Ok(findings)
 }
 
-async fn measure(cluster: &Arc<Cluster>, groups: &[&str], timeout: Duration) -> Vec<Option<GroupLag>> {
-    let mut lags = Vec::new();
-    for chunk in groups.chunks(GROUPS_AT_ONCE) {
-        let measured =
-            join_all(chunk.iter().map(|group| within(timeout, lag::measure(cluster, group)))).await;
-        lags.extend(measured.into_iter().map(Result::ok));
+/// Reports the groups whose lag could not be measured: those with an offline partition, and the others as not checked.
+async fn unmeasured(
+    cluster: &Cluster,
+    snapshot: &Snapshot,
+    names: &[&str],
+    lags: &[Result<GroupLag, ClientError>],
+    wait: Wait,
+) -> Vec<Finding> {
+    let (mut blocked, mut errors) = (Vec::new(), Vec::new());
+    for (name, lag) in names.iter().zip(lags) {
+        match lag {
+            Ok(_) => {}
+            Err(error) if error.code() == Some(ErrorCode::LeaderNotAvailable) => blocked.push(*name),
+            Err(error) => errors.push(error),
+        }
     }
-    lags
+    let committed = groups::offsets_of_all(cluster, &blocked, wait).await;
+    let offsets = blocked.iter().zip(&committed).flat_map(|(name, offsets)| {
+        offsets.iter().flatten().map(|offset| (*name, &*offset.topic, offset.partition))
+    });
+    let skipped = errors.first().map(|error| {
+        checks::CHECK_SKIPPED
+            .finding("groups", format!("Could not check {}: {error}", plural(errors.len(), "group")))
+    });
+    rules::blocked_groups(snapshot, offsets).into_iter().chain(skipped).collect()
 }
 
 fn is_far_behind(lag: &GroupLag) -> bool {
@@ -85,7 +98,7 @@ fn finding(check: &crate::finding::Check, group: &str, lag: &GroupLag, suffix: &
 pub(super) async fn transactions(cluster: &Cluster) -> Result<Vec<Finding>, ClientError> {
     let listed = transactions::list(cluster).await?;
     let open = listed.iter().filter(|(_, state)| state.transaction_state == *"Ongoing");
-    let ids: Vec<&str> = open.map(|(_, state)| &*state.transactional_id).take(CHECKED_MAX).collect();
+    let ids: Vec<&str> = open.map(|(_, state)| &*state.transactional_id).collect();
     let mut findings = Vec::new();
     for (id, state) in transactions::describe(cluster, &ids).await {
         let Ok(state) = state else { continue };

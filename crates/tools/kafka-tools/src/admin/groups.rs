@@ -12,7 +12,7 @@ use protocol::messages::describe_groups::{DescribedGroup as ClassicGroup, Descri
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::list_groups::ListGroupsRequest;
 
-use super::{Admin, Node, Partition, all_ok, back_off_if_retriable};
+use super::{Admin, Node, Partition, back_off_if_retriable};
 use crate::throwable::{Throwable, check};
 
 #[derive(Clone, Debug)]
@@ -124,24 +124,46 @@ impl Admin {
         }
     }
 
+    /// Describes groups with shared requests, and fails with the first error.
+    pub(crate) async fn describe_groups(&self, ids: &[String]) -> Result<Vec<Group>, Throwable> {
+        let (mut described, mut nodes) = (Vec::new(), BTreeMap::<i32, Node>::new());
+        if ids.len() > 1 {
+            nodes.extend(self.nodes().await?.into_iter().map(|node| (node.id, node)));
+            let names: Vec<&str> = ids.iter().map(String::as_str).collect();
+            described = groups::describe_all_raw(&self.cluster, &names).await;
+        }
+        let (mut described, mut all) = (described.into_iter(), Vec::with_capacity(ids.len()));
+        for id in ids {
+            let found = described.next().and_then(Result::ok);
+            all.push(
+                match found.and_then(|(coordinator, group)| Some((nodes.get(&coordinator.0)?.clone(), group)))
+                {
+                    Some((coordinator, RawDescription::Consumer(group))) => of_consumers(group, coordinator),
+                    Some((coordinator, RawDescription::Classic(group))) => classic(group, coordinator)?,
+                    // On its own, the request fails with the exception that Java's tool prints.
+                    None => self.describe_group(id).await?,
+                },
+            );
+        }
+        Ok(all)
+    }
+
     /// Deletes groups and returns one result per group.
     pub(crate) async fn delete_groups(
         &self,
         ids: &[String],
     ) -> Result<BTreeMap<String, Result<(), Throwable>>, Throwable> {
+        let names: Vec<&str> = ids.iter().map(String::as_str).collect();
         let mut deleted = BTreeMap::new();
-        for id in ids {
-            // Only an error code in the DeleteGroups response is a result. Other failures end the command.
-            self.cluster.coordinator(CoordinatorKind::Group, id).await?;
-            let result = match self
-                .retrying(async || all_ok(groups::delete(&self.cluster, &[id.as_str()]).await))
-                .await
-            {
-                Err(error @ ClientError::Refused { .. }) => Err(error.into()),
-                Err(error) => return Err(error.into()),
-                Ok(()) => Ok(()),
-            };
-            deleted.insert(id.clone(), result);
+        for (id, result) in groups::delete(&self.cluster, &names).await {
+            if let Err(error) = &result {
+                // Only an error code in the DeleteGroups response is a result. Other failures end the command.
+                if !matches!(error, ClientError::Refused { .. }) {
+                    return Err(error.clone().into());
+                }
+                self.cluster.coordinator(CoordinatorKind::Group, &id).await?;
+            }
+            deleted.insert(id, result.map_err(Throwable::from));
         }
         Ok(deleted)
     }

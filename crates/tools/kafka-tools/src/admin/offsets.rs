@@ -2,13 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::admin::{groups, offsets, topics};
+use client::admin::groups::{self, GroupOffset};
+use client::admin::{Wait, offsets, topics};
 use client::{ClientError, CoordinatorKind, Topics};
 use model::ErrorCode;
 use protocol::messages::list_offsets::ListOffsetsRequest;
 
 use super::{Admin, ByPartition, Partition, REQUEST_TIMEOUT_MS, all_ok, back_off_if_retriable, by_topic};
 use crate::throwable::{Throwable, check};
+
+/// Partitions in one ListOffsets request. A broker limits the memory of a decoded request.
+const PARTITIONS_PER_REQUEST: usize = 2_000;
 
 /// A ListOffsets timestamp: either a time or one of Kafka's negative special values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,14 +79,21 @@ impl Admin {
         partitions: &[Partition],
         at: OffsetAt,
     ) -> Result<Vec<(Partition, i16, i64)>, Throwable> {
-        let lookups = partitions.iter().map(|it| (&*it.topic, it.index, at.0));
-        let request = ListOffsetsRequest { timeout_ms: REQUEST_TIMEOUT_MS, ..offsets::request(lookups) };
-        let response = self.ask_broker(leader, &request).await?;
-        let answers = response.topics.iter().flat_map(|topic| {
-            let place = |index| Partition::new(&topic.name, index);
-            topic.partitions.iter().map(move |one| (place(one.partition_index), one.error_code, one.offset))
-        });
-        Ok(answers.collect())
+        let mut answers = Vec::with_capacity(partitions.len());
+        for batch in partitions.chunks(PARTITIONS_PER_REQUEST) {
+            let lookups = batch.iter().map(|it| (&*it.topic, it.index, at.0));
+            let request = ListOffsetsRequest { timeout_ms: REQUEST_TIMEOUT_MS, ..offsets::request(lookups) };
+            for topic in self.ask_broker(leader, &request).await?.topics {
+                let partition = |index| Partition::new(&topic.name, index);
+                answers.extend(
+                    topic
+                        .partitions
+                        .iter()
+                        .map(|one| (partition(one.partition_index), one.error_code, one.offset)),
+                );
+            }
+        }
+        Ok(answers)
     }
 
     /// Groups partitions by leader. Those without one are grouped by error code.
@@ -138,15 +149,16 @@ impl Admin {
 
     /// Returns a group's committed offsets.
     pub(crate) async fn committed(&self, group: &str) -> Result<BTreeMap<Partition, Committed>, Throwable> {
-        let found = self.retrying(async || groups::offsets(&self.cluster, group).await).await?;
-        let committed = found.into_iter().map(|it| {
-            let leader_epoch = (it.leader_epoch >= 0).then_some(it.leader_epoch);
-            (
-                Partition { topic: it.topic, index: it.partition },
-                Committed { offset: it.offset, leader_epoch },
-            )
-        });
-        Ok(committed.collect())
+        Ok(by_partition(self.retrying(async || groups::offsets(&self.cluster, group).await).await?))
+    }
+
+    /// Like [`Self::committed`] for many groups, with shared requests.
+    pub(crate) async fn all_committed(
+        &self,
+        ids: &[&str],
+    ) -> Result<Vec<BTreeMap<Partition, Committed>>, Throwable> {
+        let found = groups::offsets_of_all(&self.cluster, ids, Wait::ForFailover).await;
+        found.into_iter().map(|offsets| Ok(by_partition(offsets?))).collect()
     }
 
     /// Commits offsets for a group without members.
@@ -181,6 +193,14 @@ impl Admin {
         });
         Ok((0, codes.collect()))
     }
+}
+
+fn by_partition(offsets: Vec<GroupOffset>) -> BTreeMap<Partition, Committed> {
+    let committed = offsets.into_iter().map(|it| {
+        let leader_epoch = (it.leader_epoch >= 0).then_some(it.leader_epoch);
+        (Partition { topic: it.topic, index: it.partition }, Committed { offset: it.offset, leader_epoch })
+    });
+    committed.collect()
 }
 
 fn is_retriable(code: i16) -> bool {

@@ -1,6 +1,6 @@
 //! Topics and their partitions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::topics::{self, NewPartitions, NewTopic};
 use client::{Topic, Topics};
@@ -58,6 +58,16 @@ impl Admin {
 
     /// Describes the named topics, in pages of at most `limit` partitions.
     pub(crate) async fn describe_topics(&self, names: &[String], limit: i32) -> Result<Described, Throwable> {
+        // Each request repeats the names that are left, so it gets no more names than a page can hold.
+        let names: Vec<String> = names.iter().collect::<BTreeSet<_>>().into_iter().cloned().collect();
+        let mut described = Described::new();
+        for batch in names.chunks(usize::try_from(limit.clamp(1, PARTITIONS_IN_RESPONSE_MAX)).unwrap_or(1)) {
+            described.extend(self.describe_pages(batch, limit).await?);
+        }
+        Ok(described)
+    }
+
+    async fn describe_pages(&self, names: &[String], limit: i32) -> Result<Described, Throwable> {
         let mut request = DescribeTopicPartitionsRequest {
             topics: names
                 .iter()
@@ -67,9 +77,6 @@ impl Admin {
             ..Default::default()
         };
         let mut described = Described::new();
-        if names.is_empty() {
-            return Ok(described);
-        }
         loop {
             let response = match self.ask(&request).await {
                 // Before Apache Kafka 3.8.

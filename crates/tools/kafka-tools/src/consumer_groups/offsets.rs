@@ -18,13 +18,24 @@ pub(super) struct Row {
     reader: [String; 3],
 }
 
-pub(super) async fn rows(group: &Group, admin: &Admin) -> Result<Vec<Row>, Throwable> {
-    let committed = admin.committed(&group.id).await.map_err(|error| error.in_execution().in_runtime())?;
+/// Returns the rows of each group.
+pub(super) async fn tables(groups: &[Group], admin: &Admin) -> Result<Vec<Vec<Row>>, Throwable> {
+    let ids: Vec<&str> = groups.iter().map(|group| &*group.id).collect();
+    let committed = admin.all_committed(&ids).await.map_err(|error| error.in_execution().in_runtime())?;
+    let assigned = groups.iter().flat_map(|group| &group.members).flat_map(|member| &member.assignment);
+    let ends = ends(&assigned.chain(committed.iter().flat_map(BTreeMap::keys)).collect(), admin).await?;
+    Ok(groups.iter().zip(&committed).map(|(group, committed)| rows(group, committed, &ends)).collect())
+}
+
+fn rows(
+    group: &Group,
+    committed: &BTreeMap<Partition, Committed>,
+    ends: &BTreeMap<Partition, i64>,
+) -> Vec<Row> {
     let mut readers: Vec<&Member> = group.members.iter().filter(|one| !one.assignment.is_empty()).collect();
     readers.sort_by_key(|member| std::cmp::Reverse(member.assignment.len()));
     let assigned: BTreeSet<&Partition> = readers.iter().flat_map(|member| &member.assignment).collect();
     let unassigned: Vec<&Partition> = committed.keys().filter(|one| !assigned.contains(one)).collect();
-    let ends = ends(&assigned.iter().copied().chain(unassigned.iter().copied()).collect(), admin).await?;
     let row = |partition: &Partition, reader: [&str; 3]| Row {
         committed: committed.get(partition).copied(),
         end: ends.get(partition).copied(),
@@ -37,7 +48,7 @@ pub(super) async fn rows(group: &Group, admin: &Admin) -> Result<Vec<Row>, Throw
         rows.extend(member.assignment.iter().map(|partition| row(partition, reader)));
     }
     rows.extend(unassigned.into_iter().map(|partition| row(partition, ["-"; 3])));
-    Ok(rows)
+    rows
 }
 
 /// Returns the end offsets of the partitions that have a leader.

@@ -1,0 +1,78 @@
+//! The offsets and lag in `ottla group describe`.
+
+use std::collections::BTreeMap;
+
+use client::admin::groups::{self, GroupDescription, GroupMember, GroupOffset};
+use client::lag::{EndOffsets, end_offsets};
+use model::ErrorCode;
+use serde_json::{Value, json};
+
+use crate::common::Session;
+use crate::report::{wait, warn_of_gaps};
+
+/// A group's position in the partitions that it has committed or is assigned.
+#[derive(Debug, Default)]
+pub(super) struct Offsets {
+    pub(super) rows: Vec<Value>,
+    /// The lag in all partitions with a committed offset. `None` if one of them is unknown.
+    pub(super) lag: Option<i64>,
+}
+
+/// The committed offset and the owner of each partition.
+type Positions<'a> = BTreeMap<(&'a str, i32), (Option<i64>, Option<&'a GroupMember>)>;
+
+/// Returns the offsets of each group. Reads no records, so it needs only the Describe permission.
+pub(super) async fn read(session: &Session, groups: &[GroupDescription]) -> Vec<Offsets> {
+    let names: Vec<&str> = groups.iter().map(|group| &*group.group).collect();
+    let committed = groups::offsets_of_all(&session.cluster, &names, wait(session)).await;
+    warn_of_gaps(session, "committed offsets", committed.iter().filter_map(|offsets| offsets.as_ref().err()));
+    let all: Vec<Option<Positions<'_>>> = groups
+        .iter()
+        .zip(&committed)
+        .map(|(group, offsets)| Some(positions(group, offsets.as_ref().ok()?)))
+        .collect();
+    let partitions = all.iter().flatten().flat_map(BTreeMap::keys).copied().collect();
+    let mut ends = end_offsets(&session.cluster, partitions, wait(session)).await;
+    // The offsets of a deleted topic remain for a while.
+    ends.retain(|_, end| {
+        !end.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::UnknownTopicOrPartition))
+    });
+    warn_of_gaps(session, "end offsets", ends.values().filter_map(|end| end.as_ref().err()));
+    all.iter()
+        .map(|positions| positions.as_ref().map(|positions| offsets(positions, &ends)).unwrap_or_default())
+        .collect()
+}
+
+fn positions<'a>(group: &'a GroupDescription, committed: &'a [GroupOffset]) -> Positions<'a> {
+    let committed = committed.iter().map(|it| ((&*it.topic, it.partition), (Some(it.offset), None)));
+    let mut positions: Positions<'a> = committed.collect();
+    for member in &group.members {
+        for (topic, index) in &member.assigned {
+            positions.entry((topic, *index)).or_default().1 = Some(member);
+        }
+    }
+    positions
+}
+
+fn offsets(positions: &Positions<'_>, ends: &EndOffsets<'_>) -> Offsets {
+    let mut offsets = Offsets { rows: Vec::new(), lag: Some(0) };
+    for (&(topic, partition), &(committed, owner)) in positions {
+        let Some(end) = ends.get(&(topic, partition)) else { continue };
+        let end = end.as_ref().ok().map(|end| end.offset);
+        let lag = end.zip(committed).map(|(end, committed)| end.saturating_sub(committed).max(0));
+        if committed.is_some() {
+            offsets.lag = offsets.lag.zip(lag).map(|(total, lag)| total.saturating_add(lag));
+        }
+        offsets.rows.push(json!({
+            "topic": topic,
+            "partition": partition,
+            "committed": committed,
+            "end": end,
+            "lag": lag,
+            "member": owner.map(|member| &member.member_id),
+            "client": owner.map(|member| &member.client_id),
+            "host": owner.map(|member| member.host.trim_start_matches('/')),
+        }));
+    }
+    offsets
+}
