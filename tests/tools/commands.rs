@@ -2,6 +2,7 @@
 
 mod answers;
 mod authentication;
+mod consume;
 mod debug_bundle;
 mod doctor;
 mod encodings;

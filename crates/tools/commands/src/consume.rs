@@ -1,38 +1,75 @@
 //! `ottla consume`
 
 mod format;
+mod partitions;
+mod printer;
+mod queue;
 mod schemas;
 mod source;
+mod stdout;
+mod tail;
+mod topics;
 
 use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
 
 use clap::Args;
 use client::Record;
+use client::admin::offsets::OffsetSpec;
 use serde_json::json;
 
 use super::common::{Common, Session};
-use super::ui::{Failure, Outcome, Output, write_out};
-use super::words::{Position, parse_partitions};
+use super::ui::{Failure, Outcome, Output};
+use super::words::Position;
 use format::Format;
+use printer::Printer;
 use query::Filter;
-use schemas::{Row, SchemaArgs, Schemas};
+use queue::QueueArgs;
+use schemas::{SchemaArgs, Schemas};
 use source::Source;
+use stdout::{Stdout, Stop};
+use topics::Selection;
 
-const HELP: &str = "Examples:\n  ottla consume orders                                     read to the end, then stop\n  ottla consume orders --follow                            read new records as they arrive\n  ottla consume orders --tail 20 -o wide                   the last 20, with partition, offset, time and key\n  ottla consume orders --from '5m ago' -n 100 -o json      one JSON object per line\n  ottla consume orders --filter 'value.amount > 100 and not (key contains \"test\")'\n  ottla consume orders -f '%p %o %k %v\\n'\n  ottla consume orders --registry http://localhost:8081    decode with a registry other than the built-in one\n\nExpressions: ==, !=, <, <=, >, >=, contains, matches (a regular expression), and, or, not, parentheses.\n  value and key are parsed as JSON if possible: value.items[0].id; header.NAME, topic, partition, offset,\n  timestamp (which may be compared with a time: timestamp > \"5m ago\").\n\nFormats: %t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %d time, %T timestamp,\n  %K and %S lengths of key and value, %% a percent sign, \\n, \\t; %v{hex} and %v{base64} for binary data.";
+/// How long records that are being written may take after a signal. They count as unread if that is not enough.
+const WRITE_GRACE: Duration = Duration::from_secs(2);
+
+const HELP: &str = "Examples:
+  ottla consume orders                                     read to the end, then stop
+  ottla consume orders --follow                            read new records as they arrive
+  ottla consume orders --tail 20 -o wide                   the last 20, with offset, time, key and headers
+  ottla consume orders --tail 5 --filter 'key == \"a\"'      the last 5 that match
+  ottla consume orders --from '5m ago' -n 100 -o json      one JSON object per line
+  ottla consume orders --filter 'value.amount > 100 and not (key contains \"test\")'
+  ottla consume orders -f '%p %o %k %v\\n'
+  ottla consume 'orders-*' --follow                        all matching topics, including new ones
+  ottla consume jobs --share-group workers -n 1            take one record from a queue
+  ottla consume __consumer_offsets --filter 'key.group == \"billing\"'
+  ottla consume orders --registry http://localhost:8081    decode with a registry other than the built-in one
+
+Expressions: ==, !=, <, <=, >, >=, contains, matches (a regular expression), and, or, not, parentheses.
+  value and key are parsed as JSON if possible: value.items[0].id; header.NAME, topic, partition, offset,
+  timestamp (which may be compared with a time: timestamp > \"5m ago\").
+
+Formats: %t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %d time, %T timestamp,
+  %K and %S lengths of key and value, %% a percent sign, \\n, \\t; %v{hex} and %v{base64} for binary data.";
 
 #[derive(Args, Debug)]
 #[command(about = "Read records", after_help = HELP)]
 pub(crate) struct ConsumeArgs {
-    /// Topics, or some of their partitions
-    #[arg(required = true, value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
-    topics: Vec<(String, Option<Vec<i32>>)>,
+    /// Topics, some of their partitions, or patterns: 'orders-*', or a regular expression that starts with ^
+    #[arg(required = true, value_name = "TOPIC[:PARTITIONS]")]
+    topics: Vec<String>,
+    /// Treat the topics as regular expressions, which may match any part of a name
+    #[arg(short, long)]
+    regex: bool,
     /// Where to start: start, end, -100, an offset, or a time [default: start; end with --follow]
     #[arg(long, value_name = "POSITION", value_parser = Position::parse, allow_hyphen_values = true)]
     from: Option<Position>,
     /// Where to stop
     #[arg(long, value_name = "POSITION", value_parser = Position::parse, allow_hyphen_values = true, conflicts_with_all = ["follow", "group"])]
     to: Option<Position>,
-    /// Read only this many of the most recent records, by timestamp
+    /// Read only this many of the most recent records that match, by timestamp
     #[arg(long, value_name = "COUNT", conflicts_with_all = ["from", "to", "group"])]
     tail: Option<usize>,
     /// Keep waiting for new records
@@ -54,9 +91,64 @@ pub(crate) struct ConsumeArgs {
     #[arg(long)]
     committed: bool,
     #[command(flatten)]
+    queue: QueueArgs,
+    #[command(flatten)]
     schemas: SchemaArgs,
     #[command(flatten)]
     common: Common,
+}
+
+impl ConsumeArgs {
+    fn is_member(&self) -> bool {
+        self.group.is_some() || self.queue.share_group.is_some()
+    }
+
+    fn selection(&self) -> Result<Selection, Failure> {
+        let selection = Selection::parse(&self.topics, self.regex).map_err(Failure::usage)?;
+        if self.is_member() && selection.has_partitions() {
+            let option = if self.group.is_some() { "--group" } else { "--share-group" };
+            return Err(Failure::usage(format!(
+                "partitions cannot be selected with {option}: the group assigns them"
+            )));
+        }
+        Ok(selection)
+    }
+
+    /// Returns where a group starts in partitions without a committed offset.
+    fn group_start(&self) -> Result<OffsetSpec, Failure> {
+        match self.from {
+            None | Some(Position::Start | Position::Committed) => Ok(OffsetSpec::Earliest),
+            Some(Position::End) => Ok(OffsetSpec::Latest),
+            Some(Position::Time(ms)) => Ok(OffsetSpec::At(ms)),
+            Some(Position::Last(_) | Position::Offset(_)) => {
+                let message = "with --group, --from must be start, end or a time, and applies only where no offset is committed; \
+                     use ottla group seek to reset offsets";
+                Err(Failure::usage(message.to_owned()))
+            }
+        }
+    }
+
+    /// Refuses the combinations of options that the parser cannot.
+    fn check(&self) -> Result<(), Failure> {
+        if self.group.is_some() {
+            self.group_start()?;
+        } else if self.from == Some(Position::Committed) {
+            return Err(Failure::usage("--from committed needs --group".to_owned()));
+        }
+        self.queue.check(self.filter.is_some(), self.follow, self.common.dry_run)
+    }
+
+    fn format(&self) -> Result<Format, Failure> {
+        match (&self.format, self.common.output) {
+            (Some(format), _) => Ok(format.clone()),
+            (None, Output::Json) => Ok(Format::json()),
+            (None, Output::Wide) => Ok(Format::wide()),
+            (None, Output::Table) => Ok(Format::values()),
+            (None, Output::Yaml | Output::Csv | Output::Name) => Err(Failure::usage(
+                "records can be printed as table, wide or json, or with --format".to_owned(),
+            )),
+        }
+    }
 }
 
 pub(crate) fn run(args: &ConsumeArgs) -> ExitCode {
@@ -65,80 +157,64 @@ pub(crate) fn run(args: &ConsumeArgs) -> ExitCode {
 
 /// Prints records as they arrive. With `-o json`, each is one object per line, without the usual envelope.
 async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failure> {
-    let format = match (&args.format, args.common.output) {
-        (Some(format), _) => format.clone(),
-        (None, Output::Json) => Format::json(),
-        (None, Output::Wide) => Format::parse("%t-%p@%o  %d  %k  %v\\n").map_err(Failure::usage)?,
-        (None, Output::Table) => Format::parse("%v\\n").map_err(Failure::usage)?,
-        (None, Output::Yaml | Output::Csv | Output::Name) => {
-            return Err(Failure::usage(
-                "records can be printed as table, wide or json, or with --format".to_owned(),
-            ));
-        }
+    args.check()?;
+    let selection = Arc::new(args.selection()?);
+    let mut printer = Printer {
+        format: args.format()?,
+        schemas: Schemas::new(session, &args.schemas)?,
+        filter: args.filter.as_ref(),
+        stdout: Stdout::new()?,
+        left: args.count.unwrap_or(u64::MAX),
     };
-    let mut schemas = Schemas::new(session, &args.schemas)?;
-    let mut source = Source::open(session, args).await?;
-    let read = tokio::select! {
-        read = print_records(&mut source, &mut schemas, args, &format) => read,
-        _ = tokio::signal::ctrl_c() => Ok(()),
+    let mut stop = Stop::new();
+    let mut source = tokio::select! {
+        biased;
+        source = Box::pin(Source::open(&session.cluster, args, selection, &mut printer)) => source?,
+        () = stop.requested() => return Ok(Outcome::written()),
     };
-    source.close().await?;
-    read.map(|()| Outcome::written())
+    let printed = Box::pin(print_records(&mut source, &mut printer, &mut stop)).await;
+    let failures = tokio::select! {
+        biased;
+        failures = Box::pin(source.close()) => failures,
+        () = stop.forced() => vec![interrupted()],
+    };
+    Ok(printed.err().into_iter().chain(failures).fold(Outcome::written(), Outcome::failed))
 }
 
 async fn print_records(
     source: &mut Source,
-    schemas: &mut Schemas,
-    args: &ConsumeArgs,
-    format: &Format,
+    printer: &mut Printer<'_>,
+    stop: &mut Stop,
 ) -> Result<(), Failure> {
-    let is_wanted = |row: &Row| args.filter.as_ref().is_none_or(|filter| filter.is_true(&row.record));
-    if let Some(count) = args.tail {
-        let mut last = Vec::new();
-        while !source.is_at_end().await? {
-            let mut coming = source.next().await?.into_iter();
-            while coming.len() > 0 {
-                last.extend(schemas.decode(&mut coming).await.into_iter().filter(is_wanted));
-            }
+    while printer.left > 0 {
+        let records = tokio::select! {
+            biased;
+            () = stop.requested() => None,
+            records = source.next(printer.left) => records?,
+        };
+        let Some(records) = records else { break };
+        if records.is_empty() {
+            continue;
         }
-        last.sort_by_key(|row| row.record.timestamp);
-        write(&last[last.len().saturating_sub(count)..], format)?;
-        if !args.follow {
-            return Ok(());
+        let mut note = |record: &Record, fate| source.note(record, fate);
+        let is_written = tokio::select! {
+            is_written = printer.print(records, &mut note) => is_written?,
+            () = async { stop.requested().await; tokio::time::sleep(WRITE_GRACE).await } => false,
+        };
+        if !is_written {
+            break;
         }
-        source.follow();
-    }
-    let mut left = args.count.unwrap_or(u64::MAX);
-    while left > 0 && !source.is_at_end().await? {
-        let mut coming = source.next().await?.into_iter();
-        while coming.len() > 0 {
-            let mut records = schemas.decode(&mut coming).await;
-            records.retain(is_wanted);
-            let taken = records.len().min(usize::try_from(left).unwrap_or(usize::MAX));
-            records.drain(taken..).for_each(|row| source.give_back(&row.record));
-            left -= records.len() as u64;
-            if !write(&records, format)? {
-                return Ok(());
-            }
-            if left == 0 {
-                coming.by_ref().for_each(|record| source.give_back(&record));
-            }
+        tokio::select! {
+            biased;
+            () = source.confirm() => {}
+            () = stop.forced() => return Err(interrupted()),
         }
-        // Mark records only after writing them, so that an interruption leaves them for the group to read
-        // again.
-        source.mark_written();
     }
     Ok(())
 }
 
-/// Writes records to stdout. Returns false if the reader has closed the pipe.
-fn write(records: &[Row], format: &Format) -> Result<bool, Failure> {
-    let mut out = Vec::with_capacity(records.len() * 64);
-    records.iter().for_each(|row| format.write(row, &mut out));
-    if out.is_empty() {
-        return Ok(true);
-    }
-    write_out(&out).map_err(|error| Failure::new("STDOUT", format!("failed to write to stdout: {error}")))
+fn interrupted() -> Failure {
+    Failure::new("INTERRUPTED", "interrupted twice: the group may deliver printed records again".to_owned())
 }
 
 /// Converts a record to JSON. Bytes become a string if they are UTF-8, and base64 otherwise.

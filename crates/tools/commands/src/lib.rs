@@ -35,6 +35,7 @@ mod token;
 mod topic;
 mod txn;
 mod ui;
+mod unavailable;
 mod user;
 mod words;
 

@@ -125,13 +125,21 @@ pub(crate) async fn partitions(
     topic: &str,
     requested: Option<&[i32]>,
 ) -> Result<Vec<(String, i32)>, Failure> {
-    let known = session.cluster.topic(topic).await?;
-    let count = i32::try_from(known.partitions.len()).unwrap_or(i32::MAX);
+    let indexes = select_partitions(&*session.cluster.topic(topic).await?, requested)?;
+    Ok(indexes.into_iter().map(|index| (topic.to_owned(), index)).collect())
+}
+
+/// Returns the requested partition numbers if the topic has them, or all of them.
+pub(crate) fn select_partitions(topic: &Topic, requested: Option<&[i32]>) -> Result<Vec<i32>, Failure> {
+    let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
     if let Some(missing) = requested.into_iter().flatten().find(|index| **index >= count) {
-        return Err(Failure::usage(format!("topic {topic} has no partition {missing}: it has {count}")));
+        return Err(Failure::usage(format!(
+            "topic {} has no partition {missing}: it has {count}",
+            topic.name
+        )));
     }
-    let all: Vec<i32> = known.partitions.iter().map(|partition| partition.index).collect();
-    Ok(requested.unwrap_or(&all).iter().map(|index| (topic.to_owned(), *index)).collect())
+    let all = || topic.partitions.iter().map(|partition| partition.index).collect();
+    Ok(requested.map_or_else(all, <[i32]>::to_vec))
 }
 
 /// Like [`partitions`] for many topics, whose metadata is fetched together.

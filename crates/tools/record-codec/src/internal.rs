@@ -9,6 +9,7 @@ mod tests;
 mod types;
 
 use bytes::Bytes;
+use client::Record;
 use schema_formats::PayloadError;
 
 use crate::part::Part;
@@ -54,6 +55,15 @@ impl InternalTopic {
         };
         fields::write(schema, version, data, Style::WithStateNames, &mut text)?;
         Ok(Some(text.into()))
+    }
+
+    /// Returns the record with its key and value replaced by JSON.
+    ///
+    /// # Errors
+    /// See [`Self::decode`].
+    pub fn decode_record(self, record: &Record) -> Result<Record, PayloadError> {
+        let decode = |part| self.decode(part, record.key.as_deref(), record.value.as_deref());
+        Ok(Record { key: decode(Part::Key)?, value: decode(Part::Value)?, ..record.clone() })
     }
 
     /// Returns a record in the form of Kafka's console formatters:

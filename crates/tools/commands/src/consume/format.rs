@@ -1,5 +1,8 @@
 //! `--format`: formats records with percent placeholders in the style of kcat.
 
+use std::io::IsTerminal as _;
+use std::sync::LazyLock;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -7,8 +10,10 @@ use client::Record;
 
 use super::json_of;
 use super::schemas::Row;
-use crate::ui::escape;
+use crate::ui::{escape, is_harmless};
 use crate::words::iso;
+
+static IS_TERMINAL: LazyLock<bool> = LazyLock::new(|| std::io::stdout().is_terminal());
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Format(Vec<Part>);
@@ -22,8 +27,17 @@ enum Part {
     Timestamp,
     Time,
     Headers,
-    Bytes { is_key: bool, encoding: Encoding },
-    Length { is_key: bool },
+    /// The headers in brackets, if there are any.
+    WideHeaders,
+    /// The value; or the key and value of a decoded internal record, whose value does not say what it belongs to.
+    Content,
+    Bytes {
+        is_key: bool,
+        encoding: Encoding,
+    },
+    Length {
+        is_key: bool,
+    },
     Json,
 }
 
@@ -38,6 +52,20 @@ enum Encoding {
 impl Format {
     pub(crate) fn json() -> Self {
         Self(vec![Part::Json, Part::Text("\n".to_owned())])
+    }
+
+    /// Returns the default format.
+    pub(crate) fn values() -> Self {
+        Self(vec![Part::Content, Part::Text("\n".to_owned())])
+    }
+
+    pub(crate) fn wide() -> Self {
+        let text = |text: &str| Part::Text(text.to_owned());
+        let bytes = |is_key| Part::Bytes { is_key, encoding: Encoding::Plain };
+        let position =
+            [Part::Topic, text("-"), Part::Partition, text("@"), Part::Offset, text("  "), Part::Time];
+        let content = [text("  "), bytes(true), text("  "), bytes(false), Part::WideHeaders, text("\n")];
+        Self(position.into_iter().chain(content).collect())
     }
 
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
@@ -107,6 +135,21 @@ impl Format {
                 Part::Timestamp => out.extend_from_slice(record.timestamp.to_string().as_bytes()),
                 Part::Time => out.extend_from_slice(iso(record.timestamp).as_bytes()),
                 Part::Headers => write_headers(record, out),
+                Part::WideHeaders if record.headers.is_empty() => {}
+                Part::WideHeaders => {
+                    out.extend_from_slice(b"  [");
+                    write_headers(record, out);
+                    out.push(b']');
+                }
+                Part::Content if row.is_internal => {
+                    for (start, json) in [("{\"key\":", &row.record.key), (",\"value\":", &row.record.value)]
+                    {
+                        out.extend_from_slice(start.as_bytes());
+                        write_json_text(json.as_deref().unwrap_or(b"null"), *IS_TERMINAL, out);
+                    }
+                    out.push(b'}');
+                }
+                Part::Content => write_bytes(row.record.value.as_ref(), Encoding::Plain, out),
                 Part::Length { is_key } => {
                     let length = bytes_of(record, *is_key).map_or(-1, |bytes| bytes.len() as i64);
                     out.extend_from_slice(length.to_string().as_bytes());
@@ -115,7 +158,14 @@ impl Format {
                     write_bytes(bytes_of(&row.record, *is_key), Encoding::Plain, out);
                 }
                 Part::Bytes { is_key, encoding } => write_bytes(bytes_of(record, *is_key), *encoding, out),
-                Part::Json => write_json(record, &row.record, out),
+                Part::Json => {
+                    let start = out.len();
+                    write_json(record, &row.record, out);
+                    if *IS_TERMINAL {
+                        let json = out.split_off(start);
+                        write_json_text(&json, true, out);
+                    }
+                }
             }
         }
     }
@@ -140,7 +190,7 @@ fn bytes_of(record: &Record, is_key: bool) -> Option<&Bytes> {
 fn write_bytes(bytes: Option<&Bytes>, encoding: Encoding, out: &mut Vec<u8>) {
     let bytes = bytes.map(|bytes| &**bytes).unwrap_or_default();
     match encoding {
-        Encoding::Plain if is_terminal() => {
+        Encoding::Plain if *IS_TERMINAL => {
             let text = String::from_utf8_lossy(bytes);
             let lines = text.split('\n').map(escape);
             out.extend_from_slice(lines.collect::<Vec<_>>().join("\n").as_bytes());
@@ -178,20 +228,34 @@ fn write_json(stored: &Record, decoded: &Record, out: &mut Vec<u8>) {
     out.extend_from_slice(b"}}");
 }
 
+/// Writes JSON text. JSON allows some control characters in strings, so they are escaped for a terminal.
+fn write_json_text(json: &[u8], is_terminal: bool, out: &mut Vec<u8>) {
+    if !is_terminal {
+        return out.extend_from_slice(json);
+    }
+    for c in String::from_utf8_lossy(json).chars() {
+        if c == '\t' || is_harmless(c) {
+            out.extend_from_slice(c.encode_utf8(&mut [0; 4]).as_bytes());
+        } else {
+            out.extend_from_slice(format!("\\u{:04x}", u32::from(c)).as_bytes());
+        }
+    }
+}
+
 fn write_headers(record: &Record, out: &mut Vec<u8>) {
+    let start = out.len();
     for (at, (name, value)) in record.headers.iter().enumerate() {
         if at > 0 {
             out.push(b',');
         }
-        write_bytes(Some(name), Encoding::Plain, out);
+        out.extend_from_slice(name);
         out.push(b'=');
-        write_bytes(value.as_ref(), Encoding::Plain, out);
+        out.extend_from_slice(value.as_deref().unwrap_or_default());
     }
-}
-
-fn is_terminal() -> bool {
-    use std::io::IsTerminal as _;
-    std::io::stdout().is_terminal()
+    if *IS_TERMINAL {
+        let headers = out.split_off(start);
+        out.extend_from_slice(escape(&String::from_utf8_lossy(&headers)).as_bytes());
+    }
 }
 
 #[cfg(test)]
@@ -218,7 +282,7 @@ mod tests {
     #[test]
     fn exact_formats_keep_the_bytes_of_a_record_that_was_decoded_unasked() {
         let decoded = Record { value: Some(Bytes::from_static(b"{\n\"a\":1.50}")), ..record() };
-        let row = Row { record: decoded, stored: Some(Box::new(record())) };
+        let row = Row { record: decoded, stored: Some(Box::new(record())), is_internal: false };
         let mut out = Vec::new();
         Format::parse("%v %v{hex} %j").unwrap().write(&row, &mut out);
         let text = String::from_utf8(out).unwrap();
@@ -230,10 +294,31 @@ mod tests {
     }
 
     #[test]
+    fn wide_output_ends_with_the_headers_if_there_are_any() {
+        let written = |record| {
+            let mut out = Vec::new();
+            Format::wide().write(&Row { record, stored: None, is_internal: false }, &mut out);
+            String::from_utf8(out).unwrap()
+        };
+        let record = Record { value: Some("v".into()), ..record() };
+        assert_eq!(written(record.clone()), "orders-2@7  1970-01-01T00:00:00.000Z  k  v  [a=1,b=]\n");
+        assert!(written(Record { headers: Vec::new(), ..record }).ends_with("  k  v\n"));
+    }
+
+    #[test]
+    fn json_on_a_terminal_has_no_control_characters() {
+        let mut out = Vec::new();
+        write_json_text("\"ü\u{9b}2J\u{202e}\"".as_bytes(), true, &mut out);
+        assert_eq!(String::from_utf8(out).unwrap(), "\"ü\\u009b2J\\u202e\"");
+    }
+
+    #[test]
     fn format_specifiers_expand_to_record_fields() {
         let written = |format: &str| {
             let mut out = Vec::new();
-            Format::parse(format).unwrap().write(&Row { record: record(), stored: None }, &mut out);
+            Format::parse(format)
+                .unwrap()
+                .write(&Row { record: record(), stored: None, is_internal: false }, &mut out);
             String::from_utf8_lossy(&out).into_owned()
         };
         assert_eq!(written("%t-%p@%o %k\\t%v{hex} %S %K %T 100%%\\n"), "orders-2@7 k\tff00 2 1 0 100%\n");

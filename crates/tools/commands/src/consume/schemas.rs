@@ -1,11 +1,11 @@
-//! Decodes the keys and values that have a schema, and reports those that cannot be decoded.
+//! Decodes the keys and values that have a schema or belong to an internal topic, and reports those that cannot be decoded.
 
 use std::collections::HashSet;
 
 use clap::Args;
 use client::schema_registry::RegistryError;
 use client::{Record, SchemaId, SchemaRegistry};
-use record_codec::{Decoder, Mode, Part, Reason, Undecoded};
+use record_codec::{Decoder, InternalTopic, Mode, Part, Reason, Undecoded};
 
 use crate::common::Session;
 use crate::registry::{RegistryArgs, URL};
@@ -16,7 +16,7 @@ const TEXT_BYTES: usize = 16 << 20;
 
 #[derive(Args, Debug)]
 pub(super) struct SchemaArgs {
-    /// Do not decode records that have a schema
+    /// Do not decode records that have a schema, or those of internal topics
     #[arg(long, conflicts_with_all = ["decode", "registry"])]
     raw: bool,
     /// Replace keys and values with their decoded JSON in every output format, as with a registry URL
@@ -32,6 +32,8 @@ pub(super) struct Row {
     pub(super) record: Record,
     /// The record as it is stored, if it was decoded without an option. Output that promises exact bytes uses it.
     pub(super) stored: Option<Box<Record>>,
+    /// Whether the record is of an internal topic, and its key and value are JSON.
+    pub(super) is_internal: bool,
 }
 
 pub(super) struct Schemas {
@@ -42,6 +44,9 @@ pub(super) struct Schemas {
     /// The kinds of problems that are reported only once, and have been.
     reported: HashSet<&'static str>,
     is_quiet: bool,
+    is_raw: bool,
+    /// Whether `--decode` was given. A registry URL says nothing about internal topics.
+    replaces_internal: bool,
 }
 
 impl Schemas {
@@ -58,16 +63,28 @@ impl Schemas {
             Err(error) => (None, Some(error.to_string())),
         };
         let decoder = registry.map(|registry| Decoder::new(registry, mode));
-        Ok(Self { decoder, mode, invalid_settings, reported: HashSet::new(), is_quiet: session.common.quiet })
+        Ok(Self {
+            decoder,
+            mode,
+            invalid_settings,
+            reported: HashSet::new(),
+            is_quiet: session.common.quiet,
+            is_raw: args.raw,
+            replaces_internal: args.decode,
+        })
     }
 
     /// Takes records until they amount to `TEXT_BYTES` of decoded text. What cannot be decoded is left unchanged.
     pub(super) async fn decode(&mut self, records: &mut impl Iterator<Item = Record>) -> Vec<Row> {
         let (mut rows, mut text_bytes) = (Vec::new(), 0);
         for record in records {
-            let mut row = Row { record, stored: None };
-            for part in Part::ALL {
-                text_bytes += self.decode_part(&mut row, part).await.unwrap_or(0);
+            let mut row = Row { record, stored: None, is_internal: false };
+            if let Some(topic) = InternalTopic::from_name(&row.record.topic).filter(|_| !self.is_raw) {
+                text_bytes += self.decode_internal(&mut row, topic).unwrap_or(0);
+            } else {
+                for part in Part::ALL {
+                    text_bytes += self.decode_part(&mut row, part).await.unwrap_or(0);
+                }
             }
             rows.push(row);
             if text_bytes >= TEXT_BYTES {
@@ -75,6 +92,24 @@ impl Schemas {
             }
         }
         rows
+    }
+
+    /// Returns the size of the decoded text.
+    fn decode_internal(&mut self, row: &mut Row, topic: InternalTopic) -> Option<usize> {
+        let stored = &row.record;
+        let decoded = match topic.decode_record(stored) {
+            Ok(decoded) => decoded,
+            Err(reason) => {
+                if self.reported.insert("internal") {
+                    let at = format!("{}-{}@{}", stored.topic, stored.partition, stored.offset);
+                    self.warn(&format!("{at} is printed undecoded, as is any record like it: {reason}"));
+                }
+                return None;
+            }
+        };
+        let stored = std::mem::replace(&mut row.record, decoded);
+        (row.stored, row.is_internal) = ((!self.replaces_internal).then(|| Box::new(stored)), true);
+        Some(row.record.size_bytes())
     }
 
     /// Returns the size of the decoded text.

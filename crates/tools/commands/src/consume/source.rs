@@ -1,133 +1,265 @@
-//! The record source of `ottla consume`: directly assigned partitions, or a consumer group.
+//! The record source of `ottla consume`: partitions, a consumer group or a share group.
 
 use std::sync::Arc;
 
 use client::admin::offsets::OffsetSpec;
 use client::{
-    ClientError, Cluster, GroupConsumer, GroupOptions, Reader, ReaderOptions, Record, Subscription,
+    Cluster, GroupConsumer, GroupOptions, ReaderOptions, Record, Seek, Subscription, Unavailable, now_ms,
 };
+use model::ErrorCode;
 
 use super::ConsumeArgs;
-use crate::common::Session;
-use crate::topic;
-use crate::ui::Failure;
-use crate::words::{Position, end_of, starts_of};
+use super::partitions::Partitions;
+use super::printer::{Fate, Printer};
+use super::queue::Queue;
+use super::tail::Tail;
+use super::topics::{Layout, Selection, Watcher};
+use crate::ui::{Failure, escape, print_stderr};
+use crate::unavailable::{OutageLog, failures};
+use crate::words::Position;
 
-pub(super) enum Source {
-    Partitions { reader: Box<Reader>, follows: bool },
-    Group { consumer: Box<GroupConsumer>, cluster: Arc<Cluster>, follows: bool, committed_only: bool },
+pub(super) struct Source {
+    cluster: Arc<Cluster>,
+    kind: Kind,
+    selection: Arc<Selection>,
+    layout: Layout,
+    /// Only with `--follow`.
+    watcher: Option<Watcher>,
+    outages: OutageLog,
+    is_quiet: bool,
+    /// Problems that did not stop the command, but make it fail in the end.
+    failures: Vec<Failure>,
+}
+
+enum Kind {
+    Partitions(Box<Partitions>),
+    Group {
+        consumer: Box<GroupConsumer>,
+        /// The start of partitions that are assigned later, and have no committed offset.
+        later_start: OffsetSpec,
+    },
+    Queue(Box<Queue>),
 }
 
 impl Source {
-    pub(super) async fn open(session: &Session, args: &ConsumeArgs) -> Result<Self, Failure> {
-        let cluster = Arc::clone(&session.cluster);
+    /// Finds the topics. With `--tail`, also prints the newest records, and continues after them.
+    pub(super) async fn open(
+        cluster: &Arc<Cluster>,
+        args: &ConsumeArgs,
+        selection: Arc<Selection>,
+        printer: &mut Printer<'_>,
+    ) -> Result<Self, Failure> {
+        let layout = selection.resolve(cluster).await?;
+        let mut warnings = check_topics(args, &selection, &layout)?;
         let options = ReaderOptions { committed_only: args.committed, ..ReaderOptions::default() };
-        if let Some(group) = &args.group {
-            if args.topics.iter().any(|(_, partitions)| partitions.is_some()) {
-                return Err(Failure::usage(
-                    "partitions cannot be selected with --group: the group assigns them".to_owned(),
-                ));
-            }
-            let start = match args.from {
-                None | Some(Position::Start | Position::Committed) => OffsetSpec::Earliest,
-                Some(Position::End) => OffsetSpec::Latest,
-                Some(Position::Time(ms)) => OffsetSpec::At(ms),
-                Some(Position::Last(_) | Position::Offset(_)) => {
-                    let message = "with --group, --from must be start, end or a time, and applies only where no offset is committed; \
-                         use ottla group seek to reset offsets";
-                    return Err(Failure::usage(message.to_owned()));
+        let mut failed = Vec::new();
+        let kind = if let Some(group) = &args.queue.share_group {
+            Kind::Queue(Box::new(Queue::join(cluster, group, &args.queue, &layout)))
+        } else if let Some(group) = &args.group {
+            join_group(cluster, args, group, &layout, options)?
+        } else if let Some(count) = args.tail {
+            // Created first, so that a partition that is offline now is followed from this time.
+            let followed = if args.follow { &layout } else { &Layout::default() };
+            let mut partitions =
+                Partitions::new(Arc::clone(cluster), options.clone(), followed, Seek::END, None);
+            let mut tail = Tail::new(cluster, &options);
+            let newest = tail.search(&layout, count, printer).await;
+            printer.print_formatted(&newest).await?;
+            failed = failures(&tail.unavailable);
+            if args.follow {
+                for ((topic, partition), end) in &tail.ends {
+                    partitions.reader.add(topic, *partition, Seek::Exact(*end), None);
                 }
-            };
-            let topics = args.topics.iter().map(|(topic, _)| topic.clone()).collect();
-            let mut group = GroupOptions::new(group, Subscription::Named(topics));
-            (group.start, group.reader) = (Some(start), options);
-            if session.common.dry_run {
-                group.commit_interval = None;
+                warnings.extend(
+                    failed
+                        .drain(..)
+                        .map(|failure| format!("warning: --tail is incomplete: {}", failure.message)),
+                );
             }
-            let consumer = Box::new(GroupConsumer::new(Arc::clone(&cluster), group));
-            return Ok(Self::Group {
-                consumer,
-                cluster,
-                follows: args.follow,
-                committed_only: args.committed,
-            });
-        }
-        if args.from == Some(Position::Committed) {
-            return Err(Failure::usage("--from committed needs --group".to_owned()));
-        }
-        let mut partitions = Vec::new();
-        for (name, requested) in &args.topics {
-            partitions.extend(topic::partitions(session, name, requested.as_deref()).await?);
-        }
-        let last = args.tail.map(|count| Position::Last(i64::try_from(count).unwrap_or(i64::MAX)));
-        let default = if args.follow { Position::End } else { Position::Start };
-        let from = last.or(args.from).unwrap_or(default);
-        let starts = starts_of(&cluster, &partitions, from, args.committed).await?;
-        let ends = match args.to {
-            Some(position) => starts_of(&cluster, &partitions, position, args.committed).await?,
-            None => end_of(&cluster, &partitions, args.committed).await?,
+            Kind::Partitions(Box::new(partitions))
+        } else {
+            let start = args.from.unwrap_or(if args.follow { Position::End } else { Position::Start }).seek();
+            let end = (!args.follow).then(|| args.to.unwrap_or(Position::End).seek());
+            Kind::Partitions(Box::new(Partitions::new(Arc::clone(cluster), options, &layout, start, end)))
         };
-        let follows = args.follow && args.tail.is_none();
-        let mut reader = Reader::new(cluster, options);
-        for (((topic, index), start), end) in partitions.iter().zip(starts).zip(ends) {
-            reader.add(topic, *index, start, Some(end).filter(|_| !follows));
-        }
-        Ok(Self::Partitions { reader: Box::new(reader), follows })
+        let watcher =
+            args.follow.then(|| Watcher::start(Arc::clone(cluster), Arc::clone(&selection), &layout));
+        let (cluster, outages, is_quiet) = (Arc::clone(cluster), OutageLog::default(), args.common.quiet);
+        warnings.iter().for_each(|warning| warn(is_quiet, warning));
+        Ok(Self { cluster, kind, selection, layout, watcher, outages, is_quiet, failures: failed })
     }
 
-    pub(super) async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
-        match self {
-            Self::Partitions { reader, .. } => reader.next().await,
-            Self::Group { consumer, .. } => consumer.next().await,
+    /// Returns the next records, possibly none, or `None` at the end. `left` is the number that may still be printed.
+    pub(super) async fn next(&mut self, left: u64) -> Result<Option<Vec<Record>>, Failure> {
+        if self.watcher.is_none() && self.is_done() {
+            self.failures.extend(failures(&self.unavailable()));
+            return Ok(None);
         }
-    }
-
-    /// Removes the end offsets, so that reading continues with new records.
-    pub(super) fn follow(&mut self) {
-        if let Self::Partitions { reader, follows } = self {
-            *follows = true;
-            let positions: Vec<(String, i32, i64)> =
-                reader.positions().map(|(topic, index, next)| (topic.to_owned(), index, next)).collect();
-            positions.iter().for_each(|(topic, index, next)| reader.add(topic, *index, *next, None));
+        if let Some(layout) = self.watcher.as_mut().and_then(Watcher::poll) {
+            self.follow(layout);
         }
-    }
-
-    pub(super) async fn is_at_end(&self) -> Result<bool, ClientError> {
-        match self {
-            Self::Partitions { reader, follows } => Ok(!follows && reader.is_done()),
-            Self::Group { follows: true, .. } => Ok(false),
-            Self::Group { consumer, cluster, committed_only, .. } => {
-                let positions: Vec<_> = consumer.positions().collect();
-                if consumer.assigned().is_empty() {
-                    return Ok(false);
+        self.report_outages()?;
+        Ok(Some(match &mut self.kind {
+            Kind::Partitions(partitions) => partitions.reader.next().await,
+            Kind::Group { consumer, .. } => consumer.next().await?,
+            Kind::Queue(queue) => {
+                let records = queue.next(left).await?;
+                if records.is_empty() && self.watcher.is_none() {
+                    queue.check_drained(&self.layout).await?;
                 }
-                let partitions: Vec<_> =
-                    positions.iter().map(|(t, index, _)| ((*t).to_owned(), *index)).collect();
-                let ends = end_of(cluster, &partitions, *committed_only).await?;
-                Ok(positions.iter().zip(ends).all(|((_, _, next), end)| *next >= end))
+                records
+            }
+        }))
+    }
+
+    fn is_done(&self) -> bool {
+        match &self.kind {
+            Kind::Partitions(partitions) => partitions.reader.is_done(),
+            Kind::Group { consumer, .. } => consumer.is_done(),
+            Kind::Queue(queue) => queue.is_done(),
+        }
+    }
+
+    fn unavailable(&self) -> Vec<Unavailable> {
+        match &self.kind {
+            Kind::Partitions(partitions) => partitions.reader.unavailable().collect(),
+            Kind::Group { consumer, .. } => consumer.unavailable().collect(),
+            Kind::Queue(queue) => queue.consumer.unavailable().collect(),
+        }
+    }
+
+    /// Starts to read new topics and partitions.
+    fn follow(&mut self, layout: Layout) {
+        match &mut self.kind {
+            Kind::Partitions(partitions) => partitions.extend(&self.cluster, &layout),
+            _ if layout.topics == self.layout.topics => {}
+            Kind::Group { consumer, later_start } => {
+                layout.topics.keys().for_each(|topic| self.cluster.forget_topic(topic));
+                consumer.resubscribe(Subscription::Named(layout.subscription()), Some(*later_start));
+            }
+            Kind::Queue(queue) => queue.consumer.resubscribe(layout.subscription()),
+        }
+        self.layout = layout;
+    }
+
+    /// Warns of partitions that are being retried. With `--follow`, fails if retrying a named topic cannot help.
+    fn report_outages(&mut self) -> Result<(), Failure> {
+        let mut unavailable = self.unavailable();
+        if self.watcher.is_some() {
+            // The watcher finds a recreated topic.
+            unavailable
+                .retain(|it| !it.is_permanent || it.error.code() != Some(ErrorCode::InconsistentTopicId));
+            let is_deleted = |it: &Unavailable| {
+                it.error.code() == Some(ErrorCode::UnknownTopicOrPartition)
+                    && !self.layout.topics.contains_key(&*it.topic)
+            };
+            let is_alone = matches!(self.kind, Kind::Partitions(_));
+            let is_fatal = |it: &&Unavailable| {
+                self.selection.is_named(&it.topic) && (it.is_permanent || (is_alone && is_deleted(it)))
+            };
+            let fatal: Vec<Unavailable> = unavailable.iter().filter(is_fatal).cloned().collect();
+            if let Some(failure) = failures(&fatal).into_iter().next() {
+                return Err(failure);
+            }
+            for deleted in unavailable.extract_if(.., |it| is_deleted(it)) {
+                self.outages.forget(&deleted.topic);
+                if let Kind::Partitions(partitions) = &mut self.kind {
+                    partitions.remove(&deleted.topic);
+                }
             }
         }
+        let [began, mut ended] = self.outages.changes(unavailable);
+        if !matches!(self.kind, Kind::Partitions(_)) {
+            // The group may only have assigned the partition anew.
+            ended.clear();
+        }
+        began.iter().chain(&ended).for_each(|line| warn(self.is_quiet, line));
+        Ok(())
     }
 
-    /// Marks a record as not consumed by the group.
-    pub(super) fn give_back(&mut self, record: &Record) {
-        if let Self::Group { consumer, .. } = self {
-            consumer.give_back(record);
+    /// Notes what happens to a record. It takes effect with [`Self::confirm`].
+    pub(super) fn note(&mut self, record: &Record, fate: Fate) {
+        match &mut self.kind {
+            Kind::Group { consumer, .. } if fate == Fate::Unread => consumer.give_back(record),
+            Kind::Queue(queue) => queue.note(record, fate),
+            Kind::Partitions(_) | Kind::Group { .. } => {}
         }
     }
 
-    /// Marks all records received so far as processed: written or filtered out.
-    pub(super) fn mark_written(&mut self) {
-        if let Self::Group { consumer, .. } = self {
-            consumer.mark_done();
+    /// Marks the noted records as processed. Call it only after writing them, so that an interruption leaves them for the
+    /// group to read again.
+    pub(super) async fn confirm(&mut self) {
+        match &mut self.kind {
+            Kind::Partitions(_) => {}
+            Kind::Group { consumer, .. } => consumer.mark_done(),
+            Kind::Queue(queue) => match queue.confirm().await {
+                Ok(()) => {}
+                Err(failure) if self.watcher.is_some() => {
+                    warn(self.is_quiet, &format!("warning: {}", failure.message))
+                }
+                Err(failure) if self.failures.contains(&failure) => {}
+                Err(failure) => self.failures.push(failure),
+            },
         }
     }
 
-    /// Commits what was written, and leaves the group.
-    pub(super) async fn close(self) -> Result<(), ClientError> {
-        match self {
-            Self::Partitions { .. } => Ok(()),
-            Self::Group { consumer, .. } => consumer.leave().await,
+    /// Commits what was confirmed, releases the rest, and leaves the group. Returns all failures.
+    pub(super) async fn close(mut self) -> Vec<Failure> {
+        let closed = match self.kind {
+            Kind::Partitions(_) => Ok(()),
+            Kind::Group { consumer, .. } => consumer.leave().await,
+            Kind::Queue(queue) => {
+                queue.remarks().iter().for_each(|remark| warn(self.is_quiet, remark));
+                queue.consumer.close().await
+            }
+        };
+        self.failures.extend(closed.err().map(Failure::from));
+        self.failures
+    }
+}
+
+/// Fails if there is nothing to read and nothing to wait for. Otherwise returns warnings about what is absent.
+fn check_topics(args: &ConsumeArgs, selection: &Selection, layout: &Layout) -> Result<Vec<String>, Failure> {
+    let mut warnings = Vec::new();
+    for failure in layout.missing.values() {
+        let is_absent = failure.code == ErrorCode::UnknownTopicOrPartition.name();
+        if !(is_absent && args.follow && args.is_member()) {
+            return Err(failure.clone());
         }
+        warnings.push(format!("warning: {}", failure.message));
+    }
+    match selection.unmatched(layout) {
+        Some(message) if layout.topics.is_empty() && !args.follow => {
+            let hint = "ottla topic list shows the existing topics; a regular expression needs --regex or a leading ^";
+            return Err(Failure::new(ErrorCode::UnknownTopicOrPartition.name(), message).with_hint(hint));
+        }
+        unmatched => warnings.extend(unmatched.map(|message| format!("warning: {message}"))),
+    }
+    Ok(warnings)
+}
+
+fn join_group(
+    cluster: &Arc<Cluster>,
+    args: &ConsumeArgs,
+    group: &str,
+    layout: &Layout,
+    reader: ReaderOptions,
+) -> Result<Kind, Failure> {
+    let mut options = GroupOptions::new(group, Subscription::Named(layout.subscription()));
+    let start = args.group_start()?;
+    (options.start, options.reader) = (Some(start), reader);
+    if args.common.dry_run {
+        options.commit_interval = None;
+    }
+    let consumer = GroupConsumer::new(Arc::clone(cluster), options);
+    let consumer = Box::new(if args.follow { consumer } else { consumer.until_end() });
+    // The end of a topic that is found later would be after its first records.
+    let later_start = if start == OffsetSpec::Latest { OffsetSpec::At(now_ms()) } else { start };
+    Ok(Kind::Group { consumer, later_start })
+}
+
+fn warn(is_quiet: bool, line: &str) {
+    if !is_quiet {
+        print_stderr(&escape(line));
     }
 }

@@ -6,13 +6,16 @@ use std::sync::Arc;
 use clap::Args;
 use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::topics::{self, NewTopic};
-use client::{Cluster, NewRecord, Producer, ProducerOptions, Reader, ReaderOptions, Record, Topics};
+use client::{
+    Cluster, NewRecord, Producer, ProducerOptions, RangeReader, ReaderOptions, Record, Topic, Topics,
+};
 use model::{Compression, ErrorCode};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
 use crate::ui::{Failure, Outcome, Progress};
-use crate::words::{Position, count, end_of, starts_of};
+use crate::unavailable::failures;
+use crate::words::{Position, count, parse_partitions};
 use query::Filter;
 
 /// `config_source` of a setting made on the topic itself.
@@ -20,7 +23,7 @@ const SOURCE_TOPIC: i8 = 1;
 
 #[derive(Args, Debug)]
 pub(crate) struct CopyArgs {
-    /// The source topic
+    /// The source topic, or some of its partitions, as in orders:0,2
     from_topic: String,
     /// The target topic; created like the source topic if it does not exist
     to_topic: String,
@@ -44,8 +47,9 @@ pub(crate) struct CopyArgs {
 }
 
 pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, Failure> {
+    let (source, requested) = parse_partitions(&args.from_topic).map_err(Failure::usage)?;
     let is_elsewhere = args.to_brokers.is_some() || args.to_config.is_some();
-    if !is_elsewhere && args.from_topic == args.to_topic {
+    if !is_elsewhere && source == args.to_topic {
         return Err(Failure::usage(format!("{} cannot be copied onto itself", args.to_topic)));
     }
     let target = if is_elsewhere {
@@ -53,42 +57,44 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     } else {
         Arc::clone(&session.cluster)
     };
-    if is_elsewhere && args.from_topic == args.to_topic {
+    if is_elsewhere && source == args.to_topic {
         let here = session.cluster.metadata(Topics::None).await?.cluster_id;
         if here.is_some() && here == target.metadata(Topics::None).await?.cluster_id {
             return Err(Failure::usage(format!("{} cannot be copied onto itself", args.to_topic)));
         }
     }
-    let partitions = super::partitions(session, &args.from_topic, None).await?;
-    let starts = starts_of(&session.cluster, &partitions, args.from, true).await?;
-    let ends = match args.to {
-        Position::End => end_of(&session.cluster, &partitions, true).await?,
-        position => starts_of(&session.cluster, &partitions, position, true).await?,
-    };
-    let total: i64 = starts.iter().zip(&ends).map(|(start, end)| (end - start).max(0)).sum();
+    let topic = session.cluster.topic(&source).await?;
+    let options = ReaderOptions { committed_only: true, ..ReaderOptions::default() };
+    let mut reader = RangeReader::new(Arc::clone(&session.cluster), options);
+    for index in super::select_partitions(&topic, requested.as_deref())? {
+        reader.add(&source, index, args.from.seek(), Some(args.to.seek()));
+    }
+    reader.locate().await;
+    let total: i64 = reader.ranges().map(|(.., range)| (range.end - range.start).max(0)).sum();
     if session.common.dry_run {
-        let mut outcome = Outcome::default();
-        let line = format!("would read {} records of {}", count(total.unsigned_abs()), args.from_topic);
-        outcome.done(&line, json!({ "from": args.from_topic, "to": args.to_topic, "records": total }));
-        return Ok(outcome);
+        let line = format!("would read {} records of {source}", count(total.unsigned_abs()));
+        return Ok(report(&reader, &line, json!({ "from": source, "to": args.to_topic, "records": total })));
     }
     // Records keep their partition if the counts match, because their producer may have used another
     // partitioner.
-    let keeps_partitions = make(session, args, &target, partitions.len()).await? == partitions.len();
-    let mut reader = Reader::new(
-        Arc::clone(&session.cluster),
-        ReaderOptions { committed_only: true, ..ReaderOptions::default() },
-    );
-    for (((topic, index), start), end) in partitions.iter().zip(starts).zip(ends) {
-        reader.add(topic, *index, start, Some(end));
-    }
+    let keeps_partitions = make(session, args, &target, &topic).await? == topic.partitions.len();
     let options = ProducerOptions { compression: Compression::Lz4, ..ProducerOptions::default() };
-    let copied =
-        copy(session, args, reader, &Producer::new(target, options), (total, keeps_partitions)).await?;
+    let producer = Producer::new(target, options);
+    let copied = copy(session, args, &mut reader, &producer, (total, keeps_partitions)).await?;
+    let line = format!("copied {} records from {source} to {}", count(copied), args.to_topic);
+    Ok(report(&reader, &line, json!({ "from": source, "to": args.to_topic, "records": copied })))
+}
+
+/// Reports what was copied, and fails if a partition could not be read to its end.
+fn report(reader: &RangeReader, line: &str, mut item: Value) -> Outcome {
     let mut outcome = Outcome::default();
-    let line = format!("copied {} records from {} to {}", count(copied), args.from_topic, args.to_topic);
-    outcome.done(&line, json!({ "from": args.from_topic, "to": args.to_topic, "records": copied }));
-    Ok(outcome)
+    let unavailable: Vec<_> = reader.unavailable().collect();
+    item["complete"] = unavailable.is_empty().into();
+    outcome.done(&if unavailable.is_empty() { line.to_owned() } else { format!("incomplete: {line}") }, item);
+    let hint = "to copy the rest without duplicates, repeat the command with TOPIC:PARTITION, and --from OFFSET if one is given";
+    let with_hint =
+        |failure: Failure| if unavailable[0].is_permanent { failure } else { failure.with_hint(hint) };
+    failures(&unavailable).into_iter().map(with_hint).fold(outcome, Outcome::failed)
 }
 
 /// Creates the target topic if it is missing, and returns its partition count.
@@ -96,20 +102,20 @@ async fn make(
     session: &Session,
     args: &CopyArgs,
     target: &Cluster,
-    partitions: usize,
+    source: &Topic,
 ) -> Result<usize, Failure> {
     match target.topic(&args.to_topic).await {
         Ok(topic) => return Ok(topic.partitions.len()),
         Err(error) if error.code() != Some(ErrorCode::UnknownTopicOrPartition) => return Err(error.into()),
         Err(_) => {}
     }
-    let resource = [Resource::new(ResourceKind::Topic, &args.from_topic)];
+    let resource = [Resource::new(ResourceKind::Topic, &source.name)];
     let described = configs::describe(&session.cluster, &resource, false).await;
     let described = described.into_iter().next().and_then(|(_, configs)| configs.ok()).unwrap_or_default();
     let set = described.into_iter().filter(|config| config.config_source == SOURCE_TOPIC);
     let topic = NewTopic {
         name: args.to_topic.clone(),
-        partitions: i32::try_from(partitions).ok(),
+        partitions: i32::try_from(source.partitions.len()).ok(),
         configs: set
             .filter_map(|config| Some((config.name.to_string(), config.value?.to_string())))
             .collect(),
@@ -124,7 +130,7 @@ async fn make(
 async fn copy(
     session: &Session,
     args: &CopyArgs,
-    mut reader: Reader,
+    reader: &mut RangeReader,
     producer: &Producer,
     (total, keeps_partitions): (i64, bool),
 ) -> Result<u64, Failure> {
@@ -133,7 +139,7 @@ async fn copy(
     let (mut read, mut copied, mut bytes) = (0, 0, 0);
     while !reader.is_done() {
         let mut deliveries = Vec::new();
-        for record in reader.next().await? {
+        for record in reader.next().await {
             read += 1;
             if args.filter.as_ref().is_some_and(|filter| !filter.is_true(&record)) {
                 continue;

@@ -6,7 +6,6 @@ use super::Output;
 
 /// Escapes control characters and bidirectional text controls.
 pub(crate) fn escape(text: &str) -> String {
-    let is_harmless = |c: char| !c.is_control() && !is_bidi_control(c);
     if text.chars().all(is_harmless) {
         return text.to_owned();
     }
@@ -21,6 +20,11 @@ pub(crate) fn escape(text: &str) -> String {
         }
     }
     escaped
+}
+
+/// Returns whether a terminal shows the character as text.
+pub(crate) fn is_harmless(c: char) -> bool {
+    !c.is_control() && !is_bidi_control(c)
 }
 
 fn is_bidi_control(c: char) -> bool {

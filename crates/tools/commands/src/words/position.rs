@@ -1,7 +1,10 @@
 //! Start and end positions in a log.
 
-use client::admin::offsets::{self, OffsetSpec, Wanted};
-use client::{ClientError, Cluster, now_ms};
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use client::admin::offsets::OffsetSpec;
+use client::{ClientError, Cluster, RangeReader, ReaderOptions, Seek, now_ms};
 
 use super::parse_time;
 
@@ -37,46 +40,45 @@ impl Position {
         }
     }
 
-    fn spec(self) -> OffsetSpec {
+    /// Returns the position for a reader, clamped to the log's range.
+    pub(crate) fn seek(self) -> Seek {
         match self {
-            Self::End | Self::Last(_) => OffsetSpec::Latest,
-            Self::Time(ms) => OffsetSpec::At(ms),
-            Self::Start | Self::Offset(_) | Self::Committed => OffsetSpec::Earliest,
+            Self::Start | Self::Committed => Seek::START,
+            Self::End => Seek::END,
+            Self::Last(count) => Seek::BeforeEnd(count),
+            Self::Offset(offset) => Seek::Clamped(offset),
+            Self::Time(ms) => Seek::At(OffsetSpec::At(ms)),
         }
     }
 }
 
-/// Resolves `position` to an offset in each partition, clamped to the log's range.
+/// Resolves `position` to an offset in each partition, for a command that needs all of them. It fails promptly if one
+/// is offline.
 pub(crate) async fn starts_of(
-    cluster: &Cluster,
+    cluster: &Arc<Cluster>,
     partitions: &[(String, i32)],
     position: Position,
     committed_only: bool,
 ) -> Result<Vec<i64>, ClientError> {
-    let of =
-        |spec| partitions.iter().map(|(topic, index)| Wanted::new(topic, *index, spec)).collect::<Vec<_>>();
-    let found = offsets::starts(cluster, &of(position.spec()), committed_only).await?;
-    let found: Vec<i64> = found.into_iter().map(|(_, offset)| offset).collect();
-    match position {
-        Position::Start | Position::End | Position::Time(_) | Position::Committed => Ok(found),
-        Position::Last(count) => {
-            let first = offsets::starts(cluster, &of(OffsetSpec::Earliest), committed_only).await?;
-            Ok(found.iter().zip(first).map(|(end, (_, first))| (end - count).max(first)).collect())
-        }
-        Position::Offset(offset) => {
-            let ends = offsets::starts(cluster, &of(OffsetSpec::Latest), committed_only).await?;
-            Ok(found
-                .iter()
-                .zip(ends)
-                .map(|(first, (_, end))| offset.clamp(*first, end.max(*first)))
-                .collect())
-        }
+    let mut reader =
+        RangeReader::new(Arc::clone(cluster), ReaderOptions { committed_only, ..ReaderOptions::default() });
+    partitions.iter().for_each(|(topic, index)| reader.add(topic, *index, position.seek(), None));
+    reader.locate().await;
+    if let Some(unavailable) = reader.unavailable().next() {
+        return Err(unavailable.into());
     }
+    let found: HashMap<_, _> =
+        reader.ranges().map(|(topic, index, range)| ((topic, index), range.start)).collect();
+    let start = |(topic, index): &(String, i32)| {
+        let start = found.get(&(topic.as_str(), *index)).copied();
+        start.ok_or_else(|| ClientError::Invalid(format!("no response for {topic}-{index}")))
+    };
+    partitions.iter().map(start).collect()
 }
 
 /// Returns the end offset of each partition.
 pub(crate) async fn end_of(
-    cluster: &Cluster,
+    cluster: &Arc<Cluster>,
     partitions: &[(String, i32)],
     committed_only: bool,
 ) -> Result<Vec<i64>, ClientError> {

@@ -1,0 +1,84 @@
+//! Decodes, filters, formats and writes records.
+
+use client::Record;
+use query::Filter;
+
+use super::format::Format;
+use super::schemas::{Row, Schemas};
+use super::stdout::Stdout;
+use crate::ui::Failure;
+
+/// What happened to a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fate {
+    Printed,
+    /// The filter rejected it.
+    Unmatched,
+    /// It came after the last record that `--count` allows.
+    Unread,
+}
+
+pub(super) struct Printer<'a> {
+    pub(super) schemas: Schemas,
+    pub(super) filter: Option<&'a Filter>,
+    pub(super) format: Format,
+    pub(super) stdout: Stdout,
+    /// Number of records that may still be printed. Zero after the reader has closed the pipe.
+    pub(super) left: u64,
+}
+
+impl Printer<'_> {
+    pub(super) fn matches(&self, row: &Row) -> bool {
+        self.filter.is_none_or(|filter| filter.is_true(&row.record))
+    }
+
+    /// Prints the records that match, and passes each record to `note`. Returns false if the reader has closed the pipe,
+    /// in which case it is unknown what it has received.
+    pub(super) async fn print(
+        &mut self,
+        records: Vec<Record>,
+        note: &mut dyn FnMut(&Record, Fate),
+    ) -> Result<bool, Failure> {
+        let mut records = records.into_iter();
+        while records.len() > 0 && self.left > 0 {
+            let mut out = Vec::new();
+            for row in self.schemas.decode(&mut records).await {
+                let fate = match self.left {
+                    0 => Fate::Unread,
+                    _ if !self.matches(&row) => Fate::Unmatched,
+                    _ => {
+                        self.format.write(&row, &mut out);
+                        self.left -= 1;
+                        Fate::Printed
+                    }
+                };
+                note(&row.record, fate);
+            }
+            if !self.write(out).await? {
+                return Ok(false);
+            }
+        }
+        records.for_each(|record| note(&record, Fate::Unread));
+        Ok(true)
+    }
+
+    /// Prints records that are already formatted.
+    pub(super) async fn print_formatted(&mut self, lines: &[Vec<u8>]) -> Result<(), Failure> {
+        let count = lines.len().min(usize::try_from(self.left).unwrap_or(usize::MAX));
+        self.left -= count as u64;
+        for chunk in lines[..count].chunks(1000) {
+            if !self.write(chunk.concat()).await? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    async fn write(&mut self, bytes: Vec<u8>) -> Result<bool, Failure> {
+        let is_open = self.stdout.write(bytes).await?;
+        if !is_open {
+            self.left = 0;
+        }
+        Ok(is_open)
+    }
+}

@@ -1,0 +1,215 @@
+//! `--share-group`: reads a queue, and acknowledges what was printed.
+//!
+//! Every delivery counts towards a record's limit, after which the record is archived. A record that is released would
+//! be delivered to this member again at once, so such records are held, and released together at the end.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::{Args, ValueEnum};
+use client::admin::shares;
+use client::share::Acknowledgement;
+use client::{Cluster, Record, ShareConsumer};
+use tokio::time::Instant;
+
+use super::printer::Fate;
+use super::topics::Layout;
+use crate::ui::Failure;
+
+/// Records acquired at a time, as by Java's `max.poll.records`.
+const RECORDS_MAX: u64 = 500;
+/// Time limit for a request of the group's lag, which waits for offline partitions.
+const LAG_TIMEOUT: Duration = Duration::from_secs(1);
+
+#[derive(Args, Debug)]
+pub(super) struct QueueArgs {
+    /// Consume as a member of this share group (a queue), and acknowledge what is printed
+    #[arg(long, value_name = "GROUP", conflicts_with_all = ["group", "from", "to", "tail", "committed"])]
+    pub(super) share_group: Option<String>,
+    /// How to acknowledge printed records [default: accept]
+    #[arg(long, value_enum, value_name = "TYPE", requires = "share_group")]
+    ack: Option<Ack>,
+    /// How to acknowledge records that do not match --filter
+    #[arg(long, value_enum, value_name = "TYPE", requires_all = ["share_group", "filter"])]
+    unmatched: Option<Ack>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Ack {
+    /// Remove the record from the queue
+    Accept,
+    /// Leave it in the queue, with one delivery attempt fewer
+    Release,
+    /// Remove it, and write a dead letter if the group has a topic for them
+    Reject,
+}
+
+impl QueueArgs {
+    /// Refuses combinations that would lose records unasked.
+    pub(super) fn check(&self, has_filter: bool, follows: bool, is_dry_run: bool) -> Result<(), Failure> {
+        let message = match self.share_group {
+            None => return Ok(()),
+            _ if is_dry_run => "--dry-run cannot be used with --share-group: every delivery counts",
+            _ if has_filter && self.unmatched.is_none() => {
+                "--filter with --share-group needs --unmatched accept, release or reject, because records that do not \
+                 match are delivered too"
+            }
+            _ if follows && [self.ack, self.unmatched].contains(&Some(Ack::Release)) => {
+                "release cannot be used with --follow: the records would be delivered again until they are archived"
+            }
+            _ => return Ok(()),
+        };
+        Err(Failure::usage(message.to_owned())
+            .with_hint("to look at records without affecting the queue, omit --share-group"))
+    }
+}
+
+pub(super) struct Queue {
+    pub(super) consumer: ShareConsumer,
+    cluster: Arc<Cluster>,
+    group: String,
+    printed: Ack,
+    unmatched: Ack,
+    /// The fate of the records that are being printed.
+    noted: Vec<(Arc<str>, i32, i64, Ack)>,
+    /// Number of records to release at the end, and when the first was acquired.
+    held: u64,
+    held_since: Option<Instant>,
+    acquired_at: Instant,
+    has_acquired: bool,
+    /// When a record or a partition was last received.
+    active_at: Instant,
+    assigned: usize,
+    /// The group's unfinished records, according to the last check.
+    lag: Option<u64>,
+    is_drained: bool,
+}
+
+impl Queue {
+    pub(super) fn join(cluster: &Arc<Cluster>, group: &str, args: &QueueArgs, layout: &Layout) -> Self {
+        Self {
+            consumer: ShareConsumer::join(Arc::clone(cluster), group, layout.subscription()),
+            cluster: Arc::clone(cluster),
+            group: group.to_owned(),
+            printed: args.ack.unwrap_or(Ack::Accept),
+            unmatched: args.unmatched.unwrap_or(Ack::Release),
+            noted: Vec::new(),
+            held: 0,
+            held_since: None,
+            acquired_at: Instant::now(),
+            has_acquired: false,
+            active_at: Instant::now(),
+            assigned: 0,
+            lag: None,
+            is_drained: false,
+        }
+    }
+
+    /// Acquires at most `left` records.
+    pub(super) async fn next(&mut self, left: u64) -> Result<Vec<Record>, Failure> {
+        let records = self.consumer.next(left.min(RECORDS_MAX) as usize).await?;
+        self.acquired_at = Instant::now();
+        self.has_acquired |= !records.is_empty();
+        Ok(records)
+    }
+
+    /// Decides whether the queue has anything more for this member, after a fetch without records. If the lag does not
+    /// prove that it is empty, the member waits for a tenth of the request timeout.
+    pub(super) async fn check_drained(&mut self, layout: &Layout) -> Result<(), Failure> {
+        let assigned = self.consumer.assigned().count();
+        if std::mem::replace(&mut self.assigned, assigned) != assigned {
+            self.active_at = Instant::now();
+        }
+        let (idle, timeout) = (self.active_at.elapsed(), self.cluster.options().request_timeout);
+        self.lag = self.lag(layout).await;
+        self.is_drained = self.lag.is_some_and(|lag| lag <= self.held)
+            || (assigned > 0 && idle >= timeout / 10 && !self.consumer.is_recovering());
+        if assigned == 0 && idle >= timeout {
+            let message = format!("share group {} assigned no partitions within {timeout:?}", self.group);
+            return Err(Failure::new("TIMED_OUT", message)
+                .with_hint("ottla share describe shows the group's members"));
+        }
+        Ok(())
+    }
+
+    /// Returns the lag of the selected partitions, if the cluster reports it for all of them.
+    async fn lag(&self, layout: &Layout) -> Option<u64> {
+        let topics = tokio::time::timeout(LAG_TIMEOUT, shares::offsets(&self.cluster, &self.group))
+            .await
+            .ok()?
+            .ok()?;
+        let mut lags = HashMap::new();
+        for topic in &topics {
+            let known = topic.partitions.iter().filter(|partition| partition.error_code == 0);
+            lags.extend(
+                known.map(|partition| ((&*topic.topic_name, partition.partition_index), partition.lag)),
+            );
+        }
+        let add = |sum: u64, key| sum.checked_add(u64::try_from(*lags.get(&key)?).ok()?);
+        layout.partitions().try_fold(0, add)
+    }
+
+    /// Returns whether to stop without `--follow`. Held records must be released before their locks expire.
+    pub(super) fn is_done(&self) -> bool {
+        self.is_drained || self.are_locks_expiring()
+    }
+
+    fn are_locks_expiring(&self) -> bool {
+        self.held_since
+            .zip(self.consumer.lock_duration())
+            .is_some_and(|(since, lock)| since.elapsed() >= lock / 2)
+    }
+
+    pub(super) fn note(&mut self, record: &Record, fate: Fate) {
+        let ack = match fate {
+            Fate::Printed => self.printed,
+            Fate::Unmatched => self.unmatched,
+            Fate::Unread => Ack::Release,
+        };
+        self.noted.push((Arc::clone(&record.topic), record.partition, record.offset, ack));
+    }
+
+    /// Acknowledges the noted records, now that they have been written.
+    pub(super) async fn confirm(&mut self) -> Result<(), Failure> {
+        for (topic, partition, offset, ack) in self.noted.drain(..) {
+            match ack {
+                Ack::Accept => self.consumer.acknowledge(&topic, partition, offset, Acknowledgement::Accept),
+                Ack::Reject => self.consumer.acknowledge(&topic, partition, offset, Acknowledgement::Reject),
+                Ack::Release => {
+                    self.held += 1;
+                    self.held_since.get_or_insert(self.acquired_at);
+                }
+            }
+        }
+        let committed = self.consumer.commit().await;
+        self.active_at = Instant::now();
+        committed.map_err(|error| {
+            let message = format!("failed to acknowledge records that were printed: {error}");
+            Failure { message, ..error.into() }.with_hint("they may be delivered again")
+        })
+    }
+
+    /// Returns what the user should know about the records that are still in the queue.
+    pub(super) fn remarks(&self) -> Vec<String> {
+        let (mut remarks, group) = (Vec::new(), &self.group);
+        if self.held > 0 {
+            remarks
+                .push(format!("records released: {}; each has used one of its delivery attempts", self.held));
+        }
+        match self.lag.map(|lag| lag.saturating_sub(self.held)) {
+            _ if !self.is_drained && self.are_locks_expiring() => {
+                remarks.push("stopped early, before the locks of the released records expired".to_owned());
+            }
+            _ if !self.is_drained => {}
+            Some(left @ 1..) => remarks.push(format!(
+                "records left in the queue: {left}; they belong to other members, wait for a retry, or are beyond the in-flight window"
+            )),
+            _ if !self.has_acquired => remarks.push(format!(
+                "share group {group} has no records; a new group starts at the end, unless its share.auto.offset.reset is earliest"
+            )),
+            _ => {}
+        }
+        remarks
+    }
+}
