@@ -12,6 +12,10 @@ use tests::wait;
 
 use super::Fixture;
 
+fn now_ms() -> i64 {
+    i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap()
+}
+
 fn lines(pipe: Option<impl Read>) -> impl Iterator<Item = String> {
     BufReader::new(pipe.unwrap()).lines().map(Result::unwrap)
 }
@@ -36,7 +40,7 @@ fn tail_returns_the_newest_records_that_match() {
     let fixture = Fixture::new(&[]);
     fixture.stdout_of(&["topic", "create", "a", "b", "-n", "2"]);
     // The value grows with the timestamp, and the partitions take turns.
-    let (mut client, start) = (fixture.broker.client(), client::now_ms() - 60_000);
+    let (mut client, start) = (fixture.broker.client(), now_ms() - 60_000);
     for turn in 0..12 {
         let values: Vec<String> = (turn * 50..turn * 50 + 50).map(|value| value.to_string()).collect();
         let batch = RawBatch::of(&values.iter().map(String::as_str).collect::<Vec<_>>(), start + turn * 1000);
@@ -116,7 +120,7 @@ fn patterns_select_topics_and_follow_new_ones() {
     let mut client = fixture.broker.client();
     client.delete_topic("orders-us");
     fixture.stdout_of(&["topic", "add-partitions", "orders-eu", "--to", "2"]);
-    client.produce("orders-eu", 1, RawBatch::of(&["new partition"], client::now_ms()));
+    client.produce("orders-eu", 1, RawBatch::of(&["new partition"], now_ms()));
     expect("new partition");
     followers.into_iter().for_each(terminate);
     // SIGTERM has committed. Patterns do not match the internal topic that has the offsets.
@@ -224,7 +228,7 @@ fn offline_partition_does_not_hide_the_others() {
     client.create_topic(assigned_topic("t", &[&[1], &[3], &[2]]));
     client.create_topic(assigned_topic("copy", &[&[1], &[1], &[1]]));
     for (partition, value) in [(0, "a"), (1, "b"), (2, "c")] {
-        client.produce("t", partition, RawBatch::of(&[value], client::now_ms()));
+        client.produce("t", partition, RawBatch::of(&[value], now_ms()));
     }
     client.await_group_coordinator("g");
     cluster.stop(3);
