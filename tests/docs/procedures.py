@@ -88,6 +88,8 @@ def daily_use(s: Session) -> None:
     s.run(block("groups.md#consumer-groups"), "billing")
     s.run(block("topics.md#retention"))
     s.run(block("topics.md#compaction"))
+    s.run(block("queues.md#queues"), "^10$", replace={"ottla topic create orders": ""})
+    s.run(block("queues.md#read-a-queue-from-the-command-line"), "^3$")
     s.run(block("queues.md#key-ordering"))
     s.run(block("queues.md#retry-delay"))
     s.run(block("queues.md#dead-letters"))
