@@ -174,7 +174,7 @@ pub async fn alter(
             ..IncrementalAlterConfigsRequest::default()
         };
         // The active controller changes any node's settings, but only a node itself changes its loggers.
-        let has_loggers = resources.iter().any(|resource| resource.kind == ResourceKind::BrokerLogger);
+        let has_loggers = changes.iter().any(|(resource, _)| resource.kind == ResourceKind::BrokerLogger);
         let receiver = broker.filter(|_| has_loggers || !cluster.is_of_controllers());
         let response = send(cluster, receiver, Target::Controller, &request).await;
         let results: Results<'_, _> = response.as_ref().map(|response| {
