@@ -8,6 +8,7 @@ mod doctor;
 mod encodings;
 mod exact_input;
 mod groups;
+mod habits;
 mod import;
 mod records;
 mod schemas;

@@ -4,33 +4,29 @@
 //! authorization code.
 
 use std::process::ExitCode;
-use std::time::Duration;
 
 use admin::SETTINGS_TAG;
-use clap::{Args, Subcommand};
-use config::listeners::split_address;
-use logging::output::{answer, complain};
-use model::{ErrorCode, Uuid};
+use clap::{Args, Command, Subcommand};
+use client::ClientError;
+use commands::{Column, Common, Failure, Outcome, Session, col, escape};
+use config::listeners::host_and_port;
+use model::Uuid;
 use protocol::Bytes;
-use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse};
+use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResource};
 use security::Principal;
 use security::acl::{
     AccessRequest, Acl, AclIndex, Authorizer, CLUSTER_NAME, HostPattern, Operation, PatternType, Permission,
     ResourceType, Rule,
 };
-use transport::peer::{PeerClient, PeerOptions};
+use serde_json::json;
 
-use super::EXIT_FAILED;
-
-const VERSION: i16 = 3;
+pub(super) const NOUN: &str = "acl";
 
 #[derive(Subcommand, Debug)]
 pub(super) enum AclVerb {
     /// Check whether a principal is allowed an operation, and by which rule: exit code 0 or 1
-    #[command(after_help = "Examples:\n  \
-        ottla acl check --principal User:alice --operation Read --resource topic:orders\n  \
-        ottla acl check --principal User:bob --operation Alter --resource cluster --host 10.0.0.9")]
-    Check(CheckArgs),
+    #[command(disable_help_flag = true)]
+    Check(super::Rest),
     /// List ACLs
     #[command(alias = "ls", disable_help_flag = true)]
     List(super::Rest),
@@ -42,8 +38,18 @@ pub(super) enum AclVerb {
     Delete(super::Rest),
 }
 
+// Parsed by `commands`, like the other verbs.
+#[derive(Subcommand, Debug)]
+enum CheckVerb {
+    /// Check whether a principal is allowed an operation, and by which rule: exit code 0 or 1
+    #[command(after_help = "Examples:\n  \
+        ottla acl check --principal User:alice --operation Read --resource topic:orders\n  \
+        ottla acl check --principal User:bob --operation Alter --resource cluster --host 10.0.0.9")]
+    Check(CheckArgs),
+}
+
 #[derive(Args, Debug)]
-pub(super) struct CheckArgs {
+struct CheckArgs {
     /// The principal, such as User:alice
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal)]
     principal: Principal,
@@ -56,12 +62,8 @@ pub(super) struct CheckArgs {
     /// The client's address; without it, host-specific ACLs are ignored
     #[arg(long, value_name = "ADDRESS", default_value = "")]
     host: String,
-    /// The broker to connect to
-    #[arg(long, value_name = "HOST:PORT", default_value = "localhost:9092")]
-    bootstrap: String,
-    /// How long to wait for the broker, in milliseconds
-    #[arg(long, value_name = "MS", default_value_t = 5000)]
-    timeout_ms: u64,
+    #[command(flatten)]
+    common: Common,
 }
 
 fn principal(text: &str) -> Result<Principal, String> {
@@ -85,31 +87,31 @@ fn resource(text: &str) -> Result<(ResourceType, String), String> {
     }
 }
 
-pub(super) fn run(verb: AclVerb) -> ExitCode {
-    let AclVerb::Check(args) = verb else { return super::command("acl") };
-    match check(&args) {
-        Ok((is_allowed, report_text)) => {
-            answer(&report_text);
-            if is_allowed { ExitCode::SUCCESS } else { ExitCode::from(EXIT_FAILED) }
-        }
-        Err(error) => {
-            complain(&format!("{}: {error}", args.bootstrap));
-            ExitCode::from(EXIT_FAILED)
-        }
-    }
+const COLUMNS: &[Column] = &[col("ALLOWED", "allowed"), col("REASON", "reason"), col("REMEDY", "remedy")];
+
+pub(super) fn run(verb: &AclVerb) -> ExitCode {
+    let AclVerb::Check(_) = verb else { return super::command(NOUN) };
+    commands::verbs(NOUN, &super::arguments_after_noun(), |CheckVerb::Check(args)| {
+        args.common.clone().run("acl check", async |session| check(session, &args).await)
+    })
 }
 
-fn check(args: &CheckArgs) -> Result<(bool, String), String> {
-    let response = fetch_acls(args)?;
-    if response.error_code != 0 {
-        let code = ErrorCode::from_code(response.error_code);
-        return Err(format!("{code}: {}", response.error_message.unwrap_or_default()));
-    }
+/// Adds `check` to the other verbs of `ottla acl`, for completion scripts.
+pub(super) fn with_check(command: Command) -> Command {
+    CheckVerb::augment_subcommands(command)
+}
+
+async fn check(session: &Session, args: &CheckArgs) -> Result<Outcome, Failure> {
+    // The tag asks for the other settings that affect authorization.
+    let mut request = DescribeAclsRequest::all();
+    request.unknown_tags.push(SETTINGS_TAG, Bytes::new());
+    let response = session.cluster.send_any(&request).await?;
+    ClientError::check(response.error_code, response.error_message.as_deref(), || "ACLs".to_owned())?;
     let settings = response.unknown_tags.get(SETTINGS_TAG).and_then(|settings| settings.split_first());
     let (allows_everyone, super_users) = settings.map_or((0, &[][..]), |(first, rest)| (*first, rest));
     let super_users = String::from_utf8_lossy(super_users);
-    let authorizer =
-        Authorizer::new(&super_users, allows_everyone != 0).map_err(|error| error.to_string())?;
+    let authorizer = Authorizer::new(&super_users, allows_everyone != 0)
+        .map_err(|error| Failure::new("INVALID", error.to_string()))?;
     let mut acls = AclIndex::default();
     let all = response.resources.iter().flat_map(acls_of);
     (1u128..).zip(all).for_each(|(id, acl)| acls.insert(Uuid::from_u128(id), acl));
@@ -121,8 +123,7 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
         resource_name: &args.resource.1,
     };
     let decision = authorizer.authorize(&acls, &question);
-    let mut report_text = format!("{}: ", if decision.is_allowed { "allowed" } else { "denied" });
-    report_text.push_str(&match &decision.rule {
+    let reason = match &decision.rule {
         Rule::SuperUser => "the principal is in super.users".to_owned(),
         Rule::Acl(acl) => format!("by {acl}"),
         Rule::NoneMatches => "the resource has ACLs, and none allows this".to_owned(),
@@ -130,32 +131,25 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
             "the resource has no ACL, and allow.everyone.if.no.acl.found={}",
             authorizer.allows_everyone_without_acl()
         ),
-    });
-    report_text.push('\n');
+    };
+    let mut lines = vec![format!("{}: {reason}", if decision.is_allowed { "allowed" } else { "denied" })];
     if settings.is_none() {
-        report_text.push_str("The broker does not reveal whether the principal is in super.users.\n");
+        lines.push("The broker does not reveal whether the principal is in super.users.".to_owned());
     }
-    if !decision.is_allowed {
-        let remedy = question.remedy(&decision.rule);
-        let bootstrap = model::shell::option("--bootstrap-server", &args.bootstrap);
-        report_text.push_str(&format!("kafka-acls.sh {bootstrap} {remedy}\n"));
-    }
-    Ok((decision.is_allowed, report_text))
-}
-
-/// Fetches all ACLs and the other settings that affect authorization.
-fn fetch_acls(args: &CheckArgs) -> Result<DescribeAclsResponse, String> {
-    let (host, port) =
-        split_address(&args.bootstrap).ok_or_else(|| "invalid address: expected HOST:PORT".to_owned())?;
-    let mut request = DescribeAclsRequest::all();
-    request.unknown_tags.push(SETTINGS_TAG, Bytes::new());
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| error.to_string())?;
-    let timeout = Duration::from_millis(args.timeout_ms.max(1));
-    runtime.block_on(async {
-        let client = PeerClient::new(PeerOptions::new(&host, port, "ottla-acl"));
-        client.send_within(timeout, VERSION, &request).await.map_err(|error| error.to_string())
-    })
+    let remedy = (!decision.is_allowed).then(|| {
+        let addresses =
+            session.cluster.options().bootstrap.iter().map(|(host, port)| host_and_port(host, *port));
+        let bootstrap = model::shell::option("--bootstrap-server", &addresses.collect::<Vec<_>>().join(","));
+        format!("kafka-acls.sh {bootstrap} {}", question.remedy(&decision.rule))
+    });
+    let item = json!({
+        "allowed": decision.is_allowed,
+        "reason": reason,
+        "remedy": remedy,
+        "super_users_known": settings.is_some(),
+    });
+    let text = lines.iter().chain(&remedy).map(|line| format!("{}\n", escape(line))).collect();
+    Ok(Outcome::table(COLUMNS, vec![item]).text(text).unhealthy_if(!decision.is_allowed))
 }
 
 /// Converts a resource's ACLs, skipping any with a type that this version does not know.

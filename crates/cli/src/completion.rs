@@ -6,7 +6,7 @@ use clap::{Command, CommandFactory};
 
 use logging::output::answer;
 
-use super::remote;
+use super::{acl, remote};
 
 pub(super) fn run(shell: clap_complete::Shell) -> ExitCode {
     let mut script = Vec::new();
@@ -21,6 +21,7 @@ fn command_tree() -> Command {
     for noun in nouns {
         let full = if noun == remote::NOUN { Some(remote::command()) } else { commands::command(&noun) };
         let Some(full) = full else { continue };
+        let full = if noun == acl::NOUN { acl::with_check(full) } else { full };
         command_tree = command_tree.mut_subcommand(&noun, |light| {
             let about = light.get_about().cloned().unwrap_or_default();
             if light.has_subcommands() {
@@ -33,4 +34,61 @@ fn command_tree() -> Command {
         });
     }
     command_tree
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The commands that connect to no cluster. A new command must be listed here or take the connection options.
+    const LOCAL: [&str; 17] = [
+        "serve",
+        "dev",
+        "storage",
+        "docker",
+        "tls",
+        "install-kafka-tools",
+        "generate",
+        "version",
+        "completion",
+        "config check",
+        "config defaults",
+        "config explain",
+        "profile list",
+        "profile create",
+        "profile use",
+        "profile clear",
+        "profile delete",
+    ];
+
+    fn check_connection_options(command: &Command, name: &str) {
+        if LOCAL.contains(&name) {
+            return;
+        }
+        for verb in command.get_subcommands() {
+            check_connection_options(verb, format!("{name} {}", verb.get_name()).trim_start());
+        }
+        if command.has_subcommands() {
+            return;
+        }
+        // To `health`, --config is the node's file.
+        let file = if name == "health" { "command-config" } else { "config" };
+        let expected = [
+            (Some('b'), Some("brokers")),
+            (Some('X'), None),
+            (None, Some(file)),
+            (Some('p'), Some("profile")),
+            (None, Some("timeout")),
+        ];
+        for option in expected {
+            let is_taken = command.get_arguments().any(|arg| (arg.get_short(), arg.get_long()) == option);
+            assert!(is_taken, "ottla {name} lacks {option:?}");
+        }
+    }
+
+    #[test]
+    fn every_command_that_connects_takes_the_connection_options() {
+        check_connection_options(&command_tree(), "");
+        command_tree().debug_assert();
+    }
 }

@@ -51,7 +51,7 @@ pub(super) struct DevArgs {
     #[arg(long, short, value_name = "PORT")]
     port: Option<u16>,
     /// Set a configuration key on every node; repeatable
-    #[arg(long = "override", short, value_name = "KEY=VALUE")]
+    #[arg(long = "override", short, value_name = "KEY=VALUE", value_parser = super::parse_override)]
     overrides: Vec<String>,
 }
 

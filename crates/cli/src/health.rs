@@ -2,9 +2,13 @@
 
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use clap::Args;
+use client::{Cluster, Topics};
+use commands::{Connection, parse_span};
 use config::listeners::host_and_port;
 use config::{Config, redact_urls};
 use logging::output::answer;
@@ -13,15 +17,47 @@ use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, Decoder, Encoder, Message, RequestHeader, ResponseHeader};
 use transport::web::{WebAddress, WebResponse};
 
-use super::{EXIT_FAILED, HealthArgs, report};
+use super::{ConfigArgs, EXIT_FAILED, report};
 
 /// Maximum response size.
 const RESPONSE_BYTES_MAX: u64 = 1 << 20;
 
+// The client options are declared again because `--config` is the node's file here. The environment and the current profile
+// are not read unless a client option is given: they must not turn a node's probe into one of another cluster.
+#[derive(Args, Debug)]
+pub(super) struct HealthArgs {
+    /// Query /readyz on this HTTP listener [default: ottla.metrics.listener, or else the first Kafka listener]
+    #[arg(long, value_name = "URL", conflicts_with_all = ["brokers", "properties", "command_config", "profile"])]
+    url: Option<String>,
+    /// Query these Kafka listeners instead, until one responds
+    #[arg(short, long, visible_aliases = ["bootstrap", "bootstrap-server"], value_name = "HOST:PORT,…")]
+    brokers: Option<String>,
+    /// Connect as a client, with TLS and SASL, using this setting; repeatable
+    #[arg(short = 'X', value_name = "KEY=VALUE")]
+    properties: Vec<String>,
+    /// Connect as a client, using this client.properties file
+    #[arg(long, value_name = "FILE")]
+    command_config: Option<PathBuf>,
+    /// Connect as a client, using this connection profile
+    #[arg(short, long, value_name = "NAME")]
+    profile: Option<String>,
+    /// How long to wait for each step
+    #[arg(long, value_name = "TIME", default_value = "5s", value_parser = parse_span)]
+    timeout: Duration,
+    /// The same in milliseconds
+    #[arg(long, value_name = "MS", conflicts_with = "timeout")]
+    timeout_ms: Option<u64>,
+    #[command(flatten)]
+    config: ConfigArgs,
+}
+
 pub(super) fn run(args: HealthArgs) -> ExitCode {
-    let timeout = Duration::from_millis(args.timeout_ms.max(1));
-    let checked = if let Some(bootstrap) = args.bootstrap {
-        probe_kafka(&bootstrap, timeout)
+    let timeout = args.timeout_ms.map_or(args.timeout, Duration::from_millis).max(Duration::from_millis(1));
+    let checked = if !args.properties.is_empty() || args.command_config.is_some() || args.profile.is_some() {
+        let HealthArgs { brokers, properties, command_config: config, profile, .. } = args;
+        probe_as_client(&Connection { brokers, properties, config, profile, timeout })
+    } else if let Some(brokers) = args.brokers {
+        probe_any(&brokers, timeout)
     } else if let Some(url) = args.url {
         is_ready(&url, timeout)
     } else {
@@ -76,6 +112,31 @@ fn probe(address: &WebAddress, timeout: Duration) -> io::Result<WebResponse> {
     // Dropping the runtime would wait for a name lookup that has timed out.
     runtime.shutdown_background();
     response
+}
+
+/// Authenticates and requests metadata.
+fn probe_as_client(connection: &Connection) -> Result<String, String> {
+    let cluster = Cluster::new(connection.options(false).map_err(|failure| failure.message().to_owned())?);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| error.to_string())?;
+    let metadata = runtime.block_on(cluster.metadata(Topics::None));
+    runtime.shutdown_background();
+    let count = metadata.map_err(|error| error.to_string())?.brokers.len();
+    Ok(format!("healthy: connected to a cluster of {}", client::text::plural(count, "broker")))
+}
+
+/// Probes each address of a list until one is healthy.
+fn probe_any(addresses: &str, timeout: Duration) -> Result<String, String> {
+    let mut errors = Vec::new();
+    for address in addresses.split(',').map(str::trim) {
+        let host =
+            if address.starts_with(':') && address.matches(':').count() == 1 { "localhost" } else { "" };
+        match probe_kafka(&format!("{host}{address}"), timeout) {
+            Ok(message) => return Ok(message),
+            Err(error) => errors.push(error),
+        }
+    }
+    Err(errors.join("; "))
 }
 
 /// Sends ApiVersions, which every listener answers before authentication.

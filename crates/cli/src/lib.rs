@@ -19,6 +19,7 @@ mod start_error;
 mod storage;
 mod tls;
 
+use std::convert::Infallible;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -151,8 +152,8 @@ enum Verb {
     Generate(generate::GenerateVerb),
     /// Check whether a broker is healthy: exit code 0 or 1 and one line, for container health checks
     #[command(after_help = "Examples:\n  ottla health\n  ottla health --url http://localhost:9644\n  \
-                            ottla health --bootstrap localhost:9092")]
-    Health(HealthArgs),
+                            ottla health -b localhost:9092\n  ottla health --profile prod")]
+    Health(health::HealthArgs),
     /// Print the version
     Version,
     /// Print a completion script for a shell
@@ -206,26 +207,19 @@ struct ConfigArgs {
     #[arg(long, short, value_name = "FILE", env = "OTTLA_CONFIG")]
     config: Option<PathBuf>,
     /// Set a configuration key, overriding the file and the environment; repeatable
-    #[arg(long = "override", short, value_name = "KEY=VALUE")]
+    #[arg(long = "override", short, value_name = "KEY=VALUE", value_parser = parse_override)]
     overrides: Vec<String>,
     /// The data directory [default: ./ottla-data]
     #[arg(long, short, value_name = "DIR", env = "OTTLA_DATA_DIR")]
     data_dir: Option<PathBuf>,
 }
 
-#[derive(Args, Debug)]
-struct HealthArgs {
-    /// Query /readyz on this HTTP listener [default: ottla.metrics.listener, or else the first Kafka listener]
-    #[arg(long, value_name = "URL", conflicts_with = "bootstrap")]
-    url: Option<String>,
-    /// Query this Kafka listener instead
-    #[arg(long, value_name = "HOST:PORT")]
-    bootstrap: Option<String>,
-    /// How long to wait for each step, in milliseconds
-    #[arg(long, value_name = "MS", default_value_t = 5000)]
-    timeout_ms: u64,
-    #[command(flatten)]
-    config: ConfigArgs,
+/// Converts a value such as `7d` or `1GiB` to a number. Anything invalid is left for the configuration to report.
+fn parse_override(text: &str) -> Result<String, Infallible> {
+    let converted = text
+        .split_once('=')
+        .and_then(|(key, value)| Some(format!("{key}={}", commands::with_units(key.trim(), value).ok()?)));
+    Ok(converted.unwrap_or_else(|| text.to_owned()))
 }
 
 /// Returns the environment. Invalid UTF-8 becomes replacement characters, so that such a setting is rejected
@@ -271,10 +265,17 @@ fn run(commit: &str) -> ExitCode {
     if arguments.next().is_some_and(|program| docker::is_called_as_script(program.as_ref())) {
         return docker::run(&arguments.collect::<Vec<_>>());
     }
+    let arguments = match respelled_arguments() {
+        Ok(arguments) => arguments,
+        Err(advice) => {
+            complain(&format!("error: {advice}"));
+            return ExitCode::from(EXIT_USAGE);
+        }
+    };
     if let Some(noun) = help_noun() {
         return run_noun(noun, vec!["--help".into()]);
     }
-    let cli = Cli::parse();
+    let cli = Cli::parse_from(std::env::args_os().take(1).chain(arguments));
     match cli.verb {
         None => serve::run(cli.config),
         Some(Verb::Serve(args)) => serve::run_as_child(args),
@@ -309,7 +310,7 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::Bench(_)) => command("bench"),
         Some(Verb::Import(_)) => command("import"),
         Some(Verb::Profile(_)) => command("profile"),
-        Some(Verb::Acl(verb)) => acl::run(verb),
+        Some(Verb::Acl(verb)) => acl::run(&verb),
         Some(Verb::Tls(verb)) => tls::run(&verb),
         Some(Verb::InstallKafkaTools(args)) => install_tools::run(&args),
         Some(Verb::Generate(verb)) => generate::run(&verb),
@@ -329,9 +330,18 @@ fn help_noun() -> Option<&'static str> {
         .filter(|noun| !matches!(*noun, "config" | "acl") && arguments.next().is_none())
 }
 
+/// Returns the arguments, with other tools' names of commands replaced by ours.
+fn respelled_arguments() -> Result<Vec<OsString>, String> {
+    commands::respell_command(std::env::args_os().skip(1).collect())
+}
+
+fn arguments_after_noun() -> Vec<OsString> {
+    respelled_arguments().unwrap_or_default().into_iter().skip(1).collect()
+}
+
 /// Runs a cluster command with the arguments that follow its noun.
 fn command(noun: &'static str) -> ExitCode {
-    run_noun(noun, std::env::args_os().skip(2).collect())
+    run_noun(noun, arguments_after_noun())
 }
 
 fn run_noun(noun: &'static str, arguments: Vec<OsString>) -> ExitCode {

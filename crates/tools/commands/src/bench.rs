@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::common::{Common, Session};
 use super::topic;
 use super::ui::{Column, Failure, Outcome, Progress, col};
-use super::words::{Position, end_of, parse_span, starts_of};
+use super::words::{Position, end_of, parse_size, parse_span, starts_of};
 
 /// Number of unacknowledged records at which the producer waits for half of them.
 const ROUND: usize = 10_000;
@@ -34,11 +34,16 @@ pub(crate) enum BenchVerb {
     Consume(ConsumeArgs),
 }
 
+fn value_size(text: &str) -> Result<usize, String> {
+    let bytes = i32::try_from(parse_size(text)?).map_err(|_| "a record must be smaller than 2GiB")?;
+    Ok(bytes.unsigned_abs() as usize)
+}
+
 #[derive(Args, Debug)]
 pub(crate) struct ProduceArgs {
     topic: String,
-    /// Size of each value, in bytes
-    #[arg(long, value_name = "BYTES", default_value_t = 100)]
+    /// Size of each value, such as 100 or 4KiB
+    #[arg(long, value_name = "BYTES", default_value_t = 100, value_parser = value_size)]
     size: usize,
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_span)]
     time: Duration,

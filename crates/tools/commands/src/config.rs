@@ -10,6 +10,7 @@ use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
+use super::resource_keys::KnownKeys;
 use super::ui::{Column, Failure, Outcome, col, wide};
 use super::words::parse_assignment;
 
@@ -24,7 +25,7 @@ pub(crate) enum ConfigVerb {
     Get(GetArgs),
     /// Set configuration keys of a resource
     #[command(
-        after_help = "Examples:\n  ottla config set topic:orders retention.ms=86400000 cleanup.policy=delete"
+        after_help = "Examples:\n  ottla config set topic:orders retention.ms=7d retention.bytes=10GiB cleanup.policy=delete"
     )]
     Set(SetArgs),
     /// Reset configuration keys to their defaults
@@ -179,12 +180,22 @@ fn item(config: &DescribeConfigsResourceResult) -> Value {
     })
 }
 
-async fn alter(session: &Session, resource: &Resource, changes: Vec<KeyChange>) -> Result<Outcome, Failure> {
+async fn alter(
+    session: &Session,
+    resource: &Resource,
+    mut changes: Vec<KeyChange>,
+) -> Result<Outcome, Failure> {
     let is_dry_run = session.common.dry_run;
+    let known = KnownKeys::of(resource.kind);
+    for (key, _, value) in &mut changes {
+        *value = value.as_deref().map(|value| known.convert(key, value)).transpose()?;
+    }
+    let keys: Vec<&str> = changes.iter().map(|(key, ..)| key.as_str()).collect();
     let wanted = [(resource.clone(), changes.clone())];
     for (_, altered) in configs::alter(&session.cluster, &wanted, is_dry_run).await {
-        altered?;
+        altered.map_err(|error| known.explain(error.into(), &keys))?;
     }
+    known.warn_of_misspellings(&keys);
     let mut outcome = Outcome::default();
     for (key, _, value) in changes {
         let is_secret = ["password", "jaas.config", "secret", "keystore.key", "bearer.token"]

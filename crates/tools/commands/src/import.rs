@@ -57,11 +57,14 @@ pub(crate) struct ImportArgs {
     #[arg(value_name = "PATTERN", value_parser = Regex::new)]
     topics: Vec<Regex>,
     /// Bootstrap brokers of the source cluster
-    #[arg(long, value_name = "HOST:PORT,…", required_unless_present = "from_config")]
+    #[arg(long, value_name = "HOST:PORT,…", required_unless_present_any = ["from_config", "from_profile"])]
     from: Option<String>,
     /// A client.properties file for the source cluster
     #[arg(long, value_name = "FILE")]
     from_config: Option<PathBuf>,
+    /// The connection profile of the source cluster
+    #[arg(long, value_name = "NAME", conflicts_with = "from_config", value_parser = crate::saved_profiles::parse_file)]
+    from_profile: Option<PathBuf>,
     /// Import only these kinds of data
     #[arg(long, value_enum, value_name = "KIND,…", value_delimiter = ',')]
     only: Vec<Kind>,
@@ -119,7 +122,9 @@ async fn import(session: &Session, args: &ImportArgs) -> Result<Outcome, Failure
     if args.follow && !args.only.is_empty() && !args.only.contains(&Kind::Topics) {
         return Err(Failure::usage("--follow applies to records: add topics to --only".to_owned()));
     }
-    let from = session.common.connect_to(args.from.as_deref(), args.from_config.as_ref())?;
+    let from = session
+        .common
+        .connect_to(args.from.as_deref(), args.from_config.as_ref().or(args.from_profile.as_ref()))?;
     let import = Import { args, from, to: Arc::clone(&session.cluster) };
     let chosen = topics::choose(&import).await?;
     let mut outcome = Outcome::default();

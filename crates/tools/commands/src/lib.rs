@@ -1,8 +1,8 @@
 //! The `ottla` commands that act on a cluster. They work with any broker that speaks the Kafka protocol.
 //!
 //! ```text
-//! arguments ──clap, one noun alone──▶ verb ──client──▶ cluster
-//!                                      └─▶ Answer: items, failures ──▶ table, JSON, YAML, CSV; exit code
+//! arguments ──habits, clap (one noun alone)──▶ verb ──client──▶ cluster
+//!                                               └─▶ Answer: items, failures ──▶ table, JSON, YAML, CSV; exit code
 //! ```
 //!
 //! [`run`] is called with the noun that the user typed. No other noun's parser is built, and no code of this
@@ -12,15 +12,18 @@ mod acl;
 mod bench;
 mod broker;
 mod client_metrics;
+mod client_settings;
 mod cluster;
 mod common;
 mod config;
+mod connection;
 mod consume;
 mod controllers;
 mod debug;
 mod doctor;
 mod feature;
 mod group;
+mod habits;
 mod import;
 mod partition;
 mod produce;
@@ -28,6 +31,8 @@ mod profile;
 mod quota;
 mod registry;
 mod report;
+mod resource_keys;
+mod saved_profiles;
 mod schema;
 mod share;
 mod streams;
@@ -36,6 +41,7 @@ mod topic;
 mod txn;
 mod ui;
 mod unavailable;
+mod unknown_topics;
 mod user;
 mod words;
 
@@ -45,8 +51,12 @@ use std::process::ExitCode;
 use clap::{Args, Command, FromArgMatches, Subcommand};
 
 pub use common::{Common, Session};
+pub use connection::Connection;
+pub use habits::respell_command;
+pub use query::time::parse_span;
 use ui::Output;
-pub use ui::{Column, Failure, Outcome, col};
+pub use ui::{Column, Failure, Outcome, col, escape};
+pub use words::with_units;
 
 const NOUNS: [&str; 23] = [
     "topic",
@@ -166,6 +176,13 @@ fn parse<T: FromArgMatches>(
     arguments: &[OsString],
     run: impl FnOnce(T) -> ExitCode,
 ) -> ExitCode {
+    let arguments = &match habits::respell_options(&command, arguments) {
+        Ok(respelled) => respelled,
+        Err(advice) => {
+            let output = if common::wants_json(arguments) { Output::Json } else { Output::Table };
+            return Outcome::report(Failure::usage(advice), noun, output);
+        }
+    };
     let with_name = std::iter::once(OsString::from(noun)).chain(arguments.iter().cloned());
     let parsed = command.try_get_matches_from(with_name).and_then(|matches| T::from_arg_matches(&matches));
     match parsed {

@@ -7,7 +7,9 @@ use client::admin::quotas::{self, Entity};
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
+use super::resource_keys::KnownKeys;
 use super::ui::{Column, Failure, Outcome, col};
+use super::words::with_units;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum QuotaVerb {
@@ -16,7 +18,7 @@ pub(crate) enum QuotaVerb {
     List(PlainArgs),
     /// Set quotas for a user, a client id, both, or an IP address
     #[command(
-        after_help = "Examples:\n  ottla quota set --user alice producer_byte_rate=1048576\n  ottla quota set --user \
+        after_help = "Examples:\n  ottla quota set --user alice producer_byte_rate=1MiB\n  ottla quota set --user \
          default --client-id batch request_percentage=50\n\nKeys: producer_byte_rate, consumer_byte_rate, \
          request_percentage, controller_mutation_rate;\nfor IP addresses: connection_creation_rate"
     )]
@@ -71,8 +73,10 @@ pub(crate) struct DeleteArgs {
 }
 
 fn value(text: &str) -> Result<(String, f64), String> {
-    let parts = text.split_once('=').and_then(|(key, number)| Some((key.to_owned(), number.parse().ok()?)));
-    parts.ok_or_else(|| "expected KEY=NUMBER, such as producer_byte_rate=1048576".to_owned())
+    const EXPECTED: &str =
+        "expected KEY=NUMBER, such as producer_byte_rate=1048576 or producer_byte_rate=1MiB";
+    let (key, number) = text.split_once('=').ok_or(EXPECTED)?;
+    Ok((key.to_owned(), with_units(key, number)?.parse().map_err(|_| EXPECTED)?))
 }
 
 impl EntityArgs {
@@ -119,7 +123,9 @@ async fn alter(
     values: Vec<(String, Option<f64>)>,
 ) -> Result<Outcome, Failure> {
     let is_dry_run = session.common.dry_run;
-    quotas::alter(&session.cluster, &whose.entity(), &values, is_dry_run).await?;
+    let keys: Vec<&str> = values.iter().map(|(key, _)| key.as_str()).collect();
+    let altered = quotas::alter(&session.cluster, &whose.entity(), &values, is_dry_run).await;
+    altered.map_err(|error| KnownKeys::of_quotas().explain(error.into(), &keys))?;
     let mut outcome = Outcome::default();
     for (key, value) in values {
         let verb = if is_dry_run { "would be" } else { "is" };

@@ -4,7 +4,8 @@ use clap::Args;
 use client::schema_registry::RegistryError;
 use client::{ClientError, Properties, SchemaRegistry};
 
-use super::common::{CONNECTION_HEADING, Session};
+use super::common::Session;
+use super::connection::CONNECTION_HEADING;
 use super::ui::{Failure, INCOMPATIBLE_SCHEMA};
 
 pub(crate) const URL: &str = "schema.registry.url";

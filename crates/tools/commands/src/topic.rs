@@ -35,7 +35,7 @@ pub(crate) enum TopicVerb {
     Describe(describe::DescribeArgs),
     /// Create topics
     #[command(after_help = "Examples:\n  ottla topic create orders\n  \
-                            ottla topic create orders --partitions 12 --replicas 3 --set retention.ms=86400000")]
+                            ottla topic create orders --partitions 12 --replicas 3 --set retention.ms=7d")]
     Create(create::CreateArgs),
     /// Delete topics with all their records
     #[command(visible_alias = "rm", after_help = "Examples:\n  ottla topic delete orders --dry-run")]
@@ -44,7 +44,9 @@ pub(crate) enum TopicVerb {
     #[command(after_help = "Examples:\n  ottla topic undelete --list\n  ottla topic undelete orders")]
     Undelete(undelete::UndeleteArgs),
     /// Add partitions to a topic; this changes the partition that a key maps to
-    #[command(after_help = "Examples:\n  ottla topic add-partitions orders --to 24")]
+    #[command(
+        after_help = "Examples:\n  ottla topic add-partitions orders --to 24\n  ottla topic add-partitions orders --by 6"
+    )]
     AddPartitions(AddPartitionsArgs),
     /// Delete the oldest records of a topic
     #[command(after_help = "Examples:\n  ottla topic trim orders --before '7d ago'\n  \
@@ -60,8 +62,11 @@ pub(crate) enum TopicVerb {
 pub(crate) struct AddPartitionsArgs {
     topic: String,
     /// The new total number of partitions
-    #[arg(long, value_name = "COUNT")]
-    to: i32,
+    #[arg(long, value_name = "COUNT", required_unless_present = "by")]
+    to: Option<i32>,
+    /// The number of partitions to add
+    #[arg(long, value_name = "COUNT", conflicts_with = "to")]
+    by: Option<u16>,
     #[command(flatten)]
     common: Common,
 }
@@ -90,14 +95,21 @@ pub(crate) fn run(verb: TopicVerb) -> ExitCode {
 }
 
 async fn add_partitions(session: &Session, args: &AddPartitionsArgs) -> Result<Outcome, Failure> {
-    let wanted = [(args.topic.clone(), args.to, Vec::new())];
+    let total = match args.to {
+        Some(total) => total,
+        None => {
+            let count = session.cluster.topic(&args.topic).await?.partitions.len();
+            i32::try_from(count + usize::from(args.by.unwrap_or(0))).unwrap_or(i32::MAX)
+        }
+    };
+    let wanted = [(args.topic.clone(), total, Vec::new())];
     let mut outcome = Outcome::default();
     for (topic, added) in topics::add_partitions(&session.cluster, &wanted, session.common.dry_run).await? {
         let verb = if session.common.dry_run { "would have" } else { "has" };
         match added {
             Ok(()) => outcome.done(
-                &format!("topic {topic} {verb} {} partitions", args.to),
-                json!({ "topic": topic, "partitions": args.to }),
+                &format!("topic {topic} {verb} {total} partitions"),
+                json!({ "topic": topic, "partitions": total }),
             ),
             Err(error) => outcome.fail(error),
         }

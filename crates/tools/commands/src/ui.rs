@@ -17,7 +17,8 @@ pub(crate) use progress::Progress;
 pub(crate) use prompt::confirm;
 pub use table::{Column, col};
 pub(crate) use table::{table, wide};
-pub(crate) use terminal::{clear_screen, escape, is_harmless, print_stderr, write_out};
+pub use terminal::escape;
+pub(crate) use terminal::{clear_screen, is_harmless, print_stderr, write_out};
 
 /// Exit code for a failed command.
 pub(crate) const EXIT_FAILED: u8 = 1;

@@ -1,11 +1,13 @@
 //! `ottla topic create`
 
 use clap::Args;
+use client::admin::configs::ResourceKind;
 use client::admin::topics::{self, NewTopic};
 use model::ErrorCode;
 use serde_json::json;
 
 use crate::common::{Common, Session};
+use crate::resource_keys::KnownKeys;
 use crate::ui::{Failure, Outcome};
 use crate::words::{parse_assignment, plural};
 
@@ -19,7 +21,7 @@ pub(crate) struct CreateArgs {
     /// The replication factor [default: the brokers' default.replication.factor]
     #[arg(short, long, value_name = "COUNT", alias = "replication-factor")]
     replicas: Option<i16>,
-    /// A topic configuration setting; repeatable
+    /// A topic configuration setting, such as retention.ms=7d or segment.bytes=1GiB; repeatable
     #[arg(short = 'c', long = "set", value_name = "KEY=VALUE", value_parser = parse_assignment)]
     configs: Vec<(String, String)>,
     /// Succeed if the topic already exists
@@ -30,12 +32,16 @@ pub(crate) struct CreateArgs {
 }
 
 pub(super) async fn run(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure> {
+    let known = KnownKeys::of(ResourceKind::Topic);
+    let converted = args.configs.iter().map(|(key, value)| Ok((key.clone(), known.convert(key, value)?)));
+    let configs = converted.collect::<Result<Vec<_>, Failure>>()?;
+    let keys: Vec<&str> = configs.iter().map(|(key, _)| key.as_str()).collect();
     let new = |name: &String| NewTopic {
         name: name.clone(),
         partitions: args.partitions,
         replicas: args.replicas,
         assignments: Vec::new(),
-        configs: args.configs.clone(),
+        configs: configs.clone(),
     };
     let new: Vec<NewTopic> = args.topics.iter().map(new).collect();
     let verb = if session.common.dry_run { "would create" } else { "created" };
@@ -60,7 +66,7 @@ pub(super) async fn run(session: &Session, args: &CreateArgs) -> Result<Outcome,
             Err(error) if args.if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => {
                 outcome.done(&format!("{name} exists"), json!({ "topic": name, "created": false }));
             }
-            Err(error) => outcome.fail(error),
+            Err(error) => outcome.fail(known.explain(error.into(), &keys)),
         }
     }
     Ok(outcome)

@@ -31,6 +31,16 @@ impl Failure {
         Self { hint: Some(hint), ..self }
     }
 
+    /// Adds the name that the user probably meant to the message.
+    pub(crate) fn suggest(&mut self, name: &str) {
+        self.message = format!("{}; did you mean {name}?", self.message.trim_end_matches('.'));
+    }
+
+    #[must_use]
+    pub fn message(&self) -> &str {
+        &self.message
+    }
+
     pub(crate) fn exit_code(&self) -> u8 {
         match &*self.code {
             USAGE => EXIT_USAGE,

@@ -57,13 +57,17 @@ impl Outcome {
         self.said = self.failures.len();
     }
 
+    pub(crate) fn failures_mut(&mut self) -> &mut [Failure] {
+        &mut self.failures
+    }
+
     pub fn failed(mut self, failure: impl Into<Failure>) -> Self {
         self.fail(failure);
         self
     }
 
     /// Sets exit code 1 without an error, for a result that itself indicates a problem.
-    pub(crate) fn unhealthy_if(self, is_bad: bool) -> Self {
+    pub fn unhealthy_if(self, is_bad: bool) -> Self {
         Self { is_bad, ..self }
     }
 

@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 use super::Output;
 
 /// Escapes control characters and bidirectional text controls.
-pub(crate) fn escape(text: &str) -> String {
+pub fn escape(text: &str) -> String {
     if text.chars().all(is_harmless) {
         return text.to_owned();
     }
