@@ -44,6 +44,7 @@ fn spellings_of_other_tools_work_and_ours_win() {
     // A profile named 3 and a file named a=b keep their meaning.
     ottla(&format!("profile create 3 -b {address}")).succeeds();
     assert!(ottla("topic create by-profile -p 3").stdout().contains("1 partition "));
+    ottla("topic copy orders copy --to-profile 3").succeeds();
     fs::write(fixture.home.path().join("a=b"), format!("bootstrap.servers={address}")).unwrap();
     run_in(&fixture, ".", "topic create by-file --config a=b");
 

@@ -118,7 +118,7 @@ fn habits_without_an_exact_counterpart_name_our_spelling() {
         ("topic delete t --no-confirm=false", "takes no value"),
         ("topic alter-config t --set a=1 --delete b", "ottla config unset"),
         ("topic alter-config --set a=1 --set b=2", "has no name"),
-        ("acl delete --allow-principal User:a", "both allowing and denying"),
+        ("acl delete --allow-principal User:a", "with --allow or --deny"),
         ("acl create --deny-principal User:a", "use --deny"),
         ("acl create --group g*", "for a prefix"),
     ] {

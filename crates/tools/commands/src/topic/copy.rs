@@ -42,18 +42,22 @@ pub(crate) struct CopyArgs {
     /// A client.properties file for the target cluster
     #[arg(long, value_name = "FILE")]
     to_config: Option<PathBuf>,
+    /// The connection profile of the target cluster
+    #[arg(long, value_name = "NAME", conflicts_with = "to_config", value_parser = crate::saved_profiles::parse_file)]
+    to_profile: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) common: Common,
 }
 
 pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, Failure> {
     let (source, requested) = parse_partitions(&args.from_topic).map_err(Failure::usage)?;
-    let is_elsewhere = args.to_brokers.is_some() || args.to_config.is_some();
+    let to_config = args.to_config.as_ref().or(args.to_profile.as_ref());
+    let is_elsewhere = args.to_brokers.is_some() || to_config.is_some();
     if !is_elsewhere && source == args.to_topic {
         return Err(Failure::usage(format!("{} cannot be copied onto itself", args.to_topic)));
     }
     let target = if is_elsewhere {
-        session.common.connect_to(args.to_brokers.as_deref(), args.to_config.as_ref())?
+        session.common.connect_to(args.to_brokers.as_deref(), to_config)?
     } else {
         Arc::clone(&session.cluster)
     };
