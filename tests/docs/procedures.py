@@ -231,7 +231,7 @@ def maintenance(s: Session) -> None:
     nodes[2] = start_node(s, 2)
     s.retry(block("upgrade.md#rolling-restart"), "healthy: 3 brokers", host="host-2")
 
-    features = s.run("ottla cluster features -o csv").lower().splitlines()
+    features = s.run("ottla feature list -o csv").lower().splitlines()
     level = next(row["highest"] for row in csv.DictReader(features) if "metadata.version" in row.values())
     s.run(block("upgrade.md#upgrade"), replace={"LEVEL": level}, confirm=True)
 

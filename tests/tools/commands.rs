@@ -1,5 +1,6 @@
 //! The `ottla` commands that act on a cluster, as used by people and by scripts.
 
+mod administration;
 mod answers;
 mod authentication;
 mod consume;
@@ -11,6 +12,7 @@ mod groups;
 mod habits;
 mod import;
 mod records;
+mod scale;
 mod schemas;
 mod tokens;
 mod topics;

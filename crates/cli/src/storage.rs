@@ -1,6 +1,7 @@
 //! `ottla storage`: the equivalent of `kafka-storage.sh`, with the same options. It is optional, because a
 //! node formats empty directories on its first start.
 
+mod dump;
 mod export;
 pub(super) mod format;
 pub(crate) mod format_options;
@@ -29,6 +30,10 @@ pub(super) enum StorageVerb {
     Format(FormatArgs),
     /// Show the cluster and node that the log directories belong to
     Info(ConfigArgs),
+    /// Print the batches and records of segment files, and verify their checksums
+    #[command(after_help = "Examples:\n  ottla storage dump ottla-data/orders-0/*.log\n  \
+                            ottla storage dump --records ottla-data/__cluster_metadata-0/*.log")]
+    Dump(dump::DumpArgs),
     /// Print a new random cluster id
     RandomUuid,
     /// Convert the directories of a stopped node for Apache Kafka
@@ -97,6 +102,7 @@ pub(super) fn run(verb: StorageVerb) -> ExitCode {
             format::format(config, &format_options)
         }),
         StorageVerb::Info(args) => with_config(args, info::info),
+        StorageVerb::Dump(args) => dump::run(&args),
         StorageVerb::ExportToKafka(args) => {
             let (config, options) = args.split();
             with_config(config, |config| export::export(config, &options))
