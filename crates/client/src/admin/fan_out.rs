@@ -95,7 +95,7 @@ pub(crate) trait AtLeaders {
             for (at, leader) in next.into_iter().zip(leaders) {
                 match leader {
                     Ok(leader) if silent.contains_key(&leader) => {
-                        answers[at] = silent.get(&leader).cloned().map(Err)
+                        answers[at] = silent.get(&leader).cloned().map(Err);
                     }
                     Ok(leader) => by_leader.entry(leader).or_default().push(at),
                     Err(error)
@@ -185,11 +185,13 @@ async fn leaders(cluster: &Cluster, partitions: &[(&str, i32)]) -> Vec<Result<Br
     leaders
 }
 
+type Keyed<K, T> = Vec<(K, Result<T, ClientError>)>;
+
 /// Adds the results of one of an operation's requests to `answers`. If a later request fails as a whole, its `keys` get the error, so
 /// that the changes of the earlier ones are still reported.
 pub(super) fn add_batch<K, T>(
-    answers: &mut Vec<(K, Result<T, ClientError>)>,
-    batch: Result<Vec<(K, Result<T, ClientError>)>, ClientError>,
+    answers: &mut Keyed<K, T>,
+    batch: Result<Keyed<K, T>, ClientError>,
     keys: impl Iterator<Item = K>,
 ) -> Result<(), ClientError> {
     match batch {

@@ -85,7 +85,7 @@ pub(super) async fn first(
                         pending.push(lookup);
                     }
                     Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
-                        deleted.push((lookup, error))
+                        deleted.push((lookup, error));
                     }
                     Err(error) => results[lookup.at] = Err(error),
                 }
