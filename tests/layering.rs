@@ -38,6 +38,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         &[
             "model",
             "metadata",
+            "platform",
             "protocol",
             "security",
             "config",

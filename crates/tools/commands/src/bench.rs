@@ -6,16 +6,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use clap::{Args, Subcommand};
-use client::{NewRecord, Producer, ProducerOptions, Reader, ReaderOptions};
+use client::{ClientError, DeliveryStatus, NewRecord, Producer, ProducerOptions, Reader, ReaderOptions};
 use model::Compression;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::common::{Common, Session};
-use super::topic;
-use super::ui::{Column, Failure, Outcome, Progress, col};
+use super::interrupt::Interrupts;
+use super::ui::{Column, Failure, Outcome, Progress, col, print_stderr};
 use super::words::{Position, end_of, parse_size, parse_span, starts_of};
+use super::{load, topic};
 
 /// Number of unacknowledged records at which the producer waits for half of them.
 const ROUND: usize = 10_000;
@@ -124,53 +125,95 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Outcome, Failu
         outcome.done("nothing was written", json!({ "topic": args.topic, "records": 0 }));
         return Ok(outcome);
     }
-    let options = ProducerOptions { compression: args.compression, ..ProducerOptions::default() };
-    let producer = Producer::new(Arc::clone(&session.cluster), options);
+    let usual = load::producer_options(
+        &session.cluster,
+        load::message_bytes_max(&session.cluster, &args.topic).await,
+    );
+    let options = ProducerOptions { compression: args.compression, ..usual };
+    let producer = Producer::new(Arc::clone(&session.cluster), options).stopping_on_failure();
+    let (mut interrupts, started, mut sent) = (Interrupts::new(), Instant::now(), Sent::default());
+    let stopped =
+        interrupts.until_signal(Box::pin(send(session, args, &producer, &mut sent))).await.flatten().err();
+    load::wind_down(&producer, &mut interrupts).await;
+    // This ends the deliveries that are still in flight.
+    drop(producer);
+    sent.collect(0).await;
+    let bytes = sent.written * args.size as u64;
+    let result =
+        Measurement { records: sent.written, bytes, time: started.elapsed(), latencies: sent.latencies };
+    let mut item = result.item();
+    item["unknown"] = sent.unknown.into();
+    if sent.unknown > 0 {
+        print_stderr(&format!("{} more may have been written", load::records(sent.unknown)));
+    }
+    let failures = sent.error.map(Failure::from).into_iter().chain(stopped);
+    Ok(failures.fold(Outcome::table(COLUMNS, vec![item]), Outcome::failed))
+}
+
+/// Sends records until the time is up or one fails.
+async fn send(
+    session: &Session,
+    args: &ProduceArgs,
+    producer: &Producer,
+    sent: &mut Sent,
+) -> Result<(), Failure> {
     let record = NewRecord {
         topic: Arc::from(&*args.topic),
         value: Some(Bytes::from(vec![b'x'; args.size])),
         ..NewRecord::default()
     };
     let mut progress = Progress::new(session.common.quiet);
-    let (started, mut waiting, mut sent) = (Instant::now(), JoinSet::new(), 0u64);
-    let mut latencies = Vec::new();
-    while started.elapsed() < args.time {
+    let (started, mut count) = (Instant::now(), 0u64);
+    while started.elapsed() < args.time && sent.error.is_none() {
         if let Some(rate) = args.rate.filter(|rate| *rate > 0) {
-            tokio::time::sleep_until(started + Duration::from_secs_f64(sent as f64 / rate as f64)).await;
+            tokio::time::sleep_until(started + Duration::from_secs_f64(count as f64 / rate as f64)).await;
         }
         let begun = Instant::now();
-        let delivery = producer.send(record.clone()).await?;
-        sent += 1;
-        waiting.spawn(async move { delivery.wait().await.map(|_| begun.elapsed()) });
-        if waiting.len() >= ROUND || args.rate.is_some() {
-            collect(&mut waiting, &mut latencies, ROUND / 2).await?;
+        let mut delivery = producer.send(record.clone()).await?;
+        count += 1;
+        sent.waiting.spawn(async move {
+            delivery.settled().await;
+            (delivery.status(), begun.elapsed())
+        });
+        if sent.waiting.len() >= ROUND || args.rate.is_some() {
+            sent.collect(ROUND / 2).await;
         }
-        if sent.is_multiple_of(1_024) {
-            progress.show(sent, 0, sent * args.size as u64);
+        if count.is_multiple_of(1_024) {
+            progress.show(count, 0, count * args.size as u64);
         }
     }
-    collect(&mut waiting, &mut latencies, 0).await?;
-    drop(progress);
-    let bytes = sent * args.size as u64;
-    let result = Measurement { records: sent, bytes, time: started.elapsed(), latencies };
-    Ok(Outcome::table(COLUMNS, vec![result.item()]))
+    sent.collect(0).await;
+    Ok(())
 }
 
-/// Collects latencies until at most `left` records are in flight.
-async fn collect(
-    waiting: &mut JoinSet<Result<Duration, client::ClientError>>,
-    latencies: &mut Vec<Duration>,
-    left: usize,
-) -> Result<(), Failure> {
-    while waiting.len() > left
-        && let Some(done) = waiting.join_next().await
-    {
-        let latency = done.map_err(|error| Failure::new("GIVEN_UP", error.to_string()))??;
-        if latencies.len() < LATENCIES_MAX {
-            latencies.push(latency);
+#[derive(Default)]
+struct Sent {
+    waiting: JoinSet<(DeliveryStatus, Duration)>,
+    latencies: Vec<Duration>,
+    written: u64,
+    unknown: u64,
+    error: Option<ClientError>,
+}
+
+impl Sent {
+    /// Counts the finished deliveries, and waits until at most `left` records are in flight.
+    async fn collect(&mut self, left: usize) {
+        loop {
+            let done = if self.waiting.len() > left {
+                self.waiting.join_next().await
+            } else {
+                self.waiting.try_join_next()
+            };
+            let Some(done) = done else { return };
+            let (status, latency) = done.unwrap_or((DeliveryStatus::Pending, Duration::ZERO));
+            self.unknown += u64::from(matches!(status, DeliveryStatus::Pending | DeliveryStatus::Unknown(_)));
+            if let DeliveryStatus::Written(_) = status {
+                self.written += 1;
+                self.latencies.extend((self.latencies.len() < LATENCIES_MAX).then_some(latency));
+            }
+            self.error = self.error.take().or_else(|| load::error_of(status));
         }
     }
-    Ok(())
 }
 
 async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failure> {
@@ -184,13 +227,15 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
     }
     let mut progress = Progress::new(session.common.quiet);
     let (started, mut records, mut bytes) = (Instant::now(), 0, 0);
+    let (mut interrupts, mut stopped) = (Interrupts::new(), None);
     while !reader.is_done() {
-        let read = reader.next().await?;
+        let read = interrupts.until_signal(Box::pin(reader.next())).await.and_then(|read| Ok(read?));
+        let Ok(read) = read.map_err(|failure| stopped = Some(failure)) else { break };
         records += read.len() as u64;
         bytes += read.iter().map(|record| record.size_bytes() as u64).sum::<u64>();
         progress.show(records, total.unsigned_abs(), bytes);
     }
     drop(progress);
     let result = Measurement { records, bytes, time: started.elapsed(), latencies: Vec::new() };
-    Ok(Outcome::table(COLUMNS, vec![result.item()]))
+    Ok(stopped.into_iter().fold(Outcome::table(COLUMNS, vec![result.item()]), Outcome::failed))
 }

@@ -25,6 +25,8 @@ mod feature;
 mod group;
 mod habits;
 mod import;
+mod interrupt;
+mod load;
 mod partition;
 mod produce;
 mod profile;

@@ -1,56 +1,69 @@
 //! `ottla produce`
+//!
+//! ```text
+//! input (its own thread) ──records──▶ writer ──▶ client::Producer
+//!                                       └──deliveries──▶ ledger ──▶ report, with the --skip that resumes the load
+//! ```
 
-mod lines;
+mod input;
+mod ledger;
+mod position;
+mod report;
 mod schemas;
+mod skip;
+mod transaction;
+mod writer;
 
 use std::io::{self, IsTerminal as _};
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use clap::Args;
-use client::{ClientError, Delivery, NewRecord, Producer, ProducerOptions};
+use client::{NewRecord, Producer, ProducerOptions};
 use model::Compression;
-use record_codec::Encoder;
-use serde_json::json;
-use tokio::sync::mpsc;
-use tokio::time::Instant;
+use tokio::sync::{Notify, mpsc};
 
 use super::common::{Common, Session};
-use super::ui::{Failure, Outcome, Progress, print_stderr};
-use super::words::{count, parse_assignment, parse_time};
-use lines::{Input, Lines};
+use super::interrupt::Interrupts;
+use super::load;
+use super::ui::{Failure, Outcome, print_stderr};
+use super::words::{parse_assignment, parse_span, parse_time};
+use input::{Event, Input, InputArgs};
+use ledger::Ledger;
+use position::Stop;
+use report::Report;
 use schemas::SchemaArgs;
+use skip::Skip;
+use transaction::Transaction;
+use writer::Writer;
 
-/// Number of input records read ahead of the producer.
-const READ_AHEAD: usize = 1_024;
-/// Maximum number of deliveries whose result has not been checked.
-const DELIVERIES_MAX: usize = 20_000;
+const HELP: &str = r#"Examples:
+  echo hello | ottla produce orders                          one record per line
+  ottla produce orders -k customer-7 --value '{"amount": 5}'
+  ottla produce orders -K '\t' < lines.txt                   the text before the first tab is the key
+  ottla produce orders --csv --key-field id -f orders.csv    each row as a JSON object
+  ottla produce orders --json-values -f orders.json          each element of a JSON array
+  ottla produce images --whole-file *.png                    one record per file
+  ottla consume orders -o json | ottla produce copy --json   records with keys and headers
+  ottla produce orders --value-schema latest < lines.txt     encode JSON with the topic's schema
 
-const HELP: &str = "Examples:\n  echo hello | ottla produce orders                        one record per line\n  ottla \
-     produce orders -k customer-7 --value '{\"amount\": 5}'\n  ottla produce orders --key-delimiter : < \
-     lines.txt       the text before the first : is the key\n  ottla consume orders -o json | ottla \
-     produce copy --json  records with keys and headers\n  ottla produce orders --value-schema latest < lines.txt   \
-     encode JSON with the topic's schema";
+A load that fails or is interrupted reports how many records it wrote, and the --skip that resumes it."#;
 
 #[derive(Args, Debug)]
 #[command(about = "Write records", after_help = HELP)]
 pub(crate) struct ProduceArgs {
     topic: String,
     /// Write one record with this value, instead of reading lines from stdin
-    #[arg(long, value_name = "TEXT", conflicts_with_all = ["file", "json", "tombstone"])]
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["file", "input_format", "delimiter", "skip", "tombstone"])]
     value: Option<String>,
     /// Write a tombstone, which deletes the key in a compacted topic
-    #[arg(short = 'Z', long, requires = "key")]
+    #[arg(short = 'Z', long, requires = "key", conflicts_with_all = ["csv", "json_values", "whole_file", "delimiter", "skip"])]
     tombstone: bool,
     /// The key of every record
     #[arg(short, long)]
     key: Option<String>,
-    /// Split each line into key and value at the first occurrence of this delimiter
-    #[arg(short = 'K', long, value_name = "TEXT", conflicts_with = "json")]
-    key_delimiter: Option<String>,
     /// A header to add to every record; repeatable
     #[arg(short = 'H', long = "header", value_name = "NAME=VALUE", value_parser = parse_assignment)]
     headers: Vec<(String, String)>,
@@ -60,15 +73,6 @@ pub(crate) struct ProduceArgs {
     /// The timestamp of every record [default: now]
     #[arg(long, value_name = "TIME")]
     timestamp: Option<String>,
-    /// Read lines from this file instead of stdin
-    #[arg(short, long, value_name = "FILE")]
-    file: Option<PathBuf>,
-    /// Read each line as a JSON object, as written by ottla consume -o json
-    #[arg(long)]
-    json: bool,
-    /// With --json: ignore the partition in each line, and partition by key
-    #[arg(long, requires = "json")]
-    repartition: bool,
     /// The compression codec: none, gzip, snappy, lz4 or zstd
     #[arg(short = 'z', long, value_name = "CODEC", default_value = "none", value_parser = codec)]
     compression: Compression,
@@ -81,11 +85,19 @@ pub(crate) struct ProduceArgs {
     /// Write all records atomically in one transaction, with this transactional id
     #[arg(long, value_name = "ID")]
     txn: Option<String>,
+    /// How long the transaction may stay open, and block read_committed consumers if this process is killed [default: the brokers' maximum]
+    #[arg(long, value_name = "TIME", requires = "txn", value_parser = parse_span)]
+    txn_timeout: Option<Duration>,
+    /// Skip this many records of the input, or those that a failed load has listed
+    #[arg(long, value_name = "RECORDS", value_parser = Skip::parse)]
+    skip: Option<Skip>,
     /// Create the topic with the brokers' defaults if it does not exist
     #[arg(long)]
     create: bool,
     #[command(flatten)]
     schemas: SchemaArgs,
+    #[command(flatten)]
+    input: InputArgs,
     #[command(flatten)]
     common: Common,
 }
@@ -104,164 +116,183 @@ fn acks(text: &str) -> Result<i16, String> {
 }
 
 pub(crate) fn run(args: &ProduceArgs) -> ExitCode {
-    args.common.clone().run("produce", async |session| produce(session, args).await)
+    args.common.clone().run("produce", async |session| Ok(produce(session, args).await))
 }
 
-async fn produce(session: &Session, args: &ProduceArgs) -> Result<Outcome, Failure> {
-    let now = client::now_ms();
-    let timestamp = args.timestamp.as_deref().map(|text| parse_time(text, now)).transpose();
-    let template = NewRecord {
-        topic: Arc::from(&*args.topic),
-        partition: args.partition,
-        key: args.key.clone().map(Bytes::from),
-        value: None,
-        headers: args
-            .headers
-            .iter()
-            .map(|(name, value)| (name.clone(), Some(value.clone().into())))
-            .collect(),
-        timestamp: timestamp.map_err(Failure::usage)?,
-    };
-    let options = ProducerOptions {
-        acks: args.acks,
-        compression: args.compression,
-        transactional_id: args.txn.clone(),
-        creates_topics: args.create,
-        ..ProducerOptions::default()
-    };
-    if !args.create {
-        // Check that the topic exists before the user types any input.
-        session.cluster.topic(&args.topic).await?;
+async fn produce(session: &Session, args: &ProduceArgs) -> Outcome {
+    let mut interrupts = Interrupts::new();
+    let skip = args.skip.clone().unwrap_or_default();
+    let report = Box::pin(try_produce(session, args, &skip, &mut interrupts)).await;
+    let report = report.unwrap_or_else(|failure| {
+        let mut report = Report { stops: vec![failure.into()], ..Report::default() };
+        report.summary.skip = skip.clone();
+        report
+    });
+    report.into_outcome(&args.topic, &skip, &session.common)
+}
+
+/// Fails only before the first record is sent.
+async fn try_produce(
+    session: &Session,
+    args: &ProduceArgs,
+    skip: &Skip,
+    interrupts: &mut Interrupts,
+) -> Result<Report, Failure> {
+    let input = interrupts.until_signal(Box::pin(args.open_input(session, skip))).await??;
+    if session.common.dry_run {
+        return Ok(check(args.read(input), interrupts).await);
     }
-    let encoders = args.schemas.encoders(session, &args.topic).await?;
-    let producer = Producer::new(Arc::clone(&session.cluster), options);
-    let mut sent = Sent { outcome: Outcome::default(), deliveries: Vec::new(), written: 0, failed: None };
-    let taken = if args.value.is_some() || args.tombstone {
-        let mut record = NewRecord { value: args.value.clone().map(Bytes::from), ..template };
-        encode(&encoders, &mut record).map_err(Failure::usage)?;
-        send(session, &producer, record, &mut sent).await
-    } else {
-        produce_input(session, args, &producer, (template, &encoders), &mut sent).await
-    };
-    // Records accepted before an error are still written.
-    producer.flush().await;
-    sent.await_deliveries().await;
-    if let Err(failure) = taken {
-        if args.txn.is_some() {
-            drop(producer.abort_transaction().await);
+    let target = interrupts.until_signal(Box::pin(Target::open(session, args))).await??;
+    Ok(Box::pin(target.load(session, args, args.read(input), interrupts)).await)
+}
+
+impl ProduceArgs {
+    fn is_single(&self) -> bool {
+        self.value.is_some() || self.tombstone
+    }
+
+    async fn open_input(&self, session: &Session, skip: &Skip) -> Result<Input, Failure> {
+        self.input.check()?;
+        let timestamp = self.timestamp.as_deref().map(|text| parse_time(text, client::now_ms())).transpose();
+        let headers = self.headers.iter().map(|(name, value)| (name.clone(), Some(value.clone().into())));
+        let template = NewRecord {
+            topic: Arc::from(&*self.topic),
+            partition: self.partition,
+            key: self.key.clone().map(Bytes::from),
+            value: self.value.clone().map(Bytes::from),
+            headers: headers.collect(),
+            timestamp: timestamp.map_err(Failure::usage)?,
+        };
+        if !self.create {
+            // Check that the topic exists before the user types any input.
+            session.cluster.topic(&self.topic).await?;
         }
-        return Err(failure);
+        let encoders = self.schemas.encoders(session, &self.topic).await?;
+        Ok(Input {
+            args: self.input.clone(),
+            template,
+            encoders,
+            skip: skip.clone(),
+            is_quiet: self.common.quiet,
+        })
     }
-    finish(session, args, &producer, sent).await
+
+    fn read(&self, input: Input) -> mpsc::Receiver<Event> {
+        if self.is_single() {
+            return input.single();
+        }
+        if self.input.reads_stdin() && io::stdin().is_terminal() && !self.common.quiet {
+            print_stderr(if self.input.is_lines() {
+                "Each line is a record; Ctrl-D ends."
+            } else {
+                "Reading from the terminal; Ctrl-D ends."
+            });
+        }
+        input.spawn()
+    }
 }
 
-fn encode(encoders: &[Encoder], record: &mut NewRecord) -> Result<(), String> {
-    encoders.iter().try_for_each(|encoder| encoder.encode(record)).map_err(|error| error.0)
+/// Parses and encodes the whole input, and writes nothing.
+async fn check(mut events: mpsc::Receiver<Event>, interrupts: &mut Interrupts) -> Report {
+    let mut valid = 0;
+    let read = async {
+        while writer::receive(&mut events).await?.is_some() {
+            valid += 1;
+        }
+        Ok::<(), Stop>(())
+    };
+    let stop = interrupts.until_signal(read).await.unwrap_or_else(|failure| Err(failure.into())).err();
+    Report { stops: stop.into_iter().collect(), checked: Some(valid), ..Report::default() }
 }
 
-struct Sent {
-    outcome: Outcome,
-    deliveries: Vec<Delivery>,
-    written: u64,
-    failed: Option<ClientError>,
+/// The producer of a load, and the limits of its topic.
+struct Target {
+    producer: Producer,
+    transaction: Option<Transaction>,
+    batch_bytes: usize,
+    message_bytes_max: Option<usize>,
 }
 
-impl Sent {
-    /// Waits for the pending deliveries.
-    async fn await_deliveries(&mut self) {
-        let is_one = self.written == 0 && self.deliveries.len() == 1;
-        for delivery in self.deliveries.drain(..) {
-            match delivery.await {
-                Ok(delivered) => {
-                    self.written += 1;
-                    if is_one {
-                        let place =
-                            format!("partition {} at offset {}", delivered.partition, delivered.offset);
-                        let item = json!({ "partition": delivered.partition, "offset": delivered.offset });
-                        self.outcome.done(&place, item);
-                    }
-                }
-                Err(error) => _ = self.failed.get_or_insert(error),
+impl Target {
+    async fn open(session: &Session, args: &ProduceArgs) -> Result<Self, Failure> {
+        let cluster = &session.cluster;
+        let message_bytes_max =
+            if args.is_single() { None } else { load::message_bytes_max(cluster, &args.topic).await };
+        let options = ProducerOptions {
+            acks: args.acks,
+            compression: args.compression,
+            creates_topics: args.create,
+            ..load::producer_options(cluster, message_bytes_max)
+        };
+        let batch_bytes = options.batch_bytes;
+        let (transaction, producer) = match &args.txn {
+            None => (None, Producer::new(Arc::clone(cluster), options)),
+            Some(id) => {
+                let begun = Transaction::begin(session, id, args.txn_timeout, options);
+                let (transaction, producer) = Box::pin(begun).await?;
+                (Some(transaction), producer)
             }
-        }
+        };
+        Ok(Self { producer: producer.stopping_on_failure(), transaction, batch_bytes, message_bytes_max })
     }
-}
 
-async fn send(
-    session: &Session,
-    producer: &Producer,
-    record: NewRecord,
-    sent: &mut Sent,
-) -> Result<(), Failure> {
-    if session.common.dry_run {
-        return Ok(());
-    }
-    sent.deliveries.push(producer.send(record).await?);
-    if sent.deliveries.len() >= DELIVERIES_MAX {
-        sent.await_deliveries().await;
-    }
-    sent.failed.clone().map_or(Ok(()), |error| Err(error.into()))
-}
-
-async fn produce_input(
-    session: &Session,
-    args: &ProduceArgs,
-    producer: &Producer,
-    (template, encoders): (NewRecord, &[Encoder]),
-    sent: &mut Sent,
-) -> Result<(), Failure> {
-    if args.file.is_none() && io::stdin().is_terminal() && !args.common.quiet {
-        print_stderr("Each line is a record; Ctrl-D ends.");
-    }
-    let input = Input {
-        is_json: args.json,
-        repartitions: args.repartition,
-        key_delimiter: args.key_delimiter.clone(),
-        template,
-    };
-    let lines = Lines::open(args.file.as_deref(), input)?;
-    let (sender, mut records) = mpsc::channel(READ_AHEAD);
-    // Reading from a terminal or pipe blocks, so it gets its own thread.
-    std::thread::spawn(move || lines.read(&sender));
-    let mut progress = Progress::new(args.common.quiet);
-    let (started, mut read, mut bytes) = (Instant::now(), 0, 0);
-    while let Some(record) = records.recv().await {
-        let mut record = record?;
-        encode(encoders, &mut record)
-            .map_err(|reason| Failure::usage(format!("line {}: {reason}", read + 1)))?;
-        bytes += record.value.as_ref().map_or(0, Bytes::len) as u64;
-        if let Some(rate) = args.rate.filter(|rate| *rate > 0) {
-            tokio::time::sleep_until(started + Duration::from_secs_f64(read as f64 / rate as f64)).await;
+    async fn load(
+        self,
+        session: &Session,
+        args: &ProduceArgs,
+        events: mpsc::Receiver<Event>,
+        interrupts: &mut Interrupts,
+    ) -> Report {
+        let (producer, is_quiet, started) = (&self.producer, session.common.quiet, Notify::new());
+        let is_atomic = self.transaction.is_some();
+        let mut writer = Writer {
+            cluster: &session.cluster,
+            producer,
+            rate: args.rate,
+            batch_bytes: self.batch_bytes,
+            record_bytes_max: self.message_bytes_max.filter(|_| args.compression == Compression::None),
+            started: &started,
+            ledger: Ledger::default(),
+            partitions: 0,
+        };
+        let mut stops = Vec::new();
+        let write = Box::pin(async {
+            stops.extend(writer.write(events, is_quiet).await.err());
+            // Without a transaction, the records before an invalid one are still written.
+            if stops.is_empty() || !is_atomic {
+                producer.flush().await;
+            }
+        });
+        let expired = async {
+            match &self.transaction {
+                Some(transaction) => transaction.expired(&started, is_quiet).await,
+                None => std::future::pending().await,
+            }
+        };
+        let cut_short = tokio::select! {
+            biased;
+            failure = interrupts.next() => Some(failure),
+            failure = expired => Some(failure),
+            () = write => None,
+        };
+        stops.extend(cut_short.map(Stop::from));
+        if is_atomic && !stops.is_empty() {
+            producer.stop();
         }
-        read += 1;
-        send(session, producer, record, sent).await?;
-        progress.show(read, 0, bytes);
-    }
-    Ok(())
-}
-
-async fn finish(
-    session: &Session,
-    args: &ProduceArgs,
-    producer: &Producer,
-    mut sent: Sent,
-) -> Result<Outcome, Failure> {
-    if session.common.dry_run {
-        sent.outcome.done("nothing was written", json!({ "topic": args.topic, "records": 0 }));
-        return Ok(sent.outcome);
-    }
-    if args.txn.is_some() {
-        match &sent.failed {
-            None => producer.commit_transaction().await?,
-            Some(_) => producer.abort_transaction().await?,
+        if !stops.is_empty() {
+            load::wind_down(producer, interrupts).await;
         }
+        let summary = writer.ledger.summary(&args.skip.clone().unwrap_or_default(), writer.partitions);
+        let mut report = Report { summary, stops, ..Report::default() };
+        if let Some(transaction) = self.transaction {
+            let (end, failure) = if report.stops.is_empty() && report.summary.first_missing.is_none() {
+                transaction::commit(producer, interrupts).await
+            } else {
+                (transaction::abort(producer, interrupts).await, None)
+            };
+            report.stops.extend(failure.map(Stop::from));
+            report.transaction = Some((transaction, end));
+        }
+        report
     }
-    if let Some(error) = sent.failed {
-        return Ok(sent.outcome.failed(error));
-    }
-    if sent.written != 1 && !args.common.quiet {
-        let line = format!("{} records written to {}", count(sent.written), args.topic);
-        sent.outcome.done(&line, json!({ "topic": args.topic, "records": sent.written }));
-    }
-    Ok(sent.outcome)
 }

@@ -10,7 +10,7 @@ mod terminal;
 mod yaml;
 
 pub use failure::Failure;
-pub(crate) use failure::INCOMPATIBLE_SCHEMA;
+pub(crate) use failure::{INCOMPATIBLE_SCHEMA, SIGHUP, SIGINT, SIGTERM};
 pub use outcome::Outcome;
 pub(crate) use output::Output;
 pub(crate) use progress::Progress;

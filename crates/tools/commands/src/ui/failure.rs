@@ -16,6 +16,10 @@ pub struct Failure {
 
 const USAGE: &str = "USAGE";
 pub(crate) const INCOMPATIBLE_SCHEMA: &str = "INCOMPATIBLE_SCHEMA";
+/// Codes of a command that a signal has cut short. Its exit code is 128 plus the signal's number, as if it had been killed.
+pub(crate) const SIGHUP: &str = "SIGHUP";
+pub(crate) const SIGINT: &str = "SIGINT";
+pub(crate) const SIGTERM: &str = "SIGTERM";
 
 impl Failure {
     pub fn new(code: &str, message: String) -> Self {
@@ -45,6 +49,9 @@ impl Failure {
         match &*self.code {
             USAGE => EXIT_USAGE,
             INCOMPATIBLE_SCHEMA => EXIT_INCOMPATIBLE,
+            SIGHUP => 129,
+            SIGINT => 130,
+            SIGTERM => 143,
             _ => EXIT_FAILED,
         }
     }

@@ -1,0 +1,79 @@
+//! Catches the signals that end a command, so that it can clean up and report what it has done.
+
+use std::future::poll_fn;
+use std::task::Poll;
+use std::time::Duration;
+
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::time::Instant;
+
+use crate::ui::{Failure, SIGHUP, SIGINT, SIGTERM};
+
+/// A signal that follows another within this time is its echo: `timeout` signals both the process and its group.
+const ECHO_TIME: Duration = Duration::from_millis(500);
+
+pub(crate) struct Interrupts {
+    /// Each signal with its error code and description.
+    signals: Vec<(Signal, &'static str, &'static str)>,
+    first_at: Option<Instant>,
+    is_repeated: bool,
+}
+
+impl Interrupts {
+    /// Installs the handlers. If that fails, the signal keeps its default action and ends the process.
+    pub(crate) fn new() -> Self {
+        let mut wanted = vec![
+            (SignalKind::interrupt(), SIGINT, "interrupted"),
+            (SignalKind::terminate(), SIGTERM, "terminated by SIGTERM"),
+        ];
+        if !platform::process::ignores_hangup() {
+            wanted.push((SignalKind::hangup(), SIGHUP, "terminated by SIGHUP"));
+        }
+        let signals =
+            wanted.into_iter().filter_map(|(kind, code, text)| Some((signal(kind).ok()?, code, text)));
+        Self { signals: signals.collect(), first_at: None, is_repeated: false }
+    }
+
+    /// Waits for a signal. Cancel safe.
+    pub(crate) async fn next(&mut self) -> Failure {
+        let received = poll_fn(|context| {
+            for (signal, code, text) in &mut self.signals {
+                if signal.poll_recv(context).is_ready() {
+                    return Poll::Ready(Failure::new(code, (*text).to_owned()));
+                }
+            }
+            Poll::Pending
+        });
+        let failure = received.await;
+        self.is_repeated |= self.first_at.get_or_insert_with(Instant::now).elapsed() > ECHO_TIME;
+        failure
+    }
+
+    /// Runs `work` until it ends or a signal arrives.
+    pub(crate) async fn until_signal<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Failure> {
+        tokio::select! {
+            biased;
+            failure = self.next() => Err(failure),
+            done = work => Ok(done),
+        }
+    }
+
+    /// Runs cleanup `work`, which only a second signal cuts short.
+    pub(crate) async fn until_repeated<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
+        let repeated = async {
+            while !self.is_repeated {
+                drop(self.next().await);
+            }
+        };
+        tokio::select! {
+            biased;
+            done = work => Some(done),
+            () = repeated => None,
+        }
+    }
+
+    /// Forgets that a signal was repeated, so that the next cleanup step is attempted.
+    pub(crate) fn rearm(&mut self) {
+        self.is_repeated = false;
+    }
+}

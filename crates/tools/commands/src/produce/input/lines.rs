@@ -1,0 +1,159 @@
+//! Records that end at a delimiter, or at the end of their file. Their bytes are not interpreted.
+
+use std::io::{self, BufRead, Read as _};
+
+use bytes::Bytes;
+use client::NewRecord;
+use memchr::memmem;
+
+use super::records::{RECORD_BYTES_MAX, Records, invalid, quoted, too_large};
+
+/// A delimiter from the command line, with its escapes resolved. Never empty.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Delimiter(pub(super) Vec<u8>);
+
+impl Delimiter {
+    /// Resolves `\t`, `\n`, `\r`, `\0`, `\\` and `\xHH`. Any other backslash stands for itself.
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        let (mut bytes, mut rest) = (Vec::new(), text.as_bytes());
+        loop {
+            let (byte, length) = match rest {
+                [] if bytes.is_empty() => return Err("a delimiter cannot be empty".to_owned()),
+                [] => return Ok(Self(bytes)),
+                [b'\\', b't', ..] => (b'\t', 2),
+                [b'\\', b'n', ..] => (b'\n', 2),
+                [b'\\', b'r', ..] => (b'\r', 2),
+                [b'\\', b'0', b'0'..=b'7', ..] => {
+                    return Err(r"octal escapes are not supported: use \xHH".to_owned());
+                }
+                [b'\\', b'0', ..] => (0, 2),
+                [b'\\', b'\\', ..] => (b'\\', 2),
+                [b'\\', b'x', digits @ ..] => {
+                    let digit = |at: usize| char::from(*digits.get(at)?).to_digit(16);
+                    let (high, low) = digit(0).zip(digit(1)).ok_or(r"\x needs two hexadecimal digits")?;
+                    ((high * 16 + low) as u8, 4)
+                }
+                [byte, ..] => (*byte, 1),
+            };
+            bytes.push(byte);
+            rest = &rest[length..];
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum RecordEnd<'a> {
+    /// LF or CR LF.
+    Line,
+    Delimiter(&'a [u8]),
+    File,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LineOptions<'a> {
+    pub(super) end: RecordEnd<'a>,
+    pub(super) key_delimiter: Option<&'a [u8]>,
+    /// Whether every byte other than a delimiter is data.
+    pub(super) is_binary: bool,
+    /// Whether the values are JSON for a schema, so that a blank line cannot be one.
+    pub(super) has_schema: bool,
+}
+
+pub(super) struct Lines<'a> {
+    source: Box<dyn BufRead>,
+    options: LineOptions<'a>,
+    current: Vec<u8>,
+    /// Number of records and blank lines that were read.
+    count: u64,
+    is_at_end: bool,
+}
+
+impl<'a> Lines<'a> {
+    pub(super) fn new(source: Box<dyn BufRead>, options: LineOptions<'a>) -> Self {
+        Self { source, options, current: Vec::new(), count: 0, is_at_end: false }
+    }
+
+    /// Reads up to the next delimiter and drops it, or reads to the end of the input.
+    fn read_until(&mut self, delimiter: &[u8]) -> io::Result<()> {
+        let mut source = (&mut self.source).take(RECORD_BYTES_MAX as u64 + 1);
+        match delimiter.last() {
+            None => _ = source.read_to_end(&mut self.current)?,
+            Some(last) => {
+                while source.read_until(*last, &mut self.current)? > 0 && self.current.ends_with(&[*last]) {
+                    if self.current.ends_with(delimiter) {
+                        self.current.truncate(self.current.len() - delimiter.len());
+                        return Ok(());
+                    }
+                }
+            }
+        }
+        self.is_at_end = true;
+        if self.current.len() > RECORD_BYTES_MAX { Err(too_large()) } else { Ok(()) }
+    }
+
+    /// Returns whether the current text is blank, and could only be rejected as a record.
+    fn is_filler(&self) -> bool {
+        self.current.trim_ascii().is_empty()
+            && match self.options.key_delimiter {
+                Some(delimiter) => memmem::find(&self.current, delimiter).is_none(),
+                None => self.options.has_schema,
+            }
+    }
+}
+
+impl Records for Lines<'_> {
+    fn advance(&mut self) -> io::Result<bool> {
+        let is_text = !self.options.is_binary;
+        while !self.is_at_end {
+            self.current.clear();
+            self.count += 1;
+            match self.options.end {
+                RecordEnd::File => return self.read_until(&[]).map(|()| true),
+                RecordEnd::Line => self.read_until(b"\n")?,
+                RecordEnd::Delimiter(delimiter) => self.read_until(delimiter)?,
+            }
+            // Editors and `echo` add a line end after the last delimiter.
+            let is_line_end = is_text && matches!(&self.current[..], b"\n" | b"\r\n");
+            if self.is_at_end && (self.current.is_empty() || is_line_end) {
+                break;
+            }
+            if is_text && matches!(self.options.end, RecordEnd::Line) {
+                let is_only_line = self.count == 1 && self.is_at_end;
+                self.current.pop_if(|byte| *byte == b'\r');
+                if is_only_line && self.current.contains(&b'\r') && std::str::from_utf8(&self.current).is_ok()
+                {
+                    return Err(invalid(
+                        r"the lines end in CR alone: pass --delimiter '\r', or --encoding binary for one record",
+                    ));
+                }
+            }
+            if !self.is_filler() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn line(&self) -> Option<u64> {
+        matches!(self.options.end, RecordEnd::Line).then_some(self.count)
+    }
+
+    fn parse(&self, record: &mut NewRecord) -> Result<(), String> {
+        let mut value = &self.current[..];
+        if let Some(delimiter) = self.options.key_delimiter {
+            let missing = || format!("missing {} after the key", quoted(&String::from_utf8_lossy(delimiter)));
+            let at = memmem::find(value, delimiter).ok_or_else(missing)?;
+            record.key = Some(Bytes::copy_from_slice(&value[..at]));
+            value = &value[at + delimiter.len()..];
+        }
+        record.value = Some(Bytes::copy_from_slice(value));
+        Ok(())
+    }
+
+    fn warning(&self) -> Option<&'static str> {
+        let is_suspect = !self.options.is_binary && std::str::from_utf8(&self.current).is_err();
+        is_suspect.then_some(
+            "the record is not UTF-8 and is written unchanged; pass --encoding iso-8859-1 to convert text, or --encoding binary",
+        )
+    }
+}
