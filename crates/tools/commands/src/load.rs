@@ -6,7 +6,9 @@ use client::admin::configs::{self, Details, Resource, ResourceKind};
 use client::{ClientError, Cluster, DeliveryStatus, Producer, ProducerOptions};
 use tokio::time::timeout;
 
+use crate::common::Common;
 use crate::interrupt::Interrupts;
+use crate::ui::Output;
 use crate::words::count;
 
 /// Time limits after a signal, for sending the queued records and then for the responses. Together they are below the ten seconds
@@ -56,6 +58,11 @@ pub(crate) fn error_of(status: DeliveryStatus) -> Option<ClientError> {
         DeliveryStatus::Unknown(error) => error,
         DeliveryStatus::Pending | DeliveryStatus::Written(_) | DeliveryStatus::Cancelled => None,
     }
+}
+
+/// Returns whether stdout will lack the sentence that says how many records were written.
+pub(crate) fn hides_text(common: &Common) -> bool {
+    common.quiet || !matches!(common.output, Output::Table | Output::Wide)
 }
 
 /// Formats `1 record` or `1,200 records`.

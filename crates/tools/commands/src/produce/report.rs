@@ -7,8 +7,8 @@ use super::position::Stop;
 use super::skip::Skip;
 use super::transaction::{End, Transaction, is_fenced};
 use crate::common::Common;
-use crate::load::records;
-use crate::ui::{Column, Outcome, Output, col, escape, print_stderr};
+use crate::load::{self, records};
+use crate::ui::{Column, Outcome, col, escape};
 
 const COLUMNS: &[Column] = &[
     col("RECORDS", "records"),
@@ -32,7 +32,7 @@ pub(super) struct Report {
 }
 
 impl Report {
-    /// Prints the errors and what to do next, and returns the rest. `skipped` is the value of `--skip`.
+    /// `skipped` is the value of `--skip`.
     pub(super) fn into_outcome(mut self, topic: &str, skipped: &Skip, common: &Common) -> Outcome {
         let end = self.transaction.as_ref().map(|(_, end)| *end);
         let mut stops: Vec<Stop> = self.summary.stop.take().into_iter().chain(self.stops.drain(..)).collect();
@@ -75,11 +75,10 @@ impl Report {
         } else {
             format!("{} written to {topic}", records(written))
         };
-        let line = escape(&line);
-        if !stops.is_empty() && (common.quiet || !matches!(common.output, Output::Table | Output::Wide)) {
+        if !stops.is_empty() && load::hides_text(common) {
             advice.insert(0, line.clone());
         }
-        let text = if common.quiet { String::new() } else { line + "\n" };
+        let text = if common.quiet { String::new() } else { escape(&line) + "\n" };
         let mut outcome = Outcome::table(COLUMNS, vec![item]).text(text);
         for Stop { failure, .. } in stops {
             let hint = "the transaction timed out, or another producer has started with the same --txn";
@@ -89,8 +88,7 @@ impl Report {
                 *failure
             });
         }
-        outcome.print_failures();
-        advice.iter().for_each(|line| print_stderr(&escape(line)));
+        advice.iter().for_each(|line| outcome.note(line));
         outcome
     }
 

@@ -1,5 +1,7 @@
 //! `ottla topic copy`
 
+mod rest;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -7,16 +9,19 @@ use clap::Args;
 use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::topics::{self, NewTopic};
 use client::{
-    Cluster, NewRecord, Producer, ProducerOptions, RangeReader, ReaderOptions, Record, Topic, Topics,
+    Cluster, NewRecord, Producer, ProducerOptions, RangeReader, ReaderOptions, Record, Seek, Topic, Topics,
 };
 use model::{Compression, ErrorCode};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
+use crate::interrupt::Interrupts;
+use crate::load;
 use crate::ui::{Failure, Outcome, Progress};
 use crate::unavailable::failures;
 use crate::words::{Position, count, parse_partitions};
 use query::Filter;
+use rest::{Rest, Tally};
 
 /// `config_source` of a setting made on the topic itself.
 const SOURCE_TOPIC: i8 = 1;
@@ -36,6 +41,9 @@ pub(crate) struct CopyArgs {
     /// Only records that match this expression: see ottla consume --help
     #[arg(long, value_name = "EXPRESSION", value_parser = Filter::parse)]
     filter: Option<Filter>,
+    /// Copy only these source offsets, which a failed or interrupted copy has listed
+    #[arg(long, value_name = "PARTITION:START-END,…", value_parser = Rest::parse)]
+    resume: Option<Rest>,
     /// Bootstrap brokers of another cluster to copy to
     #[arg(long, value_name = "HOST:PORT,…")]
     to_brokers: Option<String>,
@@ -70,10 +78,19 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     let topic = session.cluster.topic(&source).await?;
     let options = ReaderOptions { committed_only: true, ..ReaderOptions::default() };
     let mut reader = RangeReader::new(Arc::clone(&session.cluster), options);
+    let requested = args.resume.as_ref().map(|rest| rest.0.keys().copied().collect()).or(requested);
+    let mut tally = Tally::default();
     for index in super::select_partitions(&topic, requested.as_deref())? {
-        reader.add(&source, index, args.from.seek(), Some(args.to.seek()));
+        match args.resume.as_ref().and_then(|rest| rest.0.get(&index)?.as_ref()) {
+            Some(range) => {
+                reader.add(&source, index, Seek::Offset(range.start), Some(Seek::Offset(range.end)))
+            }
+            None => reader.add(&source, index, args.from.seek(), Some(args.to.seek())),
+        }
+        tally.rest.0.insert(index, None);
     }
     reader.locate().await;
+    tally.rest.0.extend(reader.ranges().map(|(_, index, range)| (index, Some(range))));
     let total: i64 = reader.ranges().map(|(.., range)| (range.end - range.start).max(0)).sum();
     if session.common.dry_run {
         let line = format!("would read {} records of {source}", count(total.unsigned_abs()));
@@ -82,11 +99,49 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     // Records keep their partition if the counts match, because their producer may have used another
     // partitioner.
     let keeps_partitions = make(session, args, &target, &topic).await? == topic.partitions.len();
-    let options = ProducerOptions { compression: Compression::Lz4, ..ProducerOptions::default() };
-    let producer = Producer::new(target, options);
-    let copied = copy(session, args, &mut reader, &producer, (total, keeps_partitions)).await?;
-    let line = format!("copied {} records from {source} to {}", count(copied), args.to_topic);
-    Ok(report(&reader, &line, json!({ "from": source, "to": args.to_topic, "records": copied })))
+    let usual = load::producer_options(&target, load::message_bytes_max(&target, &args.to_topic).await);
+    let options = ProducerOptions { compression: Compression::Lz4, ..usual };
+    let producer = Producer::new(target, options).stopping_on_failure();
+    let mut interrupts = Interrupts::new();
+    let copying =
+        Box::pin(copy(session, args, &mut reader, &producer, (total, keeps_partitions), &mut tally));
+    let stopped = interrupts.until_signal(copying).await.flatten().err();
+    load::wind_down(&producer, &mut interrupts).await;
+    tally.count();
+    let line = format!("copied {} records from {source} to {}", count(tally.copied), args.to_topic);
+    let item =
+        json!({ "from": source, "to": args.to_topic, "records": tally.copied, "unknown": tally.unknown });
+    if stopped.is_none() && tally.failure.is_none() {
+        return Ok(report(&reader, &line, item));
+    }
+    Ok(report_stop(session, tally, stopped, &line, item))
+}
+
+/// Reports a copy that a write error or a signal has ended, and how to resume it.
+fn report_stop(
+    session: &Session,
+    tally: Tally,
+    stopped: Option<Failure>,
+    line: &str,
+    mut item: Value,
+) -> Outcome {
+    let (rest, line) = (tally.rest.to_string(), format!("incomplete: {line}"));
+    let mut outcome = Outcome::default();
+    if load::hides_text(&session.common) {
+        outcome.note(&line);
+    }
+    if !rest.is_empty() {
+        outcome.note(&format!("to copy the rest, repeat the command with --resume {rest}"));
+    }
+    let duplicates = tally.unknown + tally.after_gap;
+    if duplicates > 0 {
+        outcome.note(&format!("that may duplicate up to {}", load::records(duplicates)));
+    }
+    item["complete"] = false.into();
+    item["resume"] = rest.into();
+    item["duplicates_max"] = duplicates.into();
+    outcome.done(&line, item);
+    tally.failure.into_iter().chain(stopped).fold(outcome, Outcome::failed)
 }
 
 /// Reports what was copied, and fails if a partition could not be read to its end.
@@ -137,28 +192,28 @@ async fn copy(
     reader: &mut RangeReader,
     producer: &Producer,
     (total, keeps_partitions): (i64, bool),
-) -> Result<u64, Failure> {
+    tally: &mut Tally,
+) -> Result<(), Failure> {
     let mut progress = Progress::new(session.common.quiet);
     let topic: Arc<str> = Arc::from(&*args.to_topic);
-    let (mut read, mut copied, mut bytes) = (0, 0, 0);
-    while !reader.is_done() {
-        let mut deliveries = Vec::new();
+    let (mut read, mut bytes) = (0, 0);
+    while !reader.is_done() && tally.failure.is_none() {
         for record in reader.next().await {
             read += 1;
-            if args.filter.as_ref().is_some_and(|filter| !filter.is_true(&record)) {
-                continue;
+            let (partition, offset) = (record.partition, record.offset);
+            if args.filter.as_ref().is_none_or(|filter| filter.is_true(&record)) {
+                bytes += record.size_bytes() as u64;
+                let delivery = producer.send(new_record(&topic, record, keeps_partitions)).await?;
+                tally.sent.push((partition, offset, delivery));
             }
-            copied += 1;
-            bytes += record.size_bytes() as u64;
-            deliveries.push(producer.send(new_record(&topic, record, keeps_partitions)).await?);
+            tally.rest.seek(partition, offset + 1);
         }
         // Only one fetch's records are in flight at a time, so an error stops the copy promptly.
-        for delivery in deliveries {
-            delivery.await?;
-        }
+        producer.flush().await;
+        tally.count();
         progress.show(read, total.unsigned_abs(), bytes);
     }
-    Ok(copied)
+    Ok(())
 }
 
 fn new_record(topic: &Arc<str>, record: Record, keeps_partitions: bool) -> NewRecord {

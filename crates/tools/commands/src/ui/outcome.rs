@@ -14,6 +14,8 @@ pub struct Outcome {
     failures: Vec<Failure>,
     /// Number of failures already printed.
     said: usize,
+    /// Lines for stderr that follow the failures, in every output format.
+    notes: Vec<String>,
     columns: &'static [Column],
     /// Text printed instead of the table.
     text: Option<String>,
@@ -44,6 +46,11 @@ impl Outcome {
         text.push_str(&escape(line));
         text.push('\n');
         self.items.push(item);
+    }
+
+    /// Adds a line that tells the user what to do about the failures.
+    pub(crate) fn note(&mut self, line: &str) {
+        self.notes.push(escape(line));
     }
 
     pub(crate) fn fail(&mut self, failure: impl Into<Failure>) {
@@ -104,6 +111,7 @@ impl Outcome {
 
     pub(crate) fn print(mut self, command: &str, output: Output, is_quiet: bool) -> ExitCode {
         self.print_failures();
+        self.notes.iter().for_each(|line| print_stderr(line));
         let rows = &self.items;
         let text = match output {
             _ if self.is_written && self.failures.is_empty() => String::new(),
