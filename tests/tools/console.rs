@@ -3,24 +3,28 @@
 mod access;
 mod authentication;
 mod browser;
+mod changes;
+mod changes_in_browser;
 mod cluster;
 mod day;
 mod exposure;
 mod http;
+mod moves;
 mod proxy;
 mod schemas;
 mod sessions;
+mod terminal;
 
 use serde_json::{Value, json};
 use tests::broker_process::{BrokerProcess, binary};
-use tests::tool::{Tool, kafka_home};
+use tests::tool::Tool;
 
 use http::Console;
 
 const ON: &str = "ottla.console.listener=127.0.0.1:0";
 /// User-supplied text that would run as a script if a page treated it as HTML.
 const SCRIPT: &str = "<script>document.title='run'</script>";
-const PAGES: [&str; 11] = [
+const PAGES: [&str; 13] = [
     "/",
     "/topics",
     "/groups",
@@ -30,10 +34,12 @@ const PAGES: [&str; 11] = [
     "/brokers/1",
     "/log-dirs",
     "/quorum",
+    "/moves",
+    "/deleted-topics",
     "/acls",
     "/users",
 ];
-const PAGES_OF_TOPIC: [&str; 4] = ["", "/messages", "/groups", "/configs"];
+const PAGES_OF_TOPIC: [&str; 5] = ["", "/messages", "/groups", "/configs", "/manage"];
 
 fn start() -> (BrokerProcess, Console) {
     let broker = BrokerProcess::start(&[ON]);
@@ -42,8 +48,7 @@ fn start() -> (BrokerProcess, Console) {
 }
 
 #[test]
-#[ignore = "tier 2: needs java"]
-fn every_page_has_json_and_a_working_cli_command() {
+fn every_page_has_json_and_a_command() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders" }));
     console.post("/topics/orders/messages", &json!({ "key": "a", "value": "1" }));
@@ -51,28 +56,14 @@ fn every_page_has_json_and_a_working_cli_command() {
     let of_topic = PAGES_OF_TOPIC.map(|page| format!("/topics/orders{page}"));
     let more = ["/groups/billing".to_owned()];
     let pages = PAGES.iter().map(ToString::to_string).chain(of_topic).chain(more);
-    let mut commands = Vec::new();
     for page in pages {
         let answer = console.get(&page);
         assert_eq!(answer["missing"], json!([]), "{page}: {answer}");
-        commands
-            .push(answer["command"].as_str().unwrap_or_else(|| panic!("{page} has no command")).to_owned());
+        assert!(answer["command"].as_str().is_some_and(|command| command.starts_with("ottla ")), "{answer}");
         let accepted = console.ask("GET", &page, &[("accept", "application/json")], "");
         assert!(accepted.is_json() && accepted.status == 200, "{page}: {accepted:?}");
         let shell = console.ask("GET", &page, &[("accept", "text/html,application/json;q=0.9")], "");
         assert!(shell.body.starts_with("<!doctype html>"), "{page}: {shell:?}");
-    }
-    commands.sort();
-    commands.dedup();
-    let own_bin = tests::broker_process::binary().parent().unwrap().display().to_string();
-    let path = format!("{}:{own_bin}:/usr/bin:/bin", kafka_home().join("bin").display());
-    for command in commands {
-        // ACLs are disabled here, which the tool reports as an error.
-        if command.starts_with("kafka-acls.sh") {
-            continue;
-        }
-        let ran = Tool::new("bash").args(["-c", &format!("export PATH={path}; {command}")]).stdout();
-        assert!(!ran.contains("Error"), "{command}: {ran}");
     }
 }
 

@@ -1,16 +1,16 @@
 //! Changing ACLs, users and quotas in the console with the signed-in user's permissions.
 
 use serde_json::{Value, json};
-use tests::broker_process::{BrokerProcess, binary};
+use tests::broker_process::BrokerProcess;
 use tests::browser::Browser;
-use tests::tool::{Tool, kafka_home};
 
 use super::http::Console;
+use super::terminal::{run, try_run};
 use super::{ON, SCRIPT};
 
 const PASSWORD: &str = "correct horse";
 
-fn start() -> (BrokerProcess, Console) {
+pub(super) fn start() -> (BrokerProcess, Console) {
     let users = "listener.name.sasl_plaintext.plain.sasl.jaas.config=\
                  org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=\"admin-secret\" \
                  user_bob=\"bob-secret\";";
@@ -31,29 +31,12 @@ fn rule(operation: &str) -> Value {
     json!({ "principal": "User:alice", "host": "*", "may": true, "operation": operation, "kind": "topic", "name": "orders", "is_prefix": true })
 }
 
-/// Runs a command suggested by the console as the administrator, with `typed` as input.
-fn run(command: &Value, typed: &str) {
-    let dir = tempfile::tempdir().unwrap();
-    let login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=\
-                 org.apache.kafka.common.security.plain.PlainLoginModule required username=\"admin\" \
-                 password=\"admin-secret\";\n";
-    std::fs::write(dir.path().join("client.properties"), login).unwrap();
-    let path = format!(
-        "{}:{}:/usr/bin:/bin",
-        kafka_home().join("bin").display(),
-        binary().parent().unwrap().display()
-    );
-    let line = format!("cd {}; export PATH={path}; {}", dir.path().display(), command.as_str().unwrap());
-    Tool::new("bash").args(["-c", &line]).stdin(typed).succeeds();
-}
-
 #[test]
-#[ignore = "tier 2: needs java"]
 fn acls_are_created_listed_and_deleted_individually() {
     let (_broker, console) = start();
     let shown = console.post("/acls/preview", &json!([rule("read"), rule("describe")]));
     assert_eq!(console.get("/acls")["acls"], json!([]), "a preview changes nothing");
-    run(&shown["command"], "");
+    run(&shown);
     assert_eq!(console.get("/acls")["acls"], json!([rule("read"), rule("describe")]));
     assert_eq!(console.post("/acls", &json!([rule("write")]))["done"], true);
 
@@ -63,14 +46,32 @@ fn acls_are_created_listed_and_deleted_individually() {
     assert_eq!(console.get("/acls")["acls"], json!([rule("write"), rule("describe")]));
     let again = console.post("/acls/delete", &json!([read]));
     assert_eq!((&again["done"], &again["deleted"]), (&json!(false), &json!(0)));
-    let command = &console.post("/acls/delete/preview", &json!([rule("write")]))["command"];
-    // Without `--force`, the tool asks for confirmation.
-    run(&format!("{} --force", command.as_str().unwrap()).into(), "");
+    run(&console.post("/acls/delete/preview", &json!([rule("write")])));
     assert_eq!(console.get("/acls")["acls"], json!([rule("describe")]));
+    assert!(run(&console.get("/acls")).contains("User:alice"));
+
+    // A command affects its own ACL, and none that resembles it.
+    for (field, value) in [
+        ("may", json!(false)),
+        ("host", json!("10.0.0.1")),
+        ("kind", json!("transactional id")),
+        ("is_prefix", json!(false)),
+    ] {
+        let mut similar = rule("describe");
+        similar[field] = value;
+        if field == "is_prefix" {
+            similar["name"] = "orders*".into();
+        }
+        run(&console.post("/acls/preview", &json!([similar])));
+        run(&console.post("/acls/delete/preview", &json!([rule("describe")])));
+        assert_eq!(console.get("/acls")["acls"], json!([similar]));
+        console.post("/acls", &json!([rule("describe")]));
+        run(&console.post("/acls/delete/preview", &json!([similar])));
+        assert_eq!(console.get("/acls")["acls"], json!([rule("describe")]));
+    }
 }
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn user_password_is_set_never_disclosed_and_removed() {
     let (_broker, mut console) = start();
     let answer = console.post("/users", &json!({ "name": "al ice", "password": PASSWORD }));
@@ -80,8 +81,8 @@ fn user_password_is_set_never_disclosed_and_removed() {
     assert_eq!(console.get("/session")["user"], "al ice");
     console.cookie = of_admin;
 
-    let command = &console.post("/users/preview", &json!({ "name": "al ice" }))["command"];
-    run(command, "another one\n");
+    let preview = console.post("/users/preview", &json!({ "name": "al ice" }));
+    assert_eq!(try_run(&preview, "another one\n").code, Some(0));
     assert_eq!(console.try_login("al ice", PASSWORD).status, 401);
     console.log_in("al ice", "another one");
     let plan = console.refused("/users/al%20ice/delete/preview", &json!({}));
@@ -91,6 +92,9 @@ fn user_password_is_set_never_disclosed_and_removed() {
     assert_eq!(plan["is_you"], false);
     console.post("/users/al%20ice/delete", &json!({}));
     assert_eq!(console.get("/users")["users"], json!([]));
+    console.post("/users", &json!({ "name": "al ice", "password": PASSWORD }));
+    assert!(run(&console.get("/users")).contains("al ice"));
+    run(&plan);
     assert_eq!(console.refused("/users/al%20ice/delete", &json!({})).0, 404);
     for wrong in [json!({ "name": "x", "password": 424_242 }), json!({ "name": "x", "password": "" })] {
         let (status, error_text) = console.refused("/users", &wrong);
@@ -99,18 +103,20 @@ fn user_password_is_set_never_disclosed_and_removed() {
 }
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn quotas_are_set_and_removed_as_displayed() {
     let (_broker, console) = start();
     let whose = json!([{ "type": "client-id", "name": "batch" }, { "type": "user", "name": null }]);
     let wanted =
         json!({ "for": whose, "limits": { "producer_byte_rate": 1024.0, "request_percentage": 50.0 } });
-    let command = &console.post("/quotas/preview", &wanted)["command"];
-    run(command, "");
+    run(&console.post("/quotas/preview", &wanted));
+    assert!(run(&console.get("/users")).contains("producer_byte_rate"));
     assert_eq!(console.get("/users")["quotas"], json!([wanted]));
     let gone = json!({ "for": whose, "limits": { "producer_byte_rate": null } });
     console.post("/quotas", &gone);
     assert_eq!(console.get("/users")["quotas"][0]["limits"], json!({ "request_percentage": 50.0 }));
+    let both = json!({ "for": whose, "limits": { "consumer_byte_rate": 1.0, "request_percentage": null } });
+    run(&console.post("/quotas/preview", &both));
+    assert_eq!(console.get("/users")["quotas"][0]["limits"], json!({ "consumer_byte_rate": 1.0 }));
     let (status, error_text) =
         console.refused("/quotas", &json!({ "for": whose, "limits": { "bytes": 1.0 } }));
     assert!(status == 400 && error_text.contains("bytes"), "{status} {error_text}");
@@ -144,7 +150,7 @@ fn access_changes_require_the_same_acls_as_the_api() {
 }
 
 #[test]
-#[ignore = "tier 2: needs chromium, java"]
+#[ignore = "tier 2: needs chromium"]
 fn browser_edits_access_and_confirms_deletions() {
     let (_broker, console) = start();
     let mut browser = Browser::start();
@@ -163,7 +169,7 @@ fn browser_edits_access_and_confirms_deletions() {
     browser.run("document.querySelector('form button.main').click()");
     browser.wait_for("document.querySelectorAll('tbody tr').length === 3");
     browser.run("document.querySelector('tbody button').click()");
-    browser.wait_for("document.querySelector('dialog .command')?.textContent.includes('--remove')");
+    browser.wait_for("document.querySelector('dialog .command')?.textContent.includes('acl delete')");
     assert_eq!(console.get("/acls")["acls"].as_array().map(Vec::len), Some(3), "it was only asked");
     browser.screenshot_if_requested("acl-question");
     browser.run("document.querySelector('dialog button.danger').click()");

@@ -8,7 +8,7 @@ use tests::ports::free_ports;
 use tests::wait;
 
 use super::http::Console;
-use super::{PAGES, PAGES_OF_TOPIC};
+use super::{PAGES, PAGES_OF_TOPIC, moves};
 
 #[test]
 fn pages_load_and_report_missing_data_while_a_broker_is_down() {
@@ -31,6 +31,7 @@ fn pages_load_and_report_missing_data_while_a_broker_is_down() {
         findings.iter().any(|finding| finding["page"] != "/log-dirs")
     };
     wait::until("all is well", || !complains(&console.get("/")));
+    moves::partitions_move_as_previewed(&cluster, &console);
     cluster.kill(3);
     for page in PAGES
         .iter()
@@ -52,4 +53,6 @@ fn pages_load_and_report_missing_data_while_a_broker_is_down() {
         found["messages"].as_array().map(Vec::len) == Some(6)
     });
     assert_eq!(console.get("/brokers")["brokers"][2]["is_up"], false);
+    moves::the_overview_blames_broker_3(&console);
+    moves::a_stuck_move_is_shown_and_cancelled(&cluster, &console);
 }

@@ -1,0 +1,134 @@
+//! The dialogs of the changes, in Chromium. `OTTLA_PICTURES=DIR` saves screenshots.
+
+use serde_json::json;
+use tests::broker_process::BrokerProcess;
+use tests::browser::Browser;
+
+use super::browser::{DRAWN, SIZES};
+use super::changes::{fill, open_transaction};
+use super::http::Console;
+use super::{ON, SCRIPT};
+
+const APPLY: &str = "document.querySelector('dialog form button')";
+
+struct Session {
+    browser: Browser,
+    console: Console,
+}
+
+impl Session {
+    fn open(&mut self, page: &str) {
+        self.browser.open(&format!("{}{page}", self.console.url()));
+        self.browser.wait_for(DRAWN);
+    }
+
+    fn click(&mut self, label: &str) {
+        let button = format!(
+            "[...document.querySelectorAll('button')].find((button) => button.textContent === '{label}')"
+        );
+        self.browser.wait_for(&button);
+        self.browser.run(&format!("{button}.click()"));
+    }
+
+    fn submit(&mut self, field: &str, text: &str) {
+        self.browser.run(&format!("document.querySelector('{field}').value = ''"));
+        self.browser.type_into(field, text);
+        self.browser.run(&format!("document.querySelector('{field}').form.requestSubmit()"));
+    }
+
+    fn wait_for_text(&mut self, selector: &str, words: &str) {
+        self.browser.wait_for(&format!(
+            "document.querySelector('{selector}').textContent.includes({})",
+            json!(words)
+        ));
+    }
+
+    /// Waits for a dialog with `words`, and checks that it fits each window.
+    fn review(&mut self, name: &str, words: &str) {
+        self.wait_for_text("dialog", words);
+        for ((size, width, height), is_dark) in SIZES.into_iter().zip([true, false]) {
+            self.browser.set_viewport(width, height, is_dark);
+            let fits = "[document.documentElement, document.querySelector('dialog')].every((box) => box.scrollWidth <= box.clientWidth)";
+            assert_eq!(self.browser.run(fits), true, "{name} is wider than a {size} window");
+            self.browser.screenshot_if_requested(&format!("change-{name}-{size}"));
+        }
+    }
+
+    /// Applies the change. If `name` is given, that must be impossible until it has been typed.
+    fn confirm(&mut self, name: Option<&str>) {
+        if let Some((start, rest)) = name.map(|name| name.split_at(1)) {
+            self.browser.type_into("dialog input", start);
+            assert_eq!(self.browser.run(&format!("{APPLY}.disabled")), true);
+            self.browser.type_into("dialog input", rest);
+        }
+        self.browser.run(&format!("{APPLY}.click()"));
+    }
+}
+
+#[test]
+#[ignore = "tier 2: needs chromium"]
+fn changes_are_previewed_and_confirmed_in_dialogs() {
+    let broker = BrokerProcess::start(&[ON, "log.segment.delete.delay.ms=3600000"]);
+    let console = Console::at(broker.console_address().expect("a console"));
+    fill(&console, "orders", 1, 0);
+    for key in [SCRIPT, "customer-1", "customer-2", "customer-3"] {
+        console.post("/topics/orders/messages", &json!({ "key": key, "value": "x" }));
+    }
+    broker.client().commit_offset(SCRIPT, "orders", 0, 1);
+    let producer = open_transaction(&broker, &console, "orders", "load");
+    let mut page = Session { browser: Browser::start(), console };
+
+    page.open("/transactions");
+    page.click("Abort…");
+    page.review("abort", "fences its producer");
+    page.confirm(Some("load"));
+    page.wait_for_text("main", "No transaction is open");
+    tests::tool::end(producer);
+
+    page.open("/topics/orders/configs");
+    page.browser.type_into("#setting-key", "retention.ms");
+    page.submit("#setting-value", "30d");
+    page.review("setting", "2592000000 (30 d)");
+    page.confirm(None);
+    page.wait_for_text("main", "Changed retention.ms");
+    page.click("Reset…");
+    page.review("reset", "604800000 (7 d)");
+    page.confirm(None);
+    page.browser.wait_for("!document.querySelector('main').textContent.includes('2592000000')");
+
+    page.open("/topics/orders/manage");
+    page.submit("#partition-count", "4");
+    page.review("partitions", "75 % of all keys");
+    page.confirm(Some("orders"));
+    page.wait_for_text("main", "has 4 partitions now");
+    page.submit("#move-partitions", "0-1, 3");
+    page.review("move", "already on these brokers");
+    page.click("Close");
+    page.browser.wait_for("!document.querySelector('dialog')");
+    page.click("Empty…");
+    page.review("empty", "unread records");
+    page.confirm(Some("orders"));
+    page.wait_for_text("main", "The records were deleted");
+
+    page.click("Delete…");
+    page.review("delete", "undelete it for 1 h");
+    page.console.post("/topics/orders/messages", &json!({ "value": "late" }));
+    page.confirm(Some("orders"));
+    page.review("outdated", "1 record arrived after the preview");
+    page.click("Preview again");
+    page.wait_for_text("dialog", "up to 1 record");
+    page.confirm(Some("orders"));
+    page.click("Undelete…");
+    page.review("undelete", "It is possible for another");
+    page.confirm(None);
+    page.browser.wait_for("location.pathname === '/topics/orders'");
+
+    page.open("/groups/%3Cscript%3Edocument.title%3D'run'%3C%2Fscript%3E");
+    page.click("Delete group…");
+    page.review("group", "offsets in 1 partition");
+    page.confirm(Some(SCRIPT));
+    page.wait_for_text("main", "No group has read anything yet");
+    assert_ne!(page.browser.run("document.title"), "run");
+    let errors = page.browser.console_errors();
+    assert!(errors.iter().all(|error| error.contains("409")), "{errors:?}");
+}
