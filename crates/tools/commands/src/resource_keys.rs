@@ -71,3 +71,12 @@ impl KnownKeys {
         }
     }
 }
+
+#[test]
+fn only_numeric_keys_have_a_unit() {
+    use ::config::key::Kind;
+    for key in keys::broker_keys().chain(keys::topic_keys()).chain(keys::group_keys()) {
+        let is_numeric = matches!(key.kind, Kind::Int | Kind::Short | Kind::Long | Kind::Double);
+        assert!(is_numeric || with_units(key.name, "1d").as_deref() == Ok("1d"), "{}", key.name);
+    }
+}

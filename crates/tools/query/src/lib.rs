@@ -15,6 +15,7 @@ mod filter;
 mod scan;
 mod sql;
 pub mod time;
+pub mod units;
 mod value;
 
 pub use bounds::Bounds;

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use client::ClientError;
 use client::admin::{Wait, groups};
 use client::lag::{GroupLag, PartitionLag, measure_all};
 use serde_json::{Value, json};
@@ -19,6 +20,9 @@ pub(crate) struct LagArgs {
     /// The groups to show [default: all that have committed offsets]
     #[arg(value_name = "GROUP")]
     groups: Vec<String>,
+    /// Count only the partitions of this topic
+    #[arg(long, value_name = "TOPIC")]
+    topic: Option<String>,
     /// Show each partition separately
     #[arg(long)]
     partitions: bool,
@@ -61,6 +65,10 @@ const PARTITIONS: &[Column] = &[
 
 pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Failure> {
     let cluster = &session.cluster;
+    if let Some(topic) = &args.topic {
+        // A misspelled topic must not pass for one without lag.
+        cluster.topic(topic).await?;
+    }
     let names: Vec<String> = if args.groups.is_empty() {
         let listed = groups::list(cluster, &[]).await?;
         let reads = |kind: &str| !matches!(kind.to_ascii_lowercase().as_str(), "share");
@@ -75,12 +83,11 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let mut before: Vec<GroupLag> = Vec::new();
     if let Some(sample) = args.sample {
-        before =
-            measure_all(cluster, &names, Wait::ForFailover).await.into_iter().collect::<Result<_, _>>()?;
+        before = measure(session, &names, args).await.into_iter().collect::<Result<_, _>>()?;
         tokio::time::sleep(sample).await;
     }
     let (mut items, mut failures, mut is_late) = (Vec::new(), Vec::new(), false);
-    let measured = measure_all(cluster, &names, Wait::ForFailover).await;
+    let measured = measure(session, &names, args).await;
     for (at, (name, lag)) in names.iter().zip(measured).enumerate() {
         let lag = match lag {
             Ok(lag) => lag,
@@ -91,7 +98,8 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
         };
         if lag.partitions.is_empty() {
             if !args.groups.is_empty() {
-                let message = format!("group {name} has no committed offsets");
+                let scope = args.topic.as_ref().map(|topic| format!(" in {topic}")).unwrap_or_default();
+                let message = format!("group {name} has no committed offsets{scope}");
                 failures.push(
                     Failure::new("NO_OFFSETS", message)
                         .with_hint("ottla group list shows the existing groups"),
@@ -115,6 +123,16 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     };
     let outcome = Outcome::table(columns, items).unhealthy_if(is_late);
     Ok(failures.into_iter().fold(outcome, Outcome::failed))
+}
+
+async fn measure(session: &Session, names: &[&str], args: &LagArgs) -> Vec<Result<GroupLag, ClientError>> {
+    let mut lags = measure_all(&session.cluster, names, Wait::ForFailover).await;
+    if let Some(topic) = &args.topic {
+        for lag in lags.iter_mut().flatten() {
+            lag.partitions.retain(|partition| partition.topic == *topic);
+        }
+    }
+    lags
 }
 
 fn partition_item(group: &str, partition: &PartitionLag) -> Value {

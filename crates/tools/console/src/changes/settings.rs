@@ -20,6 +20,9 @@ use crate::user::User;
 
 /// Maximum number of keys in one change. A topic has fewer.
 const KEYS_MAX: usize = 100;
+const KEY_BYTES_MAX: usize = 255;
+/// The longest string that the protocol can carry.
+const VALUE_BYTES_MAX: usize = 32_767;
 const TOPIC: i8 = ConfigSource::Topic as i8;
 
 #[derive(Debug, Deserialize)]
@@ -85,7 +88,7 @@ fn edits(settings: &Settings, form: Form) -> Result<Vec<Edit>, Failure> {
     }
     let mut edits = Vec::new();
     for (key, value) in form.settings {
-        let to = value.map(|value| expand(&key, value.trim())).transpose()?;
+        let to = value.map(|value| convert(&key, &value)).transpose()?;
         let from = own(settings, &key).map(str::to_owned);
         if from != to {
             edits.push(Edit { key, from, to });
@@ -94,8 +97,21 @@ fn edits(settings: &Settings, form: Form) -> Result<Vec<Edit>, Failure> {
     Ok(edits)
 }
 
-fn expand(_key: &str, value: &str) -> Result<String, Failure> {
-    Ok(value.to_owned())
+/// Converts a value such as `7d` to the number that the key takes.
+fn convert(key: &str, value: &str) -> Result<String, Failure> {
+    if key.len() > KEY_BYTES_MAX || value.len() > VALUE_BYTES_MAX {
+        return Err(Failure::bad(format!(
+            "settings: a key may have {KEY_BYTES_MAX} bytes, and a value {VALUE_BYTES_MAX}"
+        )));
+    }
+    if config::keys::topic_key(key).is_none() {
+        // For a key without a near one, the broker gives the verdict.
+        let near = config::nearest(key, config::keys::topic_keys().map(|known| known.name));
+        if let Some(near) = near {
+            return Err(Failure::bad(format!("{key} is not a topic setting; did you mean {near}?")));
+        }
+    }
+    query::units::with_units(key, value.trim()).map_err(Failure::bad)
 }
 
 fn own<'a>(settings: &'a Settings, key: &str) -> Option<&'a str> {

@@ -1,9 +1,12 @@
 //! Durations and sizes in the values of settings. A key's name gives its unit, so this works for any broker's keys.
 
-use query::time::parse_span;
+use crate::time::parse_span;
 
 /// Parses `512`, `64KiB`, `1.5GiB` or `10MB`. `KiB` is 1,024 bytes, and `KB` is 1,000.
-pub(crate) fn parse_size(text: &str) -> Result<u64, String> {
+///
+/// # Errors
+/// The text is not a size, or is too large.
+pub fn parse_size(text: &str) -> Result<u64, String> {
     size(text.trim()).ok_or_else(|| format!("{text:?} is not a size: expected 512, 64KiB, 1.5GiB or 10MB"))
 }
 
@@ -108,16 +111,6 @@ mod tests {
         ] {
             let error = with_units(key, value).unwrap_err();
             assert!(error.starts_with(key) && error.contains(expected), "{error}");
-        }
-    }
-
-    #[test]
-    fn only_numeric_keys_have_a_unit() {
-        use ::config::key::Kind;
-        use ::config::keys;
-        for key in keys::broker_keys().chain(keys::topic_keys()).chain(keys::group_keys()) {
-            let is_numeric = matches!(key.kind, Kind::Int | Kind::Short | Kind::Long | Kind::Double);
-            assert!(is_numeric || unit_of(key.name).is_none(), "{}", key.name);
         }
     }
 }
