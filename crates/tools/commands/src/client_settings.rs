@@ -68,6 +68,12 @@ pub(crate) fn from_arguments(
                 adds_tls |= is_on()?;
                 typed.set("enable.ssl.certificate.verification", if is_on()? { "false" } else { "true" });
             }
+            // Ignoring this would send the command to the built-in registry.
+            ("registry.hosts", _) => {
+                return Err(Failure::usage(
+                    "registry.hosts: use schema.registry.url=http://HOST:PORT".to_owned(),
+                ));
+            }
             (_, Some((_, ours))) => {
                 adds_tls |= ours.starts_with("ssl.");
                 adds_sasl |= ours.starts_with("sasl.");
@@ -158,7 +164,9 @@ mod tests {
         ] {
             assert_eq!(converted(settings, earlier), expected, "{settings}");
         }
-        assert!(from_arguments(&[split("tls.enabled=yes").unwrap()], &Properties::default()).is_err());
+        for setting in ["tls.enabled=yes", "registry.hosts=a:1"] {
+            assert!(from_arguments(&[split(setting).unwrap()], &Properties::default()).is_err(), "{setting}");
+        }
     }
 
     #[test]
