@@ -17,7 +17,6 @@ use std::time::Duration;
 use clap::Args;
 use client::Record;
 use client::admin::offsets::OffsetSpec;
-use serde_json::json;
 
 use super::common::{Common, Session};
 use super::ui::{Failure, Outcome, Output};
@@ -215,27 +214,4 @@ async fn print_records(
 
 fn interrupted() -> Failure {
     Failure::new("INTERRUPTED", "interrupted twice: the group may deliver printed records again".to_owned())
-}
-
-/// Converts a record to JSON. Bytes become a string if they are UTF-8, and base64 otherwise.
-pub(crate) fn json_of(record: &Record) -> serde_json::Value {
-    use base64::Engine as _;
-    let text = |bytes: &Option<bytes::Bytes>| match bytes {
-        None => json!(null),
-        Some(bytes) => match std::str::from_utf8(bytes) {
-            Ok(text) => json!(text),
-            Err(_) => json!({ "base64": base64::engine::general_purpose::STANDARD.encode(bytes) }),
-        },
-    };
-    let headers = record.headers.iter();
-    let headers = headers.map(|(name, value)| json!([String::from_utf8_lossy(name), text(value)]));
-    json!({
-        "topic": &*record.topic,
-        "partition": record.partition,
-        "offset": record.offset,
-        "timestamp": record.timestamp,
-        "key": text(&record.key),
-        "value": text(&record.value),
-        "headers": headers.collect::<Vec<_>>(),
-    })
 }

@@ -10,11 +10,13 @@ mod cache;
 mod decoder;
 mod encoder;
 mod internal;
+mod json;
 mod load;
 mod part;
 
 pub use decoder::{Decoder, Encoded, Mode, Reason, Undecoded};
 pub use encoder::Encoder;
 pub use internal::InternalTopic;
+pub use json::{json_of_bytes, write_json};
 pub use load::{LoadError, load};
 pub use part::Part;

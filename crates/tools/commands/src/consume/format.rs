@@ -7,8 +7,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use client::Record;
+use record_codec::write_json;
 
-use super::json_of;
 use super::schemas::Row;
 use crate::ui::{escape, is_harmless};
 use crate::words::iso;
@@ -201,31 +201,6 @@ fn write_bytes(bytes: Option<&Bytes>, encoding: Encoding, out: &mut Vec<u8>) {
         }
         Encoding::Base64 => out.extend_from_slice(STANDARD.encode(bytes).as_bytes()),
     }
-}
-
-/// Writes the stored record, so that `ottla produce --json` copies it exactly, and adds the member `decoded` if its key or
-/// value was decoded.
-fn write_json(stored: &Record, decoded: &Record, out: &mut Vec<u8>) {
-    out.extend_from_slice(json_of(stored).to_string().as_bytes());
-    if std::ptr::eq(stored, decoded) {
-        return;
-    }
-    out.pop();
-    out.extend_from_slice(b",\"decoded\":{");
-    let parts = record_codec::Part::ALL.into_iter();
-    // With the id in a header, a JSON payload is its own decoded form, and only the header is gone.
-    let has_header =
-        |record: &Record, name: &str| record.headers.iter().any(|(known, _)| **known == *name.as_bytes());
-    let parts = parts.filter(|part| {
-        part.of(stored) != part.of(decoded)
-            || has_header(stored, part.header()) != has_header(decoded, part.header())
-    });
-    for (at, part) in parts.enumerate() {
-        out.extend_from_slice(format!("{}\"{}\":", if at > 0 { "," } else { "" }, part.name()).as_bytes());
-        // The text is copied, because parsing would round numbers. In JSON, line endings are only white space.
-        out.extend(part.of(decoded).into_iter().flatten().filter(|byte| !matches!(byte, b'\n' | b'\r')));
-    }
-    out.extend_from_slice(b"}}");
 }
 
 /// Writes JSON text. JSON allows some control characters in strings, so they are escaped for a terminal.
