@@ -9,9 +9,11 @@ mod cluster;
 mod day;
 mod exposure;
 mod http;
+mod message;
 mod moves;
 mod proxy;
 mod schemas;
+mod search;
 mod sessions;
 mod terminal;
 

@@ -18,7 +18,7 @@ const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.author
 const OTHER_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 77);
 
 /// Starts a broker, and returns it with the console of `admin`.
-fn start(more: &[&str]) -> (BrokerProcess, Console) {
+pub(super) fn start(more: &[&str]) -> (BrokerProcess, Console) {
     let settings = [
         ON,
         AUTHORIZER,

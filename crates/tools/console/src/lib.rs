@@ -20,6 +20,7 @@ mod browser;
 mod changes;
 mod command;
 mod compute;
+mod events;
 mod forwarded;
 mod guard;
 mod history;

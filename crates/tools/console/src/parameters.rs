@@ -5,7 +5,7 @@ use std::str::FromStr;
 use crate::answer::Failure;
 
 /// A parsed query string.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Parameters(Vec<(String, String)>);
 
 impl Parameters {

@@ -23,11 +23,12 @@ use crate::changes;
 use crate::guard::{Guard, protect};
 use crate::options::Options;
 use crate::pages::{
-    acls, brokers, create, groups, log_dirs, messages, overview, produce, quorum, quotas, reset, schemas,
-    share_groups, tail, topics, transactions, users,
+    acls, brokers, create, groups, log_dirs, message, messages, overview, produce, quorum, quotas, resend,
+    reset, schemas, search, share_groups, tail, topics, transactions, users,
 };
 use crate::parameters::{Parameters, segments};
 use crate::password::Password;
+use crate::reading::FetchPosition;
 use crate::sessions::Sessions;
 use crate::user::User;
 
@@ -116,8 +117,10 @@ impl Console {
             return Err(Failure::new(StatusCode::FORBIDDEN, message));
         }
         let query = Parameters::parse(parts.uri.query().unwrap_or_default())?;
-        if let (&Method::GET, ["topics", topic, "tail"]) = (&parts.method, path) {
-            return self.tails.follow(&user, topic, &query).await;
+        if parts.method == Method::GET
+            && let Some(response) = Box::pin(self.stream(&user, path, &query)).await
+        {
+            return response;
         }
         let page = match parts.method {
             Method::GET => self.show(&user, path, &query).await?,
@@ -137,6 +140,27 @@ impl Console {
         Ok(page.into_response())
     }
 
+    /// Serves the URLs whose responses are not one JSON object. Returns `None` for any other.
+    async fn stream(
+        &self,
+        user: &Arc<User>,
+        path: &[&str],
+        query: &Parameters,
+    ) -> Option<Result<Response, Failure>> {
+        Some(match path {
+            ["topics", topic, "tail"] => self.tails.follow(user, topic, query).await,
+            ["topics", topic, "search"] => search::events(user, topic, query).await,
+            ["topics", topic, "export"] => search::file(user, topic, query).await,
+            ["topics", topic, "messages", partition, offset, part] => {
+                match position(topic, partition, offset) {
+                    Ok(position) => message::download(user, position, part).await,
+                    Err(failure) => Err(failure),
+                }
+            }
+            _ => return None,
+        })
+    }
+
     async fn show(&self, user: &Arc<User>, path: &[&str], query: &Parameters) -> Result<Page, Failure> {
         match path {
             [] => overview::page(user).await,
@@ -148,8 +172,9 @@ impl Console {
             ["topics", topic, "produce"] => topics::produce(user, topic).await,
             ["topics", topic, "messages"] => messages::page(user, topic, query).await,
             ["topics", topic, "messages", partition, offset] => {
-                messages::message(user, topic, number(partition)?, number(offset)?).await
+                message::page(user, position(topic, partition, offset)?).await
             }
+            ["topics", topic, "search", "plan"] => search::plan(user, topic, query).await,
             ["topics", topic, "groups"] => topics::topic_groups(user, topic).await,
             ["topics", topic, "configs"] => topics::topic_configs(user, topic).await,
             ["topics", topic, "manage"] => changes::manage_page(user, topic).await,
@@ -187,6 +212,12 @@ async fn change(user: &User, path: &[&str], body: &[u8]) -> Result<Page, Failure
     match path {
         ["topics"] => create::create(user, &parse(body)?).await,
         ["topics", topic, "messages"] => produce::produce(user, topic, &parse(body)?).await,
+        ["topics", topic, "messages", partition, offset, "resend", "preview"] => {
+            resend::preview(user, position(topic, partition, offset)?, &parse(body)?).await
+        }
+        ["topics", topic, "messages", partition, offset, "resend"] => {
+            resend::apply(user, position(topic, partition, offset)?, &parse(body)?).await
+        }
         ["groups", group, "reset", "preview"] => reset::preview(user, group, &parse(body)?).await,
         ["groups", group, "reset"] => reset::apply(user, group, parse(body)?).await,
         ["schema-compatibility"] => schemas::set_level(user, &parse(body)?).await,
@@ -244,6 +275,10 @@ async fn receive(body: Body) -> Result<Bytes, Failure> {
 
 fn number<T: std::str::FromStr>(text: &str) -> Result<T, Failure> {
     text.parse().map_err(|_| Failure::bad(format!("{text:?} is not a number in the valid range")))
+}
+
+fn position(topic: &str, partition: &str, offset: &str) -> Result<FetchPosition, Failure> {
+    Ok(FetchPosition { topic: topic.to_owned(), partition: number(partition)?, offset: number(offset)? })
 }
 
 fn wants_json(headers: &HeaderMap) -> bool {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use client::{Metadata, Topics};
+use client::{Cluster, Metadata, Topics};
 use model::{BrokerId, Uuid};
 
 use crate::answer::{Failure, refused};
@@ -39,7 +39,12 @@ impl Topology {
 
     /// Fetches the topology of one existing topic. The request never auto-creates it.
     pub(crate) async fn of(user: &User, topic: &str) -> Result<Self, Failure> {
-        let metadata = user.cluster.metadata(Topics::Named(&[topic])).await?;
+        Self::fetch(&user.cluster, topic).await
+    }
+
+    /// Like [`Self::of`], with a client that has its own connections.
+    pub(crate) async fn fetch(cluster: &Cluster, topic: &str) -> Result<Self, Failure> {
+        let metadata = cluster.metadata(Topics::Named(&[topic])).await?;
         for topic in &metadata.topics {
             refused(topic.error.code(), None, &topic.name)?;
         }

@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::http::{HeaderName, HeaderValue, StatusCode, header};
+use axum::http::StatusCode;
 use axum::response::Response;
 use client::Cluster;
 use futures_util::future::join_all;
@@ -22,9 +22,11 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::answer::{Failure, describe_error};
 use crate::ask::{BROKER_TIMEOUT, Missing};
+use crate::compute;
+use crate::events::{self, KEEP_ALIVE, KEEP_ALIVE_INTERVAL, event};
 use crate::offsets::{LATEST, find};
 use crate::parameters::Parameters;
-use crate::reading::{FetchPosition, Filter, TopicDecoder, fetch_many, row};
+use crate::reading::{Cursor, FetchPosition, Filter, TopicDecoder, fetch_many, row};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -35,15 +37,9 @@ const WAIT_MS: i32 = 250;
 const FETCH_BYTES: i32 = 256 << 10;
 /// Maximum records per event, which is more than a person can read. Further ones are only counted.
 const SHOWN_AT_ONCE: usize = 50;
-/// Keep-alive interval, so that each side notices when the other is gone.
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// Interval between refreshes of partitions and leaders.
 const METADATA_REFRESH_INTERVAL: Duration = Duration::from_secs(30);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
-
-/// Stops nginx from buffering events.
-const UNBUFFERED: (HeaderName, HeaderValue) =
-    (HeaderName::from_static("x-accel-buffering"), HeaderValue::from_static("no"));
 
 #[derive(Debug)]
 pub(crate) struct Tails(Arc<Semaphore>);
@@ -84,34 +80,37 @@ impl Tails {
             )
         };
         let slot = Arc::clone(&self.0).try_acquire_owned().map_err(|_| full())?;
+        if query.get("sql").is_some() {
+            return Err(Failure::bad(
+                "the live tail takes text or a filter; for SQL, use ottla sql --follow",
+            ));
+        }
+        let conditions = query.clone();
+        let filter = compute::run(move || Filter::of(&conditions)).await??;
         let cluster = Arc::new(user.dedicated_client());
-        let mut tail = Tail {
+        let mut tail = Box::new(Tail {
             user: Arc::downgrade(user),
             decoder: TopicDecoder::new(&cluster, topic),
             cluster,
             topic: topic.to_owned(),
             partition: query.number("partition")?,
-            filter: Filter::of(query)?,
+            filter,
             topology: Topology::default(),
             looked: Instant::now(),
             next: HashMap::new(),
             said: Instant::now(),
             _slot: slot,
-        };
+        });
         let missing = tail.refresh_partitions(user).await?;
         let first = event(&json!({ "messages": [], "passed": 0, "missing": missing.to_json() }));
         let events = stream::unfold((Some(first), tail), |(first, mut tail)| async move {
-            let event = match first {
-                Some(first) => first,
-                None => tail.event().await?,
+            let (event, tail) = match first {
+                Some(first) => (Some(first), tail),
+                None => compute::drive(Box::pin(async move { (tail.event().await, tail) })).await.ok()?,
             };
-            Some((Ok::<_, std::convert::Infallible>(event), (None, tail)))
+            Some((Ok::<_, std::convert::Infallible>(event?), (None, tail)))
         });
-        let mut response = Response::new(Body::from_stream(events));
-        let headers = response.headers_mut();
-        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
-        headers.insert(UNBUFFERED.0, UNBUFFERED.1);
-        Ok(response)
+        Ok(events::respond(Body::from_stream(events)))
     }
 }
 
@@ -170,7 +169,7 @@ impl Tail {
             }
             if self.said.elapsed() > KEEP_ALIVE_INTERVAL {
                 self.said = Instant::now();
-                return Some(": still here\n\n".to_owned());
+                return Some(KEEP_ALIVE.to_owned());
             }
         }
     }
@@ -223,22 +222,22 @@ impl Tail {
                     }
                     code => missing.add(format!("{}-{index}", self.topic), describe_error(code)),
                 }
-                let visiting = self.decoder.visit(&data, *next..i64::MAX, |seen, parts| {
-                    let fits = self.filter.accepts(seen, parts);
-                    if fits && messages.len() < SHOWN_AT_ONCE {
-                        messages.push(row(index, seen, parts));
-                    } else if fits {
-                        passed += 1;
+                let mut cursor = Cursor::new(&self.topic.as_str().into(), data, *next..i64::MAX);
+                while let Some(item) = cursor.next().await {
+                    match item {
+                        Ok(record) => {
+                            let message = self.decoder.decode(record).await;
+                            match self.filter.accepts(&message, missing) {
+                                true if messages.len() < SHOWN_AT_ONCE => messages.push(row(&message)),
+                                is_match => passed += u64::from(is_match),
+                            }
+                        }
+                        Err(unreadable) => missing.add(unreadable.what, unreadable.why),
                     }
-                });
-                *next = Box::pin(visiting).await;
+                }
+                *next = cursor.position();
             }
         }
         (messages, passed)
     }
-}
-
-fn event(said: &Value) -> String {
-    // Compact JSON contains no line feed, which would end the event.
-    format!("data: {said}\n\n")
 }

@@ -1,24 +1,34 @@
-//! Record filters.
+//! The conditions that select records, and their equivalent for `ottla consume --filter`.
 
 use std::collections::HashMap;
 
+use query::Bounds;
+use record_codec::Part;
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::value::RawValue;
 
-use super::VisitedRecord;
-use super::decoding::DecodedParts;
+use super::decoding::Message;
 use crate::answer::Failure;
+use crate::ask::Missing;
+use crate::command::Command;
 use crate::parameters::Parameters;
 
+const PARAMETERS: [&str; 8] = ["text", "filter", "key", "value", "header", "field", "since", "until"];
+const PARAMETER_BYTES_MAX: usize = 8 << 10;
+const QUERIED_BYTES_MAX: usize = 8 << 20;
 /// Memory limit of one regular expression.
 const EXPRESSION_BYTES_MAX: usize = 1 << 20;
-/// Limits of the field filter, which bound its time on a serving thread. A larger value does not match.
+/// Limits of the field filter, which bound its memory. A larger value does not match.
 const FIELD_SOURCE_BYTES_MAX: usize = 1 << 20;
 const FIELD_DEPTH_MAX: usize = 16;
 
 /// A record matches if it meets all conditions that are set.
 #[derive(Debug, Default)]
 pub(crate) struct Filter {
+    /// A pattern for the key or the value.
+    text: Option<Regex>,
+    /// An expression of `--filter`, with its source.
+    expression: Option<(query::Filter, String)>,
     key: Option<Regex>,
     value: Option<Regex>,
     /// A header name, and optionally a pattern for its value.
@@ -29,15 +39,25 @@ pub(crate) struct Filter {
 }
 
 impl Filter {
-    /// Parses the query. `key` and `value` are case-insensitive substrings, or regular expressions between
-    /// slashes. `header` is a name or `name=text`. `field` is `path=text` ([`Field`]). `since` and `until` are
-    /// milliseconds since the epoch.
+    /// Parses the query, which can take CPU time. `text`, `key` and `value` are case-insensitive substrings, or
+    /// regular expressions between slashes. `filter` is an expression as for `ottla consume`. `header` is a name or
+    /// `name=text`. `field` is `path=text` ([`Field`]). `since` and `until` are milliseconds since the epoch.
     pub(crate) fn of(query: &Parameters) -> Result<Self, Failure> {
+        let is_too_long = |name: &&str| query.get(name).is_some_and(|text| text.len() > PARAMETER_BYTES_MAX);
+        if let Some(name) = PARAMETERS.into_iter().find(is_too_long) {
+            return Err(Failure::bad(format!("{name} is longer than {PARAMETER_BYTES_MAX} bytes")));
+        }
         let header = query.get("header").map(|text| match text.split_once('=') {
             Some((name, value)) => Ok((name.trim().to_owned(), Some(pattern(value.trim())?))),
             None => Ok::<_, Failure>((text.trim().to_owned(), None)),
         });
+        let expression = query.get("filter").map(|text| match query::Filter::parse(text) {
+            Ok(filter) => Ok((filter, text.to_owned())),
+            Err(error) => Err(Failure::bad(format!("invalid filter: {error}"))),
+        });
         Ok(Self {
+            text: query.get("text").map(pattern).transpose()?,
+            expression: expression.transpose()?,
             key: query.get("key").map(pattern).transpose()?,
             value: query.get("value").map(pattern).transpose()?,
             header: header.transpose()?,
@@ -47,27 +67,97 @@ impl Filter {
         })
     }
 
-    /// A key or value with a schema is matched by its decoded text as well as by its bytes.
-    pub(crate) fn accepts(&self, seen: &VisitedRecord<'_>, parts: &DecodedParts) -> bool {
+    /// Returns the name of a parameter that sets a condition, if there is one.
+    pub(crate) fn first_parameter(query: &Parameters) -> Option<&'static str> {
+        PARAMETERS.into_iter().find(|name| query.get(name).is_some())
+    }
+
+    /// `key` and `value` match a decoded part by its stored bytes too. The other conditions see only its JSON.
+    /// A record that is too large to check is added to `missing`.
+    pub(crate) fn accepts(&self, message: &Message, missing: &mut Missing) -> bool {
+        if self.expression.is_some() && !is_within_query_limit(message, missing) {
+            return false;
+        }
         let has = |pattern: &Option<Regex>, bytes: Option<&[u8]>| {
             pattern.as_ref().is_none_or(|pattern| bytes.is_some_and(|bytes| pattern.is_match(bytes)))
         };
-        let record = &seen.record;
-        let [key, value] = parts.each_ref().map(|part| part.as_ref()?.json.as_deref().ok());
+        let record = &message.stored;
+        let [key, value] = Part::ALL.map(|part| message.json(part).map(|json| &**json));
+        let (stored_key, stored_value) = (record.key.as_deref(), record.value.as_deref());
         let has_header = self.header.as_ref().is_none_or(|(name, value)| {
-            let mut headers = record.headers;
-            headers.any(|(key, found)| key == name.as_bytes() && has(value, found))
+            record
+                .headers
+                .iter()
+                .any(|(key, found)| **key == *name.as_bytes() && has(value, found.as_deref()))
         });
-        self.since.is_none_or(|since| seen.timestamp >= since)
-            && self.until.is_none_or(|until| seen.timestamp <= until)
-            && (has(&self.key, key) || has(&self.key, record.key))
+        self.since.is_none_or(|since| record.timestamp >= since)
+            && self.until.is_none_or(|until| record.timestamp <= until)
+            && (has(&self.key, key) || has(&self.key, stored_key))
             && has_header
-            && (has(&self.value, value) || has(&self.value, record.value))
+            && (has(&self.value, value) || has(&self.value, stored_value))
+            && (has(&self.text, key.or(stored_key)) || has(&self.text, value.or(stored_value)))
             && self
                 .field
                 .as_ref()
-                .is_none_or(|field| value.or(record.value).is_some_and(|json| field.matches(json)))
+                .is_none_or(|field| value.or(stored_value).is_some_and(|json| field.matches(json)))
+            && self.expression.as_ref().is_none_or(|(filter, _)| filter.is_true(&message.readable()))
     }
+
+    /// Returns the part of the topic in which records can match.
+    pub(crate) fn bounds(&self) -> Bounds {
+        let since = Bounds { times: self.since.unwrap_or(i64::MIN)..i64::MAX, ..Bounds::default() };
+        since.and(self.expression.as_ref().map(|(filter, _)| filter.bounds()).unwrap_or_default())
+    }
+
+    /// Adds the conditions to an `ottla consume` command.
+    pub(crate) fn command(&self, consume: Command) -> Command {
+        let matches = |path: &str, pattern: &Regex| format!("{path} matches {}", quoted(pattern.as_str()));
+        let header = |(name, pattern): &(String, Option<Regex>)| {
+            let path = format!("header[{}]", quoted(name));
+            pattern.as_ref().map_or_else(|| format!("{path} != null"), |pattern| matches(&path, pattern))
+        };
+        let conditions = [
+            self.text
+                .as_ref()
+                .map(|text| format!("{} or {}", matches("raw.key", text), matches("raw.value", text))),
+            self.expression.as_ref().map(|(_, source)| source.clone()),
+            self.key.as_ref().map(|pattern| matches("raw.key", pattern)),
+            self.value.as_ref().map(|pattern| matches("raw.value", pattern)),
+            self.header.as_ref().map(header),
+            self.field.as_ref().map(|field| matches(&field.filter_path(), &field.pattern)),
+            self.since.map(|since| format!("timestamp >= {since}")),
+            self.until.map(|until| format!("timestamp <= {until}")),
+        ];
+        match &*conditions.into_iter().flatten().collect::<Vec<String>>() {
+            [] => consume,
+            [only] => consume.option("--filter", only),
+            several => consume.option("--filter", &format!("({})", several.join(") and ("))),
+        }
+    }
+}
+
+/// Checks the size of a record for a filter or SQL, whose memory use can be many times that. If it is too large, it
+/// is added to `missing`.
+pub(crate) fn is_within_query_limit(message: &Message, missing: &mut Missing) -> bool {
+    let is_within = message.size_bytes() <= QUERIED_BYTES_MAX;
+    if !is_within {
+        let limit = QUERIED_BYTES_MAX >> 20;
+        missing.add(message.name(), format!("the record is larger than {limit} MiB; use the command below"));
+    }
+    is_within
+}
+
+/// Quotes a name or a regular expression for `--filter`, in which a backslash is special only before a quote.
+fn quoted(text: &str) -> String {
+    let (mut quoted, mut is_escaped) = (String::from('"'), false);
+    for character in text.chars() {
+        if character == '"' && !is_escaped {
+            quoted.push('\\');
+        }
+        is_escaped = character == '\\' && !is_escaped;
+        quoted.push(character);
+    }
+    quoted + "\""
 }
 
 /// A condition on one field of a JSON or decoded value, such as `items.0.name=tea`.
@@ -94,6 +184,14 @@ impl Field {
             )));
         }
         Ok(Self { path, pattern })
+    }
+
+    fn filter_path(&self) -> String {
+        let step = |name: &String| match name.parse::<usize>() {
+            Ok(index) => format!("[{index}]"),
+            Err(_) => format!("[{}]", quoted(name)),
+        };
+        format!("value{}", self.path.iter().map(step).collect::<String>())
     }
 
     fn matches(&self, json: &[u8]) -> bool {
@@ -123,37 +221,38 @@ fn regular_expression(text: &str) -> Option<&str> {
 }
 
 fn pattern(text: &str) -> Result<Regex, Failure> {
-    let builder = match regular_expression(text) {
-        Some(expression) => RegexBuilder::new(expression),
-        None => {
-            let mut builder = RegexBuilder::new(&regex::escape(text));
-            builder.case_insensitive(true);
-            builder
-        }
-    };
-    let mut builder = builder;
-    let built = builder.size_limit(EXPRESSION_BYTES_MAX).dfa_size_limit(EXPRESSION_BYTES_MAX).build();
+    let source =
+        regular_expression(text).map_or_else(|| format!("(?i){}", regex::escape(text)), str::to_owned);
+    let built = RegexBuilder::new(&source)
+        .size_limit(EXPRESSION_BYTES_MAX)
+        .dfa_size_limit(EXPRESSION_BYTES_MAX)
+        .build();
     built.map_err(|error| Failure::bad(format!("{text} is not a valid regular expression: {error}")))
 }
 
 #[cfg(test)]
 mod tests {
-    use model::{Headers, Record};
+    use model::{Compression, TimestampType};
 
     use super::*;
 
     fn accepts(query: &str) -> bool {
-        let mut buffer = Vec::new();
-        let headers = Headers::encode(&[("trace", Some("A1")), ("empty", None)], &mut buffer);
-        let record = Record {
-            offset_delta: 0,
-            timestamp_delta: 0,
-            key: Some(b"k-1"),
-            value: Some(b"{\"Total\": 12}"),
-            headers,
+        let stored = client::Record {
+            topic: "t".into(),
+            partition: 0,
+            offset: 0,
+            timestamp: 1000,
+            timestamp_type: TimestampType::CreateTime,
+            leader_epoch: 0,
+            key: Some("k-1".into()),
+            value: Some("{\"Total\": 12}".into()),
+            headers: vec![("trace".into(), Some("A1".into())), ("empty".into(), None)],
         };
         let filter = Filter::of(&Parameters::parse(query).unwrap()).unwrap();
-        filter.accepts(&VisitedRecord { offset: 0, timestamp: 1000, record }, &[None, None])
+        filter.accepts(
+            &Message { stored, codec: Compression::None, decoded: [None, None] },
+            &mut Missing::default(),
+        )
     }
 
     #[test]
@@ -161,6 +260,9 @@ mod tests {
         for query in [
             "",
             "key=K-",
+            "text=K-1",
+            "text=total%22:+12",
+            "filter=value.Total>11",
             "value=total",
             "value=/%22Total%22:+\\d%2B/",
             "header=trace",
@@ -174,6 +276,8 @@ mod tests {
         }
         for query in [
             "key=k-2",
+            "text=k.1",
+            "text=k-1&filter=value.Total>12",
             "value=/total/",
             "header=span",
             "header=trace=b",

@@ -1,58 +1,103 @@
-//! Formats records as JSON.
+//! Formats records as JSON. Whatever is left out is marked: see `is_truncated`, `header_count` and [`shown`].
 
+use bytes::Bytes;
+use record_codec::Part;
 use serde_json::{Value, json};
 
-use super::VisitedRecord;
-use super::decoding::{Decoded, DecodedParts};
+use super::decoding::{Decoded, Message};
 use crate::text::shown;
 
-/// Limits on the keys, values and headers shown in a list.
-const KEY_BYTES_MAX: usize = 1 << 10;
-const VALUE_BYTES_MAX: usize = 4 << 10;
-const HEADERS_MAX: usize = 32;
-/// Size limit when a single record is shown.
-const WHOLE_BYTES_MAX: usize = 4 << 20;
+/// Limits in bytes, except for `headers`.
+struct Limits {
+    key: usize,
+    value: usize,
+    headers: usize,
+    /// Applies to each header's name, and to its value.
+    header: usize,
+    /// No further header is shown once this is reached.
+    all_headers: usize,
+}
+
+const IN_LIST: Limits =
+    Limits { key: 1 << 10, value: 4 << 10, headers: 32, header: 1 << 10, all_headers: 64 << 10 };
+const WHOLE: Limits =
+    Limits { key: 4 << 20, value: 4 << 20, headers: 5_000, header: 4 << 20, all_headers: 4 << 20 };
+/// Approximate memory of a JSON object with a few members.
+const OBJECT_BYTES: usize = 700;
 
 /// Formats a record for a list.
-pub(crate) fn row(partition: i32, seen: &VisitedRecord<'_>, parts: &DecodedParts) -> Value {
-    of(partition, seen, parts, (KEY_BYTES_MAX, VALUE_BYTES_MAX))
+pub(crate) fn row(message: &Message) -> Value {
+    of(message, &IN_LIST)
+}
+
+/// Estimates the memory that [`row`] takes.
+pub(crate) fn row_bytes(message: &Message) -> usize {
+    let record = &message.stored;
+    let parts = Part::ALL.into_iter().flat_map(|part| [part.of(record), message.json(part)]).flatten();
+    let headers = record.headers.iter().take(IN_LIST.headers).map(|(name, value)| {
+        3 * OBJECT_BYTES + name.len().min(IN_LIST.header) + length(value.as_ref()).min(IN_LIST.header)
+    });
+    OBJECT_BYTES
+        + parts.map(|bytes| OBJECT_BYTES + bytes.len().min(IN_LIST.value)).chain(headers).sum::<usize>()
 }
 
 /// Formats a record for its own page.
-pub(crate) fn full(partition: i32, seen: &VisitedRecord<'_>, parts: &DecodedParts) -> Value {
-    of(partition, seen, parts, (WHOLE_BYTES_MAX, WHOLE_BYTES_MAX))
+pub(crate) fn full(message: &Message) -> Value {
+    of(message, &WHOLE)
 }
 
-fn of(
-    partition: i32,
-    seen: &VisitedRecord<'_>,
-    [key, value]: &DecodedParts,
-    (key_bytes_max, value_bytes_max): (usize, usize),
-) -> Value {
-    let record = &seen.record;
-    let headers = record.headers.take(HEADERS_MAX).map(|(name, value)| {
-        json!({ "name": shown(Some(name), key_bytes_max), "value": shown(value, key_bytes_max) })
+fn of(message: &Message, limits: &Limits) -> Value {
+    let record = &message.stored;
+    let (mut headers, mut bytes, mut is_truncated) = (Vec::new(), 0, false);
+    for (name, value) in record.headers.iter().take(limits.headers) {
+        if bytes >= limits.all_headers {
+            break;
+        }
+        bytes += name.len().min(limits.header) + length(value.as_ref()).min(limits.header);
+        is_truncated |= name.len().max(length(value.as_ref())) > limits.header;
+        let (name, value) = (shown(Some(name), limits.header), shown(value.as_deref(), limits.header));
+        headers.push(json!({ "name": name, "value": value }));
+    }
+    let exceeds = |part: Part, limit| length(part.of(record)).max(length(message.json(part))) > limit;
+    is_truncated |= headers.len() < record.headers.len()
+        || exceeds(Part::Key, limits.key)
+        || exceeds(Part::Value, limits.value);
+    let mut row = json!({
+        "partition": record.partition,
+        "offset": record.offset,
+        "timestamp": record.timestamp,
+        "header_count": record.headers.len(),
+        "key_bytes": record.key.as_ref().map(Bytes::len),
+        "value_bytes": record.value.as_ref().map(Bytes::len),
+        "bytes": record.size_bytes(),
+        "codec": message.codec.name(),
+        "is_truncated": is_truncated,
     });
-    json!({
-        "partition": partition,
-        "offset": seen.offset,
-        "timestamp": seen.timestamp,
-        "key": part(record.key, key.as_ref(), key_bytes_max),
-        "value": part(record.value, value.as_ref(), value_bytes_max),
-        "headers": headers.collect::<Value>(),
-    })
+    row["key"] = part(message, Part::Key, limits.key);
+    row["value"] = part(message, Part::Value, limits.value);
+    row["headers"] = headers.into();
+    row
+}
+
+fn length(bytes: Option<&Bytes>) -> usize {
+    bytes.map_or(0, Bytes::len)
 }
 
 /// Formats the stored bytes of a key or value. If they have a schema id, `schema` has the decoded text or an error.
-fn part(bytes: Option<&[u8]>, decoded: Option<&Decoded>, bytes_max: usize) -> Value {
-    let mut part = shown(bytes, bytes_max);
-    if let Some(Decoded { id, format, json }) = decoded {
-        part["schema"] = json!({
-            "id": id.to_string(),
-            "format": format.map(|format| format.name()),
-            "decoded": shown(json.as_deref().ok(), bytes_max),
-            "error": json.as_ref().err(),
-        });
+/// In an internal topic, `decoded` has the text.
+fn part(message: &Message, part: Part, bytes_max: usize) -> Value {
+    let mut stored = shown(part.of(&message.stored).map(|bytes| &**bytes), bytes_max);
+    match &message.decoded[part as usize] {
+        Some(Decoded::Schema { id, format, json }) => {
+            stored["schema"] = json!({
+                "id": id.to_string(),
+                "format": format.map(|format| format.name()),
+                "decoded": shown(json.as_deref().ok(), bytes_max),
+                "error": json.as_ref().err(),
+            });
+        }
+        Some(Decoded::Internal(json)) => stored["decoded"] = shown(Some(json), bytes_max),
+        None => {}
     }
-    part
+    stored
 }

@@ -1,19 +1,27 @@
-//! Searches several partitions, backward from their ends or forward from a position, within a budget of bytes
-//! and time. A search that exhausts its budget reports how far it got.
+//! Reads one page of matches from several partitions, backward from their ends or forward from a position, within a
+//! budget of bytes and time. A search that exhausts its budget reports how far it got.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use client::{ClientError, Cluster};
 use futures_util::stream::{self, StreamExt as _};
-use model::{BrokerId, Uuid};
+use model::Uuid;
+use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{FetchPosition, Filter, TopicDecoder, fetch, row};
+use super::cursor::Cursor;
+use super::decoding::{Message, TopicDecoder};
+use super::fetching::{FetchPosition, fetch};
+use super::filter::Filter;
+use super::scope::{Direction, Range};
+use super::shown::{row, row_bytes};
+use crate::ask::Missing;
 
-/// Maximum bytes that one search may read.
+/// Maximum bytes that one search may read or keep.
 const BYTES_MAX: i64 = 64 << 20;
 const TIME_MAX: Duration = Duration::from_secs(4);
 /// Further time for schema look-ups, so that records are shown, undecoded, even if the registry times out.
@@ -25,34 +33,17 @@ const WINDOW_MAX: i64 = 50_000;
 /// Maximum number of partitions that are read concurrently.
 const PARTITIONS_AT_ONCE: usize = 8;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Direction {
-    /// Newest first.
-    Backward,
-    /// Oldest first.
-    Forward,
-}
-
-/// The offsets `low..high` to search in one partition.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Range {
-    pub(crate) partition: i32,
-    pub(crate) leader: BrokerId,
-    pub(crate) low: i64,
-    pub(crate) high: i64,
-}
-
 /// The topic to search.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Source<'a> {
     pub(crate) cluster: &'a Cluster,
-    pub(crate) topic: &'a str,
+    pub(crate) topic: &'a Arc<str>,
     pub(crate) topic_id: Uuid,
     pub(crate) decoder: &'a TopicDecoder,
 }
 
 #[derive(Debug)]
-pub(crate) struct Search<'a> {
+pub(crate) struct PageReader<'a> {
     source: Source<'a>,
     filter: &'a Filter,
     direction: Direction,
@@ -60,6 +51,7 @@ pub(crate) struct Search<'a> {
     bytes_left: AtomicI64,
     until: Instant,
     looked_at: AtomicU64,
+    missing: Mutex<Missing>,
 }
 
 /// The result of a search.
@@ -72,7 +64,7 @@ pub(crate) struct Found {
     pub(crate) looked_at: u64,
     /// Whether the search ran out of its byte or time budget.
     pub(crate) is_over_budget: bool,
-    pub(crate) failed: Vec<(i32, ClientError)>,
+    pub(crate) missing: Missing,
 }
 
 /// One partition's matches in the direction of the search, and the offset at which to resume.
@@ -88,9 +80,10 @@ struct Row {
     offset: i64,
     timestamp: i64,
     shown: Value,
+    bytes: i64,
 }
 
-impl<'a> Search<'a> {
+impl<'a> PageReader<'a> {
     pub(crate) fn new(source: Source<'a>, filter: &'a Filter, direction: Direction, limit: usize) -> Self {
         Self {
             source,
@@ -100,10 +93,12 @@ impl<'a> Search<'a> {
             bytes_left: AtomicI64::new(BYTES_MAX),
             until: Instant::now() + TIME_MAX,
             looked_at: AtomicU64::new(0),
+            missing: Mutex::default(),
         }
     }
 
-    pub(crate) async fn run(&self, ranges: Vec<Range>) -> Found {
+    pub(crate) async fn run(&self, ranges: Vec<Range>, missing: Missing) -> Found {
+        *self.missing.lock() = missing;
         let mut found = Found::default();
         // Size the first window so that every partition can finish it, even if each record is as large as a
         // fetch.
@@ -116,9 +111,10 @@ impl<'a> Search<'a> {
         while let Some((partition, answer)) = answers.next().await {
             match answer {
                 Ok(part) => parts.push(part),
-                Err(error) => found.failed.push((partition, error)),
+                Err(error) => self.missing.lock().add(format!("{}-{partition}", self.source.topic), error),
             }
         }
+        found.missing = std::mem::take(&mut *self.missing.lock());
         found.is_over_budget = self.is_over_budget();
         found.looked_at = self.looked_at.load(Ordering::Relaxed);
         merge(parts, self.direction, self.limit, &mut found);
@@ -147,44 +143,46 @@ impl<'a> Search<'a> {
         let mut has_dropped = false;
         while part.at < range.high && !keep.is_done(part.rows.len()) && !self.is_over_budget() {
             let wanted =
-                FetchPosition { topic: topic.to_owned(), partition: range.partition, offset: part.at };
-            let data = fetch(cluster, range.leader, topic_id, &wanted, FETCH_BYTES).await?;
-            if let protocol::Records::Bytes(bytes) = &data.records {
-                self.bytes_left.fetch_sub(i64::try_from(bytes.len()).unwrap_or(i64::MAX), Ordering::Relaxed);
-            }
-            let (mut last, mut stopped) = (None, None);
-            let visiting = decoder.visit(&data, part.at..range.high, |seen, parts| {
-                if keep.is_done(part.rows.len()) || stopped.is_some() {
-                    return;
+                FetchPosition { topic: topic.to_string(), partition: range.partition, offset: part.at };
+            let data = fetch(cluster, range.leader, topic_id, &wanted, (0, FETCH_BYTES)).await?;
+            let mut cursor = Cursor::new(topic, data, part.at..range.high);
+            self.bytes_left.fetch_sub(cursor.bytes_left() as i64, Ordering::Relaxed);
+            // The budget is checked for each record: a regular expression can be slow, and a batch can be huge.
+            while !keep.is_done(part.rows.len()) {
+                if self.is_out_of_time() || self.bytes_left.load(Ordering::Relaxed) < -BYTES_MAX {
+                    part.at = cursor.position();
+                    return Ok((part, has_dropped));
                 }
-                // Check the deadline per record: a regular expression can be slow, and this thread also
-                // serves other requests.
-                if self.is_out_of_time() {
-                    stopped = Some(seen.offset);
-                    return;
-                }
-                self.looked_at.fetch_add(1, Ordering::Relaxed);
-                last = Some(seen.offset);
-                if self.filter.accepts(seen, parts) {
-                    let shown = row(range.partition, seen, parts);
-                    part.rows.push_back(Row { offset: seen.offset, timestamp: seen.timestamp, shown });
-                    if keep.is_over(part.rows.len()) {
-                        part.rows.pop_front();
-                        has_dropped = true;
+                match cursor.next().await {
+                    Some(Ok(record)) => {
+                        has_dropped |= self.offer(&decoder.decode(record).await, keep, &mut part)
                     }
+                    Some(Err(unreadable)) => self.missing.lock().add(unreadable.what, unreadable.why),
+                    None => break,
                 }
-            });
-            let next = Box::pin(visiting).await;
-            if let Some(offset) = stopped {
-                part.at = offset;
-                break;
             }
-            // If the scan stopped early, resume after the last record examined.
-            let next = if keep.is_done(part.rows.len()) { last.map_or(next, |last| last + 1) } else { next };
             // No progress means that nothing further is committed or readable.
-            part.at = if next > part.at { next } else { range.high };
+            part.at = if cursor.position() > part.at { cursor.position() } else { range.high };
         }
         Ok((part, has_dropped))
+    }
+
+    /// Keeps the message if it matches. Returns whether that displaced another.
+    fn offer(&self, message: &Message, keep: Keep, part: &mut Part) -> bool {
+        self.looked_at.fetch_add(1, Ordering::Relaxed);
+        if !self.filter.accepts(message, &mut self.missing.lock()) {
+            return false;
+        }
+        let (record, bytes) = (&message.stored, row_bytes(message) as i64);
+        part.rows.push_back(Row {
+            offset: record.offset,
+            timestamp: record.timestamp,
+            shown: row(message),
+            bytes,
+        });
+        let dropped = if keep.is_over(part.rows.len()) { part.rows.pop_front() } else { None };
+        self.bytes_left.fetch_sub(bytes - dropped.as_ref().map_or(0, |row| row.bytes), Ordering::Relaxed);
+        dropped.is_some()
     }
 
     /// Scans backward in windows, reading each window forward.
@@ -231,7 +229,9 @@ impl Keep {
 /// Merges the first `limit` rows of all parts by timestamp, preserving each part's own order, and records
 /// where each part resumes.
 fn merge(mut parts: Vec<Part>, direction: Direction, limit: usize, found: &mut Found) {
-    let is_sooner = |a: i64, b: i64| if direction == Direction::Forward { a < b } else { a > b };
+    // Equal timestamps are ordered by partition.
+    parts.sort_by_key(|part| part.range.partition);
+    let is_sooner = |a: i64, b: i64| if direction == Direction::Forward { a < b } else { a >= b };
     while found.rows.len() < limit {
         let mut first: Option<(usize, i64)> = None;
         for (index, part) in parts.iter().enumerate() {
@@ -262,6 +262,7 @@ fn merge(mut parts: Vec<Part>, direction: Direction, limit: usize, found: &mut F
 
 #[cfg(test)]
 mod tests {
+    use model::BrokerId;
     use serde_json::json;
 
     use super::*;
@@ -272,6 +273,7 @@ mod tests {
             offset: *offset,
             timestamp: *timestamp,
             shown: json!(format!("{partition}:{offset}")),
+            bytes: 0,
         };
         Part { range, rows: rows.iter().map(row).collect(), at }
     }

@@ -1,0 +1,53 @@
+//! Runs a query within the console's limits.
+
+use axum::http::StatusCode;
+use query::{Execution, ExecutionError, Query, Row};
+
+use crate::answer::Failure;
+use crate::ask::Missing;
+use crate::reading::{Message, is_within_query_limit};
+
+/// Memory limit of one query's groups, keys and sorted rows.
+const MEMORY_BYTES_MAX: usize = 64 << 20;
+
+/// A query and its execution, which is gone once it has finished or failed.
+pub(super) struct Run {
+    pub(super) query: Query,
+    pub(super) execution: Option<Execution>,
+}
+
+impl Run {
+    pub(super) fn new(query: Query) -> Self {
+        Self { execution: Some(query.execute(MEMORY_BYTES_MAX)), query }
+    }
+
+    pub(super) fn push(&mut self, message: &Message, missing: &mut Missing) -> Result<Option<Row>, Failure> {
+        let Some(execution) = &mut self.execution else { return Ok(None) };
+        if !is_within_query_limit(message, missing) {
+            return Ok(None);
+        }
+        execution.push(&message.readable()).inspect_err(|_| self.execution = None).map_err(failure)
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        self.execution.as_ref().is_none_or(Execution::is_done)
+    }
+
+    pub(super) fn finish(&mut self) -> Result<Vec<Row>, Failure> {
+        self.execution.take().map_or(Ok(Vec::new()), Execution::finish).map_err(failure)
+    }
+}
+
+fn failure(error: ExecutionError) -> Failure {
+    let message = match error {
+        ExecutionError::Memory(text) => {
+            format!("{text}. The console allows {} MiB; ottla sql allows more", MEMORY_BYTES_MAX >> 20)
+        }
+        ExecutionError::Value(text) => text,
+    };
+    Failure::new(StatusCode::UNPROCESSABLE_ENTITY, message)
+}
+
+pub(super) fn row_bytes(row: &Row) -> usize {
+    row.cells.iter().filter_map(query::Value::to_text).map(|text| text.len()).sum()
+}

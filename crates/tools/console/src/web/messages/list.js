@@ -1,0 +1,129 @@
+// The list of messages, with column headings. Its rows come from a page, a search and the live tail.
+
+import { el } from '/assets/dom.js';
+import { count, size, time } from '/assets/format.js';
+import { encodingSelect, encodingsOf, inline, listedDetails } from '/assets/messages/details.js';
+
+/** @typedef {import('/assets/messages/details.js').Message} Message */
+
+export const LIVE_MAX = 500;
+const ROWS_AT_ONCE = 100;
+const LINE_CHARACTERS = 300;
+const COLUMNS = [['when', 'Time'], ['partition', 'Partition'], ['offset', 'Offset'], ['key', 'Key'], ['value', 'Value'], ['size', 'Size'], ['codec', 'Codec']];
+
+export class MessageList {
+  /**
+   * @param {string} topic
+   * @param {URLSearchParams} query
+   */
+  constructor(topic, query) {
+    this.topic = topic;
+    this.encodings = encodingsOf(query);
+    /** @type {Message[]} */
+    this.rows = [];
+    /** @type {Message[]} Newest first. */
+    this.live = [];
+    this.visible = ROWS_AT_ONCE;
+    /** @type {WeakMap<Message, HTMLElement>} */
+    this.items = new WeakMap();
+    this.list = el('ul', { class: 'messages', 'aria-label': 'Messages' });
+    this.frame = el('div', { class: 'listing', hidden: true },
+      el('div', { class: 'columns', 'aria-hidden': 'true' }, COLUMNS.map(([name, label]) => el('span', { class: name }, label))), this.list);
+    this.whenEmpty = el('div');
+    this.more = el('button', { type: 'button', class: 'rest', hidden: true, onclick: () => { this.visible += ROWS_AT_ONCE; this.draw(); } });
+    this.node = el('div', null, this.frame, this.whenEmpty, this.more);
+  }
+
+  /** Returns the controls for the encodings of keys and values. The URL keeps the choice. */
+  encodingControls() {
+    const control = (/** @type {'key' | 'value'} */ name, /** @type {string} */ label) => el('label', { class: 'inline' }, label, encodingSelect(label, this.encodings[name], (encoding) => {
+      this.encodings[name] = encoding;
+      const url = new URL(location.href);
+      url.searchParams.set(`${name}_as`, encoding);
+      history.replaceState(null, '', url);
+      this.items = new WeakMap();
+      this.draw();
+    }));
+    return el('div', { class: 'encodings' }, control('key', 'Keys as'), control('value', 'Values as'));
+  }
+
+  /**
+   * Sets what is shown for as long as there are no rows.
+   * @param {Node} node
+   */
+  setEmpty(node) {
+    this.whenEmpty.replaceChildren(node);
+  }
+
+  /** @param {Message[]} rows */
+  append(rows) {
+    this.rows.push(...rows);
+    this.visible = this.rows.length;
+    this.draw();
+  }
+
+  /**
+   * Adds the matches of a search, and keeps the same first `limit` as the server does.
+   * @param {Message[]} rows
+   * @param {boolean} isNewestFirst
+   * @param {number} limit
+   */
+  merge(rows, isNewestFirst, limit) {
+    const sign = isNewestFirst ? -1 : 1;
+    this.rows = [...this.rows, ...rows].sort((a, b) => sign * (a.timestamp - b.timestamp || a.partition - b.partition || a.offset - b.offset)).slice(0, limit);
+    this.draw();
+  }
+
+  /** @param {Message[]} rows Oldest first. */
+  prependLive(rows) {
+    this.live = [...[...rows].reverse(), ...this.live].slice(0, LIVE_MAX);
+    this.draw();
+  }
+
+  /** Updates the list in place, so that open rows and the focus stay. */
+  draw() {
+    const items = [...this.live.map((row) => this.item(row, 'new')), ...this.rows.slice(0, this.visible).map((row) => this.item(row, null))];
+    const wanted = new Set(items);
+    for (const item of [...this.list.children]) if (!wanted.has(item)) item.remove();
+    let next = this.list.firstChild;
+    for (const item of items) {
+      if (item === next) next = item.nextSibling;
+      else this.list.insertBefore(item, next);
+    }
+    this.frame.hidden = items.length === 0;
+    this.whenEmpty.hidden = items.length > 0;
+    this.more.hidden = this.rows.length <= this.visible;
+    this.more.textContent = `Show more (${count(this.rows.length - this.visible)} left)`;
+  }
+
+  /**
+   * @param {Message} row
+   * @param {string | null} kind
+   */
+  item(row, kind) {
+    const item = this.items.get(row) ?? this.render(row, kind);
+    this.items.set(row, item);
+    return item;
+  }
+
+  /**
+   * @param {Message} row
+   * @param {string | null} kind
+   */
+  render(row, kind) {
+    const absent = (/** @type {string} */ words) => el('span', { class: 'quiet' }, words);
+    const cells = [
+      time(row.timestamp),
+      row.partition,
+      row.offset,
+      row.key === null ? absent('no key') : inline(row.key, this.encodings.key, LINE_CHARACTERS),
+      row.value === null ? absent('null: deletes the key') : inline(row.value, this.encodings.value, LINE_CHARACTERS),
+      size(row.bytes),
+      row.codec,
+    ];
+    const open = () => folder.children.length === 1 && folder.append(listedDetails(this.topic, row, this.encodings));
+    const folder = el('details', { ontoggle: open },
+      el('summary', null, COLUMNS.map(([name, label], index) => el('span', { class: name, 'data-label': label }, cells[index]))));
+    return el('li', { class: kind }, folder);
+  }
+}
