@@ -5,6 +5,7 @@ mod authentication;
 mod browser;
 mod changes;
 mod changes_in_browser;
+mod charts;
 mod cluster;
 mod day;
 mod exposure;
@@ -41,7 +42,7 @@ const PAGES: [&str; 13] = [
     "/acls",
     "/users",
 ];
-const PAGES_OF_TOPIC: [&str; 5] = ["", "/messages", "/groups", "/configs", "/manage"];
+const PAGES_OF_TOPIC: [&str; 6] = ["", "/messages", "/charts", "/groups", "/configs", "/manage"];
 
 fn start() -> (BrokerProcess, Console) {
     let broker = BrokerProcess::start(&[ON]);
@@ -147,7 +148,12 @@ fn offset_reset_applies_only_the_previewed_plan() {
         (&json!(group), &json!(1), true),
         "{shown}"
     );
-    assert_eq!(shown["curve"].as_array().map(Vec::len), Some(1), "the curve has begun: {shown}");
+    let newest = shown["curve"].as_array().and_then(|curve| curve.last());
+    assert_eq!(
+        newest.map(|point| &point[1]),
+        Some(&json!(1)),
+        "the curve ends with the current lag: {shown}"
+    );
     let plan = console.post(&format!("{path}/reset/preview"), &json!({ "topic": null, "to": "earliest" }));
     let steps = json!([{ "topic": "orders", "partition": 0, "from": 4, "to": 0, "lag": 5 }]);
     assert_eq!((&plan["steps"], &plan["obstacle"]), (&steps, &Value::Null), "{plan}");

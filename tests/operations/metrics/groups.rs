@@ -143,3 +143,17 @@ fn lag_is_reported_for_partitions_that_the_coordinator_does_not_lead() {
         });
     }
 }
+
+#[test]
+fn log_that_is_unused_since_a_crash_has_its_size() {
+    let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS]);
+    broker.client().create_topic(topic("orders", 1, 1));
+    broker.client().produce("orders", 0, RawBatch::of(&["a"], LONG_AGO_MS));
+    let size = |broker: &BrokerProcess| scrape(broker).sum("kafka_log_log_size", &[("topic", "orders")]);
+    let before = size(&broker);
+    let broker = broker.kill_and_restart();
+    until("the log is recovered", || {
+        broker.log().iter().any(|line| line.contains("logs recovered in the background"))
+    });
+    assert!(before > 0.0 && size(&broker) == before);
+}

@@ -58,7 +58,9 @@ impl Chart {
     pub fn merge(sources: &[Source], range_ms: i64, now_ms: i64) -> Self {
         let step_ms = step_ms(range_ms);
         let mut chart = Self { step_ms, ..Self::default() };
-        let first = (now_ms - range_ms.clamp(0, DAY_MS) + step_ms - 1) / step_ms;
+        // A broker whose clock is a little ahead no longer reports the oldest slot of the range.
+        let start_ms = now_ms - range_ms.clamp(0, DAY_MS) + FINE_STEP_MS;
+        let first = (start_ms + step_ms - 1) / step_ms;
         let slots = (first..=now_ms / step_ms).map(|slot| slot * step_ms);
         let is_unknown = |time_ms: &i64| sources.iter().all(|source| source.point(*time_ms).is_none());
         let mut times: Vec<i64> = slots.skip_while(is_unknown).collect();

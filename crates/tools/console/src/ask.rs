@@ -41,6 +41,10 @@ impl Missing {
         }
     }
 
+    pub(crate) fn has_broker(&self, broker: BrokerId) -> bool {
+        self.has(&name(broker))
+    }
+
     fn has(&self, what: &str) -> bool {
         self.gaps.iter().any(|(known, _)| known == what)
     }
@@ -67,7 +71,7 @@ pub(crate) async fn each<Q: Request>(
     requests: Vec<(BrokerId, Q)>,
     missing: &mut Missing,
 ) -> Vec<(BrokerId, Q::Response)> {
-    let awaited = requests.iter().filter(|(broker, _)| !missing.has(&name(*broker)));
+    let awaited = requests.iter().filter(|(broker, _)| !missing.has_broker(*broker));
     let requested: Vec<_> = awaited
         .map(|(broker, request)| async move {
             let answered = timeout(BROKER_TIMEOUT, user.cluster.send_to(*broker, request)).await;

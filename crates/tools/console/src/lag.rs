@@ -109,7 +109,7 @@ pub(crate) async fn positions(
     listed: Vec<Listed>,
     missing: &mut Missing,
 ) -> Vec<Group> {
-    user.clear_stale_history();
+    user.clear_stale_timestamps();
     let mut groups = committed(user, topology, listed, missing).await;
     let key = |position: &Position| (position.topic.clone(), position.partition);
     let partition_keys: BTreeSet<PartitionKey> =

@@ -2,9 +2,11 @@
 
 pub(crate) mod acls;
 pub(crate) mod brokers;
+pub(crate) mod charts;
 pub(crate) mod configs;
 pub(crate) mod create;
 pub(crate) mod groups;
+pub(crate) mod hot_keys;
 pub(crate) mod log_dirs;
 pub(crate) mod message;
 pub(crate) mod messages;
@@ -17,6 +19,7 @@ pub(crate) mod reset;
 pub(crate) mod schemas;
 pub(crate) mod search;
 pub(crate) mod share_groups;
+pub(crate) mod skew;
 pub(crate) mod tail;
 pub(crate) mod topics;
 pub(crate) mod transactions;

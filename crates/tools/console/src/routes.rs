@@ -23,8 +23,8 @@ use crate::changes;
 use crate::guard::{Guard, protect};
 use crate::options::Options;
 use crate::pages::{
-    acls, brokers, create, groups, log_dirs, message, messages, overview, produce, quorum, quotas, resend,
-    reset, schemas, search, share_groups, tail, topics, transactions, users,
+    acls, brokers, charts, create, groups, hot_keys, log_dirs, message, messages, overview, produce, quorum,
+    quotas, resend, reset, schemas, search, share_groups, skew, tail, topics, transactions, users,
 };
 use crate::parameters::{Parameters, segments};
 use crate::password::Password;
@@ -167,6 +167,11 @@ impl Console {
             ["session"] => Ok(self.session(user)),
             ["brokers"] => brokers::page(user).await,
             ["brokers", id] => brokers::broker(user, number(id)?).await,
+            ["history"] => charts::brokers(user, None, query).await,
+            ["brokers", id, "history"] => charts::brokers(user, Some(number(id)?), query).await,
+            ["topics", topic, "history"] => charts::topic(user, topic, query).await,
+            ["topics", topic, "charts"] => skew::page(user, topic).await,
+            ["topics", topic, "keys"] => hot_keys::page(user, topic).await,
             ["topics"] => topics::page(user).await,
             ["topics", topic] => topics::topic(user, topic).await,
             ["topics", topic, "produce"] => topics::produce(user, topic).await,

@@ -7,8 +7,8 @@ use client::{ClientOptions, Cluster};
 use transport::peer::{PeerLogin, PeerSecurity};
 
 use crate::command::Command;
-use crate::history::History;
 use crate::identity::{Identity, Refusal};
+use crate::lag_timestamps::LagTimestamps;
 use crate::options::Options;
 
 /// The client ID that brokers see.
@@ -25,7 +25,7 @@ pub(crate) struct User {
     /// Separate connections for requests to the active controller. While no controller is active these
     /// requests block, and on a shared connection they would hold up all later ones.
     pub(crate) controllers: Cluster,
-    pub(crate) history: History,
+    pub(crate) lag_timestamps: LagTimestamps,
     options: Arc<Options>,
     security: PeerSecurity,
 }
@@ -40,7 +40,7 @@ impl User {
             identity,
             cluster: Arc::new(cluster(options, &security).preferring_forwarding()),
             controllers: cluster(options, &security),
-            history: History::default(),
+            lag_timestamps: LagTimestamps::default(),
             options: Arc::clone(options),
             security,
         }
@@ -52,8 +52,8 @@ impl User {
     }
 
     /// Clears the cached data if it was read with other permissions than the user has now.
-    pub(crate) fn clear_stale_history(&self) {
-        self.history.clear_unless_read_with(self.options.access.acl_version(&self.identity.principal));
+    pub(crate) fn clear_stale_timestamps(&self) {
+        self.lag_timestamps.clear_unless_read_with(self.options.access.acl_version(&self.identity.principal));
     }
 
     /// Returns a client with its own connections. A broker answers a connection's requests in order, so a

@@ -11,6 +11,7 @@ macro_rules! new {
 mod case;
 mod cases;
 mod fixture;
+mod history;
 mod on_behalf;
 mod restrictions;
 mod schema_registry;

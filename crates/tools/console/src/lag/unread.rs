@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::Group;
 use crate::ask::BROKER_TIMEOUT;
-use crate::history::RecordLocation;
+use crate::lag_timestamps::RecordLocation;
 use crate::reading::{FetchPosition, fetch, visit};
 use crate::topology::Topology;
 use crate::user::User;
@@ -33,7 +33,8 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
             offset: position.committed,
         })
         .collect();
-    let known = |wanted: &FetchPosition| Some((wanted.clone(), user.history.date(&record_location(wanted))?));
+    let known =
+        |wanted: &FetchPosition| Some((wanted.clone(), user.lag_timestamps.date(&record_location(wanted))?));
     let mut dates: HashMap<FetchPosition, i64> = all.iter().filter_map(known).collect();
     let mut requested: BTreeMap<BrokerId, Vec<FetchPosition>> = BTreeMap::new();
     for wanted in all.iter().filter(|wanted| !dates.contains_key(wanted)).take(FETCHED_RECORDS_MAX) {
@@ -72,7 +73,8 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
         };
         position.unread_since = dates.get(&wanted).copied();
     }
-    user.history.remember(dates.iter().map(|(wanted, date)| (record_location(wanted), *date)).collect());
+    user.lag_timestamps
+        .remember(dates.iter().map(|(wanted, date)| (record_location(wanted), *date)).collect());
 }
 
 fn record_location(wanted: &FetchPosition) -> RecordLocation {

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use crate::answer::{Failure, Page, refused};
 use crate::ask::{Missing, each};
 use crate::lag::{Group, Position, groups, positions};
-use crate::lag_sampler::watch;
+use crate::recorded::lag_curves;
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -24,29 +24,29 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     let topology = Topology::of_all(user).await?;
     let listed = groups(user, &topology.brokers, &mut missing).await;
     let groups = positions(user, &topology, listed, &mut missing).await;
-    watch(user, &groups);
+    let history = lag_curves(user, &topology.brokers, &groups, None, &missing).await;
     let row = |group: &Group| {
         let mut shown = summary(group, user.now());
         let topics: BTreeMap<&str, ()> =
             group.positions.iter().map(|position| (&*position.topic, ())).collect();
         shown["topics"] = topics.into_keys().collect();
-        shown["curve"] = user.history.small_curve(&group.id);
+        shown["curve"] = json!(history.curves.get(&group.id));
         shown
     };
-    let body = json!({ "groups": groups.iter().map(row).collect::<Value>(), "since": user.history.since() });
+    let body = json!({ "groups": groups.iter().map(row).collect::<Value>(), "since": history.since_ms });
     Ok(Page::new(body, user.ottla_command("group lag"), missing))
 }
 
 pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
     let mut missing = Missing::default();
-    let (group, _) = find(user, id, &mut missing).await?;
-    watch(user, std::slice::from_ref(&group));
+    let (group, topology) = find(user, id, &mut missing).await?;
+    let history = lag_curves(user, &topology.brokers, std::slice::from_ref(&group), Some(id), &missing).await;
     let now = user.now();
     let mut body = summary(&group, now);
     body["members"] = members(user, &group, &mut missing).await?;
     body["positions"] = group.positions.iter().map(|position| position_json(position, now)).collect();
-    body["curve"] = user.history.curve(id);
-    body["since"] = user.history.since().into();
+    body["curve"] = json!(history.curves.get(id));
+    body["since"] = history.since_ms.into();
     Ok(Page::new(body, user.ottla_command("group describe").argument(id), missing))
 }
 

@@ -1,7 +1,7 @@
 //! The topic pages: all topics with their consumer groups and lag, and one topic's partitions, groups and
 //! configuration.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
@@ -12,7 +12,7 @@ use super::log_dirs::{LogDir, log_dirs, sizes};
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::lag::{Group, groups, positions, total_lag};
-use crate::offsets::{EARLIEST, LATEST, find};
+use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::{Partition, Topic, Topology};
 use crate::user::User;
 
@@ -22,12 +22,20 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     let dirs = log_dirs(user, &topology.brokers, &mut missing).await;
     let listed = groups(user, &topology.brokers, &mut missing).await;
     let groups = positions(user, &topology, listed, &mut missing).await;
+    let keys = topology
+        .topics
+        .iter()
+        .flat_map(|(name, topic)| topic.partitions.keys().map(|index| (name.clone(), *index)));
+    let keys: Vec<PartitionKey> = keys.collect();
+    let starts = find(user, &topology, keys.clone(), EARLIEST, &mut missing).await;
+    let ends = find(user, &topology, keys, LATEST, &mut missing).await;
     let bytes = bytes_by_topic(&dirs);
     let readers = readers(&groups, user.now());
     let row = |(name, topic): (&String, &Topic)| {
         let mut shown = summary(topic);
         shown["name"] = name.as_str().into();
         shown["bytes"] = bytes.get(&**name).copied().into();
+        shown["records"] = records(name, topic, &starts, &ends).into();
         shown["readers"] = readers.get(&**name).cloned().unwrap_or_else(|| json!([]));
         shown
     };
@@ -62,6 +70,8 @@ pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
     let mut body = summary(&topic);
     body["name"] = name.into();
     body["id"] = topic.id.to_string().into();
+    body["records"] = records(name, &topic, &starts, &ends).into();
+    body["bytes"] = bytes_by_topic(&dirs).get(name).copied().into();
     body["partition_list"] = topic.partitions.iter().map(row).collect();
     Ok(Page::new(body, user.ottla_command("topic describe").argument(name), missing))
 }
@@ -106,6 +116,19 @@ fn summary(topic: &Topic) -> Value {
         "replicas": partitions().map(|partition| partition.replicas.len()).min(),
         "offline": partitions().filter(|partition| partition.leader.is_none()).count(),
         "under_replicated": partitions().filter(|partition| partition.is_under_replicated()).count(),
+    })
+}
+
+/// Counts a topic's records by their offsets. Returns `None` unless every partition's offsets are known.
+fn records(
+    name: &str,
+    topic: &Topic,
+    starts: &HashMap<PartitionKey, i64>,
+    ends: &HashMap<PartitionKey, i64>,
+) -> Option<i64> {
+    topic.partitions.keys().try_fold(0, |sum: i64, index| {
+        let key = (name.to_owned(), *index);
+        Some(sum.saturating_add((ends.get(&key)? - starts.get(&key)?).max(0)))
     })
 }
 

@@ -9,6 +9,7 @@ import { manage } from '/assets/changes/topic.js';
 import { deletedTopics } from '/assets/changes/undelete.js';
 import { acls, users } from '/assets/pages/access.js';
 import { broker, brokers, logDirs, quorum } from '/assets/pages/brokers.js';
+import { topicCharts } from '/assets/pages/charts.js';
 import { group, groups } from '/assets/pages/groups.js';
 import { message, messages } from '/assets/pages/messages.js';
 import { overview } from '/assets/pages/overview.js';
@@ -26,6 +27,7 @@ const PAGES = [
   ['topics/*', topic],
   ['topics/*/messages', messages],
   ['topics/*/messages/*/*', message],
+  ['topics/*/charts', topicCharts],
   ['topics/*/groups', topicGroups],
   ['topics/*/configs', topicConfigs],
   ['topics/*/produce', produce],
@@ -161,7 +163,7 @@ function isBusy() {
 
 // Returns a function that restores the keyboard focus after the page is rendered again.
 function saveFocus() {
-  const focusable = () => /** @type {HTMLElement[]} */ ([...main.querySelectorAll('a, button, summary, input, select')]);
+  const focusable = () => /** @type {HTMLElement[]} */ ([...main.querySelectorAll('a, button, summary, input, select, [role=slider]')]);
   const index = focusable().findIndex((element) => element === document.activeElement);
   const label = document.activeElement?.textContent;
   return () => {

@@ -102,7 +102,7 @@ export function tabs(current, list) {
 
 export function topicTabs(topic, current) {
   const path = (...more) => address('topics', topic, ...more);
-  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('groups'), 'Groups'], [path('schemas'), 'Schemas'], [path('configs'), 'Configuration'], [path('produce'), 'Produce'], [path('manage'), 'Manage']];
+  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('charts'), 'Charts'], [path('groups'), 'Groups'], [path('schemas'), 'Schemas'], [path('configs'), 'Configuration'], [path('produce'), 'Produce'], [path('manage'), 'Manage']];
   return tabs(path(...current), list);
 }
 

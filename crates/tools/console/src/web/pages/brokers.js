@@ -2,6 +2,7 @@
 
 import { address, el, link, text } from '/assets/dom.js';
 import { count, duration, size } from '/assets/format.js';
+import { historyCharts } from '/assets/history.js';
 import { configs, mark, notice, table, topicLink } from '/assets/parts.js';
 
 export const brokers = {
@@ -25,7 +26,7 @@ const BROKERS = [
 export const broker = {
   title: (route) => `Broker ${route.parts[1]}`,
   api: (route) => address('brokers', route.parts[1]),
-  draw: (data, { keep }) => configs(keep, data.configs),
+  draw: (data, { keep }) => [historyCharts(keep, address('brokers', data.broker, 'history')), el('h2', null, 'Configuration'), configs(keep, data.configs)],
 };
 
 export const logDirs = {

@@ -1,7 +1,7 @@
 // Consumer groups and their lag, now and over the last day.
 
 import { deleteGroupButton } from '/assets/changes/groups.js';
-import { curve, spark } from '/assets/chart.js';
+import { lagCurves, spark } from '/assets/chart.js';
 import { address, el, text } from '/assets/dom.js';
 import { count, duration, plural, time } from '/assets/format.js';
 import { assigned, empty, groupLink, mark, table, topicLink } from '/assets/parts.js';
@@ -38,7 +38,7 @@ function state(name) {
 // Explains where the lag history comes from, or why there is none.
 function since(ms) {
   return el('p', { class: 'quiet' }, ms
-    ? `History since ${time(ms).slice(0, 16)}: sampled once a minute from the first visit to this page, and kept for a day in the memory of this broker. Sampling stops after a day without visits.`
+    ? `History since ${time(ms).slice(0, 16)}: each group’s coordinator samples it once a minute, and keeps a day in memory for the groups that lag most.`
     : '');
 }
 
@@ -50,9 +50,7 @@ export const group = {
     const { keep } = route;
     return [
       el('p', { class: 'summary' }, state(data.state), ' · ', data.lag === 0 ? 'up to date' : [behind(data)], ' · ', `${data.kind} group, coordinated by broker ${data.coordinator}`),
-      el('div', { class: 'curves' },
-        curve('Records behind', data.curve, 1, count),
-        curve('Oldest unread record', data.curve, 2, (seconds) => duration(seconds === null || seconds === undefined ? null : seconds * 1000))),
+      lagCurves(keep, data.curve),
       since(data.since),
       el('h2', null, 'Partitions'),
       table(keep, 'positions', POSITIONS, data.positions, { search: (row) => row.topic, hint: 'Search topics', none: 'The group has committed no offsets.' }),

@@ -2,6 +2,7 @@
 
 import { el, link, text } from '/assets/dom.js';
 import { count, size } from '/assets/format.js';
+import { historyCharts } from '/assets/history.js';
 import { gaps, topicLink } from '/assets/parts.js';
 
 export const overview = {
@@ -9,7 +10,7 @@ export const overview = {
   api: () => '/',
   every: 5,
   tellsGaps: true,
-  draw(data) {
+  draw(data, { keep }) {
     const kind = data.findings.some((finding) => finding.level === 'bad') ? 'bad' : data.is_well ? 'good' : 'warning';
     const sign = { good: '✓', warning: '!', bad: '✕' }[kind];
     return [
@@ -22,7 +23,7 @@ export const overview = {
         fact('Brokers', data.brokers_up === data.brokers ? count(data.brokers) : `${data.brokers_up} of ${data.brokers}`, '/brokers'),
         fact('Topics', count(data.topics), '/topics'),
         fact('Partitions', count(data.partitions), '/topics')),
-      data.topics === 0 ? first() : largest(data.largest),
+      ...(data.topics === 0 ? [first()] : [historyCharts(keep, '/history'), largest(data.largest)]),
     ];
   },
 };

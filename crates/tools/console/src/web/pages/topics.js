@@ -29,6 +29,7 @@ const COLUMNS = [
   { label: 'Read by', by: (topic) => Math.max(-1, ...topic.readers.map((reader) => reader.lag)), cell: readers },
   { label: 'Partitions', number: true, by: (topic) => topic.partitions, cell: (topic) => count(topic.partitions) },
   { label: 'Replicas', number: true, by: (topic) => topic.replicas, cell: (topic) => count(topic.replicas) },
+  { label: 'Records', number: true, by: (topic) => topic.records, cell: (topic) => count(topic.records) },
   { label: 'Size', number: true, by: (topic) => topic.bytes, cell: (topic) => size(topic.bytes) },
 ];
 
@@ -80,10 +81,15 @@ export const topic = {
   api: (route) => address('topics', route.parts[1]),
   every: 10,
   draw: (data, { keep }) => [
-    el('p', { class: 'quiet' }, `Id ${data.id}`),
+    el('p', { class: 'quiet' }, data.records !== null && `${plural(data.records, 'record')} · `, data.bytes !== null && `${size(data.bytes)} in all replicas · `, `Id ${data.id}`),
     table(keep, 'partitions', PARTITIONS, data.partition_list),
   ],
 };
+
+/** Counts a partition's records by their offsets. @param {{ start: number | null, end: number | null }} row */
+function records({ start, end }) {
+  return start === null || end === null ? null : Math.max(0, end - start);
+}
 
 const PARTITIONS = [
   { label: 'Partition', by: (row) => row.partition, cell: (row) => row.partition },
@@ -92,6 +98,7 @@ const PARTITIONS = [
   { label: 'In sync', cell: (row) => (row.isr.length < row.replicas.length ? mark('warning', `${row.isr.join(', ')} of ${row.replicas.join(', ')}`) : mark('good', 'all')) },
   { label: 'First offset', number: true, by: (row) => row.start, cell: (row) => count(row.start) },
   { label: 'Next offset', number: true, by: (row) => row.end, cell: (row) => count(row.end) },
+  { label: 'Records', number: true, by: records, cell: (row) => count(records(row)) },
   { label: 'Size', number: true, by: (row) => row.bytes, cell: (row) => size(row.bytes) },
 ];
 

@@ -1,0 +1,74 @@
+//! Reads the history that the brokers record, with the user's permissions.
+
+use client::{ClientError, Target};
+use futures_util::future::join_all;
+use history::{LagPoint, LagReport};
+use model::BrokerId;
+use protocol::diagnostics::DiagnosticsRequest;
+use serde::de::DeserializeOwned;
+use tokio::time::timeout;
+
+use crate::answer::describe_error;
+use crate::ask::{BROKER_TIMEOUT, Missing};
+use crate::compute;
+use crate::lag::Group;
+use crate::user::User;
+
+/// Asks the brokers for a section, and returns each one's report or the reason why there is none.
+pub(crate) async fn reports<T: DeserializeOwned + Send + 'static>(
+    user: &User,
+    brokers: &[BrokerId],
+    request: &DiagnosticsRequest,
+) -> Vec<(BrokerId, Result<T, String>)> {
+    join_all(brokers.iter().map(|broker| async move { (*broker, report(user, *broker, request).await) }))
+        .await
+}
+
+async fn report<T: DeserializeOwned + Send + 'static>(
+    user: &User,
+    broker: BrokerId,
+    request: &DiagnosticsRequest,
+) -> Result<T, String> {
+    let body = match timeout(BROKER_TIMEOUT, user.cluster.diagnostics(Target::Broker(broker), request)).await
+    {
+        Ok(Ok(Some(body))) => body,
+        Ok(Ok(None)) => return Err("its release keeps no history; upgrade it".to_owned()),
+        Ok(Err(ClientError::Refused { code, .. })) => return Err(describe_error(code)),
+        Ok(Err(error)) => return Err(error.to_string()),
+        Err(_) => return Err(format!("no response within {} s", BROKER_TIMEOUT.as_secs())),
+    };
+    let parsed = compute::run(move || serde_json::from_slice::<T>(&body)).await;
+    parsed.map_err(|failure| failure.to_string())?.map_err(|error| format!("invalid response: {error}"))
+}
+
+/// Returns the lag curves of `groups`, each ending with its current lag: in full for the group `name`, or else
+/// downsampled. Asks every broker that is not `missing`, because a group's coordinator may have changed.
+pub(crate) async fn lag_curves(
+    user: &User,
+    brokers: &[BrokerId],
+    groups: &[Group],
+    name: Option<&str>,
+    missing: &Missing,
+) -> LagReport {
+    let names = name.into_iter().map(Into::into).collect();
+    let request =
+        DiagnosticsRequest { section: history::LAG_SECTION.into(), names, ..DiagnosticsRequest::default() };
+    let brokers: Vec<BrokerId> =
+        brokers.iter().copied().filter(|broker| !missing.has_broker(*broker)).collect();
+    let mut merged = LagReport::default();
+    // A broker without a report leaves a gap in the curves.
+    for report in
+        reports::<LagReport>(user, &brokers, &request).await.into_iter().filter_map(|(_, it)| it.ok())
+    {
+        merged.add(report);
+    }
+    let now = user.now();
+    for group in groups {
+        let curve = merged.curves.entry(group.id.clone()).or_default();
+        curve.add(Vec::from_iter(group.lag().map(|lag| LagPoint::new(now, lag, group.behind_ms(now)))));
+        if name.is_none() {
+            curve.downsample();
+        }
+    }
+    merged
+}
