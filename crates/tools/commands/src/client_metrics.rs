@@ -183,7 +183,7 @@ async fn delete(session: &Session, names: &[String]) -> Result<Outcome, Failure>
     for (Resource { name, .. }, deleted) in configs::alter(&session.cluster, &changes, !is_confirmed).await {
         match deleted {
             Ok(()) => {
-                outcome.done(&format!("{verb} {name}"), json!({ "name": name, "deleted": is_confirmed }))
+                outcome.done(&format!("{verb} {name}"), json!({ "name": name, "deleted": is_confirmed }));
             }
             Err(error) => outcome.fail(error),
         }

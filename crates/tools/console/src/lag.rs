@@ -27,6 +27,7 @@ pub(crate) struct Group {
     pub(crate) kind: String,
     pub(crate) state: String,
     pub(crate) coordinator: BrokerId,
+    /// Sorted by topic and partition.
     pub(crate) positions: Vec<Position>,
 }
 

@@ -109,7 +109,7 @@ async fn list(cluster: &Cluster) -> Result<Vec<ListedGroup>, ClientError> {
     loop {
         match groups::list(cluster, &[]).await {
             Err(error) if error.is_of_network() && Instant::now() < deadline => {
-                tokio::time::sleep(BACKOFF).await
+                tokio::time::sleep(BACKOFF).await;
             }
             listed => return listed,
         }

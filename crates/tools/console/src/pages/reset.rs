@@ -139,8 +139,9 @@ fn obstacle(group: &Group) -> Option<String> {
 }
 
 fn committed(group: &Group, topic: &str, partition: i32) -> Option<i64> {
-    let mut positions = group.positions.iter();
-    positions.find(|known| known.topic == topic && known.partition == partition).map(|known| known.committed)
+    let found =
+        group.positions.binary_search_by(|known| (&*known.topic, known.partition).cmp(&(topic, partition)));
+    Some(group.positions.get(found.ok()?)?.committed)
 }
 
 fn partition_keys(
