@@ -32,7 +32,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("client", &["model", "protocol", "security", "config", "transport"]),
     ("health", &["model", "protocol", "client"]),
     ("record-codec", &["model", "protocol", "client", "schema-formats"]),
-    ("query", &["model", "client", "record-codec"]),
+    ("query", &["model", "client"]),
     (
         "commands",
         &[

@@ -1,26 +1,31 @@
 //! Filters and SQL queries over the records of a topic. The commands and the console share it.
 //!
 //! ```text
-//! Filter::parse ─┐            ┌─ bounds() ─▶ Scan (async) ─▶ Chunk ─▶ records ─▶ the caller decodes schemas
-//!                ├─ one tree ─┤                                                             │
-//! Query::parse ──┘            └─ Filter::is_true, or Execution (pure) ◀──────────────────────┘
+//! Filter::parse ─┐            ┌─ bounds() ─▶ Scan ─▶ records ─▶ the caller decodes schemas
+//!                ├─ one tree ─┤                                            │
+//! Query::parse ──┘            └─ Filter::is_true, or Execution ◀───────────┘
 //! ```
 //!
-//! Only [`Scan`] does I/O, and it does no heavy computation. Everything else is synchronous and `Send`.
+//! Only [`Scan`] does I/O. Everything else is synchronous and `Send`.
 
 mod bounds;
 pub mod csv;
 mod execution;
+mod expr;
 mod filter;
+mod json;
+mod plan;
 mod scan;
 mod sql;
+mod table;
 pub mod time;
 pub mod units;
 mod value;
 
 pub use bounds::Bounds;
-pub use execution::{Execution, ExecutionError, Row, Table};
+pub use execution::{Execution, ExecutionError, Row};
 pub use filter::Filter;
-pub use scan::{Chunk, Progress, Scan, ScanOptions, Skipped};
+pub use scan::{Progress, Scan, ScanOptions};
 pub use sql::Query;
+pub use table::Table;
 pub use value::Value;

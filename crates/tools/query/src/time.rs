@@ -55,7 +55,8 @@ pub fn parse_time(text: &str, now_ms: i64) -> Result<i64, String> {
     date_time(text).ok_or_else(wrong)
 }
 
-fn date_time(text: &str) -> Option<i64> {
+/// Parses an ISO 8601 date with an optional time.
+pub(crate) fn date_time(text: &str) -> Option<i64> {
     let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
     let mut parts = date.split('-');
     let (year, month, day) = (parts.next()?, parts.next()?, parts.next()?);

@@ -1,29 +1,31 @@
 //! Parses tokens into an expression tree.
 
 use client::now_ms;
-use regex::Regex;
-use serde_json::Value;
 
 use super::token::{Token, tokens};
-use super::{Comparison, Node, Root, Step};
+use crate::expr::{Comparison, Expr, FieldNames, Op, Part, Patterns, Step};
 use crate::time::parse_time;
+use crate::{Value, json};
 
 /// Maximum nesting depth of parentheses and `not`.
 const DEPTH_MAX: usize = 64;
 
-pub(super) fn parse(text: &str) -> Result<Node, String> {
-    let mut parser = Parser { tokens: tokens(text)?, at: 0, depth: 0 };
+pub(super) fn parse(text: &str) -> Result<(Expr, FieldNames), String> {
+    let mut parser = Parser { tokens: tokens(text)?, ..Parser::default() };
     let node = parser.or()?;
     match parser.tokens.get(parser.at) {
-        None => Ok(node),
+        None => Ok((condition(node), parser.fields)),
         Some(token) => Err(format!("unexpected {}", name(token))),
     }
 }
 
+#[derive(Default)]
 struct Parser {
     tokens: Vec<Token>,
     at: usize,
     depth: usize,
+    fields: FieldNames,
+    patterns: Patterns,
 }
 
 impl Parser {
@@ -44,30 +46,39 @@ impl Parser {
         token
     }
 
-    fn or(&mut self) -> Result<Node, String> {
-        let mut node = self.and()?;
-        while self.takes(&["or", "||"]) {
-            node = Node::Or(Box::new(node), Box::new(self.and()?));
-        }
-        Ok(node)
+    fn or(&mut self) -> Result<Expr, String> {
+        self.chain(Op::Or, &["or", "||"], Self::and)
     }
 
-    fn and(&mut self) -> Result<Node, String> {
-        let mut node = self.not()?;
-        while self.takes(&["and", "&&"]) {
-            node = Node::And(Box::new(node), Box::new(self.not()?));
-        }
-        Ok(node)
+    fn and(&mut self) -> Result<Expr, String> {
+        self.chain(Op::And, &["and", "&&"], Self::not)
     }
 
-    fn not(&mut self) -> Result<Node, String> {
+    /// Parses operands between `words` into one node, so that a long chain does not make the tree deep.
+    fn chain(
+        &mut self,
+        op: Op,
+        words: &[&str],
+        operand: fn(&mut Self) -> Result<Expr, String>,
+    ) -> Result<Expr, String> {
+        let mut operands = vec![operand(self)?];
+        while self.takes(words) {
+            operands.push(operand(self)?);
+        }
+        Ok(match <[Expr; 1]>::try_from(operands) {
+            Ok([only]) => only,
+            Err(operands) => Expr::Call(op, operands.into_iter().map(condition).collect()),
+        })
+    }
+
+    fn not(&mut self) -> Result<Expr, String> {
         if !self.takes(&["not", "!"]) {
             return self.compare();
         }
-        self.within(|parser| Ok(Node::Not(Box::new(parser.not()?))))
+        self.within(|parser| Ok(Expr::Call(Op::Not, vec![condition(parser.not()?)])))
     }
 
-    fn within(&mut self, part: impl FnOnce(&mut Self) -> Result<Node, String>) -> Result<Node, String> {
+    fn within(&mut self, part: impl FnOnce(&mut Self) -> Result<Expr, String>) -> Result<Expr, String> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
             return Err(format!("the expression is nested more than {DEPTH_MAX} levels deep"));
@@ -77,13 +88,12 @@ impl Parser {
         Ok(node)
     }
 
-    fn compare(&mut self) -> Result<Node, String> {
+    fn compare(&mut self) -> Result<Expr, String> {
         let left = self.operand()?;
         if self.takes(&["matches"]) {
             return match self.next() {
                 Some(Token::Text(pattern)) => {
-                    let pattern = Regex::new(&pattern).map_err(|error| error.to_string())?;
-                    Ok(Node::Matches(Box::new(left), pattern))
+                    Ok(Expr::Call(Op::LooseRegex(self.patterns.compile(&pattern)?), vec![left]))
                 }
                 _ => Err("matches needs a regular expression in quotes".to_owned()),
             };
@@ -95,27 +105,30 @@ impl Parser {
             (">=", Comparison::GreaterOrEqual),
             ("<", Comparison::Less),
             (">", Comparison::Greater),
-            ("contains", Comparison::Contains),
         ];
-        let Some((_, how)) = signs.into_iter().find(|(sign, _)| self.takes(&[sign])) else { return Ok(left) };
+        let op = match signs.into_iter().find(|(sign, _)| self.takes(&[sign])) {
+            Some((_, how)) => Op::LooseCompare(how),
+            None if self.takes(&["contains"]) => Op::LooseContains,
+            None => return Ok(left),
+        };
         let right = self.operand()?;
         let (left, right) = (with_time(left, &right)?, right);
         let right = with_time(right, &left)?;
-        Ok(Node::Compare(Box::new(left), how, Box::new(right)))
+        Ok(Expr::Call(op, vec![left, right]))
     }
 
-    fn operand(&mut self) -> Result<Node, String> {
+    fn operand(&mut self) -> Result<Expr, String> {
         match self.next() {
             Some(Token::Symbol("(")) => {
                 let node = self.within(Self::or)?;
                 if self.takes(&[")"]) { Ok(node) } else { Err("unclosed (".to_owned()) }
             }
-            Some(Token::Text(text)) => Ok(Node::Literal(text.into())),
-            Some(Token::Number(number)) => Ok(Node::Literal(number.into())),
+            Some(Token::Text(text)) => Ok(Expr::Literal(Value::text(text))),
+            Some(Token::Number(number)) => Ok(Expr::Literal(json::number(&number.to_string()).into_owned())),
             Some(Token::Name(name)) => match name.as_str() {
-                "true" => Ok(Node::Literal(true.into())),
-                "false" => Ok(Node::Literal(false.into())),
-                "null" => Ok(Node::Literal(Value::Null)),
+                "true" => Ok(Expr::Literal(Value::Bool(true))),
+                "false" => Ok(Expr::Literal(Value::Bool(false))),
+                "null" => Ok(Expr::Literal(Value::Null)),
                 name => self.path(name),
             },
             Some(token) => Err(format!("unexpected {}", name(&token))),
@@ -123,15 +136,15 @@ impl Parser {
         }
     }
 
-    fn path(&mut self, root: &str) -> Result<Node, String> {
+    fn path(&mut self, root: &str) -> Result<Expr, String> {
         let root = match root {
-            "key" => Root::Key,
-            "value" => Root::Value,
-            "header" | "headers" => Root::Header,
-            "topic" => Root::Topic,
-            "partition" => Root::Partition,
-            "offset" => Root::Offset,
-            "timestamp" => Root::Timestamp,
+            "key" => Part::Key,
+            "value" => Part::Value,
+            "header" | "headers" => Part::Headers,
+            "topic" => Part::Topic,
+            "partition" => Part::Partition,
+            "offset" => Part::Offset,
+            "timestamp" => Part::Time,
             other => {
                 return Err(format!(
                     "{other:?} is not a record field: expected key, value, header.NAME, topic, partition, offset or \
@@ -159,17 +172,39 @@ impl Parser {
                     return Err("unclosed [".to_owned());
                 }
             } else {
-                return Ok(Node::Path(root, steps));
+                return Ok(self.resolve(root, steps));
             }
         }
+    }
+
+    fn resolve(&mut self, root: Part, steps: Vec<Step>) -> Expr {
+        let (root, steps) = match (root, &steps[..]) {
+            (Part::Value, [Step::Field(name), rest @ ..]) => {
+                (Expr::Field(self.fields.add(name)), rest.to_vec())
+            }
+            (Part::Headers, [Step::Field(name), rest @ ..]) => {
+                (Expr::Part(Part::Header(name.clone())), rest.to_vec())
+            }
+            (Part::Headers, _) => return Expr::Literal(Value::Null),
+            (root, _) => (Expr::Part(root), steps),
+        };
+        if steps.is_empty() { root } else { Expr::Call(Op::Path(steps), vec![root]) }
+    }
+}
+
+/// Makes an operand true or false, so that the three-valued logic of the evaluator never sees null.
+fn condition(node: Expr) -> Expr {
+    match node {
+        Expr::Call(ref op, _) if !matches!(op, Op::Path(_)) => node,
+        _ => Expr::Call(Op::Exists, vec![node]),
     }
 }
 
 /// Parses a string literal as a time, such as `5m ago`, if it is compared with the timestamp.
-fn with_time(node: Node, other: &Node) -> Result<Node, String> {
+fn with_time(node: Expr, other: &Expr) -> Result<Expr, String> {
     match (&node, other) {
-        (Node::Literal(Value::String(text)), Node::Path(Root::Timestamp, _)) => {
-            parse_time(text, now_ms()).map(|ms| Node::Literal(ms.into()))
+        (Expr::Literal(Value::Text(text)), Expr::Part(Part::Time)) => {
+            parse_time(text, now_ms()).map(|ms| Expr::Literal(Value::Int(ms)))
         }
         _ => Ok(node),
     }

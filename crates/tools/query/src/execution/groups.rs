@@ -1,0 +1,149 @@
+//! `group by` and the aggregates.
+
+use std::cmp::Ordering;
+
+use super::keys::Keys;
+use super::memory::{ExecutionError, Memory, Purpose, size_of_values};
+use crate::Value;
+use crate::plan::{AggregateKind, Grouping};
+use crate::value::Number;
+
+#[derive(Debug, Default)]
+pub(super) struct Groups {
+    keys: Keys,
+    /// The states of the first group's aggregates, then those of the second, and so on.
+    states: Vec<State>,
+    /// For aggregates with `distinct`: the index of the state, and a value that it has counted.
+    distinct: Keys,
+}
+
+#[derive(Debug)]
+enum State {
+    Count(i64),
+    Sum(Sum),
+    Extreme(Value<'static>),
+}
+
+#[derive(Debug, Default)]
+struct Sum {
+    count: u64,
+    /// Wide, so that an overflow does not depend on the order of the records.
+    integers: i128,
+    floats: f64,
+    /// The rounding errors of `floats` (Neumaier's summation).
+    error: f64,
+    has_floats: bool,
+}
+
+impl Groups {
+    /// Adds a record's aggregate arguments, which are followed by its keys.
+    pub(super) fn add(
+        &mut self,
+        grouping: &Grouping,
+        values: &[Value<'_>],
+        memory: &mut Memory,
+    ) -> Result<(), ExecutionError> {
+        let (arguments, key) = values.split_at(grouping.aggregates.len());
+        let (group, is_new) = self.keys.insert(key, memory, Purpose::Groups)?;
+        if is_new {
+            self.states.extend(grouping.aggregates.iter().map(|aggregate| State::new(aggregate.kind)));
+            memory.take(arguments.len() * size_of::<State>(), Purpose::Groups)?;
+        }
+        for (at, (aggregate, value)) in grouping.aggregates.iter().zip(arguments).enumerate() {
+            let index = group * arguments.len() + at;
+            let tagged = || [Value::Int(index as i64), value.borrowed()];
+            if !value.is_null()
+                && (!aggregate.is_distinct || self.distinct.insert(&tagged(), memory, Purpose::Distinct)?.1)
+            {
+                self.states[index].add(aggregate.kind, value, memory)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns each group's aggregates, followed by its keys, which together are `width` values.
+    pub(super) fn results<'a>(
+        &'a self,
+        grouping: &'a Grouping,
+        width: usize,
+    ) -> impl Iterator<Item = Result<Vec<Value<'a>>, ExecutionError>> {
+        let aggregates = &grouping.aggregates;
+        // Without `group by`, there is one group even if there are no records.
+        let count = if width == aggregates.len() { 1 } else { self.keys.len() };
+        (0..count).map(move |group| {
+            let results = aggregates.iter().enumerate().map(|(at, aggregate)| {
+                match self.states.get(group * aggregates.len() + at) {
+                    Some(state) => state.result(aggregate.kind),
+                    None if aggregate.kind == AggregateKind::Count => Ok(Value::Int(0)),
+                    None => Ok(Value::Null),
+                }
+            });
+            results.chain(self.keys.get(group).iter().map(|key| Ok(key.borrowed()))).collect()
+        })
+    }
+}
+
+impl State {
+    fn new(kind: AggregateKind) -> Self {
+        match kind {
+            AggregateKind::Count => Self::Count(0),
+            AggregateKind::Sum | AggregateKind::Avg => Self::Sum(Sum::default()),
+            AggregateKind::Min | AggregateKind::Max => Self::Extreme(Value::Null),
+        }
+    }
+
+    fn add(
+        &mut self,
+        kind: AggregateKind,
+        value: &Value<'_>,
+        memory: &mut Memory,
+    ) -> Result<(), ExecutionError> {
+        match self {
+            Self::Count(count) => *count += 1,
+            Self::Sum(sum) => value.to_number().into_iter().for_each(|number| sum.add(number)),
+            Self::Extreme(best) => {
+                let better = if kind == AggregateKind::Min { Ordering::Less } else { Ordering::Greater };
+                if best.is_null() || value.total_cmp(best) == better {
+                    memory.release(size_of_values(std::slice::from_ref(best)));
+                    memory.take(size_of_values(std::slice::from_ref(value)), Purpose::Groups)?;
+                    *best = value.borrowed().into_owned();
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn result(&self, kind: AggregateKind) -> Result<Value<'_>, ExecutionError> {
+        Ok(match self {
+            Self::Count(count) => Value::Int(*count),
+            Self::Extreme(best) => best.borrowed(),
+            Self::Sum(sum) if sum.count == 0 => Value::Null,
+            Self::Sum(sum) if kind == AggregateKind::Avg => Value::float(sum.total() / sum.count as f64),
+            Self::Sum(sum) if sum.has_floats => Value::float(sum.total()),
+            Self::Sum(sum) => Value::Int(sum.integers.try_into().map_err(|_| {
+                ExecutionError::Value("integer overflow in sum(): cast its argument as real".to_owned())
+            })?),
+        })
+    }
+}
+
+impl Sum {
+    fn add(&mut self, number: Number) {
+        self.count += 1;
+        match number {
+            Number::Int(number) => self.integers += i128::from(number),
+            Number::Float(number) => {
+                let (old, sum) = (self.floats, self.floats + number);
+                if sum.is_finite() {
+                    self.error +=
+                        if old.abs() >= number.abs() { (old - sum) + number } else { (number - sum) + old };
+                }
+                (self.floats, self.has_floats) = (sum, true);
+            }
+        }
+    }
+
+    fn total(&self) -> f64 {
+        self.integers as f64 + self.floats + self.error
+    }
+}

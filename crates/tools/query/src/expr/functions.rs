@@ -1,0 +1,222 @@
+//! The scalar functions of SQL.
+
+use std::cmp::Ordering;
+
+use super::{Budget, calendar, loose, patterns};
+use crate::value::{Number, hex};
+use crate::{Value, json};
+
+/// `None` is null.
+type Output = Option<Value<'static>>;
+
+#[derive(Debug)]
+pub(crate) struct Function {
+    pub(crate) names: &'static [&'static str],
+    /// The least and the greatest number of arguments. The parser checks them, so `run` may index.
+    pub(crate) arity: (usize, usize),
+    pub(super) run: fn(&[Value<'_>], &Budget) -> Output,
+}
+
+impl PartialEq for Function {
+    fn eq(&self, other: &Self) -> bool {
+        self.names == other.names
+    }
+}
+
+const fn function(
+    names: &'static [&'static str],
+    arity: (usize, usize),
+    run: fn(&[Value<'_>], &Budget) -> Output,
+) -> Function {
+    Function { names, arity, run }
+}
+
+const MANY: usize = usize::MAX;
+
+/// The functions that a statement calls by name.
+pub(crate) static NAMED: &[Function] = &[
+    function(&["abs"], (1, 1), |args, _| {
+        Some(match args[0].to_number()? {
+            Number::Int(number) if number != i64::MIN => Value::Int(number.abs()),
+            number => Value::Float(number.to_f64().abs()),
+        })
+    }),
+    function(&["round"], (1, 2), round),
+    function(&["floor"], (1, 1), |args, _| to_whole(&args[0], f64::floor)),
+    function(&["ceil", "ceiling"], (1, 1), |args, _| to_whole(&args[0], f64::ceil)),
+    function(&["sqrt"], (1, 1), |args, _| Some(Value::float(float(&args[0])?.sqrt()))),
+    function(&["power", "pow"], (2, 2), |args, _| {
+        Some(Value::float(float(&args[0])?.powf(float(&args[1])?)))
+    }),
+    function(&["least"], (2, MANY), |args, _| extreme(args, Ordering::Less)),
+    function(&["greatest"], (2, MANY), |args, _| extreme(args, Ordering::Greater)),
+    function(&["nullif"], (2, 2), |args, _| {
+        (args[0].compare(&args[1]) != Some(Ordering::Equal)).then(|| args[0].clone().into_owned())
+    }),
+    function(&["lower"], (1, 1), |args, _| Some(Value::text(args[0].to_text()?.to_lowercase()))),
+    function(&["upper"], (1, 1), |args, _| Some(Value::text(args[0].to_text()?.to_uppercase()))),
+    function(&["length"], (1, 1), |args, _| match &args[0] {
+        Value::Bytes(bytes) => int(bytes.len()),
+        other => int(other.to_text()?.chars().count()),
+    }),
+    function(&["substr", "substring"], (2, 3), substr),
+    function(&["trim"], (1, 2), |args, budget| trim(args, (true, true), budget)),
+    function(&["ltrim"], (1, 2), |args, budget| trim(args, (true, false), budget)),
+    function(&["rtrim"], (1, 2), |args, budget| trim(args, (false, true), budget)),
+    function(&["replace"], (3, 3), replace),
+    function(&["instr"], (2, 2), |args, _| {
+        let text = args[0].to_text()?;
+        int(text.find(&*args[1].to_text()?).map_or(0, |at| text[..at].chars().count() + 1))
+    }),
+    function(&["split_part"], (3, 3), |args, _| {
+        let index = usize::try_from(args[2].to_number()?.to_i64()).ok()?.checked_sub(1)?;
+        Some(Value::text(args[0].to_text()?.split(&*args[1].to_text()?).nth(index).unwrap_or_default()))
+    }),
+    function(&["concat"], (1, MANY), concat),
+    function(&["hex"], (1, 1), |args, _| match &args[0] {
+        Value::Bytes(bytes) => Some(Value::text(hex(bytes))),
+        other => Some(Value::text(hex(other.to_text()?.as_bytes()))),
+    }),
+    function(&["typeof"], (1, 1), |args, _| Some(Value::text(type_name(&args[0])))),
+    function(&["json"], (1, 1), |args, _| Some(json::parse(&args[0].to_text()?)?.into_owned())),
+    function(&["json_array_length", "array_length"], (1, 1), |args, _| {
+        let mut count = 0;
+        json::for_each_item(&args[0].to_text()?, |_| count += 1).then(|| int(count))?
+    }),
+    function(&["contains"], (2, 2), |args, _| {
+        (!args.iter().any(Value::is_null)).then(|| Value::Bool(loose::contains(&args[0], &args[1])))
+    }),
+    function(&["date"], (1, 1), |args, _| calendar::start_of_its_day(args[0].to_time()?).map(Value::Time)),
+    function(&["epoch_ms"], (1, 1), |args, _| args[0].to_time().map(Value::Int)),
+    function(&["to_timestamp"], (1, 1), |args, _| match float(&args[0]) {
+        Some(seconds) => Some(Value::Time((seconds * 1_000.0).round() as i64)),
+        None => args[0].to_time().map(Value::Time),
+    }),
+];
+
+// The functions behind operators and other syntax.
+
+pub(crate) static JOIN: Function = function(&["||"], (2, 2), |args, budget| {
+    concat(args, budget).filter(|_| !args.iter().any(Value::is_null))
+});
+pub(crate) static LIKE: Function = function(&["like"], (2, 3), |args, budget| {
+    let escape = args.get(2).and_then(|escape| escape.to_text()?.chars().next());
+    patterns::like(&args[0].to_text()?, &args[1].to_text()?, escape, budget).map(Value::Bool)
+});
+pub(crate) static TO_INTEGER: Function =
+    function(&["integer"], (1, 1), |args, _| Some(Value::Int(args[0].to_number()?.to_i64())));
+pub(crate) static TO_REAL: Function =
+    function(&["real"], (1, 1), |args, _| float(&args[0]).map(Value::Float));
+pub(crate) static TO_TEXT: Function = function(&["text"], (1, 1), |args, _| match &args[0] {
+    Value::Bytes(bytes) => Some(Value::text(String::from_utf8_lossy(bytes))),
+    other => other.to_text().map(Value::text),
+});
+pub(crate) static TO_BOOLEAN: Function = function(&["boolean"], (1, 1), |args, _| match &args[0] {
+    Value::Text(text) if text.eq_ignore_ascii_case("true") => Some(Value::Bool(true)),
+    Value::Text(text) if text.eq_ignore_ascii_case("false") => Some(Value::Bool(false)),
+    other => Some(Value::Bool(float(other)? != 0.0)),
+});
+pub(crate) static TO_TIME: Function =
+    function(&["timestamp"], (1, 1), |args, _| args[0].to_time().map(Value::Time));
+pub(crate) static BUCKET: Function = function(&["bucket"], (2, 2), |args, _| shift(args, calendar::bucket));
+pub(crate) static MONTH_BUCKET: Function =
+    function(&["month_bucket"], (2, 2), |args, _| shift(args, calendar::month_bucket));
+pub(crate) static ADD_MONTHS: Function =
+    function(&["add_months"], (2, 2), |args, _| shift(args, calendar::add_months));
+pub(crate) static DATE_PART: Function = function(&["date_part"], (2, 2), |args, _| {
+    calendar::part(&args[0].to_text()?, args[1].to_time()?).map(Value::Int)
+});
+
+impl Function {
+    pub(crate) fn find(name: &str) -> Option<&'static Self> {
+        NAMED.iter().find(|function| function.names.contains(&name))
+    }
+
+    pub(crate) fn returns_time(&self) -> bool {
+        [&TO_TIME, &BUCKET, &MONTH_BUCKET, &ADD_MONTHS].contains(&self)
+            || matches!(self.names, ["date" | "to_timestamp"])
+    }
+}
+
+fn float(value: &Value<'_>) -> Option<f64> {
+    value.to_number().map(Number::to_f64)
+}
+
+fn int(number: usize) -> Output {
+    number.try_into().ok().map(Value::Int)
+}
+
+fn shift(args: &[Value<'_>], apply: fn(i64, i64) -> Option<i64>) -> Output {
+    apply(args[0].to_time()?, args[1].to_number()?.to_i64()).map(Value::Time)
+}
+
+fn to_whole(value: &Value<'_>, round: fn(f64) -> f64) -> Output {
+    Some(match value.to_number()? {
+        Number::Int(number) => Value::Int(number),
+        Number::Float(number) => Value::Float(round(number)),
+    })
+}
+
+/// Rounds half away from zero.
+fn round(args: &[Value<'_>], _: &Budget) -> Output {
+    /// Floats from here on have no fraction.
+    const WHOLE: f64 = (1u64 << 52) as f64;
+    let digits = args.get(1).map_or(Some(0.0), float)?.clamp(0.0, 30.0);
+    let (number, scale) = (float(&args[0])?, 10f64.powi(digits as i32));
+    Some(Value::Float(if (number * scale).abs() < WHOLE { (number * scale).round() / scale } else { number }))
+}
+
+fn extreme(args: &[Value<'_>], wanted: Ordering) -> Output {
+    // As in SQLite, a tie goes to the last argument of `min` and the first of `max`.
+    let is_better = |order: Ordering| order == wanted || (order.is_eq() && wanted.is_lt());
+    let best = args.iter().reduce(|best, next| if is_better(next.total_cmp(best)) { next } else { best })?;
+    (!args.iter().any(Value::is_null)).then(|| best.clone().into_owned())
+}
+
+/// Counts characters from 1, or from the end if the start is negative. A negative length counts backward.
+fn substr(args: &[Value<'_>], _: &Budget) -> Output {
+    let text = args[0].to_text()?;
+    let whole = |value: &Value<'_>| Some(i128::from(value.to_number()?.to_i64()));
+    let (start, length) = (whole(&args[1])?, args.get(2).map_or(Some(i128::from(u64::MAX)), whole)?);
+    let start = if start < 0 { text.chars().count() as i128 + start } else { start - 1 };
+    let [from, to] = [start.min(start + length), start.max(start + length)]
+        .map(|at| usize::try_from(at.max(0)).unwrap_or(usize::MAX));
+    Some(Value::text(text.chars().skip(from).take(to - from).collect::<String>()))
+}
+
+fn trim(args: &[Value<'_>], (at_start, at_end): (bool, bool), budget: &Budget) -> Output {
+    let (text, set) = (args[0].to_text()?, args.get(1).map_or(Some(" ".into()), Value::to_text)?);
+    let is_trimmed = |c: char| budget.read(set.len()).is_some() && set.contains(c);
+    let text = if at_start { text.trim_start_matches(is_trimmed) } else { &text };
+    Some(Value::text(if at_end { text.trim_end_matches(is_trimmed) } else { text }))
+}
+
+fn replace(args: &[Value<'_>], budget: &Budget) -> Output {
+    let (text, from) = (args[0].to_text()?, args[1].to_text()?);
+    if from.is_empty() {
+        return Some(args[0].clone().into_owned());
+    }
+    let to = args[2].to_text()?;
+    budget.check_room(text.matches(&*from).count().saturating_mul(to.len()))?;
+    Some(Value::text(text.replace(&*from, &to)))
+}
+
+/// Skips nulls.
+fn concat(args: &[Value<'_>], budget: &Budget) -> Output {
+    budget.check_room(args.iter().map(|value| value.bytes().len()).sum())?;
+    Some(Value::text(args.iter().filter_map(Value::to_text).collect::<String>()))
+}
+
+fn type_name(value: &Value<'_>) -> &'static str {
+    match value {
+        Value::Null => "null",
+        Value::Bool(_) => "boolean",
+        Value::Float(_) => "real",
+        Value::Time(_) => "timestamp",
+        Value::Text(_) => "text",
+        Value::Json(json) if json.starts_with('{') => "object",
+        Value::Json(json) if json.starts_with('[') => "array",
+        Value::Int(_) | Value::Json(_) => "integer",
+        Value::Bytes(_) => "blob",
+    }
+}

@@ -1,0 +1,82 @@
+//! Regular expressions and `like`.
+
+use regex::{Regex, RegexBuilder};
+
+use super::Budget;
+
+/// Limits on a compiled regular expression and on its cache. The `regex` crate does not report a size, so a
+/// pattern counts with the first limit that it fits.
+const SIZE_LIMITS: [usize; 3] = [128 << 10, 1 << 20, 10 << 20];
+const TOTAL_BYTES_MAX: usize = 32 << 20;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Pattern(Regex);
+
+impl Pattern {
+    pub(super) fn is_match(&self, text: &str) -> bool {
+        self.0.is_match(text)
+    }
+}
+
+impl PartialEq for Pattern {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.as_str() == other.0.as_str()
+    }
+}
+
+/// Compiles the regular expressions of one filter or statement, and bounds their total size.
+#[derive(Debug, Default)]
+pub(crate) struct Patterns {
+    /// The sum of the size limits that the patterns were compiled with.
+    bytes: usize,
+}
+
+impl Patterns {
+    pub(crate) fn compile(&mut self, pattern: &str) -> Result<Pattern, String> {
+        for limit in SIZE_LIMITS {
+            if self.bytes + limit > TOTAL_BYTES_MAX {
+                break;
+            }
+            match RegexBuilder::new(pattern).size_limit(limit).dfa_size_limit(limit).build() {
+                Ok(regex) => {
+                    self.bytes += limit;
+                    return Ok(Pattern(regex));
+                }
+                Err(regex::Error::CompiledTooBig(_)) => {}
+                Err(error) => return Err(error.to_string()),
+            }
+        }
+        Err("the regular expressions are too large: use fewer, or [a-z0-9_] in place of \\w".to_owned())
+    }
+}
+
+/// Matches a `like` pattern, ignoring the case of ASCII letters. Returns `None` if the budget runs out.
+pub(super) fn like(text: &str, pattern: &str, escape: Option<char>, budget: &Budget) -> Option<bool> {
+    let (mut text, mut pattern) = (text.chars(), pattern.chars());
+    // The positions after the last `%`, which takes one more character after each mismatch.
+    let mut retry = None;
+    loop {
+        budget.read(1)?;
+        let is_match = match pattern.next() {
+            wanted @ Some(_) if wanted == escape => {
+                pattern.next().zip(text.next()).is_some_and(|(a, b)| a.eq_ignore_ascii_case(&b))
+            }
+            Some('%') if pattern.as_str().is_empty() => return Some(true),
+            Some('%') => {
+                retry = Some((text.clone(), pattern.clone()));
+                true
+            }
+            Some('_') => text.next().is_some(),
+            Some(wanted) => text.next().is_some_and(|found| found.eq_ignore_ascii_case(&wanted)),
+            None if text.as_str().is_empty() => return Some(true),
+            None => false,
+        };
+        if !is_match {
+            let Some((rest, after)) = &mut retry else { return Some(false) };
+            if rest.next().is_none() {
+                return Some(false);
+            }
+            (text, pattern) = (rest.clone(), after.clone());
+        }
+    }
+}
