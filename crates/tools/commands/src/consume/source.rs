@@ -195,7 +195,7 @@ impl Source {
             Kind::Queue(queue) => match queue.confirm().await {
                 Ok(()) => {}
                 Err(failure) if self.watcher.is_some() => {
-                    warn(self.is_quiet, &format!("warning: {}", failure.message))
+                    warn(self.is_quiet, &format!("warning: {}", failure.message));
                 }
                 Err(failure) if self.failures.contains(&failure) => {}
                 Err(failure) => self.failures.push(failure),

@@ -2,13 +2,14 @@
 
 use std::fs::File;
 use std::io::{self, Write as _};
-use std::os::fd::{AsFd as _, OwnedFd};
+use std::os::fd::AsFd as _;
+use std::os::unix::fs::FileTypeExt as _;
 use std::sync::Arc;
 
 use tokio::io::Interest;
-use tokio::io::unix::AsyncFd;
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::net::unix::pipe::Sender;
 
+use crate::interrupt::Interrupts;
 use crate::ui::Failure;
 
 /// Stdout, written from another thread. While a pipe is full, signals are still handled and heartbeats are still sent.
@@ -17,7 +18,7 @@ pub(super) struct Stdout(Arc<File>);
 
 impl Stdout {
     pub(super) fn new() -> Result<Self, Failure> {
-        Ok(Self(Arc::new(duplicate().map_err(|error| failure(&error))?.into())))
+        Ok(Self(Arc::new(duplicate().map_err(|error| failure(&error))?)))
     }
 
     /// Returns false if the reader has closed the pipe.
@@ -35,59 +36,45 @@ impl Stdout {
     }
 }
 
-fn duplicate() -> io::Result<OwnedFd> {
-    io::stdout().as_fd().try_clone_to_owned()
+fn duplicate() -> io::Result<File> {
+    io::stdout().as_fd().try_clone_to_owned().map(File::from)
 }
 
 fn failure(error: &io::Error) -> Failure {
     Failure::new("STDOUT", format!("failed to write to stdout: {error}"))
 }
 
-/// Listens for SIGINT, SIGTERM, and the end of the program that reads stdout.
+/// Listens for signals, and for the end of the program that reads stdout.
 pub(super) struct Stop {
-    /// A signal whose handler cannot be installed keeps its default action.
-    signals: [Option<Signal>; 2],
-    /// `None` if stdout is a file.
-    pipe: Option<AsyncFd<OwnedFd>>,
+    interrupts: Interrupts,
+    /// Stdout, if it is a pipe. It is only watched, so it stays in blocking mode.
+    pipe: Option<Sender>,
     is_requested: bool,
 }
 
 impl Stop {
     pub(super) fn new() -> Self {
-        Self {
-            signals: [SignalKind::interrupt(), SignalKind::terminate()].map(|kind| signal(kind).ok()),
-            pipe: duplicate().and_then(|pipe| AsyncFd::with_interest(pipe, Interest::ERROR)).ok(),
-            is_requested: false,
-        }
+        let pipe = duplicate().ok().filter(|file| file.metadata().is_ok_and(|it| it.file_type().is_fifo()));
+        let pipe = pipe.and_then(|pipe| Sender::from_file_unchecked(pipe).ok());
+        Self { interrupts: Interrupts::new(), pipe, is_requested: false }
     }
 
     /// Waits until the command should stop. Later calls return at once.
     pub(super) async fn requested(&mut self) {
         if !self.is_requested {
-            tokio::select! {
-                () = next_signal(&mut self.signals) => {}
-                () = closed(self.pipe.as_ref()) => {}
-            }
+            drop(self.interrupts.until_signal(closed(self.pipe.as_ref())).await);
             self.is_requested = true;
         }
     }
 
-    /// Waits for a signal after the first request, which means that the user will not wait for a clean exit.
+    /// Waits for a second signal, which means that the user will not wait for a clean exit.
     pub(super) async fn forced(&mut self) {
         self.requested().await;
-        next_signal(&mut self.signals).await;
+        self.interrupts.until_repeated(std::future::pending::<()>()).await;
     }
 }
 
-async fn next_signal([interrupt, terminate]: &mut [Option<Signal>; 2]) {
-    tokio::select! {
-        Some(()) = async { interrupt.as_mut()?.recv().await } => {}
-        Some(()) = async { terminate.as_mut()?.recv().await } => {}
-        else => std::future::pending().await,
-    }
-}
-
-async fn closed(pipe: Option<&AsyncFd<OwnedFd>>) {
+async fn closed(pipe: Option<&Sender>) {
     match pipe {
         Some(pipe) => drop(pipe.ready(Interest::ERROR).await),
         None => std::future::pending().await,

@@ -102,7 +102,7 @@ impl Selection {
                 layout.cost += topic.partitions.len() as u64;
                 match self.partitions_of(&topic) {
                     Ok(partitions) => {
-                        drop(layout.topics.insert(topic.name.to_string(), (topic.id, partitions)))
+                        layout.topics.insert(topic.name.to_string(), (topic.id, partitions));
                     }
                     Err(failure) => drop(layout.missing.insert(topic.name.to_string(), failure)),
                 }
