@@ -49,6 +49,7 @@ const HELP: &str = "Examples:
 Expressions: ==, !=, <, <=, >, >=, contains, matches (a regular expression), and, or, not, parentheses.
   value and key are parsed as JSON if possible: value.items[0].id; header.NAME, topic, partition, offset,
   timestamp (which may be compared with a time: timestamp > \"5m ago\").
+  raw.value and raw.key are always text: raw.value contains \"refund\" searches a whole JSON value.
 
 Formats: %t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %d time, %T timestamp,
   %K and %S lengths of key and value, %% a percent sign, \\n, \\t; %v{hex} and %v{base64} for binary data.";

@@ -15,6 +15,9 @@ const NO_TIMESTAMP: i64 = -1;
 pub(crate) enum Part {
     Key,
     Value,
+    /// The key or value as text, even if it is JSON.
+    RawKey,
+    RawValue,
     Headers,
     /// The last header with this name.
     Header(String),
@@ -31,8 +34,8 @@ impl Part {
     /// Returns the part's name in SQL.
     pub(crate) fn column(&self) -> &'static str {
         match self {
-            Self::Key => "_key",
-            Self::Value => "_value",
+            Self::Key | Self::RawKey => "_key",
+            Self::Value | Self::RawValue => "_value",
             Self::Headers | Self::Header(_) => "_headers",
             Self::Topic => "_topic",
             Self::Partition => "_partition",
@@ -121,6 +124,8 @@ impl<'a> Input<'a> {
         match part {
             Part::Key => self.decode(record.key.as_deref(), decode_identifier),
             Part::Value => self.decode(record.value.as_deref(), decode_value),
+            Part::RawKey => raw(record.key.as_deref()),
+            Part::RawValue => raw(record.value.as_deref()),
             Part::Header(name) => {
                 let found = record.headers.iter().rev().find(|(known, _)| known == name.as_bytes());
                 self.decode(found.and_then(|(_, value)| value.as_deref()), decode_identifier)
@@ -143,6 +148,10 @@ impl<'a> Input<'a> {
             (Syntax::Filter, _) => Value::Text(String::from_utf8_lossy(bytes)),
         }
     }
+}
+
+fn raw(bytes: Option<&[u8]>) -> Value<'_> {
+    bytes.map_or(Value::Null, |bytes| Value::Text(String::from_utf8_lossy(bytes)))
 }
 
 fn decode_value(bytes: &[u8]) -> Value<'_> {

@@ -140,6 +140,11 @@ impl Parser {
         let root = match root {
             "key" => Part::Key,
             "value" => Part::Value,
+            "raw" => match (self.takes(&["."]), self.next()) {
+                (true, Some(Token::Name(name))) if name == "key" => Part::RawKey,
+                (true, Some(Token::Name(name))) if name == "value" => Part::RawValue,
+                _ => return Err("expected raw.key or raw.value".to_owned()),
+            },
             "header" | "headers" => Part::Headers,
             "topic" => Part::Topic,
             "partition" => Part::Partition,

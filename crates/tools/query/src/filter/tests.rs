@@ -25,6 +25,7 @@ fn expressions_evaluate_against_a_record() {
     let record = record();
     for text in [
         "value.amount > 100",
+        "raw.value contains '120.5, \"items' and raw.key matches '^17$'",
         "value.amount > 100 && key == 17",
         "key == \"17\"",
         "value.items[1].id == 9",
