@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use client::admin::topics;
 use client::producer::partition_of;
 use futures_util::future::join_all;
-use protocol::messages::fetch::PartitionData;
 use security::acl::Operation;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -17,7 +16,7 @@ use super::target::{Ranges, Target, has_policy};
 use crate::answer::{Failure, Page};
 use crate::ask::{BROKER_TIMEOUT, Missing};
 use crate::compute;
-use crate::reading::{FetchPosition, fetch, visit};
+use crate::reading::{Cursor, FetchPosition, fetch};
 use crate::text::shown;
 use crate::user::User;
 
@@ -65,7 +64,7 @@ pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page,
     let mut preview = Preview::default();
     let ranges = target.ranges(&mut preview.missing).await;
     let fetched = last_batches(&target, &ranges, &mut preview.missing).await;
-    let sample = compute::run(move || Sample::of(&fetched, from, to)).await?;
+    let sample = compute::drive(Box::pin(Sample::of(fetched, from, to))).await?;
     let groups = target.readers(&ranges, &mut preview.missing).await;
     if has_policy(target.settings(&mut preview.missing).await.text("cleanup.policy"), "compact") {
         preview.warnings.push("The topic is compacted. The old value of a key that moves stays in its old partition, where no new value or tombstone replaces it.".to_owned());
@@ -121,12 +120,8 @@ fn moved_percent(from: i32, to: i32) -> i64 {
     i64::from(to - gcd) * 100 / i64::from(to)
 }
 
-/// Fetches the last records of some partitions. Returns each response with the first offset that counts.
-async fn last_batches(
-    target: &Target<'_>,
-    ranges: &Ranges,
-    missing: &mut Missing,
-) -> Vec<(PartitionData, i64)> {
+/// Fetches the last records of some partitions.
+async fn last_batches(target: &Target<'_>, ranges: &Ranges, missing: &mut Missing) -> Vec<Cursor> {
     let mut fetches = Vec::new();
     for (partition, (start, end)) in
         ranges.iter().filter(|(_, (start, end))| start < end).take(SAMPLED_PARTITIONS)
@@ -135,9 +130,9 @@ async fn last_batches(
         let offset = (end - SAMPLED_RECORDS as i64).max(*start);
         let position = FetchPosition { topic: target.name.to_owned(), partition: *partition, offset };
         fetches.push(timeout(BROKER_TIMEOUT, async move {
-            fetch(&target.user.cluster, leader, target.id, &position, FETCH_BYTES_MAX)
+            fetch(&target.user.cluster, leader, target.id, &position, (0, FETCH_BYTES_MAX))
                 .await
-                .map(|data| (data, offset))
+                .map(|data| Cursor::new(&target.name.into(), data, offset..*end))
         }));
     }
     let mut fetched = Vec::new();
@@ -152,19 +147,18 @@ async fn last_batches(
 }
 
 impl Sample {
-    fn of(fetched: &[(PartitionData, i64)], from: i32, to: i32) -> Self {
+    async fn of(fetched: Vec<Cursor>, from: i32, to: i32) -> Self {
         // Holds hashes, so that large keys are not kept.
         let mut seen = BTreeSet::new();
         let mut sample = Self::default();
-        for (data, offset) in fetched {
-            let mut left = SAMPLED_RECORDS;
-            visit(data, *offset, |visited| {
-                let Some(key) = visited.record.key.filter(|_| left > 0) else { return };
-                left -= 1;
-                if seen.insert(model::murmur2(key)) {
-                    sample.add(key, data.partition_index, (partition_of(key, from), partition_of(key, to)));
+        for mut cursor in fetched {
+            while let Some(Ok((record, _))) = cursor.next().await {
+                if let Some(key) = &record.key
+                    && seen.insert(model::murmur2(key))
+                {
+                    sample.add(key, record.partition, (partition_of(key, from), partition_of(key, to)));
                 }
-            });
+            }
         }
         sample
     }

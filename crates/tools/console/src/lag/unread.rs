@@ -9,8 +9,9 @@ use tokio::time::timeout;
 
 use super::Group;
 use crate::ask::BROKER_TIMEOUT;
+use crate::compute;
 use crate::lag_timestamps::RecordLocation;
-use crate::reading::{FetchPosition, fetch, visit};
+use crate::reading::{Cursor, FetchPosition, fetch};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -48,16 +49,15 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
         // partition of a response.
         for wanted in wanted {
             let topic_id = topology.id(&wanted.topic);
-            let data = match fetch(&user.cluster, leader, topic_id, &wanted, BYTES_MAX).await {
+            let data = match fetch(&user.cluster, leader, topic_id, &wanted, (0, BYTES_MAX)).await {
                 Ok(data) => data,
                 // Only this partition failed: retention may have deleted the group's next record.
                 Err(ClientError::Refused { .. }) => continue,
                 Err(_) => break,
             };
-            let mut first = None;
-            visit(&data, wanted.offset, |record| {
-                first.get_or_insert(record.timestamp);
-            });
+            let mut cursor = Cursor::new(&wanted.topic.as_str().into(), data, wanted.offset..i64::MAX);
+            let first = async move { Some(cursor.next().await?.ok()?.0.timestamp) };
+            let first = compute::drive(Box::pin(first)).await.ok().flatten();
             seen.extend(first.map(|timestamp| (wanted, timestamp)));
         }
         seen

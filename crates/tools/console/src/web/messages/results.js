@@ -45,6 +45,7 @@ export function runQuery(plan, path, leaving) {
       result.replaceChildren(listed ? resultTable(plan.topic, update.table) : '');
     }
     if (update.state === 'finished' && listed === 0) result.replaceChildren(empty('The query returned no rows.'));
+    result.prepend(...(update.warnings ?? []).map((warning) => notice('warning', text(warning))));
     const isComplete = update.state === 'finished' && update.missing.length === 0;
     const rest = update.matched > listed ? ` The first ${count(listed)} are listed; export to get all.` : '';
     return `${plural(update.matched, 'row')}${isComplete ? '' : ', from a part of the topic'}.${rest}`;

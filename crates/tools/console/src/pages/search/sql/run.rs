@@ -14,11 +14,13 @@ const MEMORY_BYTES_MAX: usize = 64 << 20;
 pub(super) struct Run {
     pub(super) query: Query,
     pub(super) execution: Option<Execution>,
+    /// Explanations of a surprising result, once the execution has finished.
+    pub(super) warnings: Vec<String>,
 }
 
 impl Run {
     pub(super) fn new(query: Query) -> Self {
-        Self { execution: Some(query.execute(MEMORY_BYTES_MAX)), query }
+        Self { execution: Some(query.execute(MEMORY_BYTES_MAX)), query, warnings: Vec::new() }
     }
 
     pub(super) fn push(&mut self, message: &Message, missing: &mut Missing) -> Result<Option<Row>, Failure> {
@@ -34,7 +36,9 @@ impl Run {
     }
 
     pub(super) fn finish(&mut self) -> Result<Vec<Row>, Failure> {
-        self.execution.take().map_or(Ok(Vec::new()), Execution::finish).map_err(failure)
+        let Some(execution) = self.execution.take() else { return Ok(Vec::new()) };
+        self.warnings = execution.warnings();
+        execution.finish().map_err(failure)
     }
 }
 

@@ -109,6 +109,7 @@ impl Sink for SqlTable {
         if std::mem::take(&mut self.has_changed) {
             update["table"] = self.table();
         }
+        update["warnings"] = self.run.warnings.clone().into();
         update["matched"] = self.matched.into();
     }
 }
