@@ -11,6 +11,7 @@ mod exact_input;
 mod groups;
 mod habits;
 mod import;
+mod loading;
 mod records;
 mod scale;
 mod schemas;

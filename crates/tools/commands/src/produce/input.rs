@@ -31,6 +31,7 @@ use tokio::sync::mpsc;
 use self::csv::{Csv, CsvOptions};
 use super::position::{Position, Stop};
 use super::skip::{Route, Skip};
+use crate::load;
 use crate::ui::{Failure, escape, print_stderr};
 pub(super) use args::InputArgs;
 use encoding::{Content, Encoding};
@@ -133,7 +134,7 @@ impl Input {
         }
         if self.skip.first() > cursor.records {
             let reason =
-                format!("--skip {}: the input has only {} records", self.skip.first(), cursor.records);
+                format!("--skip {}: the input has only {}", self.skip.first(), load::records(cursor.records));
             return Err(Failure::usage(reason).into());
         }
         Ok(())

@@ -47,7 +47,7 @@ impl Report {
             if sent > 0 && *end != End::Unknown {
                 advice.push(format!("consumers that are not read_committed still see {}", records(sent)));
             }
-        } else if !stops.is_empty() {
+        } else if !stops.is_empty() && self.checked.is_none() {
             advice = self.resume_advice();
         }
         let Summary { written, unknown, only, first_missing, skip, .. } = self.summary;

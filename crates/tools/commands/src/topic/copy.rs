@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use crate::common::{Common, Session};
 use crate::interrupt::Interrupts;
 use crate::load;
-use crate::ui::{Failure, Outcome, Progress};
+use crate::ui::{Column, Failure, Outcome, Output, Progress, col};
 use crate::unavailable::failures;
 use crate::words::{Position, count, parse_partitions};
 use query::Filter;
@@ -83,7 +83,7 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     for index in super::select_partitions(&topic, requested.as_deref())? {
         match args.resume.as_ref().and_then(|rest| rest.0.get(&index)?.as_ref()) {
             Some(range) => {
-                reader.add(&source, index, Seek::Offset(range.start), Some(Seek::Offset(range.end)))
+                reader.add(&source, index, Seek::Exact(range.start), Some(Seek::Exact(range.end)));
             }
             None => reader.add(&source, index, args.from.seek(), Some(args.to.seek())),
         }
@@ -94,7 +94,12 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     let total: i64 = reader.ranges().map(|(.., range)| (range.end - range.start).max(0)).sum();
     if session.common.dry_run {
         let line = format!("would read {} records of {source}", count(total.unsigned_abs()));
-        return Ok(report(&reader, &line, json!({ "from": source, "to": args.to_topic, "records": total })));
+        return Ok(report(
+            session,
+            &reader,
+            &line,
+            json!({ "from": source, "to": args.to_topic, "records": total }),
+        ));
     }
     // Records keep their partition if the counts match, because their producer may have used another
     // partitioner.
@@ -112,7 +117,7 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     let item =
         json!({ "from": source, "to": args.to_topic, "records": tally.copied, "unknown": tally.unknown });
     if stopped.is_none() && tally.failure.is_none() {
-        return Ok(report(&reader, &line, item));
+        return Ok(report(session, &reader, &line, item));
     }
     Ok(report_stop(session, tally, stopped, &line, item))
 }
@@ -126,7 +131,7 @@ fn report_stop(
     mut item: Value,
 ) -> Outcome {
     let (rest, line) = (tally.rest.to_string(), format!("incomplete: {line}"));
-    let mut outcome = Outcome::default();
+    let mut outcome = new_outcome(session);
     if load::hides_text(&session.common) {
         outcome.note(&line);
     }
@@ -144,9 +149,23 @@ fn report_stop(
     tally.failure.into_iter().chain(stopped).fold(outcome, Outcome::failed)
 }
 
+/// Only `-o csv` and `-o name` get columns, because a table would be printed despite `--quiet`.
+fn new_outcome(session: &Session) -> Outcome {
+    const COLUMNS: &[Column] = &[
+        col("RECORDS", "records"),
+        col("FROM", "from"),
+        col("TO", "to"),
+        col("UNKNOWN", "unknown"),
+        col("COMPLETE", "complete"),
+        col("RESUME", "resume"),
+    ];
+    let has_columns = matches!(session.common.output, Output::Csv | Output::Name);
+    Outcome::table(if has_columns { COLUMNS } else { &[] }, Vec::new())
+}
+
 /// Reports what was copied, and fails if a partition could not be read to its end.
-fn report(reader: &RangeReader, line: &str, mut item: Value) -> Outcome {
-    let mut outcome = Outcome::default();
+fn report(session: &Session, reader: &RangeReader, line: &str, mut item: Value) -> Outcome {
+    let mut outcome = new_outcome(session);
     let unavailable: Vec<_> = reader.unavailable().collect();
     item["complete"] = unavailable.is_empty().into();
     outcome.done(&if unavailable.is_empty() { line.to_owned() } else { format!("incomplete: {line}") }, item);
