@@ -77,6 +77,9 @@ enum Verb {
     /// Read records from topics, with filters and formatting
     #[command(disable_help_flag = true)]
     Consume(Rest),
+    /// Query a topic with SQL
+    #[command(disable_help_flag = true)]
+    Sql(Rest),
     /// Inspect consumer groups and their lag, and reset their offsets
     #[command(alias = "groups", disable_help_flag = true)]
     Group(Rest),
@@ -291,6 +294,7 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::Topic(_)) => command("topic"),
         Some(Verb::Produce(_)) => command("produce"),
         Some(Verb::Consume(_)) => command("consume"),
+        Some(Verb::Sql(_)) => command("sql"),
         Some(Verb::Group(_)) => command("group"),
         Some(Verb::Cluster(_)) => command("cluster"),
         Some(Verb::Feature(_)) => command("feature"),

@@ -188,6 +188,7 @@ fn is_read_only(command: &str) -> bool {
         "get",
         "diff",
         "doctor",
+        "sql",
     ];
     let verb = command.rsplit(' ').next().unwrap_or_default();
     VERBS.contains(&verb)

@@ -4,9 +4,9 @@ mod format;
 mod partitions;
 mod printer;
 mod queue;
-mod schemas;
+pub(crate) mod schemas;
 mod source;
-mod stdout;
+pub(crate) mod stdout;
 mod tail;
 mod topics;
 

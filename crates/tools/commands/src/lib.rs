@@ -37,6 +37,7 @@ mod resource_keys;
 mod saved_profiles;
 mod schema;
 mod share;
+mod sql;
 mod streams;
 mod token;
 mod topic;
@@ -60,10 +61,11 @@ use ui::Output;
 pub use ui::{Column, Failure, Outcome, col, escape};
 pub use words::with_units;
 
-const NOUNS: [&str; 23] = [
+const NOUNS: [&str; 24] = [
     "topic",
     "produce",
     "consume",
+    "sql",
     "group",
     "config",
     "cluster",
@@ -101,6 +103,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "topic" => verbs(noun, &arguments, topic::run),
         "produce" => verb(noun, &arguments, produce::run),
         "consume" => verb(noun, &arguments, consume::run),
+        "sql" => verb(noun, &arguments, sql::run),
         "group" => verbs(noun, &arguments, group::run),
         "config" => verbs(noun, &arguments, config::run),
         "cluster" => verbs(noun, &arguments, cluster::run),
@@ -137,6 +140,7 @@ pub fn command(noun: &str) -> Option<Command> {
         "topic" => topic::TopicVerb::augment_subcommands(command),
         "produce" => produce::ProduceArgs::augment_args(command),
         "consume" => consume::ConsumeArgs::augment_args(command),
+        "sql" => sql::SqlArgs::augment_args(command),
         "group" => group::GroupVerb::augment_subcommands(command),
         "config" => config::ConfigVerb::augment_subcommands(command),
         "cluster" => cluster::ClusterVerb::augment_subcommands(command),

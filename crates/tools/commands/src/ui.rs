@@ -7,7 +7,7 @@ mod progress;
 mod prompt;
 mod table;
 mod terminal;
-mod yaml;
+pub(crate) mod yaml;
 
 pub use failure::Failure;
 pub(crate) use failure::{INCOMPATIBLE_SCHEMA, SIGHUP, SIGINT, SIGTERM};

@@ -15,7 +15,7 @@ use crate::ui::{Failure, escape, print_stderr};
 const TEXT_BYTES: usize = 16 << 20;
 
 #[derive(Args, Debug)]
-pub(super) struct SchemaArgs {
+pub(crate) struct SchemaArgs {
     /// Do not decode records that have a schema, or those of internal topics
     #[arg(long, conflicts_with_all = ["decode", "registry"])]
     raw: bool,
@@ -27,16 +27,16 @@ pub(super) struct SchemaArgs {
 }
 
 /// A record to filter and print.
-pub(super) struct Row {
+pub(crate) struct Row {
     /// The record with its key and value decoded.
-    pub(super) record: Record,
+    pub(crate) record: Record,
     /// The record as it is stored, if it was decoded without an option. Output that promises exact bytes uses it.
-    pub(super) stored: Option<Box<Record>>,
+    pub(crate) stored: Option<Box<Record>>,
     /// Whether the record is of an internal topic, and its key and value are JSON.
-    pub(super) is_internal: bool,
+    pub(crate) is_internal: bool,
 }
 
-pub(super) struct Schemas {
+pub(crate) struct Schemas {
     decoder: Option<Decoder>,
     mode: Mode,
     /// The error in the registry's settings, kept until a record needs them.
@@ -50,7 +50,7 @@ pub(super) struct Schemas {
 }
 
 impl Schemas {
-    pub(super) fn new(session: &Session, args: &SchemaArgs) -> Result<Self, Failure> {
+    pub(crate) fn new(session: &Session, args: &SchemaArgs) -> Result<Self, Failure> {
         let properties = args.registry.properties(session)?;
         let url = properties.get(URL);
         let mode = if args.decode || url.is_some() { Mode::Expect } else { Mode::Detect };
@@ -75,7 +75,7 @@ impl Schemas {
     }
 
     /// Takes records until they amount to `TEXT_BYTES` of decoded text. What cannot be decoded is left unchanged.
-    pub(super) async fn decode(&mut self, records: &mut impl Iterator<Item = Record>) -> Vec<Row> {
+    pub(crate) async fn decode(&mut self, records: &mut impl Iterator<Item = Record>) -> Vec<Row> {
         let (mut rows, mut text_bytes) = (Vec::new(), 0);
         for record in records {
             let mut row = Row { record, stored: None, is_internal: false };

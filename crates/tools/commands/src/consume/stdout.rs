@@ -14,15 +14,15 @@ use crate::ui::Failure;
 
 /// Stdout, written from another thread. While a pipe is full, signals are still handled and heartbeats are still sent.
 /// It has its own descriptor, so that an abandoned write does not hold the lock of [`io::stdout`].
-pub(super) struct Stdout(Arc<File>);
+pub(crate) struct Stdout(Arc<File>);
 
 impl Stdout {
-    pub(super) fn new() -> Result<Self, Failure> {
+    pub(crate) fn new() -> Result<Self, Failure> {
         Ok(Self(Arc::new(duplicate().map_err(|error| failure(&error))?)))
     }
 
     /// Returns false if the reader has closed the pipe.
-    pub(super) async fn write(&self, bytes: Vec<u8>) -> Result<bool, Failure> {
+    pub(crate) async fn write(&self, bytes: Vec<u8>) -> Result<bool, Failure> {
         if bytes.is_empty() {
             return Ok(true);
         }
@@ -45,7 +45,7 @@ fn failure(error: &io::Error) -> Failure {
 }
 
 /// Listens for signals, and for the end of the program that reads stdout.
-pub(super) struct Stop {
+pub(crate) struct Stop {
     interrupts: Interrupts,
     /// Stdout, if it is a pipe. It is only watched, so it stays in blocking mode.
     pipe: Option<Sender>,
@@ -53,14 +53,14 @@ pub(super) struct Stop {
 }
 
 impl Stop {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let pipe = duplicate().ok().filter(|file| file.metadata().is_ok_and(|it| it.file_type().is_fifo()));
         let pipe = pipe.and_then(|pipe| Sender::from_file_unchecked(pipe).ok());
         Self { interrupts: Interrupts::new(), pipe, is_requested: false }
     }
 
     /// Waits until the command should stop. Later calls return at once.
-    pub(super) async fn requested(&mut self) {
+    pub(crate) async fn requested(&mut self) {
         if !self.is_requested {
             drop(self.interrupts.until_signal(closed(self.pipe.as_ref())).await);
             self.is_requested = true;
@@ -68,7 +68,7 @@ impl Stop {
     }
 
     /// Waits for a second signal, which means that the user will not wait for a clean exit.
-    pub(super) async fn forced(&mut self) {
+    pub(crate) async fn forced(&mut self) {
         self.requested().await;
         self.interrupts.until_repeated(std::future::pending::<()>()).await;
     }
