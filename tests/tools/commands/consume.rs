@@ -241,10 +241,12 @@ fn offline_partition_does_not_hide_the_others() {
     let fails = |child| {
         let finished = finish(child);
         assert!(finished.code == Some(1) && finished.stderr.contains("t-1"), "{finished}");
-        finished.stdout
+        finished
     };
-    readers.into_iter().for_each(|reader| assert_eq!(sorted(&fails(reader)), ["a", "c"]));
-    assert!(fails(copy).starts_with("incomplete: copied 2 records"));
+    readers.into_iter().for_each(|reader| assert_eq!(sorted(&fails(reader).stdout), ["a", "c"]));
+    let copy = fails(copy);
+    assert!(copy.stdout.starts_with("incomplete: copied 2 records"), "{copy}");
+    assert!(copy.stderr.contains("--resume 1\n"), "{copy}");
     fails(trim);
 
     let mut read = lines(follower.stdout.take());
@@ -254,6 +256,12 @@ fn offline_partition_does_not_hide_the_others() {
     cluster.restart(3);
     assert_eq!(read.next().unwrap(), "b");
     terminate(follower);
-    cluster.ottla_via(1, &["topic", "copy", "t:1", "copy"]).succeeds();
+    assert!(
+        cluster
+            .ottla_via(1, &["topic", "copy", "t:0,1", "copy", "--dry-run"])
+            .stdout()
+            .contains(" 2 records")
+    );
+    cluster.ottla_via(1, &["topic", "copy", "t", "copy", "--resume", "1"]).succeeds();
     assert_eq!(sorted(&cluster.ottla_via(1, &["consume", "copy"]).stdout()), ["a", "b", "c"]);
 }

@@ -116,13 +116,14 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     let line = format!("copied {} records from {source} to {}", count(tally.copied), args.to_topic);
     let item =
         json!({ "from": source, "to": args.to_topic, "records": tally.copied, "unknown": tally.unknown });
-    if stopped.is_none() && tally.failure.is_none() {
-        return Ok(report(session, &reader, &line, item));
+    let unread = failures(&reader.unavailable().collect::<Vec<_>>());
+    if stopped.is_none() && tally.failure.is_none() && unread.is_empty() {
+        return Ok(report(&reader, &line, item));
     }
-    Ok(report_stop(session, tally, stopped, &line, item))
+    Ok(unread.into_iter().fold(report_stop(session, tally, stopped, &line, item), Outcome::failed))
 }
 
-/// Reports a copy that a write error or a signal has ended, and how to resume it.
+/// Reports a copy that a write error, an offline partition or a signal has left incomplete, and how to resume it.
 fn report_stop(
     session: &Session,
     tally: Tally,
@@ -163,16 +164,13 @@ fn new_outcome(session: &Session) -> Outcome {
     Outcome::table(if has_columns { COLUMNS } else { &[] }, Vec::new())
 }
 
-/// Reports what was copied, and fails if a partition could not be read to its end.
+/// Reports a complete copy, or a dry run, which fails if a partition is offline.
 fn report(session: &Session, reader: &RangeReader, line: &str, mut item: Value) -> Outcome {
     let mut outcome = new_outcome(session);
     let unavailable: Vec<_> = reader.unavailable().collect();
     item["complete"] = unavailable.is_empty().into();
     outcome.done(&if unavailable.is_empty() { line.to_owned() } else { format!("incomplete: {line}") }, item);
-    let hint = "to copy the rest without duplicates, repeat the command with TOPIC:PARTITION, and --from OFFSET if one is given";
-    let with_hint =
-        |failure: Failure| if unavailable[0].is_permanent { failure } else { failure.with_hint(hint) };
-    failures(&unavailable).into_iter().map(with_hint).fold(outcome, Outcome::failed)
+    failures(&unavailable).into_iter().fold(outcome, Outcome::failed)
 }
 
 /// Creates the target topic if it is missing, and returns its partition count.
@@ -217,7 +215,12 @@ async fn copy(
     let topic: Arc<str> = Arc::from(&*args.to_topic);
     let (mut read, mut bytes) = (0, 0);
     while !reader.is_done() && tally.failure.is_none() {
-        for record in reader.next().await {
+        let records = reader.next().await;
+        // A partition that was offline gets its range from a response without records.
+        for (_, index, range) in reader.ranges() {
+            tally.rest.0.entry(index).or_default().get_or_insert(range);
+        }
+        for record in records {
             read += 1;
             let (partition, offset) = (record.partition, record.offset);
             if args.filter.as_ref().is_none_or(|filter| filter.is_true(&record)) {
