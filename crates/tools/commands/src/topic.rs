@@ -55,7 +55,7 @@ pub(crate) enum TopicVerb {
     /// Copy records to another topic, in the same or another cluster
     #[command(after_help = "Examples:\n  ottla topic copy orders orders-test --from '1h ago'\n  \
                             ottla topic copy orders orders --to-brokers other:9092 --filter 'value.amount > 100'")]
-    Copy(copy::CopyArgs),
+    Copy(Box<copy::CopyArgs>),
 }
 
 #[derive(Args, Debug)]
