@@ -155,7 +155,7 @@ impl<'a> PageReader<'a> {
                 }
                 match cursor.next().await {
                     Some(Ok(record)) => {
-                        has_dropped |= self.offer(&decoder.decode(record).await, keep, &mut part)
+                        has_dropped |= self.offer(&decoder.decode(record).await, keep, &mut part);
                     }
                     Some(Err(unreadable)) => self.missing.lock().add(unreadable.what, unreadable.why),
                     None => break,
