@@ -1,10 +1,10 @@
 //! Adds partitions to a topic, which changes the partition that most keys map to.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use client::admin::topics;
 use client::producer::partition_of;
-use futures_util::future::join_all;
 use security::acl::Operation;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -15,16 +15,17 @@ use super::preview::{Preview, applied, outdated};
 use super::target::{Ranges, Target, has_policy};
 use crate::answer::{Failure, Page};
 use crate::ask::{BROKER_TIMEOUT, Missing};
-use crate::compute;
 use crate::reading::{Cursor, FetchPosition, fetch};
 use crate::text::shown;
 use crate::user::User;
 
 /// Keys are sampled from the last records of this many partitions.
 const SAMPLED_PARTITIONS: usize = 8;
-const SAMPLED_RECORDS: usize = 100;
+const SAMPLED_RECORDS: i64 = 100;
 const FETCH_BYTES_MAX: i32 = 256 << 10;
 const EXAMPLES_MAX: usize = 5;
+/// Longer keys are not sampled.
+const KEY_BYTES_MAX: usize = 4 << 10;
 const KEY_BYTES_SHOWN: usize = 80;
 
 #[derive(Debug, Deserialize)]
@@ -45,7 +46,7 @@ pub(super) struct Plan {
 /// What a new partition count does to the keys of recent records.
 #[derive(Debug, Default)]
 struct Sample {
-    keys: usize,
+    keys: BTreeSet<Vec<u8>>,
     moved: usize,
     /// Whether a key is not where Java's partitioner puts it.
     has_other_partitioner: bool,
@@ -63,8 +64,12 @@ pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page,
     grow(user, name, to, true).await?;
     let mut preview = Preview::default();
     let ranges = target.ranges(&mut preview.missing).await;
-    let fetched = last_batches(&target, &ranges, &mut preview.missing).await;
-    let sample = compute::drive(Box::pin(Sample::of(fetched, from, to))).await?;
+    let mut sample = Sample::default();
+    match timeout(BROKER_TIMEOUT, sample.read(&target, &ranges, (from, to))).await {
+        Ok(Ok(())) => {}
+        Ok(Err(error)) => preview.missing.add("a sample of the keys", error),
+        Err(_) => preview.missing.add("a sample of the keys", "reading it takes too long"),
+    }
     let groups = target.readers(&ranges, &mut preview.missing).await;
     if has_policy(target.settings(&mut preview.missing).await.text("cleanup.policy"), "compact") {
         preview.warnings.push("The topic is compacted. The old value of a key that moves stays in its old partition, where no new value or tombstone replaces it.".to_owned());
@@ -75,13 +80,13 @@ pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page,
     if !groups.is_empty() {
         preview.warnings.push("Consumers with auto.offset.reset=latest miss the records that reach a new partition before they discover it.".to_owned());
     }
-    preview.confirm = (sample.keys > 0 || !preview.missing.is_empty()).then(|| name.to_owned());
+    preview.confirm = (!sample.keys.is_empty() || !preview.missing.is_empty()).then(|| name.to_owned());
     let body = json!({
         "topic": name,
         "from": from,
         "to": to,
         "moved_percent": moved_percent(from, to),
-        "sample": { "keys": sample.keys, "moved": sample.moved, "examples": sample.examples },
+        "sample": { "keys": sample.keys.len(), "moved": sample.moved, "examples": sample.examples },
         "groups": groups,
     });
     let plan = json!({ "topic_id": target.id.to_string(), "from": from, "to": to });
@@ -120,51 +125,38 @@ fn moved_percent(from: i32, to: i32) -> i64 {
     i64::from(to - gcd) * 100 / i64::from(to)
 }
 
-/// Fetches the last records of some partitions.
-async fn last_batches(target: &Target<'_>, ranges: &Ranges, missing: &mut Missing) -> Vec<Cursor> {
-    let mut fetches = Vec::new();
-    for (partition, (start, end)) in
-        ranges.iter().filter(|(_, (start, end))| start < end).take(SAMPLED_PARTITIONS)
-    {
-        let Some(leader) = target.topology.leader(target.name, *partition) else { continue };
-        let offset = (end - SAMPLED_RECORDS as i64).max(*start);
-        let position = FetchPosition { topic: target.name.to_owned(), partition: *partition, offset };
-        fetches.push(timeout(BROKER_TIMEOUT, async move {
-            fetch(&target.user.cluster, leader, target.id, &position, (0, FETCH_BYTES_MAX))
-                .await
-                .map(|data| Cursor::new(&target.name.into(), data, offset..*end))
-        }));
-    }
-    let mut fetched = Vec::new();
-    for result in join_all(fetches).await {
-        match result {
-            Ok(Ok(batches)) => fetched.push(batches),
-            Ok(Err(error)) => missing.add("a sample of the keys", Failure::from(error)),
-            Err(_) => missing.add("a sample of the keys", "a broker does not respond"),
-        }
-    }
-    fetched
-}
-
 impl Sample {
-    async fn of(fetched: Vec<Cursor>, from: i32, to: i32) -> Self {
-        // Holds hashes, so that large keys are not kept.
-        let mut seen = BTreeSet::new();
-        let mut sample = Self::default();
-        for mut cursor in fetched {
-            while let Some(Ok((record, _))) = cursor.next().await {
-                if let Some(key) = &record.key
-                    && seen.insert(model::murmur2(key))
-                {
-                    sample.add(key, record.partition, (partition_of(key, from), partition_of(key, to)));
+    /// Adds the keys of the last records of some partitions.
+    async fn read(
+        &mut self,
+        target: &Target<'_>,
+        ranges: &Ranges,
+        counts: (i32, i32),
+    ) -> Result<(), Failure> {
+        let topic = Arc::from(target.name);
+        let filled: Vec<_> =
+            ranges.iter().filter(|(_, (start, end))| start < end).take(SAMPLED_PARTITIONS).collect();
+        for (&partition, &(start, end)) in filled {
+            let Some(leader) = target.topology.leader(target.name, partition) else { continue };
+            let offset = (end - SAMPLED_RECORDS).max(start);
+            let position = FetchPosition { topic: target.name.to_owned(), partition, offset };
+            let data =
+                fetch(&target.user.cluster, leader, target.id, &position, (0, FETCH_BYTES_MAX)).await?;
+            let mut cursor = Cursor::new(&topic, data, offset..end);
+            while let Some(read) = cursor.next().await {
+                if let Some(key) = read.ok().and_then(|(record, _)| record.key) {
+                    self.add(&key, partition, counts);
                 }
             }
         }
-        sample
+        Ok(())
     }
 
-    fn add(&mut self, key: &[u8], found_in: i32, (old, new): (i32, i32)) {
-        self.keys += 1;
+    fn add(&mut self, key: &[u8], found_in: i32, (from, to): (i32, i32)) {
+        if key.len() > KEY_BYTES_MAX || !self.keys.insert(key.to_vec()) {
+            return;
+        }
+        let (old, new) = (partition_of(key, from), partition_of(key, to));
         self.has_other_partitioner |= found_in != old;
         if old != new {
             self.moved += 1;
