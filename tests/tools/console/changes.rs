@@ -76,7 +76,9 @@ fn settings_are_validated_converted_and_reset() {
     let row = json!({ "key": "retention.ms", "from": "604800000", "to": "2592000000", "is_reset": false });
     assert_eq!((&longer["changes"], &longer["confirm"]), (&json!([row]), &Value::Null), "{longer}");
     assert_eq!(setting(&console, "retention.ms"), "604800000", "a preview changes nothing");
+    let related = preview(json!({ "cleanup.policy": "compact,delete" }));
     assert_eq!(console.post(path, &longer["plan"])["done"], true);
+    assert_refused(&console, path, &related["plan"], (409, "retention.ms has changed since the preview"));
     assert_eq!(setting(&console, "retention.ms"), "2592000000");
     assert_refused(&console, path, &shorter["plan"], (409, "retention.ms has changed since the preview"));
     assert!(preview(json!({ "retention.ms": "30d" }))["obstacle"].is_string());

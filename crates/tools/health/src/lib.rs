@@ -4,7 +4,7 @@
 //! checks: name, severity, remedy, PromQL ──▶ alert_rules
 //!    │
 //! Snapshot::collect (Kafka protocol) ──▶ rules (pure) ──▶ findings ◀── inspect (slow checks, doctor only)
-//!    ▲
+//!    ▲                                                      └──▶ by_cause (pure) ──▶ problems
 //! NodeReport: findings that only a broker itself can make
 //! ```
 //!

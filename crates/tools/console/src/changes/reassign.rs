@@ -53,7 +53,7 @@ pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page,
         Ok(index) => {
             preview.block(index.map(|index| {
                 format!("Partition {index} is already moving. Wait for it, or cancel that move.")
-            }))
+            }));
         }
         Err(error) => preview.missing.add("the moves in progress", error),
     }
@@ -189,7 +189,7 @@ fn space_warnings(moves: &[Move], sizes: &BTreeMap<i32, i64>, dirs: &[LogDir]) -
     let mut incoming: BTreeMap<i32, i64> = BTreeMap::new();
     for one in moves {
         one.adding().for_each(|id| {
-            *incoming.entry(id).or_default() += sizes.get(&one.partition).copied().unwrap_or(0)
+            *incoming.entry(id).or_default() += sizes.get(&one.partition).copied().unwrap_or(0);
         });
     }
     let warning = |(id, bytes): (i32, i64)| {

@@ -23,6 +23,8 @@ const KEYS_MAX: usize = 100;
 const KEY_BYTES_MAX: usize = 255;
 /// The longest string that the protocol can carry.
 const VALUE_BYTES_MAX: usize = 32_767;
+/// The keys that together decide which records a change expires.
+const RETENTION_KEYS: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
 const TOPIC: i8 = ConfigSource::Topic as i8;
 
 #[derive(Debug, Deserialize)]
@@ -37,6 +39,9 @@ pub(super) struct Form {
 pub(super) struct Plan {
     topic_id: String,
     edits: Vec<Edit>,
+    /// The values of [`RETENTION_KEYS`] in the preview.
+    #[serde(default)]
+    retention: BTreeMap<String, Option<String>>,
 }
 
 /// A change of the topic's own value of a key. `None` means that the topic inherits the value.
@@ -67,15 +72,18 @@ pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page,
     let row = |edit: &Edit| json!({ "key": edit.key, "from": settings.text(&edit.key), "to": after.get(&*edit.key), "is_reset": edit.to.is_none() });
     let mut body = json!({ "topic": name, "changes": edits.iter().map(row).collect::<Value>() });
     body["expiring"] = effects::assess(&target, &settings, &after, &mut preview).await;
-    let plan = json!({ "topic_id": target.id.to_string(), "edits": edits });
+    let retention = BTreeMap::from(RETENTION_KEYS.map(|key| (key, settings.text(key))));
+    let plan = json!({ "topic_id": target.id.to_string(), "edits": edits, "retention": retention });
     Ok(preview.into_page(body, plan, command(user, name, &edits)))
 }
 
 pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, Failure> {
     Target::load(user, name).await?.unprotected()?.previewed_as(&plan.topic_id)?;
     let settings = Settings::of(user, Resource::new(ResourceKind::Topic, name)).await?;
-    if let Some(stale) = plan.edits.iter().find(|edit| own(&settings, &edit.key) != edit.from.as_deref()) {
-        return Err(outdated(format_args!("{} has changed since the preview", stale.key)));
+    let edited = plan.edits.iter().find(|edit| own(&settings, &edit.key) != edit.from.as_deref());
+    let related = plan.retention.iter().find(|(key, value)| settings.text(key) != value.as_deref());
+    if let Some(key) = edited.map(|edit| &edit.key).or(related.map(|(key, _)| key)) {
+        return Err(outdated(format_args!("{key} has changed since the preview")));
     }
     alter(user, name, &plan.edits, false).await?;
     Ok(applied(json!({ "topic": name }), Missing::default()))
