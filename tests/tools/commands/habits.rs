@@ -3,9 +3,9 @@
 use std::fs;
 use std::process::Command;
 
-use testkit::wait;
 use tests::broker_process::binary;
 use tests::tool::Tool;
+use tests::wait;
 
 use super::Fixture;
 

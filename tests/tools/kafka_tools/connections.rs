@@ -4,10 +4,10 @@ use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::PathBuf;
 
 use tempfile::TempDir;
-use testkit::wait;
 use tests::broker_process::{BrokerProcess, binary};
 use tests::cluster::Cluster;
 use tests::tool::Tool;
+use tests::wait;
 
 /// A directory with the installed tools.
 struct Tools(TempDir);
