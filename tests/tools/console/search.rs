@@ -123,7 +123,7 @@ fn search_export_and_terminal_command_find_the_same_records() {
     let (_broker, console) = orders(1200);
     let (time, until) = ((FIRST_MS + 1100).to_string(), (FIRST_MS + 2).to_string());
     let refunds: Vec<i64> = (0..12).map(|n| n * 100).collect();
-    let cases: [(&[(&str, &str)], &[i64]); 8] = [
+    let cases: [(&[_], &[i64]); 8] = [
         (&[("text", r#"refund", "N"#)], &refunds),
         (&[("text", r#"/^k7$|\"n\": 8\}/"#)], &[7, 8]),
         (&[("filter", "value.n > 1197 or key == 'k0'")], &[0, 1198, 1199]),
