@@ -36,3 +36,14 @@ fn records_and_tool_input_are_read_in_the_encoding_of_their_file() {
         assert_eq!(fixture.stdout_of(&["consume", topic]), "2\n");
     }
 }
+
+#[test]
+fn statement_and_password_on_stdin_are_not_misread() {
+    let fixture = Fixture::new(&[]);
+    fixture.fill("t", "1", "Süd:1\nNord:2\n");
+    for saved in as_saved_on_windows("select count(*) as n\nfrom t where _key = 'Süd'\n") {
+        assert_eq!(fixture.tool(&["sql", "-", "-o", "csv"]).stdin(saved).stdout().lines().last(), Some("1"));
+    }
+    let refused = fixture.tool(&["user", "create", "alice"]).stdin("p\0w\0\n\0").fails();
+    assert!(refused.stderr.contains("UTF-16"), "{refused}");
+}

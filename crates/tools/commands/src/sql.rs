@@ -64,10 +64,14 @@ pub(crate) struct SqlArgs {
 pub(crate) fn run(args: &SqlArgs) -> ExitCode {
     let mut text = args.query.clone();
     if text == "-" {
-        text.clear();
-        if let Err(error) = std::io::stdin().take(STDIN_BYTES_MAX).read_to_string(&mut text) {
-            let failure = Failure::usage(format!("failed to read the statement from stdin: {error}"));
-            return Outcome::report(failure, "sql", args.common.output);
+        let mut bytes = Vec::new();
+        let read = std::io::stdin().take(STDIN_BYTES_MAX).read_to_end(&mut bytes);
+        match read.and_then(|_| ::config::decode_text(&bytes)) {
+            Ok(statement) => text = statement,
+            Err(error) => {
+                let failure = Failure::usage(format!("failed to read the statement from stdin: {error}"));
+                return Outcome::report(failure, "sql", args.common.output);
+            }
         }
     }
     let text = text.trim_start_matches('\u{feff}');

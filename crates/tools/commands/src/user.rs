@@ -91,6 +91,9 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure
     let read = io::stdin().lock().read_line(&mut password);
     read.map_err(|error| Failure::usage(format!("failed to read the password: {error}")))?;
     let password = password.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+    if password.contains('\0') {
+        return Err(Failure::usage("the password has NUL bytes: convert it from UTF-16 to UTF-8".to_owned()));
+    }
     if password.is_empty() {
         return Err(Failure::usage(
             "the password is empty: it is read from the first line of stdin".to_owned(),

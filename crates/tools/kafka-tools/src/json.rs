@@ -86,7 +86,28 @@ pub(crate) fn operation_failed(message: impl Into<String>) -> Throwable {
 
 /// Like `parse`, for tools that report invalid JSON without details.
 pub(crate) fn parse_or_refuse(text: &str) -> Result<Value, Throwable> {
-    parse(text).map_err(|_| operation_failed("The input string is not a valid JSON"))
+    parse_or(text, "The input string is not a valid JSON")
+}
+
+/// Fails with Java's `message`, followed by the position and cause that Java omits.
+pub(crate) fn parse_or(text: &str, message: &str) -> Result<Value, Throwable> {
+    serde_json::from_str(text).map_err(|error| {
+        let cause = error.to_string();
+        let cause = match text.trim_start().as_bytes() {
+            [] => "the file is empty",
+            [b'`', ..] => "the file has a Markdown code fence",
+            [b'/' | b'#', ..] => "JSON has no comments",
+            _ => cause.rsplit_once(" at line ").map_or(&*cause, |(cause, _)| cause),
+        };
+        operation_failed(message).at(format!("line {}, column {}: {cause}", error.line(), error.column()))
+    })
+}
+
+#[test]
+fn invalid_json_names_its_position_and_cause() {
+    let trace = |text| parse_or_refuse(text).unwrap_err().trace();
+    assert!(trace("{\n\"a\":1,}").ends_with("not a valid JSON\n\tat line 2, column 7: trailing comma\n"));
+    assert!(trace("```json\n{}").contains("code fence") && trace("").contains("is empty"));
 }
 
 #[test]

@@ -86,7 +86,7 @@ fn partitions(options: &Options) -> Result<Option<Vec<Partition>>, Throwable> {
 
 /// Parses `{"partitions":[{"topic":"orders","partition":0}]}`.
 fn listed(text: &str) -> Result<Vec<Partition>, Throwable> {
-    let file = json::parse(text).map_err(|_| json::operation_failed("Replica election data is empty"))?;
+    let file = json::parse_or(text, "Replica election data is empty")?;
     let partitions = file
         .get("partitions")
         .ok_or_else(|| json::operation_failed("Replica election data is missing \"partitions\" field"))?;

@@ -13,13 +13,21 @@ use std::io;
 pub(crate) struct Throwable {
     class: Cow<'static, str>,
     message: Option<String>,
+    /// A position in an input file, printed where Java prints its stack frames.
+    location: Option<Box<str>>,
     cause: Option<Box<Throwable>>,
     suppressed: Vec<Throwable>,
 }
 
 impl Throwable {
     pub(crate) fn new(class: impl Into<Cow<'static, str>>, message: impl Into<String>) -> Self {
-        Self { class: class.into(), message: Some(message.into()), cause: None, suppressed: Vec::new() }
+        Self {
+            class: class.into(),
+            message: Some(message.into()),
+            location: None,
+            cause: None,
+            suppressed: Vec::new(),
+        }
     }
 
     /// Wraps `cause` in an exception whose message is the cause's class and message.
@@ -29,6 +37,10 @@ impl Throwable {
 
     pub(crate) fn because(self, cause: Self) -> Self {
         Self { cause: Some(Box::new(cause)), ..self }
+    }
+
+    pub(crate) fn at(self, location: String) -> Self {
+        Self { location: Some(location.into()), ..self }
     }
 
     pub(crate) fn with_suppressed(self, suppressed: Vec<Self>) -> Self {
@@ -95,6 +107,9 @@ impl Throwable {
 
     fn write_trace(&self, text: &mut String, indent: &str, caption: &str) {
         text.push_str(&format!("{indent}{caption}{self}\n"));
+        if let Some(location) = &self.location {
+            text.push_str(&format!("{indent}\tat {location}\n"));
+        }
         for suppressed in &self.suppressed {
             suppressed.write_trace(text, &format!("{indent}\t"), "Suppressed: ");
         }

@@ -27,12 +27,17 @@ fn field(text: &str) -> String {
     if is_plain { text.to_owned() } else { format!("\"{}\"", text.replace('"', "\"\"")) }
 }
 
-/// Parses CSV. Lines without a group column apply to `group`.
+/// Parses CSV, also as a spreadsheet saves it. Lines without a group column apply to `group`.
 pub(super) fn read(text: &str, group: Option<&str>) -> Result<Plans, Throwable> {
     let mut plans = Plans::new();
-    for line in text.split('\n').filter(|line| !line.trim().is_empty()) {
-        let fields = fields(line.trim_end_matches('\r'));
+    for line in text.lines().filter(|line| !matches!(line.trim(), "sep=," | "sep=;" | "sep=")) {
+        let mut fields = fields(line);
+        let is_number = |field: &String| field.trim().parse::<i64>().is_ok();
+        // `GROUP,7,0,` has lost its offset, and must not pass for `TOPIC,PARTITION,OFFSET`.
+        let may_lack_offset = fields.len() == 4 && Some(&*fields[0]) == group && is_number(&fields[1]);
+        while !may_lack_offset && fields.pop_if(|field| field.trim().is_empty()).is_some() {}
         let (group, place) = match (&fields[..], group) {
+            ([], _) => continue,
             ([topic, partition, offset], Some(group)) => (group, [topic, partition, offset]),
             ([group, topic, partition, offset], _) => (&**group, [topic, partition, offset]),
             _ => return Err(unreadable(line)),
@@ -49,10 +54,13 @@ pub(super) fn read(text: &str, group: Option<&str>) -> Result<Plans, Throwable> 
 fn fields(line: &str) -> Vec<String> {
     let mut fields = vec![String::new()];
     let mut is_quoted = false;
+    // A group's name may contain any of these, but the last two fields are numbers.
+    let delimiter =
+        line.trim_end_matches('\t').chars().rfind(|character| [',', ';', '\t'].contains(character));
     for character in line.chars() {
         match (character, fields.last_mut()) {
             ('"', _) => is_quoted = !is_quoted,
-            (',', _) if !is_quoted => fields.push(String::new()),
+            _ if !is_quoted && Some(character) == delimiter => fields.push(String::new()),
             (_, Some(field)) => field.push(character),
             (_, None) => {}
         }
@@ -75,4 +83,13 @@ fn plan_round_trips() {
         assert_eq!(read(&write(&plans, is_single), Some("a, b")).unwrap(), plans);
     }
     assert!(read("orders,x,1", Some("g")).is_err() && read("orders,0,1", None).is_err());
+}
+
+#[test]
+fn plan_is_read_as_a_spreadsheet_saves_it() {
+    let clean = read("a;b,orders,0,3\n", None).unwrap();
+    for text in ["sep=;\n\"a;b\";orders;0;3\n;;;\n", "a;b\torders\t0\t3\t\n", "a;b,orders,0,3,\n \n"] {
+        assert_eq!(read(text, None).unwrap(), clean, "{text}");
+    }
+    assert!(read("g,7,0,\n", Some("g")).is_err());
 }
