@@ -70,7 +70,12 @@ fn no_archive_is_written_if_no_node_responds() {
     let dir = tempfile::tempdir().unwrap();
     let (archive, address) =
         (dir.path().join("a.tar.gz"), format!("127.0.0.1:{}", tests::ports::free_ports(1)));
-    Tool::ottla(&address, &["debug", "bundle", "--timeout", "200ms", "--file", archive.to_str().unwrap()])
-        .fails();
+    drop(
+        Tool::ottla(
+            &address,
+            &["debug", "bundle", "--timeout", "200ms", "--file", archive.to_str().unwrap()],
+        )
+        .fails(),
+    );
     assert!(!archive.exists());
 }
