@@ -1,6 +1,7 @@
 //! The command line.
 
 mod single;
+mod sql;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -40,6 +41,8 @@ enum Command {
     Memory(single::Memory),
     /// Fill a broker, kill -9, restart, fetch
     Recovery(single::Recovery),
+    /// Compare ottla sql with kcat | jq on JSON records; needs both programs
+    Sql(sql::Sql),
 }
 
 #[derive(Debug, Args)]
@@ -112,6 +115,7 @@ impl Cli {
             Command::Startup(args) => args.run(),
             Command::Memory(args) => args.run(),
             Command::Recovery(args) => args.run(),
+            Command::Sql(args) => args.run(),
         }
     }
 }

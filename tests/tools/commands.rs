@@ -15,6 +15,7 @@ mod loading;
 mod records;
 mod scale;
 mod schemas;
+mod sql;
 mod tokens;
 mod topics;
 mod undelete;

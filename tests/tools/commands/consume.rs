@@ -236,6 +236,7 @@ fn offline_partition_does_not_hide_the_others() {
     let mut follower = start(&["consume", "t", "--follow", "--from", "start"]);
     let readers =
         [&[][..], &["--tail", "5"], &["--group", "g"]].map(|more| start(&[&["consume", "t"], more].concat()));
+    let sql = start(&["sql", "select _value from t", "-o", "name"]);
     let (copy, trim) =
         (start(&["topic", "copy", "t", "copy"]), start(&["topic", "trim", "t", "--before", "end", "--yes"]));
     let fails = |child| {
@@ -243,7 +244,7 @@ fn offline_partition_does_not_hide_the_others() {
         assert!(finished.code == Some(1) && finished.stderr.contains("t-1"), "{finished}");
         finished
     };
-    readers.into_iter().for_each(|reader| assert_eq!(sorted(&fails(reader).stdout), ["a", "c"]));
+    readers.into_iter().chain([sql]).for_each(|reader| assert_eq!(sorted(&fails(reader).stdout), ["a", "c"]));
     let copy = fails(copy);
     assert!(copy.stdout.starts_with("incomplete: copied 2 records"), "{copy}");
     assert!(copy.stderr.contains("--resume 1\n"), "{copy}");

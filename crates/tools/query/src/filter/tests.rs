@@ -76,3 +76,41 @@ fn a_record_without_value_has_null() {
     let record = Record { value: None, ..record() };
     assert!(Filter::parse("value == null and not value.a.b").unwrap().is_true(&record));
 }
+
+#[test]
+fn comparisons_are_never_unknown() {
+    for (value, text) in [
+        (
+            "{}",
+            "value.a == null and value.a <= value.b and value.a != 1 and not (value.a < 1) and not value.a",
+        ),
+        (r#"{"a": 0, "b": ""}"#, "value.a and value.b and value.a != false"),
+        (r#"{"a": 9}"#, "value.a > '10' and value.a == 9.0 and value.a matches '^9$'"),
+        (r#"{"a": 1.50, "a": 2.50}"#, "value.a == '2.5'"),
+        ("18446744073709551615", "value == '18446744073709551615' and value > 1"),
+        (
+            r#"{"a": {"y": 1, "x": [2]}, "b": {"x":[2],"y":1}}"#,
+            r#"value.a == value.b and value.a matches '^."x":.2'"#,
+        ),
+        (r#"{"a": [[1], "7"], "b": [1]}"#, "value.a contains value.b and value.a contains 7"),
+        (r#" "a\u0062" "#, "value == 'ab' and header == null and header[0] == null"),
+        // What `serde_json` refuses is text.
+        (r#"{"a": 1} x"#, "value.a == null and value contains '1} x'"),
+        (r#"{"a": 1, "b": 1e999}"#, "value.a == null and value contains 'e9'"),
+        (r#"{"a": 1, "b": "\ud800"}"#, "value.a == null"),
+    ] {
+        let record = Record { value: Some(Bytes::from_static(value.as_bytes())), ..record() };
+        assert!(Filter::parse(text).unwrap().is_true(&record), "{text}");
+    }
+}
+
+#[test]
+fn conditions_become_bounds() {
+    let bounds = |text| Filter::parse(text).unwrap().bounds();
+    let narrow = bounds("partition == 2 and offset > 4 and timestamp >= '@77' and value.ok");
+    assert!(narrow.has_partition(2) && !narrow.has_partition(1));
+    assert_eq!((narrow.offsets.start, narrow.times.start), (5, 77));
+    for text in ["offset > 4 or value.ok", "not (offset > 4)", "offset > '4'", "(offset > 4) == false"] {
+        assert_eq!(bounds(text), Bounds::default(), "{text}");
+    }
+}

@@ -62,7 +62,9 @@ impl<'a> Lowering<'a> {
             _ => &name,
         };
         let arguments = arguments.into_iter().collect::<Option<Vec<_>>>();
-        let arguments = arguments.ok_or_else(|| unsupported(&format!("{name}(*)")))?;
+        let is_known = Function::find(name).is_some() || SPECIAL.contains(&name);
+        let has_star = || if is_known { unsupported(&format!("{name}(*)")) } else { unknown_function(name) };
+        let arguments = arguments.ok_or_else(has_star)?;
         let call = self.scalar(name, &arguments, scope)?;
         refuse(&[(is_distinct || function.filter.is_some(), "distinct or filter outside an aggregate")])?;
         Ok(call)

@@ -1,0 +1,93 @@
+//! No statement and no record can exhaust the stack, the memory or the CPU.
+
+use super::*;
+use crate::Filter;
+
+#[test]
+fn deep_and_long_statements_are_refused() {
+    let nested = |open: &str, close: &str, depth| format!("{}a{}", open.repeat(depth), close.repeat(depth));
+    let wrappers =
+        [("(", ")"), ("abs(", ")"), ("not ", ""), ("- ", ""), ("[", "]"), ("a[", "]"), ("a in (", ")")];
+    let mut exprs: Vec<_> = wrappers.map(|(open, close)| nested(open, close, 2_000)).into();
+    exprs.extend(["+a", " is null", "::int", ".a", " or a", "::int[]"].map(|link| nested("", link, 3_000)));
+    exprs.push(format!("a::int{}", "[]".repeat(8_000)));
+    // Unclosed or ambiguous forms make the parser backtrack.
+    exprs.extend(
+        ["cast(", "case when ", "extract(day from ", "interval 1 + (", "a.f(", "f(a => "]
+            .map(|open| nested(open, "", 45)),
+    );
+    exprs.extend([
+        nested("cast(", ")", 45),
+        nested("case(", ")", 45),
+        "a".repeat(70_000),
+        nested("", ",1", 9_000),
+    ]);
+    exprs.push(nested("replace(", ", 'a', 'aaaaaaaaaa')", 20).replacen("(a,", "('a',", 1));
+    exprs.push([r"a ~ '\w{400}'"; 5].join(" or "));
+    for expr in exprs {
+        let error = Query::parse(&format!("select {expr} from t"), NOW).map(drop).expect_err(&expr);
+        assert!(error.len() < 400, "{error}");
+    }
+}
+
+#[test]
+fn the_largest_expressions_run_on_a_small_stack() {
+    let test = || {
+        let all = records([r#"{"a": 1}"#]);
+        let sum = format!("a{}", "+a".repeat(95));
+        assert_eq!(run(&format!("select {sum} from t group by 1 order by {sum}"), &all), "96");
+        assert_eq!(run(&format!("select {}a{} from t", "abs(".repeat(45), ")".repeat(45)), &all), "1");
+        let list: Vec<String> = (0..5_000).rev().map(|number| number.to_string()).collect();
+        assert_eq!(run(&format!("select a in ({}) from t", list.join(",")), &all), "true");
+        assert!(Filter::parse(&format!("{}value.a", "value.b or ".repeat(10_000))).unwrap().is_true(&all[0]));
+        let deep = records([format!("{{\"a\": {}{}}}", "[".repeat(100_000), "]".repeat(100_000))]);
+        assert_eq!(run("select typeof(a[0]), contains(a, a) from t", &deep), "array false");
+    };
+    std::thread::Builder::new().stack_size(1 << 20).spawn(test).unwrap().join().unwrap();
+}
+
+#[test]
+fn text_cannot_grow_without_bounds() {
+    let all = records([format!("\"{}\"", "a".repeat(100_000))]);
+    for columns in ["replace(_value, 'a', _value)".to_owned(), vec!["_value"; 200].join(",")] {
+        let error = execute(&parse(&format!("select {columns} from t")), &all, usize::MAX).unwrap_err();
+        assert!(error.to_string().contains("too much text"), "{error}");
+    }
+}
+
+#[test]
+fn memory_is_limited_and_the_error_says_what_to_change() {
+    let all = records((0..2_000).map(|number| format!("{{\"n\": {number}, \"m\": {}}}", number % 3)));
+    let execute = |text: &str| execute(&parse(text), &all, 20_000);
+    for (text, advice) in [
+        ("select n, count(*) from t group by n", "group by fewer"),
+        ("select count(distinct n) from t", "distinct values"),
+        ("select distinct n from t", "distinct values"),
+        ("select count(*) from latest(t)", "each key"),
+        ("select n from t order by n", "limit"),
+    ] {
+        assert!(
+            matches!(execute(text), Err(ExecutionError::Memory(error)) if error.contains(advice)),
+            "{text}"
+        );
+    }
+    for (text, rows) in [
+        ("select * from t", 2_000),
+        ("select * from t order by n desc limit 5 offset 2", 5),
+        ("select m, max(_value) from t group by m", 3),
+    ] {
+        assert_eq!(execute(text).unwrap().len(), rows, "{text}");
+    }
+    let same_key: Vec<_> =
+        all.iter().map(|record| Record { key: all[0].key.clone(), ..record.clone() }).collect();
+    assert_eq!(super::execute(&parse("select * from latest(t)"), &same_key, 20_000).unwrap().len(), 1);
+}
+
+#[test]
+fn a_star_has_a_limited_number_of_columns() {
+    let (query, all) =
+        (parse("select * from t"), records((0..300).map(|number| format!("{{\"f{number}\": 1}}"))));
+    let table = query.table(execute(&query, &all, 0).unwrap());
+    assert_eq!((table.columns.len(), &*table.columns[256]), (257, "_value"));
+    assert_eq!(table.rows[299][256], Value::Json("{\"f299\": 1}".into()));
+}
