@@ -199,7 +199,7 @@ async fn print_records(
         let mut note = |record: &Record, fate| source.note(record, fate);
         let is_written = tokio::select! {
             is_written = printer.print(records, &mut note) => is_written?,
-            () = async { stop.requested().await; tokio::time::sleep(WRITE_GRACE).await } => false,
+            () = stop.requested_since(WRITE_GRACE) => false,
         };
         if !is_written {
             break;

@@ -5,6 +5,7 @@ use std::io::{self, Write as _};
 use std::os::fd::AsFd as _;
 use std::os::unix::fs::FileTypeExt as _;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::io::Interest;
 use tokio::net::unix::pipe::Sender;
@@ -65,6 +66,13 @@ impl Stop {
             drop(self.interrupts.until_signal(closed(self.pipe.as_ref())).await);
             self.is_requested = true;
         }
+    }
+
+    /// Waits until `grace` after the request, or for a second signal. Listening meanwhile also keeps an echo of the first
+    /// signal from being noticed late, and taken for a second one.
+    pub(super) async fn requested_since(&mut self, grace: Duration) {
+        self.requested().await;
+        self.interrupts.until_repeated(tokio::time::sleep(grace)).await;
     }
 
     /// Waits for a second signal, which means that the user will not wait for a clean exit.
