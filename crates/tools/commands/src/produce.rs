@@ -62,7 +62,7 @@ pub(crate) struct ProduceArgs {
     #[arg(short = 'Z', long, requires = "key", conflicts_with_all = ["csv", "json_values", "whole_file", "delimiter", "skip"])]
     tombstone: bool,
     /// The key of every record
-    #[arg(short, long)]
+    #[arg(short, long, conflicts_with = "key_field")]
     key: Option<String>,
     /// A header to add to every record; repeatable
     #[arg(short = 'H', long = "header", value_name = "NAME=VALUE", value_parser = parse_assignment)]
@@ -71,7 +71,7 @@ pub(crate) struct ProduceArgs {
     #[arg(long, value_name = "NUMBER")]
     partition: Option<i32>,
     /// The timestamp of every record [default: now]
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", conflicts_with = "timestamp_field")]
     timestamp: Option<String>,
     /// The compression codec: none, gzip, snappy, lz4 or zstd
     #[arg(short = 'z', long, value_name = "CODEC", default_value = "none", value_parser = codec)]

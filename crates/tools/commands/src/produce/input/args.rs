@@ -43,10 +43,10 @@ pub(in crate::produce) struct InputArgs {
     #[arg(long, group = "input_format", help_heading = HEADING)]
     pub(super) csv: bool,
     /// With --csv or --json-values: the column or field that is the key, such as id or customer.id
-    #[arg(long, visible_alias = "key-column", value_name = "NAME", conflicts_with = "key", help_heading = HEADING)]
+    #[arg(long, visible_alias = "key-column", value_name = "NAME", help_heading = HEADING)]
     pub(super) key_field: Option<String>,
     /// With --csv or --json-values: the column or field that is the timestamp, in ISO 8601 or Unix time
-    #[arg(long, visible_alias = "timestamp-column", value_name = "NAME", conflicts_with = "timestamp", help_heading = HEADING)]
+    #[arg(long, visible_alias = "timestamp-column", value_name = "NAME", help_heading = HEADING)]
     pub(super) timestamp_field: Option<String>,
     /// The delimiter of CSV cells [default: from a sep= line, or the one of , ; | and tab that the header has]
     #[arg(long, value_name = "CHARACTER", value_parser = csv_delimiter, help_heading = HEADING)]
