@@ -81,14 +81,18 @@ impl Ledger {
                 _ => {}
             }
         }
-        let of_batch = failed.map(|(position, error)| {
-            let failure = Failure::from(error);
-            let message = format!("the batch that starts here failed: {}", failure.message);
-            Stop::at(position.clone(), Failure { message, ..failure })
+        summary.first_missing = self.open.front().map(|(position, ..)| position.clone());
+        let of_batch = failed.map(|(position, error)| match &summary.first_missing {
+            // No record is at fault, and earlier ones may have been waiting for the same broker.
+            Some(first) if error.is_of_network() => Stop::at(first.clone(), error.into()),
+            _ => {
+                let failure = Failure::from(error);
+                let message = format!("the batch that starts here failed: {}", failure.message);
+                Stop::at(position.clone(), Failure { message, ..failure })
+            }
         });
         summary.stop =
             rejected.map(|(position, error)| Stop::at(position.clone(), error.into())).or(of_batch);
-        summary.first_missing = self.open.front().map(|(position, ..)| position.clone());
         summary.only =
             self.last.filter(|_| self.closed == 1 && later.is_empty()).map(|(_, delivered)| delivered);
         let closed_up_to = self.last.map_or(0, |(record, _)| record);

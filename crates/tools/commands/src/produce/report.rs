@@ -9,6 +9,7 @@ use super::transaction::{End, Transaction, is_fenced};
 use crate::common::Common;
 use crate::load::{self, records};
 use crate::ui::{Column, Outcome, col, escape};
+use crate::words::count;
 
 const COLUMNS: &[Column] = &[
     col("RECORDS", "records"),
@@ -71,7 +72,7 @@ impl Report {
             item["offset"] = delivered.offset.into();
             format!("partition {} at offset {}", delivered.partition, delivered.offset)
         } else if unknown > 0 {
-            format!("{} written to {topic}, and possibly {} more", records(written), records(unknown))
+            format!("{} written to {topic}, and possibly {} more", records(written), count(unknown))
         } else {
             format!("{} written to {topic}", records(written))
         };
@@ -93,9 +94,9 @@ impl Report {
     }
 
     fn resume_advice(&self) -> Vec<String> {
-        let Summary { unknown, skip, .. } = &self.summary;
+        let Summary { written, unknown, skip, .. } = &self.summary;
         let mut advice = Vec::new();
-        if *skip != Skip::default() {
+        if *written > 0 {
             advice.push(format!("to resume, repeat the command on the same input with --skip {skip}"));
         }
         if *unknown > 0 {

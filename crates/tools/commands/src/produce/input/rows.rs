@@ -89,6 +89,12 @@ impl Rows {
             self.delimiter = found.first().copied();
         }
         let names = self.cells().map_err(invalid)?;
+        // Otherwise the lines of a preamble would be written as rows, up to the real header.
+        if self.delimiter.is_none() && names.iter().any(|name| name.starts_with('#') || name.contains(": ")) {
+            return Err(invalid(format!(
+                "the header looks like a comment: remove the lines above the column names, or {FIX}"
+            )));
+        }
         let after_delimiters = self.unquoted().filter(|(_, byte)| Some(*byte) == self.delimiter);
         let next_bytes: Vec<u8> =
             after_delimiters.filter_map(|(at, _)| self.current.get(at + 1).copied()).collect();

@@ -230,6 +230,7 @@ fn csv_reads_the_same_as_spreadsheets_and_people_write_it() {
         ("a,b\n\"1\n2\",3\n4\n", "line 4 (record 2): the row has 1 cells"),
         ("a,b\n1,\"2\n3,4\n", "line 2 (record 1): a quote is not closed"),
         ("a,b\n1,\"2\n3,\"4\"\n", "follows a closing quote"),
+        ("# Exported: today\n# By: me\na,b\n", "line 1: the header looks like a comment"),
         ("a,a\n", "two columns named \"a\""),
         ("a,,c\n1,2,3\n", "column 2 has a value"),
     ] {
