@@ -29,9 +29,9 @@ pub(crate) fn warn_of_gaps<'a>(
     let hint = match error {
         ClientError::TimedOut { .. } => "; to wait longer, pass --timeout 2m",
         ClientError::Refused { code: ErrorCode::ClusterAuthorizationFailed, .. } => {
-            "; they need the Describe permission on the cluster"
+            "; this needs the Describe permission on the cluster"
         }
         _ => "",
     };
-    print_stderr(&format!("warning: {what} are missing: {}{hint}", escape(&error.to_string())));
+    print_stderr(&format!("warning: failed to read some {what}: {}{hint}", escape(&error.to_string())));
 }
