@@ -23,7 +23,7 @@ use tokio::time::Instant;
 
 use super::admin::groups;
 use super::admin::offsets::OffsetSpec;
-use super::{ClientError, Cluster, RangeReader, ReaderOptions, Record, Seek, Unavailable};
+use super::{ClientError, Cluster, RangeReader, ReaderOptions, Record, Seek, Topics, Unavailable};
 use heartbeat::{Heartbeat, MemberStatus};
 pub use member::ConsumerGroupMember;
 use membership::Membership;
@@ -218,10 +218,6 @@ impl GroupConsumer {
         if failed.error.code() != Some(ErrorCode::InconsistentTopicId) {
             return Err(failed.into());
         }
-        if let Some(joined) = &mut self.joined {
-            joined.given.retain(|(topic, _), _| **topic != *failed.topic);
-        }
-        self.mark_done();
         self.must_rejoin = true;
         Ok(())
     }
@@ -271,8 +267,16 @@ impl GroupConsumer {
     async fn commit_done(&mut self) -> Result<(), ClientError> {
         let Some(joined) = &mut self.joined else { return Ok(()) };
         let news = joined.done.iter().filter(|(key, offset)| joined.committed.get(*key) != Some(offset));
-        let news: Vec<(String, i32, i64)> =
+        let mut news: Vec<(String, i32, i64)> =
             news.map(|((topic, partition), offset)| (topic.clone(), *partition, *offset)).collect();
+        if !news.is_empty() {
+            // Offsets are committed by name, and would make the group skip records of a recreated topic.
+            let mut names: Vec<&str> = news.iter().map(|(topic, ..)| topic.as_str()).collect();
+            names.dedup();
+            let recreated =
+                joined.reader.recreated_topics(&self.cluster.metadata(Topics::Named(&names)).await?);
+            news.retain(|(topic, ..)| !recreated.contains(topic.as_str()));
+        }
         if news.is_empty() {
             return Ok(());
         }

@@ -5,7 +5,7 @@ use std::process::Child;
 
 use serde_json::Value;
 use testkit::RawBatch;
-use testkit::requests::assigned_topic;
+use testkit::requests::{assigned_topic, topic};
 use tests::cluster::Cluster;
 use tests::tool::{Finished, signal};
 use tests::wait;
@@ -115,10 +115,14 @@ fn patterns_select_topics_and_follow_new_ones() {
     let mut expect =
         |line: &str| outputs.iter_mut().for_each(|output| assert_eq!(output.next().unwrap(), line));
     expect("orders-eu");
-    fixture.fill("orders-us", "1", "k:new topic\n");
-    expect("new topic");
     let mut client = fixture.broker.client();
-    client.delete_topic("orders-us");
+    // The offsets of the first topic must not be used in the second.
+    for value in ["new topic", "recreated topic"] {
+        client.create_topic(topic("orders-us", 1, 1));
+        client.produce("orders-us", 0, RawBatch::of(&[value], now_ms()));
+        expect(value);
+        client.delete_topic("orders-us");
+    }
     fixture.stdout_of(&["topic", "add-partitions", "orders-eu", "--to", "2"]);
     client.produce("orders-eu", 1, RawBatch::of(&["new partition"], now_ms()));
     expect("new partition");

@@ -114,6 +114,17 @@ impl RangeReader {
             .filter_map(|((topic, index), cursor)| Some((&**topic, *index, cursor.range.clone()?)))
     }
 
+    /// Returns the topics whose id in `metadata` is not the one that was read.
+    pub(crate) fn recreated_topics(&self, metadata: &Metadata) -> BTreeSet<Arc<str>> {
+        let current: BTreeMap<&str, Uuid> =
+            metadata.topics.iter().map(|topic| (&*topic.name, topic.id)).collect();
+        let differs = |read: Uuid, now: &Uuid| read != *now && !read.is_zero() && !now.is_zero();
+        let recreated = self.cursors.iter().filter(|((topic, _), cursor)| {
+            current.get(&**topic).is_some_and(|now| differs(cursor.topic_id, now))
+        });
+        recreated.map(|((topic, _), _)| Arc::clone(topic)).collect()
+    }
+
     /// Looks up the start and end of each partition without reading. Afterwards each is in [`Self::ranges`] or in
     /// [`Self::unavailable`].
     pub async fn locate(&mut self) {

@@ -145,6 +145,10 @@ impl Source {
     /// Warns of partitions that are being retried. With `--follow`, fails if retrying a named topic cannot help.
     fn report_outages(&mut self) -> Result<(), Failure> {
         let mut unavailable = self.unavailable();
+        if matches!(self.kind, Kind::Group { .. }) {
+            // The consumer itself fails or rejoins.
+            unavailable.retain(|it| !it.is_permanent);
+        }
         if self.watcher.is_some() {
             // The watcher finds a recreated topic.
             unavailable
