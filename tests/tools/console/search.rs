@@ -1,19 +1,20 @@
 //! Searches, SQL and exports, and their terminal commands.
 
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader, Read, Write as _};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 
 use serde_json::{Value, json};
 use tests::broker_process::{BrokerProcess, binary};
 use tests::cluster::Cluster;
 use tests::ports::free_ports;
+use tests::subject::KEEPS_OLD_RECORDS;
 use tests::tool::Tool;
 use tests::wait;
 
+use super::ON;
 use super::http::Console;
-use super::start;
 
-const FIRST_MS: i64 = 4_000_000_000_000;
+const FIRST_MS: i64 = 1_750_000_000_000;
 
 /// A response body without its chunked encoding. Reading fails if the server aborts the response.
 struct Chunked {
@@ -107,7 +108,8 @@ pub(super) fn load(broker: &BrokerProcess, topic: &str, records: impl Iterator<I
 
 /// Creates `orders`, whose record `n` is in partition `n % 3`.
 pub(super) fn orders(count: i64) -> (BrokerProcess, Console) {
-    let (broker, console) = start();
+    let broker = BrokerProcess::start(&[ON, KEEPS_OLD_RECORDS]);
+    let console = Console::at(broker.console_address().expect("a console"));
     console.post("/topics", &json!({ "name": "orders", "partitions": 3 }));
     let order = |n: i64| {
         let value = format!(r#"{{"status": "{}", "n": {n}}}"#, if n % 100 == 0 { "Refund" } else { "paid" });
@@ -129,7 +131,7 @@ fn search_export_and_terminal_command_find_the_same_records() {
         (&[("filter", "value.n > 1197 or key == 'k0'")], &[0, 1198, 1199]),
         (&[("filter", "value.status == \"Refund\""), ("partition", "1")], &[100, 400, 700, 1000]),
         (&[("value", "refund"), ("from", "time"), ("time", &time)], &[1100]),
-        (&[("key", "00"), ("from", "offset"), ("offset", "333")], &[1000, 1100]),
+        (&[("key", "/00$/"), ("from", "offset"), ("offset", "333")], &[1000, 1100]),
         (&[("header", "trace=/^t.$/"), ("field", "status=PAID"), ("until", &until)], &[1, 2]),
         (&[("text", "it's absent")], &[]),
     ];
@@ -190,6 +192,7 @@ fn sql_gives_the_result_of_its_terminal_command() {
         json!([{ "text": "Refund" }, { "text": "3", "is_number": true }])
     );
     let plan = console.get(&format!("/topics/orders/search/plan?{}", encoded(&sql)));
+    assert!(plan["command"].to_string().contains("--committed"), "{plan}");
     let printed = run(&format!("{} -o csv", plan["command"].as_str().unwrap()).into());
     assert_eq!(printed, "status,n\nRefund,3\npaid,297\n");
     assert_eq!(export(&console, "orders", &[sql[0], ("format", "csv")]), (printed, true));
@@ -203,6 +206,12 @@ fn sql_gives_the_result_of_its_terminal_command() {
     assert_eq!(export(&console, "orders", &whole), (stored, true));
     let (csv, _) = export(&console, "orders", &[whole[0], ("format", "csv")]);
     assert!(csv.contains("status,n") && csv.contains("paid,4"), "{csv}");
+
+    let late = |n| json!({ "value": if n < 1000 { json!({ "n": n }) } else { json!({ "late": n }) } });
+    console.post("/topics", &json!({ "name": "mixed" }));
+    load(&broker, "mixed", (0..=1000).map(late));
+    let (csv, _) = export(&console, "mixed", &[("sql", "select * from mixed"), ("format", "csv")]);
+    assert!(csv.starts_with("n,_other\n0,\n") && csv.ends_with(",\"{\"\"late\"\":1000}\"\n"), "{csv}");
 
     let overflow = [("sql", "select sum(9223372036854775807) from orders")];
     assert_eq!(search(&console, "orders", &overflow).pop().unwrap()["state"], "failed");
@@ -220,6 +229,18 @@ fn live_tail_takes_the_same_filter() {
         console.post("/topics/orders/messages", &json!({ "partition": 0, "value": value }));
     }
     assert_eq!(events.next().unwrap()["messages"][0]["offset"], 3);
+}
+
+#[test]
+fn search_says_what_an_open_transaction_holds_back() {
+    let (broker, console) = orders(1);
+    let mut producer = broker.ottla(&["produce", "orders", "--txn", "load"]).spawn_with_input();
+    writeln!(producer.stdin.as_mut().unwrap(), "uncommitted").unwrap();
+    let last = || search(&console, "orders", &[]).pop().unwrap();
+    wait::until("the transaction is open", || last()["offsets_uncommitted"] == 1);
+    assert_eq!(last()["matched"], 1);
+    assert!(producer.wait().unwrap().success());
+    wait::until("the transaction is committed", || last()["matched"] == 2);
 }
 
 #[test]

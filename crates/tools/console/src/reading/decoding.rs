@@ -34,6 +34,8 @@ pub(super) enum Decoded {
         format: Option<Format>,
         /// The JSON text, or the reason why there is none.
         json: Result<Bytes, String>,
+        /// Whether the registry failed or denied access, as opposed to not having the schema.
+        is_withheld: bool,
     },
     /// The JSON text of a key or value of an internal topic.
     Internal(Bytes),
@@ -46,6 +48,14 @@ impl Message {
             Decoded::Schema { json, .. } => json.as_ref().ok(),
             Decoded::Internal(json) => Some(json),
         }
+    }
+
+    /// Returns the reason if the registry did not provide a schema that it may have.
+    pub(super) fn withheld_schema(&self) -> Option<&str> {
+        self.decoded.iter().find_map(|decoded| match decoded {
+            Some(Decoded::Schema { json: Err(reason), is_withheld: true, .. }) => Some(&**reason),
+            _ => None,
+        })
     }
 
     /// Returns the size of the stored record or of its decoded parts, whichever is larger.
@@ -133,12 +143,34 @@ fn decode_part(found: Result<Option<Encoded>, Undecoded>) -> Option<Decoded> {
                 Ok(json) => json.map_err(|error| error.to_string()),
                 Err(_) => Err("internal error in the decoder".to_owned()),
             };
-            Decoded::Schema { id: encoded.id, format: Some(encoded.format()), json }
+            Decoded::Schema { id: encoded.id, format: Some(encoded.format()), json, is_withheld: false }
         }),
         // Without a registry, nothing suggests that the bytes are a schema id.
         Err(Undecoded { reason: Reason::Unavailable(RegistryError::Absent(_)), .. }) => None,
         Err(Undecoded { id, reason, .. }) => {
-            Some(Decoded::Schema { id, format: None, json: Err(reason.to_string()) })
+            let is_withheld = match &reason {
+                Reason::Unavailable(_) => true,
+                Reason::Unknown(error) => matches!(error.status(), Some(401 | 403)),
+                _ => false,
+            };
+            Some(Decoded::Schema { id, format: None, json: Err(reason.to_string()), is_withheld })
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn schema_is_withheld_if_the_registry_fails_or_denies_access() {
+        let is_withheld = |reason| {
+            let found = Err(Undecoded { id: SchemaId::Number(1), is_in_header: false, reason, is_new: true });
+            matches!(decode_part(found), Some(Decoded::Schema { is_withheld: true, .. }))
+        };
+        let refused =
+            |status| RegistryError::Refused { path: String::new(), status, code: 0, message: String::new() };
+        assert!(is_withheld(Reason::Unavailable(refused(503))) && is_withheld(Reason::Unknown(refused(403))));
+        assert!(!is_withheld(Reason::Unknown(refused(404))) && !is_withheld(Reason::Ambiguous));
     }
 }

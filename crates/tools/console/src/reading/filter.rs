@@ -142,7 +142,10 @@ pub(crate) fn is_within_query_limit(message: &Message, missing: &mut Missing) ->
     let is_within = message.size_bytes() <= QUERIED_BYTES_MAX;
     if !is_within {
         let limit = QUERIED_BYTES_MAX >> 20;
-        missing.add(message.name(), format!("the record is larger than {limit} MiB; use the command below"));
+        missing.add(
+            message.name(),
+            format!("the record is larger than {limit} MiB; use ottla consume or ottla sql"),
+        );
     }
     is_within
 }

@@ -88,7 +88,7 @@ fn length(bytes: Option<&Bytes>) -> usize {
 fn part(message: &Message, part: Part, bytes_max: usize) -> Value {
     let mut stored = shown(part.of(&message.stored).map(|bytes| &**bytes), bytes_max);
     match &message.decoded[part as usize] {
-        Some(Decoded::Schema { id, format, json }) => {
+        Some(Decoded::Schema { id, format, json, .. }) => {
             stored["schema"] = json!({
                 "id": id.to_string(),
                 "format": format.map(|format| format.name()),

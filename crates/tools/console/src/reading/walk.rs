@@ -159,7 +159,11 @@ impl Walk {
                 Some(Ok(record)) => {
                     self.progress.records += 1;
                     self.progress.bytes += record.0.size_bytes() as u64;
-                    return Ok(Step::Message(Box::new(self.decoder.decode(record).await)));
+                    let message = Box::new(self.decoder.decode(record).await);
+                    if let Some(reason) = message.withheld_schema() {
+                        self.missing.add("the schemas of some records, which were read undecoded", reason);
+                    }
+                    return Ok(Step::Message(message));
                 }
                 Some(Err(unreadable)) => self.missing.add(unreadable.what, unreadable.why),
                 None => self.queue.extend(self.current.take().map(|(part, _)| part)),

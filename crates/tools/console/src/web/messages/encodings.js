@@ -11,16 +11,16 @@ import { time } from '/assets/format.js';
 
 /** @type {(bytes: Uint8Array) => DataView} */
 const view = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-/** @type {(bytes: Uint8Array) => string[]} */
-const digits = (bytes) => Array.from(bytes, (byte) => HEX[byte]);
+/** @type {(bytes: Uint8Array) => string} */
+const digits = (bytes) => spacedHex(bytes).replaceAll(' ', '');
 /** @type {(bytes: Uint8Array) => bigint} */
-const unsigned = (bytes) => BigInt(`0x${digits(bytes).join('')}`);
+const unsigned = (bytes) => BigInt(`0x${digits(bytes)}`);
 /** @type {(bytes: Uint8Array) => bigint} */
 const signed = (bytes) => BigInt.asIntN(8 * bytes.length, unsigned(bytes));
 /** @type {(label: string) => (bytes: Uint8Array) => string} */
 const decoder = (label) => (bytes) => new TextDecoder(label, { ignoreBOM: true }).decode(bytes);
 
-const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+const DIGITS = new TextEncoder().encode('0123456789abcdef');
 
 /**
  * Numbers are big-endian, as Kafka's serializers write them. `lengths` are the only sizes that an encoding can have.
@@ -29,12 +29,12 @@ const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(
 export const ENCODINGS = {
   text: { label: 'Text', read: decoder('utf-8') },
   json: { label: 'JSON', read: decoder('utf-8') },
-  hex: { label: 'Hex', read: (bytes) => digits(bytes).join(' ') },
-  base64: { label: 'Base64', read: (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) },
+  hex: { label: 'Hex', read: spacedHex },
+  base64: { label: 'Base64', read: base64 },
   int: { label: 'Integer', lengths: [1, 2, 4, 8], read: (bytes) => String(signed(bytes)) },
   uint: { label: 'Unsigned integer', lengths: [1, 2, 4, 8], read: (bytes) => String(unsigned(bytes)) },
   float: { label: 'Float', lengths: [4, 8], read: (bytes) => (Object.is(float(bytes), -0) ? '-0' : String(float(bytes))) },
-  uuid: { label: 'UUID', lengths: [16], read: (bytes) => digits(bytes).join('').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') },
+  uuid: { label: 'UUID', lengths: [16], read: (bytes) => digits(bytes).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') },
   utf16be: { label: 'UTF-16 BE', read: decoder('utf-16be') },
   utf16le: { label: 'UTF-16 LE', read: decoder('utf-16le') },
 };
@@ -53,7 +53,28 @@ function float(bytes) {
 /** @param {Part} part */
 function bytesOf({ text, hex = '' }) {
   if (text !== undefined) return new TextEncoder().encode(text);
-  return Uint8Array.from({ length: hex.length / 2 }, (_, index) => parseInt(hex.slice(2 * index, 2 * index + 2), 16));
+  const digit = (/** @type {number} */ at) => (hex.charCodeAt(at) & 15) + (hex.charCodeAt(at) >> 6) * 9;
+  return new Uint8Array(hex.length / 2).map((_, index) => digit(2 * index) * 16 + digit(2 * index + 1));
+}
+
+/**
+ * Avoids a string for each byte, because a value can have millions.
+ * @param {Uint8Array} bytes
+ */
+function spacedHex(bytes) {
+  const codes = new Uint8Array(3 * bytes.length).fill(32);
+  bytes.forEach((byte, index) => {
+    codes[3 * index] = DIGITS[byte >> 4];
+    codes[3 * index + 1] = DIGITS[byte & 15];
+  });
+  return new TextDecoder().decode(codes.subarray(0, -1));
+}
+
+/** @param {Uint8Array} bytes */
+function base64(bytes) {
+  let binary = '';
+  for (let at = 0; at < bytes.length; at += 8192) binary += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 8192));
+  return btoa(binary);
 }
 
 /**

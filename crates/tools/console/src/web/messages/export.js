@@ -35,7 +35,7 @@ export function exporter(topic, path, leaving) {
         file.click();
         return;
       }
-      const reason = bytes > BYTES_MAX && `The browser can export ${size(BYTES_MAX)}; for more, use the command below with -o json. `;
+      const reason = bytes > BYTES_MAX && `The browser can export ${size(BYTES_MAX)}; for more, use the terminal command with -o json. `;
       report.append(notice('bad', el('strong', null, 'The export is incomplete. '), reason,
         update.matched > 0 && ['You can save what it has: ', saveLink(parts, `${topic}-incomplete.${format}`)]));
     };

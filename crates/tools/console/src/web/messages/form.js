@@ -67,8 +67,7 @@ export function searchForm(data, route) {
  */
 function queryBox(topic, query) {
   const names = /** @type {(keyof typeof LANGUAGES)[]} */ (Object.keys(LANGUAGES));
-  const table = /^[a-z_][a-z0-9_]*$/.test(topic) ? topic : `"${topic}"`;
-  const texts = { text: query.get('text') ?? '', filter: query.get('filter') ?? '', sql: query.get('sql') ?? `select * from ${table} limit 100` };
+  const texts = { text: query.get('text') ?? '', filter: query.get('filter') ?? '', sql: query.get('sql') ?? `select * from "${topic}" limit 100` };
   let current = names.find((name) => query.get(name)) ?? 'text';
   const hint = el('small', { id: 'query-hint' });
   const submitOnEnter = (/** @type {KeyboardEvent} */ event) => {

@@ -63,7 +63,7 @@ function resultTable(topic, { columns, column_count, rows }) {
   const cell = (/** @type {Cell} */ value, /** @type {number} */ index) => el('td', { role: 'cell', class: isNumber[index] && 'number', 'data-label': columns[index] },
     el('div', null, value === null ? el('span', { class: 'quiet' }, 'null') : [text(value.text), value.bytes && '…']));
   const source = (/** @type {Table['rows'][0]} */ row) => el('td', { role: 'cell', 'data-label': 'Message' },
-    link(address('topics', topic, 'messages', row.partition, row.offset), `${row.partition}\u00a0·\u00a0${row.offset}`));
+    el('div', null, link(address('topics', topic, 'messages', row.partition, row.offset), `${row.partition}@${row.offset}`)));
   const body = el('tbody', { role: 'rowgroup' });
   const more = appendInSteps(body, rows, ROWS_AT_ONCE, (row) => el('tr', { role: 'row' }, hasLinks && source(row), row.cells.map(cell)));
   const heading = (/** @type {string} */ name, /** @type {boolean} */ isRight) => el('th', { scope: 'col', role: 'columnheader', class: isRight && 'number' }, text(name));

@@ -25,6 +25,11 @@ export const messages = {
     route.leave?.();
     const leaving = new AbortController();
     route.leave = () => leaving.abort();
+    // A browser may keep a page that the user has left, with its connections.
+    addEventListener('pagehide', () => {
+      leaving.abort();
+      addEventListener('pageshow', () => route.reload(), { once: true });
+    }, { signal: leaving.signal });
     const path = `${address('topics', data.topic, 'search')}?${query}`;
     const exports = exporter(data.topic, path, leaving.signal);
     if (query.get('sql')) return [form, el('div', { class: 'toolbar' }, exports.buttons), exports.report, ...runQuery(data, path, leaving.signal)];
