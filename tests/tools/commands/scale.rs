@@ -22,7 +22,10 @@ const COMMANDS: &[&str] = &[
     "group list",
     "group describe GROUPS wide",
     "group lag",
+    "consume --regex ^t",
+    "consume --regex ^t --tail 1",
     "doctor",
+    "debug bundle -f FILE",
     "cluster health",
     "cluster info",
     "broker list",
@@ -110,6 +113,7 @@ impl Bench {
             "TOPICS" => self.topics.clone(),
             "GROUPS" => self.groups.clone(),
             "--topic=TOPICS" => self.topics.iter().map(|topic| format!("--topic={topic}")).collect(),
+            "FILE" => vec![self.tools.path().join("file").display().to_string()],
             word => vec![word.to_owned()],
         });
         let words: Vec<String> = words.collect();
