@@ -78,8 +78,8 @@ fn seeks_read_less_and_change_no_result() {
 }
 
 #[test]
-fn records_with_a_schema_have_columns_and_aborted_ones_can_be_skipped() {
-    let fixture = Fixture::new(&[]);
+fn records_with_a_schema_have_columns_and_uncommitted_ones_can_be_skipped() {
+    let fixture = Fixture::new(&["ottla.registry.listener=127.0.0.1:0"]);
     let schema = fixture.home.path().join("order.avsc");
     std::fs::write(&schema, r#"{"type": "record", "name": "O", "fields": [{"name": "n", "type": "int"}]}"#)
         .unwrap();
@@ -114,6 +114,24 @@ fn follow_prints_new_rows_and_refreshes_aggregates() {
     fixture.stdout_of(&["produce", "t", "-k", "a", "--value", "{\"n\": 10}"]);
     assert_eq!(rows.collect::<Vec<_>>(), [json!({ "n": 10 })]);
     assert!(sums.any(|envelope| envelope["items"] == json!([{ "n": 12 }])));
+    fixture.stdout_of(&["topic", "add-partitions", "t", "-n", "1"]);
+    fixture.stdout_of(&["produce", "t", "--partition", "2", "-k", "c", "--value", "{\"n\": 100}"]);
+    assert!(sums.any(|envelope| envelope["items"] == json!([{ "n": 112 }])));
     signal(&summing, "TERM");
     assert!(streaming.wait().unwrap().success() && summing.wait().unwrap().success());
+}
+
+#[test]
+fn a_query_needs_the_permission_to_read() {
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let fixture = Fixture::new(&[authorizer, "allow.everyone.if.no.acl.found=true"]);
+    fixture.fill("t", "2", ORDERS);
+    let rule = ["--principal", "User:*", "--operation", "Describe", "--resource", "topic:t"];
+    fixture.stdout_of(&[&["acl", "create"], &rule[..]].concat());
+    tests::wait::until("the query is refused without a result", || {
+        let (envelope, code) = fixture.json(&["sql", "select count(*) from t"]);
+        envelope["errors"][0]["code"] == "TOPIC_AUTHORIZATION_FAILED"
+            && envelope["items"] == json!([])
+            && code == Some(1)
+    });
 }

@@ -63,18 +63,6 @@ pub(crate) fn is_strictly_valid(text: &str) -> bool {
     serde_json::from_str::<Checked>(text).is_ok()
 }
 
-/// Appends valid JSON text without the white space between its tokens.
-pub(crate) fn write_compact(json: &str, out: &mut String) {
-    let (mut is_in_string, mut is_escaped) = (false, false);
-    for c in json.chars() {
-        if is_in_string || !c.is_ascii_whitespace() {
-            out.push(c);
-        }
-        is_in_string ^= c == '"' && !is_escaped;
-        is_escaped = c == '\\' && !is_escaped;
-    }
-}
-
 struct Fields<F>(F);
 
 impl<'a, F: FnMut(&[u8], &'a str)> Visitor<'a> for Fields<F> {

@@ -67,7 +67,7 @@ impl Value<'_> {
     /// of numbers.
     pub fn write_json(&self, out: &mut String) {
         match self {
-            Self::Json(text) => crate::json::write_compact(text, out),
+            Self::Json(text) => write_compact(text, out),
             _ => _ = write!(out, "{}", self.to_json()),
         }
     }
@@ -190,6 +190,18 @@ impl Number {
             Self::Int(number) => number,
             Self::Float(number) => number as i64,
         }
+    }
+}
+
+/// Appends valid JSON text without the white space between its tokens.
+fn write_compact(json: &str, out: &mut String) {
+    let (mut is_in_string, mut is_escaped) = (false, false);
+    for c in json.chars() {
+        if is_in_string || !c.is_ascii_whitespace() {
+            out.push(c);
+        }
+        is_in_string ^= c == '"' && !is_escaped;
+        is_escaped = c == '\\' && !is_escaped;
     }
 }
 
