@@ -3,6 +3,9 @@
 use std::io::Write as _;
 use std::process::Child;
 
+use client::admin::topic_by_id;
+use client::{ClientOptions, Cluster};
+use model::ErrorCode;
 use serde_json::{Value, json};
 use tests::broker_process::BrokerProcess;
 use tests::wait;
@@ -198,6 +201,24 @@ fn a_topic_is_deleted_only_as_previewed_and_can_be_restored() {
     );
 }
 
+/// The console checks the id first, so only a race gets this far; the commands get here after their prompt.
+#[test]
+fn the_shared_operations_spare_a_topic_with_another_id() {
+    let (broker, console) = start();
+    fill(&console, "orders", 1, 0);
+    let old = ("orders", console.get("/topics/orders")["id"].as_str().unwrap().parse().unwrap());
+    broker.client().delete_topic("orders");
+    fill(&console, "orders", 1, 1);
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let cluster = Cluster::new(ClientOptions::new("127.0.0.1", broker.address().port()));
+        let trimmed = topic_by_id::delete_records(&cluster, old, &[(0, 1)]).await.remove(0);
+        assert_eq!(trimmed.unwrap_err().code(), Some(ErrorCode::InconsistentTopicId));
+        let (_, deleted) = topic_by_id::delete(&cluster, &[old]).await.unwrap().remove(0);
+        assert_eq!(deleted.unwrap_err().code(), Some(ErrorCode::UnknownTopicId));
+    });
+    assert_eq!(ranges(&console, "orders"), json!([[0, 1]]));
+}
+
 #[test]
 fn only_an_unused_group_is_deleted() {
     let (broker, console) = start();
@@ -255,6 +276,8 @@ fn aborting_discards_the_previewed_transaction_and_fences_its_producer() {
     assert_eq!(console.get("/transactions")["transactions"][0]["state"], "Ongoing");
     run(&preview(&console, path));
     assert!(!finish(producer), "a fenced producer cannot commit");
+    let ended = broker.ottla(&["txn", "terminate", "load", "--yes"]).fails();
+    assert!(ended.stderr.contains("has no open transaction"), "{ended}");
     write(&console, "orders", 0);
     assert_eq!(broker.ottla(&["consume", "orders", "--committed"]).stdout(), "x\nx\n");
     assert_refused(

@@ -128,6 +128,22 @@ fn changes_are_previewed_and_confirmed_in_dialogs() {
     page.review("group", "offsets in 1 partition");
     page.confirm(Some(SCRIPT));
     page.wait_for_text("main", "No group has read anything yet");
+
+    // One broker can neither fail nor move a partition, so these pages get the JSON that `moves` checks on three.
+    let finding = |what: &str| json!({ "level": "bad", "what": what, "remedy": "Run `ottla doctor`.", "page": "/brokers" });
+    let problem =
+        json!({ "level": "bad", "causes": [finding("Broker 3 is down")], "consequences": [finding(SCRIPT)] });
+    let moving = json!({ "topic": "orders", "partition": 0, "from": [1], "to": [2], "bytes": 4000, "copied": 1000, "down": [] });
+    let added = json!({ "/api/": { "problems": [problem] }, "/api/moves": { "moves": [moving] } });
+    page.browser.add_init_script(&format!(
+        "const ask = window.fetch;
+         window.fetch = async (path, options) => Response.json({{ ...await (await ask(path, options)).json(), ...{added}[path] }});"
+    ));
+    page.open("/");
+    page.wait_for_text(".state", "Broker 3 is down.");
+    page.wait_for_text(".findings .consequences", SCRIPT);
+    page.open("/moves");
+    page.wait_for_text("tbody", "1.0 KB of 4.0 KB");
     assert_ne!(page.browser.run("document.title"), "run");
     let errors = page.browser.console_errors();
     assert!(errors.iter().all(|error| error.contains("409")), "{errors:?}");

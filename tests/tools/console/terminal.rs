@@ -3,11 +3,12 @@
 //! The commands of previews are run where their changes are tested, in `changes`, `moves` and `access`.
 
 use serde_json::{Value, json};
-use tests::broker_process::binary;
+use tests::broker_process::{BrokerProcess, binary};
 use tests::tool::{Finished, Tool};
 
 use super::changes::{fill, open_transaction};
-use super::{SCRIPT, start};
+use super::http::Console;
+use super::{ON, SCRIPT, start};
 
 const ADMIN: &str = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=admin\nsasl.password=admin-secret\n";
 
@@ -35,7 +36,12 @@ pub(super) fn run(answer: &Value) -> String {
 
 #[test]
 fn the_command_of_each_page_shows_what_the_page_shows() {
-    let (broker, console) = start();
+    let broker = BrokerProcess::start(&[
+        ON,
+        "ottla.registry.listener=127.0.0.1:0",
+        "log.segment.delete.delay.ms=3600000",
+    ]);
+    let console = Console::at(broker.console_address().expect("a console"));
     for topic in ["orders", "-other", "gone"] {
         fill(&console, topic, 2, 4);
     }

@@ -105,5 +105,5 @@ export function affectedGroups(groups, effect) {
 
 /** @param {{ unread: number }} group */
 export function lostRecords({ unread }) {
-  return unread ? `loses ${plural(unread, 'unread record')}` : 'has read them all';
+  return unread ? `loses ${plural(unread, 'unread record')}` : 'loses no unread records';
 }

@@ -9,7 +9,7 @@ const LIST = String.raw`\s*\d+(\s*,\s*\d+)*\s*`;
 const RANGES = String.raw`\s*\d+(-\d+)?(\s*,\s*\d+(-\d+)?)*\s*`;
 
 const REPLICAS = [
-  { label: 'Partition', number: true, by: (move) => move.partition, cell: (move) => move.partition },
+  { label: 'Partition', by: (move) => move.partition, cell: (move) => move.partition },
   { label: 'From brokers', cell: (move) => move.from.join(', ') },
   { label: 'To brokers', cell: (move) => move.to.map((id, index) => [index > 0 && ', ', move.from.includes(id) ? id : el('strong', null, id)]) },
 ];
@@ -28,7 +28,7 @@ export const moves = {
         ...REPLICAS,
         { label: 'Progress', cell: progress },
         { label: 'Action', writes: true, cell: (move) => el('button', { type: 'button', onclick: () => cancel(move.topic, [move.partition], route) }, 'Cancel…') },
-      ], data.moves, { search: (move) => move.topic, hint: 'Search topics', none: 'No partition is moving: all moves are complete. A topic’s Manage tab starts one.' }),
+      ], data.moves, { search: (move) => move.topic, hint: 'Search topics', none: data.missing.length ? 'No move is known.' : 'No partition is moving. A topic’s Manage tab starts a move.' }),
       data.moves.length > 1 && el('div', { class: 'buttons writes' }, moving.slice(0, 10).map((topic) => el('button', { type: 'button', class: 'wraps', onclick: () => cancel(topic, null, route) }, 'Cancel all moves of ', text(topic), '…'))),
     ];
   },

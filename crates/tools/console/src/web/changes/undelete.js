@@ -17,7 +17,7 @@ export const deletedTopics = {
       { label: 'Time left', number: true, by: (row) => row.left_ms, cell: (row) => duration(row.left_ms) },
       { label: 'Until', cell: (row) => (row.left_ms < 1e13 ? time(row.until).slice(0, 19) : '–') },
       { label: 'Action', writes: true, cell: (row) => el('button', { type: 'button', onclick: () => undelete(row, route) }, 'Undelete…') },
-    ], data.deleted_topics, { search: (row) => row.topic, hint: 'Search topics', none: 'No topic can be restored.' }),
+    ], data.deleted_topics, { search: (row) => row.topic, hint: 'Search topics', none: data.missing.length ? 'No deleted topic is known.' : 'No topic can be restored.' }),
   ],
 };
 
