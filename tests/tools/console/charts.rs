@@ -129,6 +129,28 @@ fn history_of_all_brokers_is_merged_and_a_lost_broker_is_named() {
     );
 }
 
+#[test]
+fn charts_need_describe_and_keys_need_read() {
+    let (_broker, mut console) = super::access::start();
+    for name in ["orders", "secret"] {
+        console.post("/topics", &json!({ "name": name }));
+        console.post(&format!("/topics/{name}/messages"), &json!({ "key": "a", "value": "1" }));
+    }
+    let rule = json!({ "principal": "User:bob", "may": true, "operation": "describe", "kind": "topic", "name": "orders" });
+    console.post("/acls", &json!([rule]));
+    console.log_in("bob", "bob-secret");
+    assert_eq!(console.get("/topics/orders/history")["missing"], json!([]));
+    let cluster = console.get("/history");
+    assert!(
+        cluster["times"] == json!([]) && cluster["missing"].to_string().contains("not authorized"),
+        "{cluster}"
+    );
+    for path in ["orders/keys", "secret/history", "secret/charts", "secret/keys"] {
+        let answer = console.ask("GET", &format!("/api/topics/{path}"), &[], "");
+        assert_eq!(answer.status, 403, "{path}: {answer:?}");
+    }
+}
+
 /// Replaces the history with a synthetic one: broker 2 restarted after a quarter of it, and some samples are missing.
 const SYNTHETIC: &str = "
     const ask = window.fetch;

@@ -208,3 +208,9 @@ async fn registry_call_is_not_sent_to_a_broker_without_a_registry() {
         "{error}"
     );
 }
+
+#[tokio::test]
+async fn diagnostics_request_is_not_sent_to_a_broker_without_the_api() {
+    let request = protocol::diagnostics::DiagnosticsRequest::default();
+    assert_eq!(of_one_broker().await.diagnostics(Target::Any, &request).await, Ok(None));
+}

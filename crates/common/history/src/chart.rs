@@ -10,6 +10,9 @@ use crate::report::{DAY_MS, FINE_STEP_MS, Latencies, Point, Report, Traffic, ste
 /// Brokers sample a little after a slot ends, each by its own clock. Slots of this age may still be on their way.
 const SETTLING_MS: i64 = 3 * FINE_STEP_MS;
 
+/// Brokers that start within this time of each other count as starting together.
+const START_SPREAD_MS: i64 = 3_000;
+
 /// One broker's contribution.
 #[derive(Debug)]
 pub struct Source {
@@ -47,7 +50,7 @@ pub struct Chart {
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct Lacking {
     pub broker: i32,
-    /// The end of the last slot that the broker lacks.
+    /// The end of the last period that the broker lacks.
     pub until_ms: i64,
     /// Whether the broker was running then, but the topic was not among its busiest.
     pub is_untracked: bool,
@@ -74,7 +77,8 @@ impl Chart {
             times.pop();
         }
         times.iter().for_each(|time_ms| chart.push(sources, *time_ms));
-        chart.lacking = sources.iter().filter_map(|source| source.lacking(&times, step_ms)).collect();
+        chart.lacking =
+            sources.iter().filter_map(|source| source.lacking(sources, &times, step_ms)).collect();
         Self { times, ..chart }
     }
 
@@ -90,8 +94,9 @@ impl Chart {
         let needed = || sources.iter().filter(|source| source.is_needed).map(|source| source.point(time_ms));
         let traffic = || needed().map(|point| point.is_some_and(|point| point.traffic.is_some()));
         let disk = || needed().map(|point| point.is_some_and(|point| point.disk_bytes.is_some()));
+        let is_complete = traffic().all(|is_known| is_known)
+            && !sources.iter().any(|source| source.is_needed && source.starts_late(sources, time_ms));
         // The zeros of a broker without a replica, or of a mere follower, must not pass for the topic's traffic.
-        let is_complete = traffic().all(|is_known| is_known);
         let is_untracked = needed().flatten().any(|point| point.traffic.is_none());
         let is_known = traffic().any(|is_known| is_known) && !(is_untracked && sum.traffic.is_zero());
         let [bytes_in, bytes_out, records_in, records_out] =
@@ -121,16 +126,25 @@ impl Source {
         points.get(points.binary_search_by_key(&time_ms, |point| point.time_ms).ok()?)
     }
 
-    fn lacking(&self, times: &[i64], step_ms: i64) -> Option<Lacking> {
-        if !self.is_needed || self.report.is_none() {
-            return None;
-        }
-        let is_whole = |point: &Point| point.traffic.is_some() && point.disk_bytes.is_some();
-        let last = *times.iter().rfind(|time_ms| !self.point(**time_ms).is_some_and(is_whole))?;
-        Some(Lacking {
-            broker: self.broker,
-            until_ms: last + step_ms,
-            is_untracked: self.point(last).is_some(),
+    /// Returns whether this broker's history begins after the start of the slot, while another broker was running.
+    fn starts_late(&self, sources: &[Self], time_ms: i64) -> bool {
+        let since_ms = |source: &Self| source.report.as_ref().map(|report| report.since_ms);
+        let expected_ms = sources.iter().filter_map(since_ms).min().unwrap_or(0).max(time_ms);
+        since_ms(self).is_some_and(|since_ms| since_ms > expected_ms + START_SPREAD_MS)
+    }
+
+    fn lacking(&self, sources: &[Self], times: &[i64], step_ms: i64) -> Option<Lacking> {
+        let report = self.report.as_ref().filter(|_| self.is_needed)?;
+        times.iter().rev().find_map(|time_ms| {
+            let (until_ms, is_untracked) = match self.point(*time_ms) {
+                None => (time_ms + step_ms, false),
+                Some(point) if point.traffic.is_none() || point.disk_bytes.is_none() => {
+                    (time_ms + step_ms, true)
+                }
+                Some(_) if self.starts_late(sources, *time_ms) => (report.since_ms, false),
+                Some(_) => return None,
+            };
+            Some(Lacking { broker: self.broker, until_ms, is_untracked })
         })
     }
 }

@@ -45,11 +45,18 @@ fn slots_before_a_restart_are_incomplete() {
     let report = Report { since_ms: first.time_ms + 5_000, points: vec![first, point(2, 4.0)] };
     let restarted = Source { report: Some(report), ..source(2, Vec::new()) };
     let chart = merge(&[source(1, vec![point(0, 8.0), point(1, 6.0), point(2, 4.0)]), restarted], 3);
-    assert_eq!((chart.bytes_in, chart.incomplete), (vec![Some(8.0); 3], vec![true, false, false]));
-    assert_eq!(
-        chart.lacking,
-        [Lacking { broker: 2, until_ms: START_MS + FINE_STEP_MS, is_untracked: false }]
-    );
+    assert_eq!((chart.bytes_in, chart.incomplete), (vec![Some(8.0); 3], vec![true, true, false]));
+    assert_eq!(chart.lacking, [Lacking { broker: 2, until_ms: START_MS + 15_000, is_untracked: false }]);
+}
+
+#[test]
+fn brokers_that_start_together_lack_nothing() {
+    let started = |broker, after_ms| {
+        let report = Report { since_ms: START_MS + after_ms, points: vec![point(0, 1.0)] };
+        Source { broker, is_needed: true, report: Some(report) }
+    };
+    let chart = merge(&[started(1, 6_000), started(2, 7_000)], 1);
+    assert_eq!((chart.incomplete, chart.lacking), (vec![false], Vec::new()));
 }
 
 #[test]

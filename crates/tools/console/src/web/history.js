@@ -102,7 +102,7 @@ function notes({ times, missing, lacking, topics_max }) {
   const reasons = [
     ...missing.map((gap) => ['No history from ', text(gap.what), ': ', text(gap.why), '. ']),
     ...lacking.map(({ broker, until_ms, is_untracked }) => {
-      const until = until_ms > times.at(-1) ? '' : ` before ${timeLabel(until_ms, true)}`;
+      const until = is_untracked && until_ms > times.at(-1) ? '' : ` before ${timeLabel(until_ms, true)}`;
       return is_untracked
         ? `Broker ${broker} has no history of this topic${until}: it records only its ${topics_max} busiest topics. `
         : `Broker ${broker} lacks history${until}: it was not running, or has restarted since. `;

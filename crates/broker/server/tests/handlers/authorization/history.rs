@@ -42,7 +42,10 @@ fn history_is_recorded_unasked_and_shown_only_to_those_who_may_describe() {
     admin.ok(&FetchRequest { max_wait_ms: LONG_POLL_MS, min_bytes: 1, ..topic.fetch(3) });
     admin.fetch(&topic.fetch(0));
 
-    let report: Report = poll(|| read(admin, SECTION, &["t"]), |it| sum(it, |it| it.records_out) == 3.0);
+    let report: Report = poll(
+        || read(admin, SECTION, &["t"]),
+        |it| sum(it, |it| it.records_out) == 3.0 && sum(it, |it| it.bytes_out) > 0.0,
+    );
     let bytes = records.encode().len() as f32;
     assert_eq!((sum(&report, |it| it.records_in), sum(&report, |it| it.produces)), (3.0, 1.0));
     assert_eq!((sum(&report, |it| it.bytes_in), sum(&report, |it| it.bytes_out)), (bytes, bytes));
