@@ -117,7 +117,8 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     let item =
         json!({ "from": source, "to": args.to_topic, "records": tally.copied, "unknown": tally.unknown });
     let unread = failures(&reader.unavailable().collect::<Vec<_>>());
-    if stopped.is_none() && tally.failure.is_none() && unread.is_empty() {
+    let is_cut_short = stopped.is_some() && !tally.rest.to_string().is_empty();
+    if !is_cut_short && tally.failure.is_none() && unread.is_empty() {
         return Ok(report(session, &reader, &line, item));
     }
     Ok(unread.into_iter().fold(report_stop(session, tally, stopped, &line, item), Outcome::failed))

@@ -166,6 +166,14 @@ pub(super) fn compact(json: &str) -> Vec<u8> {
 pub(super) fn syntax_error(json: &str, line: u64, error: &serde_json::Error) -> String {
     let message = error.to_string();
     let reason = message.rsplit_once(" at line ").map_or(&*message, |(reason, _)| reason);
+    // When it only checks the syntax, the parser reports a trailing comma as a missing name or value.
+    let lines_before: usize =
+        json.split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
+    let is_trailing_comma = match json.as_bytes().get(..lines_before + error.column()) {
+        Some([before @ .., b'}' | b']']) => before.trim_ascii_end().ends_with(b","),
+        _ => false,
+    };
+    let reason = if is_trailing_comma { "trailing comma" } else { reason };
     let cause = match json.as_bytes() {
         [b'`', ..] => "; remove the Markdown code fence",
         [b'/' | b'#', ..] => "; JSON has no comments",
