@@ -38,6 +38,7 @@ fn spellings_of_other_tools_work_and_ours_win() {
     ottla(&format!("-b {address} -P -t orders -p 1")).stdin("a\nb\nc\n").succeeds();
     let port = fixture.broker.address().port();
     assert_eq!(ottla(&format!("-C -b :{port} -t orders -p 1 -o -2 -e")).stdout(), "b\nc\n");
+    ottla(&format!("health -b :{port} --timeout 1m")).succeeds();
     assert_eq!(ottla("topic consume orders -p 0").stdout(), "");
     assert_eq!(ottla("consume --topic orders --from-beginning --max-messages 1").stdout(), "a\n");
 
@@ -54,6 +55,7 @@ fn spellings_of_other_tools_work_and_ours_win() {
         ("config set group:g consumer.session.timeout=1", "did you mean consumer.session.timeout.ms?"),
         ("config set topic:orders retention.ms=1GiB", "not a duration"),
         ("quota set --user u producer_bytes_rate=1", "did you mean producer_byte_rate?"),
+        ("cluster config get log.segment.bytes", "ottla config get broker:ID"),
         ("topic describe ordres", "did you mean orders?"),
         ("consume ordres", "did you mean orders?"),
         ("topic list -p 33", "did you mean 3?"),

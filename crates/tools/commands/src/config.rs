@@ -140,9 +140,7 @@ async fn get(session: &Session, args: &GetArgs) -> Result<Outcome, Failure> {
     let mut answer_failures = Vec::new();
     for key in &args.keys {
         if !found.iter().any(|config| config.name == **key) {
-            let near = ::config::nearest(key, found.iter().map(|config| &*config.name));
-            let hint = near.map_or_else(String::new, |near| format!("; did you mean {near}?"));
-            answer_failures.push(Failure::new("INVALID_CONFIG", format!("unknown key {key}{hint}")));
+            answer_failures.push(missing_key(&args.resource, key, &found));
         }
     }
     let is_wanted = |config: &&DescribeConfigsResourceResult| match args.keys.is_empty() {
@@ -151,6 +149,19 @@ async fn get(session: &Session, args: &GetArgs) -> Result<Outcome, Failure> {
     };
     let outcome = Outcome::table(COLUMNS, found.iter().filter(is_wanted).map(item).collect());
     Ok(answer_failures.into_iter().fold(outcome, Outcome::failed))
+}
+
+fn missing_key(resource: &Resource, key: &str, found: &[DescribeConfigsResourceResult]) -> Failure {
+    // The description of `brokers` has only the keys that are set for all of them.
+    if resource.name.is_empty() && ::config::keys::broker_key(key).is_some() {
+        return Failure::new("INVALID_CONFIG", format!("{key} is not set for all brokers"))
+            .with_hint("ottla config get broker:ID KEY shows the value that a broker uses");
+    }
+    let mut failure = Failure::new("INVALID_CONFIG", format!("unknown key {key}"));
+    if let Some(near) = ::config::nearest(key, found.iter().map(|config| &*config.name)) {
+        failure.suggest(near);
+    }
+    failure
 }
 
 /// Returns the name of a config source and whether its values were set explicitly.

@@ -109,7 +109,7 @@ pub(super) const HABITS: &[Habit] = &[
     on("topic list", "-d --detailed", Flag("--output=wide")),
     on("topic list", "-r --regex --exclude-internal", Flag("")),
     on("topic describe", "-a --print-all -c --print-configs --print-partitions -s --print-summary", Flag("")),
-    on("topic describe", "-p", Advice("-p takes a profile; the partitions are always shown")).when(is_missing),
+    on("topic describe", "-p", Advice("it takes a profile; the partitions are always shown")).when(is_missing),
     on("topic describe", "--under-replicated-partitions --unavailable-partitions --under-min-isr-partitions", Advice("use ottla partition list --ailing")),
     on("topic describe", "-Q", Advice("use ottla consume TOPIC:PARTITION --from @MILLISECONDS -n 1 -f '%o\\n'")),
     on("topic describe|topic delete", "-r --regex", Advice("pass the names that ottla topic list PATTERN -o name prints")),
@@ -187,7 +187,7 @@ pub(super) const HABITS: &[Habit] = &[
     on(ACLS, "--topic --group --transactional-id --resource-pattern-type", Advice("use --resource TYPE:NAME, or 'TYPE:PREFIX*' for a prefix")),
     on(ACLS, "--producer --consumer", Advice("name each operation with --operation, such as Write, Read and Describe")),
     on("user create", "--password --new-password", Advice("the new password is read from stdin, so that it stays out of the shell's history")),
-    on("user create", "-p", Advice("-p takes the name of an existing profile; the new password is read from stdin")).when(is_no_profile),
+    on("user create", "-p", Advice("it takes the name of an existing profile; the new password is read from stdin")).when(is_no_profile),
     // Others
     on("client-metrics list|client-metrics set|client-metrics delete", "--name", Name("{}")),
     on("feature upgrade|feature downgrade|feature disable", "--feature", Value("{}")),
@@ -202,7 +202,7 @@ pub(super) const HABITS: &[Habit] = &[
     // Connection and output
     on("*", "--bootstrap --bootstrap-servers --broker-list", Value("--brokers={}")),
     on("*", "--command-config --consumer.config --producer.config", Value("--config={}")),
-    on("*", "--config", Advice("--config takes a file; use -X KEY=VALUE for a client setting, or ottla config set topic:NAME KEY=VALUE")).when(is_setting),
+    on("*", "--config", Advice("it takes a file; use -X KEY=VALUE for a client setting, or ottla config set topic:NAME KEY=VALUE")).when(is_setting),
     on("*", "--command-property --consumer-property --producer-property", Value("-X{}")),
     on("*", "--user --password --sasl-mechanism", Advice("use -X user=NAME -X pass=PASSWORD -X sasl.mechanism=MECHANISM")),
     on("*", "--tls-enabled", Flag("-Xtls.enabled=true")),
