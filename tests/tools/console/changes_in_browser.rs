@@ -129,7 +129,14 @@ fn changes_are_previewed_and_confirmed_in_dialogs() {
     page.confirm(Some(SCRIPT));
     page.wait_for_text("main", "No group has read anything yet");
 
-    // One broker can neither fail nor move a partition, so these pages get the JSON that `moves` checks on three.
+    show_a_root_cause_and_a_move(&mut page);
+    assert_ne!(page.browser.run("document.title"), "run");
+    let errors = page.browser.console_errors();
+    assert!(errors.iter().all(|error| error.contains("409")), "{errors:?}");
+}
+
+/// One broker can neither fail nor move a partition, so these pages get the JSON that `moves` checks on three.
+fn show_a_root_cause_and_a_move(page: &mut Session) {
     let finding = |what: &str| json!({ "level": "bad", "what": what, "remedy": "Run `ottla doctor`.", "page": "/brokers" });
     let problem =
         json!({ "level": "bad", "causes": [finding("Broker 3 is down")], "consequences": [finding(SCRIPT)] });
@@ -144,7 +151,4 @@ fn changes_are_previewed_and_confirmed_in_dialogs() {
     page.wait_for_text(".findings .consequences", SCRIPT);
     page.open("/moves");
     page.wait_for_text("tbody", "1.0 KB of 4.0 KB");
-    assert_ne!(page.browser.run("document.title"), "run");
-    let errors = page.browser.console_errors();
-    assert!(errors.iter().all(|error| error.contains("409")), "{errors:?}");
 }
