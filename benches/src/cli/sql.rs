@@ -43,7 +43,8 @@ impl Sql {
     pub(super) fn run(self) -> anyhow::Result<()> {
         end_on_interrupt()?;
         end_after(LIMIT);
-        let (binary, server, dir) = (ottla_binary()?, OttlaServer::start()?, tempfile::tempdir()?);
+        let (binary, server, dir) =
+            (ottla_binary()?.canonicalize()?, OttlaServer::start()?, tempfile::tempdir()?);
         // Returns the seconds that a pipeline took, and its output.
         let shell = |script: &str, argument: &str| {
             let mut command = Command::new("bash");
