@@ -28,6 +28,11 @@ pub(crate) fn respell_options(noun: &Command, arguments: &[OsString]) -> Result<
     while let Some(word) = line.rest.pop_front() {
         line.read(word)?;
     }
+    // A second resource would be taken for a key, and a key for a missing resource.
+    let Parts { names, operands, last_operands: keys, .. } = &line.parts;
+    if name == "config unset" && !keys.is_empty() && names.len() + operands.len() != 1 {
+        return Err("name exactly one resource: use ottla config unset topic:NAME KEY".to_owned());
+    }
     let words = if line.has_habit {
         line.parts.assemble()?
     } else {

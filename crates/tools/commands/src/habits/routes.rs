@@ -85,7 +85,8 @@ const GLOBAL_OPTIONS: [&str; 6] = ["-b", "--brokers", "--bootstrap-server", "-X"
 /// Rewrites the arguments of `ottla`, without the program's name, so that they start with one of our commands.
 ///
 /// # Errors
-/// The arguments are another tool's, and do not say which command is meant. The message names the choices.
+/// The arguments are another tool's, and do not say which command is meant, or ours would destroy more. The message
+/// names the choices.
 pub fn respell_command(arguments: Vec<OsString>) -> Result<Vec<OsString>, String> {
     let Some(mut words) = as_text(&arguments) else { return Ok(arguments) };
     let mut moved = take_global_options(&mut words, 0);
@@ -104,9 +105,45 @@ pub fn respell_command(arguments: Vec<OsString>) -> Result<Vec<OsString>, String
     }
     words.splice(options_end..options_end, moved);
     if let Some((start, _, ours)) = route {
+        check_scope(start, ours, &words[..options_end])?;
         words.splice(..start.split_whitespace().count(), ours.split(' '));
     }
     Ok(words.into_iter().map(OsString::from).collect())
+}
+
+/// Refuses a routed command line that would destroy data which the other tool leaves alone.
+fn check_scope(start: &str, ours: &str, words: &[&str]) -> Result<(), String> {
+    let has_any = |options: &str| options.split(' ').any(|option| is_given(words, option));
+    // `-Z` may be combined with other short options, as in `-qZk KEY`.
+    let has_z = || {
+        words.iter().any(|word| is_option(word) && word.trim_start_matches(['-', 'q', 'y']).starts_with('Z'))
+    };
+    let advice = match (start, ours) {
+        _ if has_any("-h --help") => return Ok(()),
+        // To kcat and rpk, it applies to empty values only. Ours does not read the input.
+        (_, "produce") if has_z() || has_any("--tombstone") => {
+            "-Z (--tombstone) has no exact counterpart: ottla produce TOPIC --key KEY --tombstone deletes one key, \
+             and ottla produce TOPIC --json reads null values"
+        }
+        ("registry schema", _)
+            if matches!(words.get(2), Some(&("delete" | "rm" | "remove")))
+                && !has_any("--schema-version --version") =>
+        {
+            "--schema-version is required; to delete all versions, use ottla schema delete SUBJECT"
+        }
+        (_, "group seek") if !has_any("--topic --all-topics") => {
+            "--reset-offsets needs --topic or --all-topics"
+        }
+        (_, "acl delete") if !has_any("--topic --group --cluster --transactional-id --resource") => {
+            "--remove needs a resource; to delete the ACLs of all resources, use ottla acl delete"
+        }
+        _ => return Ok(()),
+    };
+    Err(advice.to_owned())
+}
+
+fn is_given(words: &[&str], option: &str) -> bool {
+    words.iter().any(|word| word.split('=').next() == Some(option))
 }
 
 /// Removes the connection options at `index`, with their values, and returns them.
@@ -129,8 +166,7 @@ fn fits(words: &[&str], start: &str, options: &str) -> bool {
     // An option selects the verb only where no verb is written: `topic undelete --list` is ours.
     let has_verb =
         start.len() < 2 && !options.is_empty() && !rest.first().is_some_and(|word| is_option(word));
-    let is_given = |option: &str| rest.iter().any(|word| word.split('=').next() == Some(option));
-    is_same && !has_verb && options.split_whitespace().all(is_given)
+    is_same && !has_verb && options.split_whitespace().all(|option| is_given(rest, option))
 }
 
 /// Returns whether `option` is one that selects `command`.

@@ -56,8 +56,11 @@ fn is_no_profile(value: &str) -> bool {
     !saved_profiles::exists(value)
 }
 
+fn is_number(value: &str) -> bool {
+    !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_digit())
+}
+
 fn is_numbers(value: &str) -> bool {
-    let is_number = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     value.split(',').all(is_number) && is_no_profile(value)
 }
 
@@ -77,9 +80,9 @@ fn is_rpk_header(value: &str) -> bool {
     value.contains(':') && !value.contains('=')
 }
 
-/// Our `NAME*` is a prefix, and theirs is a literal name.
+/// Our `NAME*` is a prefix, and theirs is a literal name. To rpk, `A,B` is two names.
 fn is_literal(value: &str) -> bool {
-    value == "*" || !value.ends_with('*')
+    value == "*" || !(value.ends_with('*') || value.contains(','))
 }
 
 const ACLS: &str = "acl list|acl create|acl delete|acl check";
@@ -115,7 +118,9 @@ pub(super) const HABITS: &[Habit] = &[
     on("topic describe|topic delete", "-r --regex", Advice("pass the names that ottla topic list PATTERN -o name prints")),
     on("topic add-partitions", "--partitions", Value("--to={}")),
     on("topic add-partitions", "-n --num", Value("--by={}")),
-    on("topic trim", "--offset", Value("--before={}")),
+    // Other positions differ: rpk's `@NUMBER` need not be milliseconds.
+    on("topic trim", "--offset", Value("--before={}")).when(|offset| is_number(offset) || offset == "end"),
+    on("topic trim", "--offset", Advice("use --before with an offset, end, or a time such as @MILLISECONDS")),
     on("topic trim", "-o", Advice("use --before POSITION")).when(is_position),
     // Consuming
     on("consume", "--from-beginning", Flag("--from=start")),
@@ -152,7 +157,10 @@ pub(super) const HABITS: &[Habit] = &[
     on("group describe", "--all-groups", Advice("use ottla group lag")),
     on(SEEKS, "--to-earliest", Flag("--to=start")),
     on(SEEKS, "--to-latest", Flag("--to=end")),
-    on(SEEKS, "--to-offset --to-datetime", Value("--to={}")),
+    // Kafka takes a negative offset for the start, and we count back from the end.
+    on(SEEKS, "--to-offset", Value("--to={}")).when(is_number),
+    on(SEEKS, "--to-offset", Advice("use --to with start, end or an offset")),
+    on(SEEKS, "--to-datetime", Value("--to={}")),
     on(SEEKS, "--by-duration", Advice("use --to '2h ago'")),
     on("group seek", "--shift-by", Value("--by={}")),
     on("group seek", "-t", Value("--topic={}")),
@@ -180,7 +188,7 @@ pub(super) const HABITS: &[Habit] = &[
     on(ACLS, "--group", Value("--resource=group:{}")).when(is_literal),
     on(ACLS, "--transactional-id", Value("--resource=transactional-id:{}")).when(is_literal),
     on(ACLS, "--cluster", Flag("--resource=cluster")),
-    on("acl create", "--allow-principal", Value("--principal={}")),
+    on("acl create", "--allow-principal", Value("--principal={}")).when(|principal| !principal.contains(",User:")),
     on("acl create", "--allow-host", Value("--host={}")),
     on("acl create", "--deny-principal --deny-host", Advice("use --deny with --principal and --host")),
     on(ACLS, "--allow-principal --deny-principal --allow-host --deny-host", Advice("use --principal and --host, with --allow or --deny to select one kind")),

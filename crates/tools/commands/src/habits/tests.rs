@@ -78,6 +78,9 @@ fn other_tools_command_lines_become_ours() {
             "security acl create --allow-principal User:a --operation Read --topic t",
             "acl create --principal=User:a --resource=topic:t --operation Read --",
         ),
+        ("topic trim-prefix t --offset 5 --partitions 1", "topic trim --before=5 -- t:1"),
+        ("registry schema delete s --schema-version 1", "schema delete --version=1 -- s"),
+        ("acl --remove --topic t", "acl delete --resource=topic:t --"),
         ("profile create p -b h:1", "profile create -- p bootstrap.servers=h:1"),
     ] {
         assert_eq!(respelled(theirs).as_deref(), Ok(ours), "{theirs}");
@@ -94,6 +97,8 @@ fn our_own_command_lines_are_unchanged() {
         "consume ls -o json",
         "consume -b h:1 --format=--topic -- -t",
         "produce t -H a=b:c",
+        "produce t -k k -Z",
+        "produce t --key=-p --value=-C",
         "quota set --user alice producer_byte_rate=1",
     ] {
         assert_eq!(respelled(line).as_deref(), Ok(line));
@@ -121,6 +126,19 @@ fn habits_without_an_exact_counterpart_name_our_spelling() {
         ("acl delete --allow-principal User:a", "with --allow or --deny"),
         ("acl create --deny-principal User:a", "use --deny"),
         ("acl create --group g*", "for a prefix"),
+        ("acl create --topic a,b", "use --resource"),
+        ("acl create --allow-principal User:a,User:b", "use --principal"),
+        ("acl --remove --operation Read", "needs a resource"),
+        ("-P -t t -k k -Z", "--key KEY --tombstone"),
+        ("-P -t t -qZk k", "--key KEY --tombstone"),
+        ("topic produce t -k k --tombstone", "--key KEY --tombstone"),
+        ("registry schema delete s", "--schema-version is required"),
+        ("topic alter-config t u --delete a", "exactly one resource"),
+        ("config --alter --entity-type topics --delete-config a,b", "exactly one resource"),
+        ("topic trim-prefix t --offset @1622505600", "@MILLISECONDS"),
+        ("topic trim-prefix t --offset -5", "use --before"),
+        ("group --reset-offsets --group g --to-latest --execute", "--all-topics"),
+        ("group --reset-offsets --group g --topic t --to-offset -2 --execute", "use --to with"),
     ] {
         let error = respelled(line).unwrap_err();
         assert!(error.contains(expected) && !error.contains("sesame"), "{line}: {error}");
