@@ -7,7 +7,7 @@
 
 mod access;
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -99,7 +99,7 @@ impl ConsoleListener {
         let tls_listener = tls_listener(&live.config);
         let router = OnceLock::new();
         let service = move |peer: IpAddr| {
-            if refuses_remote && !peer.to_canonical().is_loopback() {
+            if refuses_remote && !is_localhost(peer) {
                 let plain = Router::new().fallback(async || (StatusCode::FORBIDDEN, REMOTE_REFUSAL));
                 return Service { plain, encrypted: None };
             }
@@ -119,6 +119,12 @@ impl ConsoleListener {
         };
         task::spawn(accept_loop(socket, service));
     }
+}
+
+/// Other loopback addresses do not count: Istio's sidecar forwards remote connections from 127.0.0.6.
+fn is_localhost(peer: IpAddr) -> bool {
+    let peer = peer.to_canonical();
+    peer == Ipv4Addr::LOCALHOST || peer == Ipv6Addr::LOCALHOST
 }
 
 /// Returns the listener whose certificate the console presents, or `None` if it serves only plain HTTP.
@@ -279,6 +285,15 @@ mod tests {
         let bound_listeners: Vec<BoundListener> =
             config.broker_listeners().into_iter().map(bound_listener).collect();
         options(&config, &bound_listeners, 9645, Arc::new(Unrestricted))
+    }
+
+    #[test]
+    fn connections_through_a_sidecar_are_remote() {
+        for (peer, is_local) in
+            [("127.0.0.1", true), ("::1", true), ("::ffff:127.0.0.1", true), ("127.0.0.6", false)]
+        {
+            assert_eq!(is_localhost(peer.parse().unwrap()), is_local, "{peer}");
+        }
     }
 
     #[test]
