@@ -4,6 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use serde_json::Value;
+use tests::cluster::Cluster;
 use tests::tool::Tool;
 
 use super::Fixture;
@@ -63,6 +64,16 @@ fn bundle_has_the_state_but_no_secrets_or_records_and_needs_an_administrator() {
     assert!(finished.stderr.contains("nodes/1/log.txt is missing"), "{finished}");
     assert!(finished.stderr.contains("nodes/1/metrics.txt is missing"), "{finished}");
     assert!(!read(&archive, "").contains("orders"));
+}
+
+#[test]
+fn controller_provides_its_log_and_the_quorum() {
+    let (cluster, dir) = (Cluster::start_with_separate_roles(1, 1, &[]), tempfile::tempdir().unwrap());
+    let (archive, address) = (dir.path().join("a.tar.gz"), cluster.controller_address(2).to_string());
+    let finished = Tool::ottla(&address, &["debug", "bundle", "--file", archive.to_str().unwrap()]).run();
+    assert!(finished.code == Some(0) && finished.stderr.contains("is a controller"), "{finished}");
+    assert_eq!(serde_json::from_str::<Value>(&read(&archive, "quorum.json")).unwrap()["leader"], 2);
+    assert!(!read(&archive, "nodes/bootstrap/log.txt").is_empty());
 }
 
 #[test]

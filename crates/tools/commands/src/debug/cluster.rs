@@ -24,6 +24,13 @@ const HIDDEN: &str = "[hidden]";
 pub(super) async fn collect(cluster: &Arc<Cluster>, metadata: Result<&Metadata, &ClientError>) -> Vec<Entry> {
     let metadata = match metadata {
         Ok(metadata) => metadata,
+        Err(ClientError::UnsupportedVersion { address, theirs: None, .. }) => {
+            let reason = format!("{address} is a controller; connect to a broker for the cluster's state");
+            return vec![
+                Entry { path: "metadata.json".to_owned(), content: Err(reason) },
+                Entry::json("quorum.json", describe_quorum(cluster).await),
+            ];
+        }
         Err(error) => return vec![Entry::json("metadata.json", Err(error.clone()))],
     };
     // Requests for the controller block while there is none, so they get their own connections.
