@@ -21,6 +21,8 @@ pub struct BrokerProcess {
     console: Option<SocketAddr>,
     data: DataDir,
     overrides: Vec<String>,
+    /// Lines on stdout before the broker became ready.
+    startup_log: Vec<String>,
     /// Output since the broker became ready.
     log: Arc<Mutex<Vec<String>>>,
 }
@@ -129,14 +131,23 @@ impl BrokerProcess {
             .spawn()
             .expect("spawn ottla");
         let mut lines = BufReader::new(child.stdout.take().expect("stdout")).lines();
-        let ready = lines.by_ref().map_while(Result::ok).find_map(|line| ready_addresses(&line));
+        let mut startup_log = Vec::new();
+        let ready = lines.by_ref().map_while(Result::ok).find_map(|line| {
+            let ready = ready_addresses(&line);
+            startup_log.extend(ready.is_none().then_some(line));
+            ready
+        });
         let Some((address, metrics, console)) = ready else {
             let mut errors = String::new();
             drop(child.stderr.take().expect("stderr").read_to_string(&mut errors));
             panic!("the broker did not come up: {:?}\n{errors}", child.wait());
         };
         let stderr = child.stderr.take().expect("stderr");
-        (Self { child, address, metrics, console, data, overrides, log: Arc::default() }, lines, stderr)
+        (
+            Self { child, address, metrics, console, data, overrides, startup_log, log: Arc::default() },
+            lines,
+            stderr,
+        )
     }
 
     #[must_use]
@@ -166,6 +177,13 @@ impl BrokerProcess {
     #[must_use]
     pub fn log(&self) -> Vec<String> {
         self.log.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns whether a line has `text`, including the lines before the broker became ready. Background work that begins
+    /// during startup may end on either side of that moment.
+    #[must_use]
+    pub fn has_logged(&self, text: &str) -> bool {
+        self.startup_log.iter().chain(&self.log()).any(|line| line.contains(text))
     }
 
     /// Returns the address of the HTTP listener, unless it is disabled.

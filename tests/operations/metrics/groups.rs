@@ -152,8 +152,6 @@ fn log_that_is_unused_since_a_crash_has_its_size() {
     let size = |broker: &BrokerProcess| scrape(broker).sum("kafka_log_log_size", &[("topic", "orders")]);
     let before = size(&broker);
     let broker = broker.kill_and_restart();
-    until("the log is recovered", || {
-        broker.log().iter().any(|line| line.contains("logs recovered in the background"))
-    });
+    until("the log is recovered", || broker.has_logged("logs recovered in the background"));
     assert!(before > 0.0 && size(&broker) == before);
 }
