@@ -89,10 +89,7 @@ fn the_disks_of_static_voters_are_replaced_in_turn() {
     assert!(refused.stderr.contains("controller.quorum.voters"), "{refused:?}");
     cluster.stop(3);
     cluster.submit_topic(1, topic("later", 1, 2));
-    assert_eq!(
-        cluster.ottla_via(1, &["consume", TOPIC, "--count", "1", "--timeout", "5m"]).stdout(),
-        "first\n"
-    );
+    assert_eq!(cluster.ottla_via(1, &["consume", TOPIC, "--count", "1"]).stdout(), "first\n");
 }
 
 #[test]
@@ -124,10 +121,7 @@ fn a_lost_majority_is_recovered_from_the_survivor() {
     cluster.ottla_via(1, &["produce", TOPIC]).stdin("after\n").succeeds();
 
     cluster.stop(1);
-    assert_eq!(
-        cluster.ottla_via(2, &["consume", TOPIC, "--count", "2", "--timeout", "5m"]).stdout(),
-        "before\nafter\n"
-    );
+    assert_eq!(cluster.ottla_via(2, &["consume", TOPIC, "--count", "2"]).stdout(), "before\nafter\n");
     wait::until("the others have a leader", || {
         recover_quorum(&cluster, 1, &["--dry-run"]).run().stderr.contains("needs no recovery")
     });
@@ -144,10 +138,7 @@ fn a_broker_that_runs_through_a_recovery_stops_and_rejoins_after_a_restart() {
     wait::until("the broker stops", || cluster.has_exited(1));
     assert!(cluster.log(1).contains("recovered while this broker was running"));
     cluster.restart(1);
-    assert_eq!(
-        cluster.ottla_via(1, &["consume", TOPIC, "--count", "1", "--timeout", "5m"]).stdout(),
-        "kept\n"
-    );
+    assert_eq!(cluster.ottla_via(1, &["consume", TOPIC, "--count", "1"]).stdout(), "kept\n");
 }
 
 #[test]

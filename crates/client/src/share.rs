@@ -19,7 +19,7 @@ use model::{BrokerId, ErrorCode, Uuid};
 use protocol::Str;
 use tokio::time::Instant;
 
-use crate::reader::outage::{Availability, Leader, Severity};
+use crate::reader::outage::{Availability, Severity, leader_of};
 use crate::{ClientError, Cluster, Record, Topics, Unavailable};
 use heartbeat::Heartbeat;
 use session::{Member, Session};
@@ -67,7 +67,7 @@ pub struct ShareConsumer {
 #[derive(Debug, Default)]
 struct Assigned {
     topic_id: Uuid,
-    leader: Option<Leader>,
+    leader: Option<BrokerId>,
     availability: Availability,
 }
 
@@ -138,7 +138,7 @@ impl ShareConsumer {
         let mut by_leader: BTreeMap<BrokerId, Vec<(Key, Uuid)>> = BTreeMap::new();
         for (key, assigned) in self.assigned.iter().filter(|(_, it)| !it.availability.is_permanent()) {
             if let Some(leader) = assigned.leader {
-                by_leader.entry(leader.id).or_default().push((key.clone(), assigned.topic_id));
+                by_leader.entry(leader).or_default().push((key.clone(), assigned.topic_id));
             }
         }
         let mut round: Vec<_> = by_leader.into_iter().collect();
@@ -199,7 +199,7 @@ impl ShareConsumer {
     }
 
     fn fail(&mut self, key: &Key, error: ClientError) {
-        let Some(Assigned { leader: Some(leader), availability, .. }) = self.assigned.get_mut(key) else {
+        let Some(Assigned { availability, .. }) = self.assigned.get_mut(key) else {
             return;
         };
         let severity = match error.code() {
@@ -210,7 +210,7 @@ impl ShareConsumer {
                 | ErrorCode::UnknownServerError
                 | ErrorCode::ShareSessionLimitReached,
             ) => Severity::Transient,
-            _ => Severity::of(&error, *leader),
+            _ => Severity::of(&error),
         };
         availability.fail(Instant::now(), self.member.cluster.options().request_timeout, error, severity);
         self.refresh_at.get_or_insert_with(|| Instant::now() + PAUSE);
@@ -237,9 +237,11 @@ impl ShareConsumer {
             let Some(topic) = by_id.get(topic_id) else { continue };
             let key: Key = ((&*topic.name).into(), *index);
             let mut availability = former.remove(&key).unwrap_or_default().availability;
-            let leader = Leader::of(topic, *index);
-            let leader =
-                leader.map_err(|error| availability.fail(now, timeout, error, Severity::Offline)).ok();
+            let leader = leader_of(topic, *index).map_err(|error| {
+                let severity = Severity::of_metadata(&error);
+                availability.fail(now, timeout, error, severity);
+            });
+            let leader = leader.ok();
             self.assigned.insert(key, Assigned { topic_id: *topic_id, leader, availability });
         }
         if self.assigned.values().filter(|assigned| assigned.leader.is_some()).count()

@@ -236,7 +236,10 @@ fn offline_partition_does_not_hide_the_others() {
     }
     client.await_group_coordinator("g");
     cluster.stop(3);
-    let start = |args: &[&str]| cluster.ottla_via(1, args).spawn();
+    // These wait for the broker's return. They warn long before their timeout.
+    let mut waiting = [&[][..], &["--tail", "5"]]
+        .map(|more| cluster.ottla_via(1, &["consume", "t", "--timeout", "1h"]).args(more).spawn());
+    let start = |args: &[&str]| cluster.ottla_via(1, args).args(["--timeout", "12s"]).spawn();
     let mut follower = start(&["consume", "t", "--follow", "--from", "start"]);
     let readers =
         [&[][..], &["--tail", "5"], &["--group", "g"]].map(|more| start(&[&["consume", "t"], more].concat()));
@@ -256,9 +259,13 @@ fn offline_partition_does_not_hide_the_others() {
 
     let mut read = lines(follower.stdout.take());
     assert_eq!(sorted(&read.by_ref().take(2).collect::<Vec<_>>().join("\n")), ["a", "c"]);
-    let mut warnings = lines(follower.stderr.take());
-    assert!(warnings.any(|line| line.starts_with("warning: failed to read t-1")));
+    for child in waiting.iter_mut().chain([&mut follower]) {
+        assert!(lines(child.stderr.as_mut()).any(|line| line.starts_with("warning: failed to read t-1")));
+    }
     cluster.restart(3);
+    for finished in waiting.map(finish) {
+        assert!(finished.code == Some(0) && sorted(&finished.stdout) == ["a", "b", "c"], "{finished}");
+    }
     assert_eq!(read.next().unwrap(), "b");
     terminate(follower);
     assert!(

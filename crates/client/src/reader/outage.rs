@@ -10,7 +10,10 @@ use tokio::time::Instant;
 use crate::error::is_leader_change;
 use crate::{ClientError, Topic};
 
-/// A partition that has been unreadable for a tenth of the request timeout, or has a permanent error.
+/// How long a partition fails before it is reported, unless a tenth of the request timeout is shorter.
+const REPORT_DELAY_MAX: Duration = Duration::from_secs(3);
+
+/// A partition that has been unreadable for a few seconds, or has a permanent error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Unavailable {
@@ -40,63 +43,46 @@ impl From<Unavailable> for ClientError {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Severity {
-    /// A leader is being elected or is starting.
+    /// A leader may be elected, or its broker may restart.
     Transient,
-    /// No replica can take over, so the partition returns only with its broker.
-    Offline,
+    /// The metadata lacks the topic or partition.
+    Missing,
     Permanent,
 }
 
 impl Severity {
     /// Classifies the error of a request to a partition's leader.
-    pub(crate) fn of(error: &ClientError, leader: Leader) -> Self {
+    pub(crate) fn of(error: &ClientError) -> Self {
         match error.code() {
-            Some(code) if is_leader_change(code) || code == ErrorCode::RequestTimedOut => Self::Transient,
-            Some(_) => Self::Permanent,
-            None if leader.has_successor => Self::Transient,
-            None => Self::Offline,
+            Some(code) if !is_leader_change(code) && code != ErrorCode::RequestTimedOut => Self::Permanent,
+            _ => Self::Transient,
         }
     }
 
-    /// Classifies the error of a metadata request, or a topic's error in its response.
+    /// Classifies the error of a metadata request, of a topic in its response, or of [`leader_of`].
     pub(crate) fn of_metadata(error: &ClientError) -> Self {
         match error.code() {
             None | Some(ErrorCode::LeaderNotAvailable) => Self::Transient,
-            Some(ErrorCode::UnknownTopicOrPartition) => Self::Offline,
+            Some(ErrorCode::UnknownTopicOrPartition) => Self::Missing,
             Some(_) => Self::Permanent,
         }
     }
 }
 
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Leader {
-    pub(crate) id: BrokerId,
-    /// Whether another replica is in sync.
-    pub(crate) has_successor: bool,
-}
-
-impl Leader {
-    /// Returns a partition's leader, or the reason why it is offline.
-    pub(crate) fn of(topic: &Topic, index: i32) -> Result<Self, ClientError> {
-        let found = topic.partitions.binary_search_by_key(&index, |partition| partition.index);
-        let (code, message) = match found.map(|at| &topic.partitions[at]) {
-            Ok(partition) => match partition.leader {
-                Some(id) => return Ok(Self { id, has_successor: partition.isr.len() > 1 }),
-                None => {
-                    let replicas: Vec<String> = partition.replicas.iter().map(ToString::to_string).collect();
-                    (
-                        ErrorCode::LeaderNotAvailable,
-                        format!("it is offline (replicas: {})", replicas.join(", ")),
-                    )
-                }
-            },
-            Err(_) => (
-                ErrorCode::UnknownTopicOrPartition,
-                format!("the topic has {} partitions", topic.partitions.len()),
-            ),
-        };
-        Err(ClientError::Refused { code, message: Some(message), what: "no leader".to_owned() })
-    }
+/// Returns a partition's leader, or the reason why it has none.
+pub(crate) fn leader_of(topic: &Topic, index: i32) -> Result<BrokerId, ClientError> {
+    let refused =
+        |code, message| ClientError::Refused { code, message: Some(message), what: "no leader".to_owned() };
+    let partition = topic.partition(index).ok_or_else(|| {
+        refused(
+            ErrorCode::UnknownTopicOrPartition,
+            format!("the topic has {} partitions", topic.partitions.len()),
+        )
+    })?;
+    partition.leader.ok_or_else(|| {
+        let replicas: Vec<String> = partition.replicas.iter().map(ToString::to_string).collect();
+        refused(ErrorCode::LeaderNotAvailable, format!("it is offline (replicas: {})", replicas.join(", ")))
+    })
 }
 
 /// A partition's series of failures. Only failures advance it, so a caller that pauses does not time it out.
@@ -120,19 +106,23 @@ impl Availability {
         *self = Self { has_responded: true, outage: None };
     }
 
-    /// Records a failure. A reader waits for the request timeout, but only a tenth of it for a partition that has been
-    /// offline from the start: there is no sign that it will return.
+    /// Records a failure. A reader waits for the whole request timeout, because an offline partition cannot be told from
+    /// one whose broker is restarting. Only a partition that it has never found is overdue as soon as it is reported.
     pub(crate) fn fail(&mut self, now: Instant, timeout: Duration, error: ClientError, severity: Severity) {
         let since = self.outage.as_ref().map_or(now, |outage| outage.since);
         let is_permanent = severity == Severity::Permanent;
-        let is_reported = is_permanent || now - since >= timeout / 10;
-        let is_hopeless = is_permanent || (severity == Severity::Offline && !self.has_responded);
+        let is_reported = is_permanent || now - since >= REPORT_DELAY_MAX.min(timeout / 10);
+        let is_hopeless = is_permanent || (severity == Severity::Missing && !self.has_responded);
         let is_overdue = (is_reported && is_hopeless) || now - since >= timeout;
         self.outage = Some(Outage { since, error, is_permanent, is_reported, is_overdue });
     }
 
     pub(crate) fn is_failing(&self) -> bool {
         self.outage.is_some()
+    }
+
+    pub(crate) fn is_reported(&self) -> bool {
+        self.outage.as_ref().is_some_and(|outage| outage.is_reported)
     }
 
     pub(crate) fn is_permanent(&self) -> bool {
@@ -156,8 +146,8 @@ impl Availability {
 }
 
 #[test]
-fn only_a_partition_that_was_offline_from_the_start_is_given_up_early() {
-    let (start, timeout) = (Instant::now(), Duration::from_secs(30));
+fn offline_partition_is_reported_early_but_awaited_for_the_whole_timeout() {
+    let (start, timeout) = (Instant::now(), Duration::from_secs(60));
     // Returns whether the partition is reported, and whether it is overdue.
     let after = |has_responded, severity, seconds| {
         let mut availability = Availability { has_responded, outage: None };
@@ -166,10 +156,11 @@ fn only_a_partition_that_was_offline_from_the_start_is_given_up_early() {
         }
         (availability.report(&("t".into(), 0), None).is_some(), availability.is_overdue())
     };
-    assert_eq!(after(false, Severity::Offline, 2), (false, false));
-    assert_eq!(after(false, Severity::Offline, 3), (true, true));
-    assert_eq!(after(true, Severity::Offline, 29), (true, false));
-    assert_eq!(after(false, Severity::Transient, 29), (true, false));
-    assert_eq!(after(true, Severity::Transient, 30), (true, true));
+    assert_eq!(after(false, Severity::Transient, 2), (false, false));
+    assert_eq!(after(false, Severity::Transient, 3), (true, false));
+    assert_eq!(after(false, Severity::Transient, 59), (true, false));
+    assert_eq!(after(false, Severity::Transient, 60), (true, true));
+    assert_eq!(after(false, Severity::Missing, 3), (true, true));
+    assert_eq!(after(true, Severity::Missing, 59), (true, false));
     assert_eq!(after(true, Severity::Permanent, 0), (true, true));
 }

@@ -21,7 +21,7 @@ use model::{BrokerId, Uuid};
 use tokio::task::JoinSet;
 
 use super::fetch::{Fetch, Response};
-use super::outage::Unavailable;
+use super::outage::{Availability, Severity, Unavailable};
 use super::seek::{Found, Lookup, Seek};
 use super::{Key, PAUSE, RawBatches, Readable, ReaderOptions};
 use crate::{ClientError, Cluster, Metadata, Record, Topic, Topics, now_ms};
@@ -93,7 +93,7 @@ impl RangeReader {
     }
 
     /// Returns whether every partition has been read to its end, or is not worth waiting for: it has a permanent error, has
-    /// failed for the request timeout, or has been offline from the start for a tenth of that. Check [`Self::unavailable`].
+    /// failed for the request timeout, or does not exist. Check [`Self::unavailable`].
     #[must_use]
     pub fn is_done(&self) -> bool {
         self.cursors.values().all(|cursor| cursor.is_at_end() || cursor.availability.is_overdue())
@@ -128,7 +128,16 @@ impl RangeReader {
     /// Looks up the start and end of each partition without reading. Afterwards each is in [`Self::ranges`] or in
     /// [`Self::unavailable`].
     pub async fn locate(&mut self) {
-        while self.cursors.values().any(|cursor| cursor.range.is_none() && !cursor.availability.is_overdue())
+        self.locate_unless(Availability::is_overdue).await;
+    }
+
+    /// Like [`Self::locate`], but waits for a partition only until it is in [`Self::unavailable`]. Reading retries it.
+    pub async fn locate_available(&mut self) {
+        self.locate_unless(Availability::is_reported).await;
+    }
+
+    async fn locate_unless(&mut self, is_skipped: fn(&Availability) -> bool) {
+        while self.cursors.values().any(|cursor| cursor.range.is_none() && !is_skipped(&cursor.availability))
         {
             self.send(false);
             let Some(Ok(finished)) = self.tasks.join_next().await else { return self.fail_all() };
@@ -177,7 +186,8 @@ impl RangeReader {
             let leader = match known.map(|topic| cursor.leader(topic, key.1)) {
                 Some(Ok(leader)) => leader,
                 unknown => {
-                    if let Some(Err((error, severity))) = unknown {
+                    if let Some(Err(error)) = unknown {
+                        let severity = Severity::of_metadata(&error);
                         cursor.fail(timeout, error, severity);
                     }
                     cursor.needs_metadata = true;
@@ -190,14 +200,14 @@ impl RangeReader {
                 Step::CheckGap => Kind::CheckGap,
                 Step::Fetch(_) => Kind::Fetch,
             };
-            if self.busy.contains(&(leader.id, kind)) {
+            if self.busy.contains(&(leader, kind)) {
                 continue;
             }
-            let request = requests.entry((leader.id, kind)).or_insert_with(|| {
+            let request = requests.entry((leader, kind)).or_insert_with(|| {
                 self.turn = self.turn.wrapping_add(1);
                 Request { number: self.turn, ..Request::default() }
             });
-            cursor.request = Some((request.number, leader));
+            cursor.request = Some(request.number);
             match step {
                 Step::Seek(seeks) => request.seeks.push((key.clone(), seeks)),
                 Step::CheckGap => request.gaps.push(key.clone()),

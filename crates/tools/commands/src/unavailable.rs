@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use client::Unavailable;
 
-use crate::ui::Failure;
+use crate::ui::{Failure, escape, print_stderr};
 
 /// Number of partitions that one message names.
 const NAMED_MAX: usize = 50;
@@ -55,6 +55,14 @@ impl OutageLog {
         let ended =
             before.difference(&self.0).map(|(topic, index)| format!("{topic}-{index} is available again"));
         [began.collect(), ended.collect()]
+    }
+
+    /// Prints a warning for each outage that has begun since the last call, and that may end.
+    pub(crate) fn warn(&mut self, is_quiet: bool, unavailable: impl Iterator<Item = Unavailable>) {
+        let [began, _] = self.changes(unavailable.filter(|partition| !partition.is_permanent).collect());
+        if !is_quiet {
+            began.iter().for_each(|line| print_stderr(&escape(line)));
+        }
     }
 
     /// Forgets a topic that is no longer read.

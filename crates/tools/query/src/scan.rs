@@ -69,7 +69,7 @@ impl Scan {
         let indexes = metadata.partitions.iter().map(|partition| partition.index);
         let wanted: Vec<i32> = indexes.filter(|index| is_possible && bounds.has_partition(*index)).collect();
         wanted.iter().for_each(|index| reader.add(topic, *index, start, Some(Seek::END)));
-        reader.locate().await;
+        reader.locate_available().await;
 
         let narrow = |log: Range<i64>| {
             log.start.max(bounds.offsets.start).min(log.end)..log.end.min(bounds.offsets.end)

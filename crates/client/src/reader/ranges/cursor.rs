@@ -3,11 +3,11 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use model::{ErrorCode, Uuid};
+use model::{BrokerId, ErrorCode, Uuid};
 use tokio::time::Instant;
 
 use crate::admin::offsets::OffsetSpec;
-use crate::reader::outage::{Availability, Leader, Severity};
+use crate::reader::outage::{Availability, Severity, leader_of};
 use crate::reader::seek::Seek;
 use crate::{ClientError, Topic};
 
@@ -24,8 +24,8 @@ pub(super) struct Cursor {
     seeks: Option<[Seek; 2]>,
     added_ms: i64,
     pub(super) topic_id: Uuid,
-    /// The number of the latest request for this partition, and its destination. Other responses are outdated.
-    pub(super) request: Option<(usize, Leader)>,
+    /// The number of the latest request for this partition. Other responses are outdated.
+    pub(super) request: Option<usize>,
     /// Whether the topic's metadata must be refreshed before the next request.
     pub(super) needs_metadata: bool,
     /// Consecutive fetches that were empty, although the log goes on.
@@ -78,17 +78,16 @@ impl Cursor {
     }
 
     /// Returns the partition's leader. Offsets are meaningless in a recreated topic, so that is a permanent error.
-    pub(super) fn leader(&mut self, topic: &Topic, index: i32) -> Result<Leader, (ClientError, Severity)> {
+    pub(super) fn leader(&mut self, topic: &Topic, index: i32) -> Result<BrokerId, ClientError> {
         if self.topic_id.is_zero() {
             self.topic_id = topic.id;
         }
         if self.topic_id != topic.id && !topic.id.is_zero() {
             let (message, what) =
                 (Some("it was deleted and recreated".to_owned()), format!("topic {}", topic.name));
-            let error = ClientError::Refused { code: ErrorCode::InconsistentTopicId, message, what };
-            return Err((error, Severity::Permanent));
+            return Err(ClientError::Refused { code: ErrorCode::InconsistentTopicId, message, what });
         }
-        Leader::of(topic, index).map_err(|error| (error, Severity::Offline))
+        leader_of(topic, index)
     }
 
     pub(super) fn fail(&mut self, timeout: Duration, error: ClientError, severity: Severity) {
@@ -154,7 +153,7 @@ mod tests {
     fn following_an_offline_partition_from_its_end_starts_at_the_time_it_was_added() {
         let mut cursor = Cursor::new(Seek::END, None, 77);
         assert_eq!(cursor.step(), Some(Step::Seek([Seek::END, Seek::Exact(UNBOUNDED)])));
-        cursor.fail(Duration::ZERO, ClientError::Invalid(String::new()), Severity::Offline);
+        cursor.fail(Duration::ZERO, ClientError::Invalid(String::new()), Severity::Transient);
         assert_eq!(cursor.step(), Some(Step::Seek([Seek::At(OffsetSpec::At(77)), Seek::Exact(UNBOUNDED)])));
     }
 }

@@ -45,8 +45,8 @@ impl RangeReader {
             Err(error) => {
                 let timeout = self.cluster.options().request_timeout;
                 for cursor in self.cursors.values_mut() {
-                    if let Some((_, leader)) = cursor.request.filter(|(latest, _)| *latest == number) {
-                        cursor.fail(timeout, error.clone(), Severity::of(&error, leader));
+                    if cursor.request == Some(number) {
+                        cursor.fail(timeout, error.clone(), Severity::of(&error));
                     }
                 }
             }
@@ -61,13 +61,15 @@ impl RangeReader {
         change: &mut dyn FnMut(&mut Cursor) -> Result<(), ClientError>,
     ) {
         let Some(cursor) = self.cursors.get_mut(key) else { return };
-        let Some((_, leader)) = cursor.request.take_if(|(latest, _)| *latest == number) else { return };
+        if cursor.request.take_if(|latest| *latest == number).is_none() {
+            return;
+        }
         match change(cursor) {
             Ok(()) => cursor.availability.succeed(),
             Err(error) => {
                 // The broker has responded, so an error without a code is about the data.
                 let severity =
-                    if error.code().is_some() { Severity::of(&error, leader) } else { Severity::Permanent };
+                    if error.code().is_some() { Severity::of(&error) } else { Severity::Permanent };
                 cursor.fail(self.cluster.options().request_timeout, error, severity);
             }
         }

@@ -62,7 +62,7 @@ impl Source {
             let followed = if args.follow { &layout } else { &Layout::default() };
             let mut partitions =
                 Partitions::new(Arc::clone(cluster), options.clone(), followed, Seek::END, None);
-            let mut tail = Tail::new(cluster, &options);
+            let mut tail = Tail::new(cluster, &options, args.common.quiet);
             let newest = tail.search(&layout, count, printer).await;
             printer.print_formatted(&newest).await?;
             failed = failures(&tail.unavailable);

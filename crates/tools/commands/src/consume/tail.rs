@@ -12,11 +12,13 @@ use query::Filter;
 use super::printer::Printer;
 use super::schemas::Row;
 use super::topics::Layout;
+use crate::unavailable::OutageLog;
 use search::{Key, Match, Search};
 
 pub(super) struct Tail<'a> {
     cluster: &'a Arc<Cluster>,
     options: &'a ReaderOptions,
+    is_quiet: bool,
     /// The end offset at which the search of each partition began.
     pub(super) ends: Vec<(Key, i64)>,
     /// The partitions that could not be searched, or only in part.
@@ -24,8 +26,8 @@ pub(super) struct Tail<'a> {
 }
 
 impl<'a> Tail<'a> {
-    pub(super) fn new(cluster: &'a Arc<Cluster>, options: &'a ReaderOptions) -> Self {
-        Self { cluster, options, ends: Vec::new(), unavailable: Vec::new() }
+    pub(super) fn new(cluster: &'a Arc<Cluster>, options: &'a ReaderOptions, is_quiet: bool) -> Self {
+        Self { cluster, options, is_quiet, ends: Vec::new(), unavailable: Vec::new() }
     }
 
     /// Returns the newest `count` records that match, formatted, oldest first.
@@ -40,6 +42,9 @@ impl<'a> Tail<'a> {
         for (topic, partition) in layout.partitions().filter(|(_, index)| bounds.has_partition(*index)) {
             reader.add(topic, partition, Seek::START, Some(Seek::END));
         }
+        reader.locate_available().await;
+        // Any partition may have the newest records, so nothing can be printed while one is awaited.
+        OutageLog::default().warn(self.is_quiet, reader.unavailable());
         reader.locate().await;
         self.unavailable.extend(reader.unavailable());
         let mut ranges = Vec::new();

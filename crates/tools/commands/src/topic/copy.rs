@@ -18,7 +18,7 @@ use crate::common::{Common, Session};
 use crate::interrupt::Interrupts;
 use crate::load;
 use crate::ui::{Column, Failure, Outcome, Output, Progress, col};
-use crate::unavailable::failures;
+use crate::unavailable::{OutageLog, failures};
 use crate::words::{Position, count, parse_partitions};
 use query::Filter;
 use rest::{Rest, Tally};
@@ -89,7 +89,11 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
         }
         tally.rest.0.insert(index, None);
     }
-    reader.locate().await;
+    if session.common.dry_run {
+        reader.locate().await;
+    } else {
+        reader.locate_available().await;
+    }
     tally.rest.0.extend(reader.ranges().map(|(_, index, range)| (index, Some(range))));
     let total: i64 = reader.ranges().map(|(.., range)| (range.end - range.start).max(0)).sum();
     if session.common.dry_run {
@@ -215,7 +219,9 @@ async fn copy(
     let mut progress = Progress::new(session.common.quiet);
     let topic: Arc<str> = Arc::from(&*args.to_topic);
     let (mut read, mut bytes) = (0, 0);
+    let mut outages = OutageLog::default();
     while !reader.is_done() && tally.failure.is_none() {
+        outages.warn(session.common.quiet, reader.unavailable());
         let records = reader.next().await;
         // A partition that was offline gets its range from a response without records.
         for (_, index, range) in reader.ranges() {

@@ -52,8 +52,8 @@ impl Position {
     }
 }
 
-/// Resolves `position` to an offset in each partition, for a command that needs all of them. It fails promptly if one
-/// is offline.
+/// Resolves `position` to an offset in each partition, for a command that needs all of them. It fails if one
+/// stays offline for the request timeout.
 pub(crate) async fn starts_of(
     cluster: &Arc<Cluster>,
     partitions: &[(String, i32)],
