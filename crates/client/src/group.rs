@@ -23,6 +23,7 @@ use tokio::time::Instant;
 
 use super::admin::groups;
 use super::admin::offsets::OffsetSpec;
+use super::reader::outage::Availability;
 use super::{ClientError, Cluster, RangeReader, ReaderOptions, Record, Seek, Topics, Unavailable};
 use heartbeat::{Heartbeat, MemberStatus};
 pub use member::ConsumerGroupMember;
@@ -98,6 +99,8 @@ pub struct GroupConsumer {
     failing: Option<Instant>,
     /// See [`Self::until_end`].
     end: Option<Seek>,
+    /// See [`Self::tolerating_outages`].
+    tolerates_outages: bool,
     /// Whether the subscription has changed since the member joined.
     must_rejoin: bool,
 }
@@ -126,6 +129,7 @@ impl GroupConsumer {
             committed_at: Instant::now(),
             failing: None,
             end: None,
+            tolerates_outages: false,
             must_rejoin: false,
         }
     }
@@ -134,6 +138,13 @@ impl GroupConsumer {
     #[must_use]
     pub fn until_end(self) -> Self {
         Self { end: Some(Seek::END), ..self }
+    }
+
+    /// Retries a partition that cannot be read for as long as it is assigned, instead of failing after the request
+    /// timeout. Joining then does not wait for start offsets. See [`Self::unavailable`].
+    #[must_use]
+    pub fn tolerating_outages(self) -> Self {
+        Self { tolerates_outages: true, ..self }
     }
 
     /// Makes the member rejoin with these topics, which also assigns new partitions. `start` replaces
@@ -158,7 +169,8 @@ impl GroupConsumer {
     /// marks the previous call's records as processed, so they may be committed.
     ///
     /// # Errors
-    /// The group cannot be joined, or a partition has a permanent error.
+    /// The group cannot be joined, or a partition has a permanent error or has been unreadable for the request
+    /// timeout. The consumer remains usable, and retries the partition.
     pub async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         self.mark_done();
         self.check_partitions()?;
@@ -212,9 +224,12 @@ impl GroupConsumer {
         Ok(records)
     }
 
-    /// Returns a partition's permanent error. A recreated topic only needs a new assignment.
+    /// Returns the error of a partition that is not worth waiting for. A recreated topic only needs a new assignment.
     fn check_partitions(&mut self) -> Result<(), ClientError> {
-        let Some(failed) = self.unavailable().find(|partition| partition.is_permanent) else { return Ok(()) };
+        let is_fatal =
+            if self.tolerates_outages { Availability::is_permanent } else { Availability::is_overdue };
+        let failed = self.joined.as_mut().and_then(|joined| joined.reader.take_failure(is_fatal));
+        let Some(failed) = failed else { return Ok(()) };
         if failed.error.code() != Some(ErrorCode::InconsistentTopicId) {
             return Err(failed.into());
         }
@@ -320,6 +335,10 @@ impl GroupConsumer {
         let mut reader = RangeReader::new(Arc::clone(&self.cluster), self.options.reader.clone());
         for ((topic, partition), start) in seeks(&self.cluster, &self.options, &membership.assigned).await? {
             reader.add(&topic, partition, start, self.end);
+        }
+        if !self.tolerates_outages {
+            // A member that starts at the end must receive every record written after it has its assignment.
+            reader.locate().await;
         }
         Ok(Joined {
             membership,

@@ -106,6 +106,12 @@ impl RangeReader {
         })
     }
 
+    /// Returns the first partition whose outage `is_fatal`, and retries it as if it had not failed.
+    pub(crate) fn take_failure(&mut self, is_fatal: fn(&Availability) -> bool) -> Option<Unavailable> {
+        let (key, cursor) = self.cursors.iter_mut().find(|(_, cursor)| is_fatal(&cursor.availability))?;
+        std::mem::take(&mut cursor.availability).report(key, cursor.range.as_ref().map(|range| range.start))
+    }
+
     /// Returns the offsets that are left to read in each partition whose start and end are known. An unbounded range
     /// ends at `i64::MAX`.
     pub fn ranges(&self) -> impl Iterator<Item = (&str, i32, Range<i64>)> {
@@ -253,5 +259,21 @@ impl RangeReader {
             let metadata = cluster.metadata(Topics::Named(&names)).await;
             Finished::Refresh { topics, metadata }
         });
+    }
+}
+
+#[test]
+fn failure_is_taken_once_and_its_partition_is_retried() {
+    let mut properties = crate::Properties::default();
+    properties.set("bootstrap.servers", "127.0.0.1:1");
+    let cluster = Cluster::new(crate::ClientOptions::from_properties(&properties).unwrap());
+    let mut reader = RangeReader::new(Arc::new(cluster), ReaderOptions::default());
+    reader.add("t", 0, Seek::Exact(5), None);
+    for severity in [Severity::Transient, Severity::Permanent] {
+        let cursor = reader.cursors.values_mut().next().unwrap();
+        cursor.fail(Duration::ZERO, ClientError::Invalid(String::new()), severity);
+        assert_eq!(reader.take_failure(Availability::is_overdue).unwrap().offset, Some(5));
+        assert_eq!(reader.take_failure(Availability::is_overdue), None);
+        assert_eq!(reader.cursors.values().next().unwrap().step(), Some(Step::Fetch(5)));
     }
 }

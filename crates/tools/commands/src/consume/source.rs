@@ -255,7 +255,7 @@ fn join_group(
     if args.common.dry_run {
         options.commit_interval = None;
     }
-    let consumer = GroupConsumer::new(Arc::clone(cluster), options);
+    let consumer = GroupConsumer::new(Arc::clone(cluster), options).tolerating_outages();
     let consumer = Box::new(if args.follow { consumer } else { consumer.until_end() });
     // The end of a topic that is found later would be after its first records.
     let later_start = if start == OffsetSpec::Latest { OffsetSpec::At(now_ms()) } else { start };

@@ -126,7 +126,7 @@ fn group(cluster: &Arc<Cluster>, topics: Subscription, settings: Settings) -> Ki
     let cluster = Arc::clone(cluster);
     match settings.is_modern {
         true => Kind::Modern(Box::new(ConsumerGroupMember::new(cluster, options))),
-        false => Kind::Classic(Box::new(GroupConsumer::new(cluster, options))),
+        false => Kind::Classic(Box::new(GroupConsumer::new(cluster, options).tolerating_outages())),
     }
 }
 
