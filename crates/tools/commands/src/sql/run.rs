@@ -124,13 +124,9 @@ impl Run {
             // A large result must leave time for reading.
             self.next_refresh = Instant::now() + REFRESH_INTERVAL.max(started.elapsed() * 4);
         }
-        if follows {
-            self.outages
-                .changes(scan.unavailable().collect())
-                .concat()
-                .iter()
-                .for_each(|line| self.pages.say(line));
-        }
+        // Without `--follow`, a permanent error is reported at the end.
+        let unavailable = scan.unavailable().filter(|partition| follows || !partition.is_permanent);
+        self.outages.changes(unavailable.collect()).concat().iter().for_each(|line| self.pages.say(line));
         Ok(())
     }
 
