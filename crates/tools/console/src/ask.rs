@@ -4,15 +4,13 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use axum::http::StatusCode;
-use client::{ClientError, Topics};
+use client::Topics;
 use futures_util::future::join_all;
 use model::BrokerId;
 use protocol::Request;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::answer::Failure;
 use crate::user::User;
 
 /// How long a page waits for one broker.
@@ -102,14 +100,6 @@ pub(crate) async fn all<Q: Request + Clone>(
     missing: &mut Missing,
 ) -> Vec<(BrokerId, Q::Response)> {
     each(user, brokers.iter().map(|broker| (*broker, request.clone())).collect(), missing).await
-}
-
-/// Limits a read from the active controller, which blocks while there is none.
-pub(crate) async fn from_controller<T>(
-    request: impl Future<Output = Result<T, ClientError>>,
-) -> Result<T, Failure> {
-    let silent = |_| Failure::new(StatusCode::GATEWAY_TIMEOUT, "the active controller does not respond");
-    Ok(timeout(BROKER_TIMEOUT, request).await.map_err(silent)??)
 }
 
 #[cfg(test)]

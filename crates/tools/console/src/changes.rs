@@ -10,6 +10,7 @@
 mod abort;
 mod add_partitions;
 mod cancel_move;
+mod controller;
 mod delete_group;
 mod delete_topic;
 mod empty;

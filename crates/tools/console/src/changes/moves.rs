@@ -8,8 +8,9 @@ use model::BrokerId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::controller::from_controller;
 use crate::answer::{Failure, Page};
-use crate::ask::{Missing, from_controller};
+use crate::ask::Missing;
 use crate::pages::log_dirs::{log_dirs_of, sizes};
 use crate::user::User;
 

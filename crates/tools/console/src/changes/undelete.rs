@@ -7,10 +7,11 @@ use model::ErrorCode;
 use protocol::deleted_topics::DeletedTopic;
 use serde_json::{Value, json};
 
+use super::controller::from_controller;
 use super::permission::Permission;
 use super::preview::{Preview, applied};
 use crate::answer::{Failure, Page};
-use crate::ask::{Missing, from_controller};
+use crate::ask::Missing;
 use crate::user::User;
 
 const ACTION: &str = "restore the topic";
