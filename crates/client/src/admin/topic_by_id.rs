@@ -6,16 +6,28 @@ use std::collections::HashMap;
 use model::Uuid;
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 
+use super::fan_out::{CHANGES_PER_REQUEST, add_batch};
 use super::{Answers, topics};
 use crate::{ClientError, Cluster};
 
-/// Deletes topics, each given by name and id. Brokers before Kafka 2.8 report the zero id, and their topics are deleted by name.
+/// Deletes topics, each given by name and id. They are deleted by name if the brokers report the zero id, as those before Kafka 2.8
+/// do, or cannot delete by id.
 ///
 /// # Errors
 /// The controller does not respond.
 pub async fn delete(cluster: &Cluster, wanted: &[(&str, Uuid)]) -> Result<Answers<()>, ClientError> {
+    let mut answers = Vec::with_capacity(wanted.len());
+    for batch in wanted.chunks(CHANGES_PER_REQUEST) {
+        let deleted = delete_batch(cluster, batch).await;
+        add_batch(&mut answers, deleted, batch.iter().map(|(name, _)| (*name).to_owned()))?;
+    }
+    Ok(answers)
+}
+
+async fn delete_batch(cluster: &Cluster, wanted: &[(&str, Uuid)]) -> Result<Answers<()>, ClientError> {
+    let names: Vec<&str> = wanted.iter().map(|(name, _)| *name).collect();
     if wanted.iter().any(|(_, id)| id.is_zero()) {
-        return topics::delete(cluster, &wanted.iter().map(|(name, _)| *name).collect::<Vec<_>>()).await;
+        return topics::delete(cluster, &names).await;
     }
     let state = |(_, id): &(&str, Uuid)| DeleteTopicState {
         name: None,
@@ -27,7 +39,10 @@ pub async fn delete(cluster: &Cluster, wanted: &[(&str, Uuid)]) -> Result<Answer
         timeout_ms: topics::timeout_ms(cluster),
         ..DeleteTopicsRequest::default()
     };
-    let response = cluster.send_to_controller(&request).await?;
+    let response = match cluster.send_to_controller(&request).await {
+        Err(ClientError::UnsupportedVersion { .. }) => return topics::delete(cluster, &names).await,
+        answered => answered?,
+    };
     let results: HashMap<Uuid, _> =
         response.responses.iter().map(|result| (result.topic_id, result)).collect();
     let answers = wanted.iter().map(|(name, id)| {

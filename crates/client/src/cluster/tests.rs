@@ -22,7 +22,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
 use crate::admin::offsets::{self, OffsetSpec, Wanted};
-use crate::admin::{groups, quorum, topics};
+use crate::admin::{groups, quorum, topic_by_id, topics};
 
 /// The highest supported version of each API.
 const KNOWN: [(ApiKey, i16); 7] = [
@@ -130,6 +130,7 @@ fn answer(frame: Bytes, port: u16) -> Bytes {
         }
         _ => {
             let names = read_request_of::<DeleteTopicsRequest>(frame).unwrap().topic_names;
+            assert!(names.len() <= 1_000, "a controller limits the size of a change");
             let deleted = |name| DeletableTopicResult { name: Some(name), ..DeletableTopicResult::default() };
             let responses = names.into_iter().map(deleted).collect();
             let response = DeleteTopicsResponse { responses, ..DeleteTopicsResponse::default() };
@@ -159,6 +160,15 @@ async fn old_broker_gets_a_request_version_it_supports() {
     assert_eq!(topics::delete(&cluster, &["orders"]).await.unwrap(), [("orders".to_owned(), Ok(()))]);
     let missing = quorum::describe(&cluster).await.unwrap_err();
     assert!(matches!(missing, ClientError::UnsupportedVersion { api: "DescribeQuorum", .. }), "{missing}");
+}
+
+#[tokio::test]
+async fn many_topics_are_deleted_by_name_if_the_broker_cannot_delete_by_id() {
+    let cluster = of_one_broker().await;
+    for id in [model::Uuid::ZERO, model::Uuid::from_u128(7)] {
+        let deleted = topic_by_id::delete(&cluster, &vec![("orders", id); 1_001]).await.unwrap();
+        assert_eq!(deleted, vec![("orders".to_owned(), Ok(())); 1_001]);
+    }
 }
 
 #[tokio::test]
