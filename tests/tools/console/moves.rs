@@ -51,6 +51,9 @@ pub(super) fn partitions_move_as_previewed(cluster: &Cluster, console: &Console)
 pub(super) fn a_stuck_move_is_shown_and_cancelled(cluster: &Cluster, console: &Console) {
     let cancel = "/topics/moving/move/cancel";
     assert_refused(console, "/topics/moving/move/preview", &json!({ "brokers": [3] }), (400, "not running"));
+    let id = console.get("/topics/moving")["id"].clone();
+    let plan = |from: &Value, to: i32| json!({ "topic_id": id, "moves": [{ "partition": 0, "from": from, "to": [to] }] });
+    assert_refused(console, MOVE, &plan(&json!([1]), 3), (409, "broker 3 is not running"));
     for by_command in [false, true] {
         cluster.ottla_via(1, &["partition", "move", "moving:0", "--to", "3", "--yes"]).succeeds();
         let page = console.get("/moves");
@@ -62,6 +65,12 @@ pub(super) fn a_stuck_move_is_shown_and_cancelled(cluster: &Cluster, console: &C
         );
         assert!(shown["copied"] == 0 && shown["bytes"].as_i64() > Some(0), "{page}");
         assert!(run(&page).contains("moving-0"));
+        let mut replicas = Value::Null;
+        wait::until("broker 1 knows the move", || {
+            replicas = console.get("/topics/moving")["partition_list"][0]["replicas"].clone();
+            replicas != json!([1])
+        });
+        assert_refused(console, MOVE, &plan(&replicas, 2), (409, "already moving"));
         let mut preview = Value::Null;
         wait::until("the move can be cancelled", || {
             preview = console.post("/topics/moving/move/cancel/preview", &json!({}));

@@ -10,6 +10,7 @@ use super::preview::{Preview, outdated};
 use super::reassign::{PERMISSION, Plan, submit};
 use super::target::{Target, partitions_operand};
 use crate::answer::{Failure, Page};
+use crate::topology::Partition;
 use crate::user::User;
 
 #[derive(Debug, Deserialize)]
@@ -26,15 +27,8 @@ pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page,
     let mut preview = Preview::default();
     preview.block(PERMISSION.obstacle(user).await);
     preview.block(moves.is_empty().then(|| "These partitions are not moving.".to_owned()));
-    // The controller would refuse this, or with unclean.leader.election.enable=true lose records.
-    let is_stranded = |one: &&Move| {
-        target
-            .partitions
-            .get(&one.partition)
-            .is_some_and(|known| !known.isr.iter().any(|id| one.from.contains(id)))
-    };
-    preview.block(moves.iter().find(is_stranded).map(|one| {
-        format!("No old replica of partition {} is in sync, so cancelling could lose records.", one.partition)
+    preview.block(stranded(&target.partitions, &moves).map(|index| {
+        format!("No old replica of partition {index} is in sync, so cancelling could lose records.")
     }));
     let indexes: Vec<i32> = moves.iter().map(|one| one.partition).collect();
     let operand = if indexes.is_empty() { name.to_owned() } else { partitions_operand(name, &indexes) };
@@ -45,7 +39,7 @@ pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page,
 }
 
 pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, Failure> {
-    Target::load(user, name).await?.previewed_as(&plan.topic_id)?;
+    let target = Target::load(user, name).await?.previewed_as(&plan.topic_id)?;
     let moving = in_progress(user).await?.remove(name).unwrap_or_default();
     let moving: BTreeMap<i32, Move> = moving.into_iter().map(|one| (one.partition, one)).collect();
     if let Some(stale) = plan.moves.iter().find(|one| moving.get(&one.partition) != Some(*one)) {
@@ -54,6 +48,33 @@ pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, F
             stale.partition
         )));
     }
+    if let Some(index) = stranded(&target.partitions, &plan.moves) {
+        return Err(outdated(format_args!(
+            "no old replica of partition {index} is in sync now, so cancelling could lose records"
+        )));
+    }
     let wanted = plan.moves.iter().map(|one| (name.to_owned(), one.partition, None)).collect();
     submit(user, name, "cancel the move", wanted).await
+}
+
+/// Returns a partition that has none of its old replicas in sync. The controller would refuse to cancel its move, or with
+/// `unclean.leader.election.enable=true` lose records.
+fn stranded(partitions: &BTreeMap<i32, Partition>, moves: &[Move]) -> Option<i32> {
+    let is_stranded = |one: &&Move| {
+        partitions.get(&one.partition).is_some_and(|known| !known.isr.iter().any(|id| one.from.contains(id)))
+    };
+    moves.iter().find(is_stranded).map(|one| one.partition)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_move_is_stranded_if_only_new_replicas_are_in_sync() {
+        let moves = [Move { partition: 4, from: vec![1, 2], to: vec![3, 4] }];
+        let with_isr =
+            |isr| stranded(&BTreeMap::from([(4, Partition { isr, ..Partition::default() })]), &moves);
+        assert_eq!([vec![2, 3], vec![3]].map(with_isr), [None, Some(4)]);
+    }
 }

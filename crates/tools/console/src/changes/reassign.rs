@@ -88,6 +88,13 @@ pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, F
         )));
     }
     check_protection(&target, &plan.moves)?;
+    if let Some(index) = already_moving(&target, &plan.moves).await? {
+        return Err(outdated(format_args!("partition {index} is already moving")));
+    }
+    let mut destinations = plan.moves.iter().flat_map(|one| &one.to);
+    if let Some(id) = destinations.find(|id| !target.topology.brokers.contains(&BrokerId(**id))) {
+        return Err(outdated(format_args!("broker {id} is not running")));
+    }
     let wanted = plan.moves.into_iter().map(|one| (name.to_owned(), one.partition, Some(one.to))).collect();
     submit(user, name, "move the partitions", wanted).await
 }
