@@ -194,7 +194,9 @@ fn a_topic_is_deleted_only_as_previewed_and_can_be_restored() {
 
     run(&console
         .post("/topics/orders/configs/preview", &json!({ "settings": { "file.delete.delay.ms": "0" } })));
-    let shown = preview(&console, path);
+    let shown = console.post("/topics/orders/delete/preview", &json!({ "with_new_records": true }));
+    assert!(shown["confirm"] == "orders" && shown["warnings"].to_string().contains("deleted too"), "{shown}");
+    write(&console, "orders", 0);
     assert_eq!(
         (&shown["undelete_ms"], &console.post(path, &shown["plan"])["undelete_until"]),
         (&json!(0), &Value::Null)

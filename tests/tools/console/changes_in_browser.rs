@@ -117,6 +117,11 @@ fn changes_are_previewed_and_confirmed_in_dialogs() {
     page.review("outdated", "1 record arrived after the preview");
     page.click("Preview again");
     page.wait_for_text("dialog", "up to 1 record");
+    page.console.post("/topics/orders/messages", &json!({ "value": "later" }));
+    page.confirm(Some("orders"));
+    page.click("Delete with new records…");
+    page.review("new-records", "are deleted too");
+    page.console.post("/topics/orders/messages", &json!({ "value": "last" }));
     page.confirm(Some("orders"));
     page.click("Undelete…");
     page.review("undelete", "It is possible for another");

@@ -43,7 +43,7 @@ pub(crate) async fn route(user: &User, path: &[&str], body: &[u8]) -> Result<Pag
         ["topics", topic, "partitions"] => add_partitions::apply(user, topic, parse(body)?).boxed(),
         ["topics", topic, "empty", "preview"] => empty::preview(user, topic).boxed(),
         ["topics", topic, "empty"] => empty::apply(user, topic, parse(body)?).boxed(),
-        ["topics", topic, "delete", "preview"] => delete_topic::preview(user, topic).boxed(),
+        ["topics", topic, "delete", "preview"] => delete_topic::preview(user, topic, parse(body)?).boxed(),
         ["topics", topic, "delete"] => delete_topic::apply(user, topic, parse(body)?).boxed(),
         ["topics", topic, "move", "preview"] => reassign::preview(user, topic, parse(body)?).boxed(),
         ["topics", topic, "move"] => reassign::apply(user, topic, parse(body)?).boxed(),

@@ -1,4 +1,4 @@
-//! Deletes a topic, unless it has received records since the preview.
+//! Deletes a topic. Records that arrived after the preview prevent that, unless the user has agreed to lose them.
 
 use std::collections::BTreeMap;
 
@@ -19,13 +19,23 @@ use crate::user::User;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
+pub(super) struct Form {
+    /// Whether to delete the topic even if records arrive after the preview.
+    #[serde(default)]
+    with_new_records: bool,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(super) struct Plan {
     topic_id: String,
     /// End offsets by partition. Partitions that were offline are absent.
     ends: BTreeMap<i32, i64>,
+    #[serde(default)]
+    with_new_records: bool,
 }
 
-pub(super) async fn preview(user: &User, name: &str) -> Result<Page, Failure> {
+pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page, Failure> {
     let target = Target::load(user, name).await?.unprotected()?;
     let mut preview = Preview::destructive(name);
     if let Some(obstacle) = Permission::Topic(Operation::Delete, name).obstacle(user).await {
@@ -41,8 +51,12 @@ pub(super) async fn preview(user: &User, name: &str) -> Result<Page, Failure> {
                 .to_owned(),
         );
     }
+    if form.with_new_records {
+        preview.warnings.push("Records that arrive after this preview are deleted too. Running producers then fail, or create the topic again if auto.create.topics.enable is true.".to_owned());
+    }
     let ends: BTreeMap<i32, i64> = ranges.iter().map(|(index, (_, end))| (*index, *end)).collect();
-    let plan = json!({ "topic_id": target.id.to_string(), "ends": ends });
+    let plan =
+        json!({ "topic_id": target.id.to_string(), "ends": ends, "with_new_records": form.with_new_records });
     Ok(preview.into_page(body, plan, user.ottla_command("topic delete").argument(name)))
 }
 
@@ -59,9 +73,11 @@ async fn undelete_window_ms(target: &Target<'_>, missing: &mut Missing) -> Optio
 
 pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, Failure> {
     let target = Target::load(user, name).await?.unprotected()?.previewed_as(&plan.topic_id)?;
-    let ends = target.offsets(LATEST, &mut Missing::default()).await;
-    if let Some(reason) = change_since(&plan.ends, &ends) {
-        return Err(outdated(reason));
+    if !plan.with_new_records {
+        let ends = target.offsets(LATEST, &mut Missing::default()).await;
+        if let Some(reason) = change_since(&plan.ends, &ends) {
+            return Err(outdated(reason));
+        }
     }
     let failure = |error| Permission::Topic(Operation::Delete, name).failure("delete the topic", error);
     for (_, deleted) in topic_by_id::delete(&user.controllers, &[(name, target.id)]).await.map_err(failure)? {
@@ -86,7 +102,7 @@ fn change_since(previewed: &BTreeMap<i32, i64>, ends: &BTreeMap<i32, i64>) -> Op
     let arrived = ends.iter().map(new).fold(0, i64::saturating_add).unsigned_abs();
     let noun = if arrived == 1 { "record" } else { "records" };
     (arrived > 0).then(|| {
-        format!("{} {noun} arrived after the preview; stop the topic's producers first", count(arrived))
+        format!("{} {noun} arrived after the preview; stop the topic's producers, or delete it with its new records", count(arrived))
     })
 }
 

@@ -13,6 +13,7 @@ import { notice, table, terminal } from '/assets/parts.js';
  * @property {object} [form] The request for the preview.
  * @property {(preview: any) => any} describe Renders the consequences.
  * @property {(result: any) => void} done Called when the change has been applied in full.
+ * @property {{ label: string, open: () => void }} [alternative] Another change, which is offered if the plan is outdated.
  */
 
 /**
@@ -33,20 +34,21 @@ export function review(change) {
     document.body.append(dialog);
     dialog.showModal();
   };
-  const fail = (...message) => {
+  const offer = ({ label, open: openOther }) => el('button', { type: 'button', class: 'risky', onclick: () => { dialog.close(); openOther(); } }, label);
+  const fail = (message, alternative = null) => {
     // The user may have closed the dialog while the change was running.
     if (!dialog.open) open();
-    show(notice('bad', ...message), el('div', { class: 'buttons' }, el('button', { type: 'button', onclick: load }, 'Preview again'), close('Close')));
+    show(notice('bad', message), el('div', { class: 'buttons' }, el('button', { type: 'button', onclick: load }, 'Preview again'), alternative && offer(alternative), close('Close')));
   };
   const apply = async (plan) => {
     show(el('p', { class: 'quiet', role: 'status' }, 'Applying the change…'), el('div', { class: 'buttons' }, close('Close')));
     try {
       const result = await post(change.path, plan);
-      if (!result.done) return fail('The change was applied only in part.', gapList(result.missing));
+      if (!result.done) return fail(['The change was applied only in part.', gapList(result.missing)]);
       dialog.close();
       change.done(result);
     } catch (failure) {
-      fail(text(failure.message));
+      fail(text(failure.message), failure.status === 409 ? change.alternative : null);
     }
   };
   async function load() {

@@ -101,14 +101,17 @@ function empty(name, done) {
 /**
  * @param {string} name
  * @param {{ go: (path: string) => void }} route
+ * @param {boolean} [withNewRecords] Whether records that arrive after the preview are deleted too.
  */
-function remove(name, route) {
+function remove(name, route, withNewRecords = false) {
   review({
     title: `Delete ${name}`,
     label: 'Delete the topic',
     path: address('topics', name, 'delete'),
+    form: { with_new_records: withNewRecords },
+    alternative: withNewRecords ? undefined : { label: 'Delete with new records…', open: () => remove(name, route, true) },
     describe: (preview) => [
-      el('p', null, 'This deletes the topic with ', contents(preview), '. If more records arrive first, nothing is deleted.'),
+      el('p', null, 'This deletes the topic with ', contents(preview), '.', !withNewRecords && ' If more records arrive first, nothing is deleted.'),
       affectedGroups(preview.groups, lostRecords),
       undeleteWindow(preview.undelete_ms),
     ],
