@@ -11,6 +11,15 @@ use super::{PAGES, PAGES_OF_TOPIC, SCRIPT, start};
 
 pub(super) const SIZES: [(&str, u32, u32); 2] = [("narrow", 400, 800), ("wide", 1400, 900)];
 pub(super) const DRAWN: &str = "document.querySelector('footer #as-of')?.textContent";
+/// Switches the page to read-only mode, and returns the labels of the visible controls that change something.
+const AS_READ_ONLY: &str = "(() => {
+    document.body.classList.add('read-only');
+    const controls = [...document.querySelectorAll('main :is(button, summary, .tabs a)')]
+        .filter((control) => control.checkVisibility())
+        .map((control) => control.textContent)
+        .filter((label) => /^(Create|Delete|Edit|Reset|Set|Write|Produce|Manage)( (?!by)|$)|…$/.test(label));
+    return { controls, has_notice: document.body.innerText.includes('the console is read-only') };
+})()";
 
 #[test]
 #[ignore = "tier 2: needs chromium"]
@@ -47,6 +56,10 @@ fn every_page_renders_without_errors_or_script_injection() {
         }
         assert_ne!(browser.run("document.title"), "run", "{page} ran somebody's text");
         assert_eq!(browser.run("document.querySelectorAll('main script').length"), 0, "{page}");
+        let read_only = browser.run(AS_READ_ONLY);
+        assert_eq!(read_only["controls"], json!([]), "{page} offers changes in a read-only console");
+        let only_writes = page.ends_with("/manage") || page.ends_with("/produce");
+        assert_eq!(read_only["has_notice"], only_writes, "{page}");
         assert_eq!(browser.console_errors(), Vec::<String>::new(), "{page}");
     }
 }

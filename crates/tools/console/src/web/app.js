@@ -20,6 +20,7 @@ import { topic, topicConfigs, topicGroups, topics } from '/assets/pages/topics.j
 import { transactions } from '/assets/pages/transactions.js';
 
 // A page has title(route), api(route) (the path of its JSON), every (refresh interval in seconds) and draw(data, route).
+// If it has `writes`, it only makes changes, and a read-only console shows a notice instead.
 /** @type {[string, any][]} */
 const PAGES = [
   ['', overview],
@@ -131,7 +132,11 @@ function head() {
 
 function draw(data, path) {
   const restoreFocus = saveFocus();
-  main.replaceChildren(...[...head(), !route.page.tellsGaps && gaps(data.missing), ...[route.page.draw(data, route)].flat().filter(Boolean), footer(data.command, path)].filter(Boolean));
+  const drawn = [route.page.draw(data, route)].flat().filter(Boolean);
+  const content = route.page.writes
+    ? [el('div', { class: 'writes' }, drawn), el('div', { class: 'if-read-only' }, notice('warning', 'This page only makes changes, and the console is read-only. Use the ottla command instead.'))]
+    : drawn;
+  main.replaceChildren(...[...head(), !route.page.tellsGaps && gaps(data.missing), ...content, footer(data.command, path)].filter(Boolean));
   restoreFocus();
 }
 

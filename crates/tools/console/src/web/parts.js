@@ -97,12 +97,12 @@ export function assigned(topics) {
 
 export function tabs(current, list) {
   return el('div', { class: 'tabs', role: 'navigation', 'aria-label': 'Sections of this page' },
-    list.map(([path, label]) => el('a', { href: path, 'aria-current': path === current ? 'page' : null }, label)));
+    list.map(([path, label, className]) => el('a', { href: path, class: className, 'aria-current': path === current ? 'page' : null }, label)));
 }
 
 export function topicTabs(topic, current) {
   const path = (...more) => address('topics', topic, ...more);
-  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('charts'), 'Charts'], [path('groups'), 'Groups'], [path('schemas'), 'Schemas'], [path('configs'), 'Configuration'], [path('produce'), 'Produce'], [path('manage'), 'Manage']];
+  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('charts'), 'Charts'], [path('groups'), 'Groups'], [path('schemas'), 'Schemas'], [path('configs'), 'Configuration'], [path('produce'), 'Produce', 'writes'], [path('manage'), 'Manage', 'writes']];
   return tabs(path(...current), list);
 }
 

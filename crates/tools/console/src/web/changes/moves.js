@@ -28,7 +28,7 @@ export const moves = {
         ...REPLICAS,
         { label: 'Progress', cell: progress },
         { label: 'Action', writes: true, cell: (move) => el('button', { type: 'button', onclick: () => cancel(move.topic, [move.partition], route) }, 'Cancel…') },
-      ], data.moves, { search: (move) => move.topic, hint: 'Search topics', none: data.missing.length ? 'No move is known.' : 'No partition is moving. A topic’s Manage tab starts a move.' }),
+      ], data.moves, { search: (move) => move.topic, hint: 'Search topics', none: data.missing.length ? 'No move is known.' : ['No partition is moving.', el('span', { class: 'writes' }, ' A topic’s Manage tab starts a move.')] }),
       data.moves.length > 1 && el('div', { class: 'buttons writes' }, moving.slice(0, 10).map((topic) => el('button', { type: 'button', class: 'wraps', onclick: () => cancel(topic, null, route) }, 'Cancel all moves of ', text(topic), '…'))),
     ];
   },

@@ -10,6 +10,7 @@ export const manage = {
   title: (route) => route.parts[1],
   tabs: (route) => topicTabs(route.parts[1], ['manage']),
   api: (route) => address(...route.parts),
+  writes: true,
   draw(topic, route) {
     const { message } = route.keep;
     const done = (sentence) => {
@@ -36,7 +37,7 @@ export const manage = {
  * @param {Element} control
  */
 function panel(title, description, control) {
-  return el('section', { class: 'panel action writes' }, el('h2', null, title), el('p', { class: 'quiet' }, description), control);
+  return el('section', { class: 'panel action' }, el('h2', null, title), el('p', { class: 'quiet' }, description), control);
 }
 
 /**

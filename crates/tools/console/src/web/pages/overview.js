@@ -65,5 +65,5 @@ function largest(topics) {
 
 function first() {
   return el('section', { class: 'first' }, el('h2', null, 'A first message'),
-    el('p', null, 'There are no topics yet. ', link('/topics', 'Create one'), ', then write a message into it and see it arrive.'));
+    el('p', null, 'There are no topics yet. ', el('span', { class: 'writes' }, link('/topics', 'Create one'), ', then write a message into it and see it arrive.')));
 }

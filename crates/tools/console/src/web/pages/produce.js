@@ -8,6 +8,7 @@ export const produce = {
   title: (route) => route.parts[1],
   tabs: (route) => topicTabs(route.parts[1], ['produce']),
   api: (route) => address(...route.parts),
+  writes: true,
   draw(data) {
     const key = el('input', { id: 'key', placeholder: 'no key' });
     const value = el('textarea', { id: 'value', rows: 8, spellcheck: 'false' });
