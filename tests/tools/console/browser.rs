@@ -39,11 +39,13 @@ fn every_page_renders_without_errors_or_script_injection() {
     let of_topic = PAGES_OF_TOPIC.map(|page| format!("/topics/orders{page}"));
     let more = ["/topics/orders/produce".to_owned(), "/topics/orders/messages/0/0".to_owned(), group];
     for page in PAGES.iter().map(ToString::to_string).chain(of_topic).chain(more) {
+        browser.open(&format!("{}{page}", console.url()));
+        browser.wait_for(&format!(
+            "{DRAWN} && !document.body.innerText.includes('Loading…') && !document.querySelector('[aria-busy]')"
+        ));
         for (size, width, height) in SIZES {
             for is_dark in [false, true] {
                 browser.set_viewport(width, height, is_dark);
-                browser.open(&format!("{}{page}", console.url()));
-                browser.wait_for(DRAWN);
                 let fits = browser.run("document.documentElement.scrollWidth <= innerWidth");
                 assert_eq!(fits, true, "{page} is wider than a {size} window");
                 if let Some(dir) = &pictures {
