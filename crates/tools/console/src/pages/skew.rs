@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::log_dirs::{log_dirs, sizes};
+use super::log_dirs::{log_dirs_of, sizes};
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::offsets::{EARLIEST, LATEST, find};
@@ -26,7 +26,8 @@ pub(crate) async fn page(user: &User, name: &str) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let topology = Topology::of(user, name).await?;
     let loads = loads(user, &topology, name, &mut missing).await;
-    let dirs = log_dirs(user, &topology.brokers, &mut missing).await;
+    let wanted = vec![(name, loads.iter().map(|load| load.partition).collect())];
+    let dirs = log_dirs_of(user, &topology.brokers, wanted, &mut missing).await;
     let sizes = sizes(&dirs);
     let row = |load: &Load| {
         let leader = topology.leader(name, load.partition);
