@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::Write as _;
+use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, ChildStdin};
 
 use serde_json::{Value, json};
@@ -113,12 +114,14 @@ fn several_files_are_one_load() {
 fn signal_ends_a_load_with_a_report_and_aborts_its_transaction() {
     let fixture = Fixture::new(&[]);
     fixture.stdout_of(&["topic", "create", "t", "-n", "1"]);
-    for (name, code) in [("INT", 130), ("TERM", 143), ("HUP", 129)] {
+    for (name, number) in [("INT", 2), ("TERM", 15), ("HUP", 1)] {
         let (load, _input) = start_load(&fixture, fixture.tool(&["produce", "t", "--txn", name]), name);
         signal(&load, name);
-        let finished = finish(load);
+        let output = load.wait_with_output().unwrap();
+        // A shell stops its script only if the command dies of the signal.
+        let (died_of, finished) = (output.status.signal(), Finished::from(output));
         let item = &envelope(&finished)["items"][0];
-        assert_eq!((finished.code, &item["records"]), (Some(code), &json!(0)), "{finished}");
+        assert_eq!((died_of, &item["records"]), (Some(number), &json!(0)), "{finished}");
         assert_eq!(item["transaction"], "aborted", "{finished}");
     }
     let (load, _input) = start_load(&fixture, fixture.tool(&["produce", "t"]), "plain");
@@ -129,13 +132,14 @@ fn signal_ends_a_load_with_a_report_and_aborts_its_transaction() {
         fixture.stdout_of(&["consume", "t", "--committed"]) == "plain\n"
     });
 
-    let nohup = Tool::new("sh").args(["-c", "trap '' HUP; exec \"$@\"", "sh"]).arg(binary());
+    let nohup = Tool::new("sh").args(["-c", "trap '' HUP INT; exec \"$@\"", "sh"]).arg(binary());
     let nohup = nohup
         .args(["produce", "t", "-b", &fixture.address()])
         .env("HOME", "/nonexistent")
         .env("XDG_CONFIG_HOME", "");
     let (load, mut input) = start_load(&fixture, nohup, "nohup");
     signal(&load, "HUP");
+    signal(&load, "INT");
     writeln!(input, "survived").unwrap();
     wait::until("the load continues", || fixture.stdout_of(&["consume", "t"]).contains("survived"));
     drop(input);

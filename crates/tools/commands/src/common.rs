@@ -151,6 +151,7 @@ impl Common {
         };
         // Do not wait for tasks that are still running: their results are no longer needed.
         runtime.shutdown_background();
+        super::interrupt::reraise(code);
         code
     }
 }

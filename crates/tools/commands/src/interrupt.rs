@@ -1,9 +1,11 @@
 //! Catches the signals that end a command, so that it can clean up and report what it has done.
 
 use std::future::poll_fn;
+use std::process::ExitCode;
 use std::task::Poll;
 use std::time::Duration;
 
+use platform::process::{ignores_signal, raise_default};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 
@@ -11,6 +13,21 @@ use crate::ui::{Failure, SIGHUP, SIGINT, SIGTERM};
 
 /// A signal that follows another within this time is its echo: `timeout` signals both the process and its group.
 const ECHO_TIME: Duration = Duration::from_millis(500);
+const SIGNALS: [(SignalKind, &str, &str); 3] = [
+    (SignalKind::interrupt(), SIGINT, "interrupted"),
+    (SignalKind::terminate(), SIGTERM, "terminated by SIGTERM"),
+    (SignalKind::hangup(), SIGHUP, "terminated by SIGHUP"),
+];
+
+/// Ends the process with the signal that `exit_code` stands for, if any. After Ctrl-C, a shell continues its script unless the
+/// command has died of the signal; exiting with 130 is not enough.
+pub(crate) fn reraise(exit_code: ExitCode) {
+    for (kind, code, _) in SIGNALS {
+        if exit_code == ExitCode::from(Failure::new(code, String::new()).exit_code()) {
+            raise_default(kind.as_raw_value());
+        }
+    }
+}
 
 pub(crate) struct Interrupts {
     /// Each signal with its error code and description.
@@ -20,17 +37,21 @@ pub(crate) struct Interrupts {
 }
 
 impl Interrupts {
-    /// Installs the handlers. If that fails, the signal keeps its default action and ends the process.
+    /// Installs handlers for the signals that are not ignored. If that fails, the signal keeps its default action and ends the process.
     pub(crate) fn new() -> Self {
-        let mut wanted = vec![
-            (SignalKind::interrupt(), SIGINT, "interrupted"),
-            (SignalKind::terminate(), SIGTERM, "terminated by SIGTERM"),
-        ];
-        if !platform::process::ignores_hangup() {
-            wanted.push((SignalKind::hangup(), SIGHUP, "terminated by SIGHUP"));
-        }
-        let signals =
-            wanted.into_iter().filter_map(|(kind, code, text)| Some((signal(kind).ok()?, code, text)));
+        Self::install(None)
+    }
+
+    /// Like [`Self::new`], but also catches an ignored SIGINT, with which scripts stop a consumer that runs in the background.
+    pub(crate) fn for_consumer() -> Self {
+        Self::install(Some(SignalKind::interrupt()))
+    }
+
+    fn install(even_if_ignored: Option<SignalKind>) -> Self {
+        let wanted = SIGNALS
+            .into_iter()
+            .filter(|(kind, ..)| Some(*kind) == even_if_ignored || !ignores_signal(kind.as_raw_value()));
+        let signals = wanted.filter_map(|(kind, code, text)| Some((signal(kind).ok()?, code, text)));
         Self { signals: signals.collect(), first_at: None, is_repeated: false }
     }
 

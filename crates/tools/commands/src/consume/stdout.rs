@@ -57,7 +57,7 @@ impl Stop {
     pub(crate) fn new() -> Self {
         let pipe = duplicate().ok().filter(|file| file.metadata().is_ok_and(|it| it.file_type().is_fifo()));
         let pipe = pipe.and_then(|pipe| Sender::from_file_unchecked(pipe).ok());
-        Self { interrupts: Interrupts::new(), pipe, is_requested: false }
+        Self { interrupts: Interrupts::for_consumer(), pipe, is_requested: false }
     }
 
     /// Waits until the command should stop. Later calls return at once.
