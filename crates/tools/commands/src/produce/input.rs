@@ -174,7 +174,7 @@ impl Input {
             };
             if !cursor.has_warned
                 && !self.is_quiet
-                && let Some(warning) = records.warning()
+                && let Some(warning) = records.warning(&parsed.record)
             {
                 cursor.has_warned = true;
                 print_stderr(&escape(&format!("warning: {position}: {warning}")));
@@ -189,18 +189,25 @@ impl Input {
         let args = &self.args;
         let encoder = |part: Part| self.encoders.iter().find(|encoder| encoder.part() == part);
         let has_schema = encoder(Part::Value).is_some();
+        // An Avro string needs no quotes, so its lines are plain text, and may be empty.
+        let mut empty = NewRecord { value: Some(bytes::Bytes::new()), ..NewRecord::default() };
+        let is_json = encoder(Part::Value).is_some_and(|encoder| encoder.encode(&mut empty).is_err());
         let (key_field, timestamp_field) = (args.key_field.as_deref(), args.timestamp_field.as_deref());
         let (end, content) = match &args.delimiter {
             _ if args.whole_file.is_some() => (RecordEnd::File, Content::Text),
             Some(delimiter) => (RecordEnd::Delimiter(&delimiter.0), Content::Delimited),
-            None if args.csv || args.json || args.json_values || has_schema => {
+            None if args.csv
+                || args.json
+                || args.json_values
+                || (is_json && args.key_delimiter.is_none()) =>
+            {
                 (RecordEnd::Line, Content::Text)
             }
             None => (RecordEnd::Line, if is_file { Content::FileLines } else { Content::StdinLines }),
         };
         let encoding =
             args.encoding.or((args.whole_file.is_some() && !has_schema).then_some(Encoding::Binary));
-        let source = encoding::decode(source, encoding, content)?;
+        let (source, encoding_warning) = encoding::decode(source, encoding, content)?;
         Ok(if args.csv {
             let options = CsvOptions {
                 delimiter: args.csv_delimiter,
@@ -223,7 +230,10 @@ impl Input {
         } else {
             let key_delimiter = args.key_delimiter.as_ref().map(|delimiter| &delimiter.0[..]);
             let is_binary = encoding == Some(Encoding::Binary);
-            Box::new(Lines::new(source, LineOptions { end, key_delimiter, is_binary, has_schema }))
+            Box::new(Lines::new(
+                source,
+                LineOptions { end, key_delimiter, is_binary, is_json, encoding_warning },
+            ))
         })
     }
 }

@@ -60,7 +60,7 @@ pub(in crate::produce) struct InputArgs {
     /// The decimal mark of numbers in CSV: . or ,
     #[arg(long, value_name = "CHARACTER", value_parser = decimal_mark, help_heading = HEADING)]
     pub(super) decimal_mark: Option<DecimalMark>,
-    /// The encoding of the input; binary changes no byte [default: from a byte order mark, or utf-8]
+    /// The encoding of the input; binary changes no byte [default: from a byte order mark, except for lines on stdin; or utf-8]
     #[arg(long, value_name = "NAME", value_enum, ignore_case = true, help_heading = HEADING)]
     pub(super) encoding: Option<Encoding>,
 }

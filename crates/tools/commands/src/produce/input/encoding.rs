@@ -10,6 +10,8 @@ const BUFFER_BYTES: usize = 64 << 10;
 /// Number of bytes from which the encoding is detected, if they are available at once.
 const SAMPLE_BYTES: usize = 4 << 10;
 const UTF_8_MARK: [u8; 3] = [0xef, 0xbb, 0xbf];
+const UTF_16_MARKS: [(Encoding, [u8; 2]); 2] =
+    [(Encoding::Utf16Le, [0xff, 0xfe]), (Encoding::Utf16Be, [0xfe, 0xff])];
 /// The characters of Windows-1252 at 0x80 to 0x9f, where ISO-8859-1 has control codes that text does not use.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 
@@ -33,18 +35,19 @@ pub(super) enum Content {
     Text,
     /// Lines from a file. A byte order mark is trusted.
     FileLines,
-    /// Lines from stdin, which may be binary and start like a byte order mark.
+    /// Lines from stdin, which may be binary. They are converted only if an encoding is given.
     StdinLines,
     /// Records with another delimiter, which may be NUL.
     Delimited,
 }
 
-/// Returns the input without its byte order mark, converted to UTF-8 if it is in another encoding.
+/// Returns the input without its byte order mark, converted to UTF-8 if it is in another encoding. Lines that are left unchanged
+/// although they seem to need that come with a warning.
 pub(super) fn decode(
     mut source: Box<dyn Read>,
     given: Option<Encoding>,
     content: Content,
-) -> io::Result<Box<dyn BufRead>> {
+) -> io::Result<(Box<dyn BufRead>, Option<&'static str>)> {
     let mut sample = Vec::new();
     let (encoding, mark_bytes) = if given == Some(Encoding::Binary) {
         (Encoding::Binary, 0)
@@ -52,15 +55,18 @@ pub(super) fn decode(
         sample = read_sample(&mut source)?;
         detect(&sample, given, content)?
     };
+    let is_unchanged = given.is_none() && mark_bytes == 0;
+    let is_lines = matches!(content, Content::FileLines | Content::StdinLines);
+    let warning = if is_unchanged && is_lines { warning(&sample) } else { None };
     sample.drain(..mark_bytes);
     let source = BufReader::with_capacity(BUFFER_BYTES, Cursor::new(sample).chain(source));
     let source: Box<dyn BufRead> = Box::new(source);
     if matches!(encoding, Encoding::Utf8 | Encoding::Binary) {
-        return Ok(source);
+        return Ok((source, warning));
     }
     let decoded = Cursor::default();
     let transcoder = Transcoder { source, encoding, undecoded: Vec::new(), decoded, is_invalid: false };
-    Ok(Box::new(BufReader::with_capacity(BUFFER_BYTES, transcoder)))
+    Ok((Box::new(BufReader::with_capacity(BUFFER_BYTES, transcoder)), None))
 }
 
 /// Reads the first bytes. Waits for more only within a possible byte order mark, so that a slow pipe is not delayed.
@@ -83,6 +89,9 @@ fn read_sample(source: &mut Box<dyn Read>) -> io::Result<Vec<u8>> {
 
 /// Returns the encoding and the length of the byte order mark.
 fn detect(sample: &[u8], given: Option<Encoding>, content: Content) -> io::Result<(Encoding, usize)> {
+    if given.is_none() && content == Content::StdinLines {
+        return Ok((Encoding::Utf8, 0));
+    }
     let trusts_mark = given.is_some() || matches!(content, Content::Text | Content::FileLines);
     if sample.starts_with(&UTF_8_MARK) {
         return Ok((Encoding::Utf8, UTF_8_MARK.len()));
@@ -91,8 +100,7 @@ fn detect(sample: &[u8], given: Option<Encoding>, content: Content) -> io::Resul
     if (is_utf_32 && trusts_mark) || (sample.starts_with(&[0, 0, 0xfe, 0xff]) && content == Content::Text) {
         return Err(invalid("the input is UTF-32: convert it to UTF-8"));
     }
-    let orders = [(Encoding::Utf16Le, [0xff, 0xfe]), (Encoding::Utf16Be, [0xfe, 0xff])];
-    for (encoding, mark) in orders {
+    for (encoding, mark) in UTF_16_MARKS {
         if let Some(rest) = sample.strip_prefix(&mark)
             && (trusts_mark || is_utf_16_text(rest, encoding, true))
         {
@@ -102,15 +110,28 @@ fn detect(sample: &[u8], given: Option<Encoding>, content: Content) -> io::Resul
     if let Some(given) = given {
         return Ok((given, 0));
     }
-    let unmarked = orders.into_iter().find(|(encoding, _)| is_utf_16_text(sample, *encoding, false));
-    match (unmarked, content) {
-        (None, _) | (_, Content::Delimited) => Ok((Encoding::Utf8, 0)),
-        (Some((encoding, _)), Content::Text) => Ok((encoding, 0)),
-        (Some((encoding, _)), _) => Err(invalid(format!(
-            "the input looks like UTF-16 without a byte order mark: pass --encoding {} to convert it, or --encoding binary",
-            if encoding == Encoding::Utf16Le { "utf-16le" } else { "utf-16be" }
-        ))),
+    let mut orders = UTF_16_MARKS.into_iter().map(|(encoding, _)| encoding);
+    let unmarked =
+        orders.find(|encoding| content == Content::Text && is_utf_16_text(sample, *encoding, false));
+    Ok((unmarked.unwrap_or(Encoding::Utf8), 0))
+}
+
+/// Returns a warning if lines that are written unchanged start with a byte order mark, or look like UTF-16.
+fn warning(sample: &[u8]) -> Option<&'static str> {
+    if sample.starts_with(&UTF_8_MARK) {
+        return Some(
+            "the input starts with a byte order mark, which is written unchanged; pass --encoding utf-8 to drop it, or --encoding binary",
+        );
     }
+    let (encoding, _) = UTF_16_MARKS.into_iter().find(|(encoding, mark)| {
+        let rest = sample.strip_prefix(mark);
+        is_utf_16_text(rest.unwrap_or(sample), *encoding, rest.is_some())
+    })?;
+    Some(if encoding == Encoding::Utf16Le {
+        "the input looks like UTF-16 and is written unchanged; pass --encoding utf-16le to convert it, or --encoding binary"
+    } else {
+        "the input looks like UTF-16 and is written unchanged; pass --encoding utf-16be to convert it, or --encoding binary"
+    })
 }
 
 /// Returns whether `bytes` are UTF-16 without control codes, and either mostly ASCII or, after a mark, have a line end.

@@ -21,8 +21,6 @@ use super::documents::{compact, syntax_error};
 use super::records::{quoted, utf_8};
 use super::time::record_timestamp;
 
-/// The years 2001 to 2286 in seconds. In milliseconds, they are the first months of 1970.
-const SECONDS: std::ops::Range<i64> = 1_000_000_000..10_000_000_000;
 const HEADERS_FORM: &str = "headers must be an array of [name, value]";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -117,7 +115,9 @@ impl<'a> Envelope<'a> {
         // Go escapes U+FFFD only where it replaces an invalid byte.
         let has_replacement =
             |json: &str| json.contains(r"\ufffd") && json.replace(r"\\", "").contains(r"\ufffd");
-        if ["key", "value", "headers"].into_iter().any(|name| has_replacement(self.get(name))) {
+        // Unlike rpk, `ottla consume` always prints an array of pairs. A filter such as `jq -a` may have escaped a real U+FFFD in it.
+        let is_ours = || serde_json::from_str::<Vec<Vec<&RawValue>>>(self.get("headers")).is_ok();
+        if ["key", "value", "headers"].into_iter().any(|name| has_replacement(self.get(name))) && !is_ours() {
             return Err(
                 r"rpk has replaced binary data with \ufffd: export it with ottla consume -o json".to_owned()
             );
@@ -142,10 +142,6 @@ impl<'a> Envelope<'a> {
     fn timestamp(&self, name: &str) -> Result<Option<i64>, String> {
         let json = self.get(name);
         match (json.parse::<i64>(), serde_json::from_str::<Option<String>>(json)) {
-            // A record that was read from a topic is copied as it is.
-            (Ok(number), _) if SECONDS.contains(&number) && !self.has("offset") => Err(format!(
-                "{name} {number} looks like seconds: give milliseconds, or a time such as \"2026-07-01T12:00:30Z\""
-            )),
             (Ok(ms), _) => Ok(Some(ms).filter(|ms| *ms >= 0)),
             (_, Ok(text)) => text
                 .as_deref()

@@ -12,6 +12,9 @@ use super::envelope::{self, EnvelopeOptions};
 use super::records::{Records, quoted, utf_8};
 use super::time::record_timestamp;
 
+/// The years 2001 to 2286 in seconds. In milliseconds, they are the first months of 1970.
+const SECONDS: std::ops::Range<i64> = 1_000_000_000..10_000_000_000;
+
 #[derive(Clone, Copy, Debug)]
 pub(super) enum JsonOptions<'a> {
     Envelopes(EnvelopeOptions),
@@ -64,6 +67,14 @@ impl Records for Json<'_> {
         }
         record.value = Some(compact(text).into());
         Ok(())
+    }
+
+    fn warning(&self, record: &NewRecord) -> Option<&'static str> {
+        let is_suspect = matches!(self.options, JsonOptions::Envelopes(_))
+            && record.timestamp.is_some_and(|ms| SECONDS.contains(&ms));
+        is_suspect.then_some(
+            "the timestamp looks like seconds, but is written as milliseconds: a time in 1970, which retention may delete at once",
+        )
     }
 }
 

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use client::NewRecord;
 use memchr::memmem;
 
-use super::records::{RECORD_BYTES_MAX, Records, invalid, quoted, too_large};
+use super::records::{RECORD_BYTES_MAX, Records, quoted, too_large};
 
 /// A delimiter from the command line, with its escapes resolved. Never empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,7 +56,8 @@ pub(super) struct LineOptions<'a> {
     /// Whether every byte other than a delimiter is data.
     pub(super) is_binary: bool,
     /// Whether the values are JSON for a schema, so that a blank line cannot be one.
-    pub(super) has_schema: bool,
+    pub(super) is_json: bool,
+    pub(super) encoding_warning: Option<&'static str>,
 }
 
 pub(super) struct Lines<'a> {
@@ -96,7 +97,7 @@ impl<'a> Lines<'a> {
         self.current.trim_ascii().is_empty()
             && match self.options.key_delimiter {
                 Some(delimiter) => memmem::find(&self.current, delimiter).is_none(),
-                None => self.options.has_schema,
+                None => self.options.is_json,
             }
     }
 }
@@ -118,14 +119,7 @@ impl Records for Lines<'_> {
                 break;
             }
             if is_text && matches!(self.options.end, RecordEnd::Line) {
-                let is_only_line = self.count == 1 && self.is_at_end;
                 self.current.pop_if(|byte| *byte == b'\r');
-                if is_only_line && self.current.contains(&b'\r') && std::str::from_utf8(&self.current).is_ok()
-                {
-                    return Err(invalid(
-                        r"the lines end in CR alone: pass --delimiter '\r', or --encoding binary for one record",
-                    ));
-                }
             }
             if !self.is_filler() {
                 return Ok(true);
@@ -150,10 +144,18 @@ impl Records for Lines<'_> {
         Ok(())
     }
 
-    fn warning(&self) -> Option<&'static str> {
-        let is_suspect = !self.options.is_binary && std::str::from_utf8(&self.current).is_err();
-        is_suspect.then_some(
-            "the record is not UTF-8 and is written unchanged; pass --encoding iso-8859-1 to convert text, or --encoding binary",
+    fn warning(&self, _: &NewRecord) -> Option<&'static str> {
+        if self.options.is_binary || self.options.encoding_warning.is_some() {
+            return self.options.encoding_warning;
+        }
+        if std::str::from_utf8(&self.current).is_err() {
+            return Some(
+                "the record is not UTF-8 and is written unchanged; pass --encoding iso-8859-1 to convert text, or --encoding binary",
+            );
+        }
+        let is_only_line = self.line() == Some(1) && self.is_at_end;
+        (is_only_line && self.current.contains(&b'\r')).then_some(
+            r"the input has CR but no LF, and is written as one record; pass --delimiter '\r' to split it, or --encoding binary",
         )
     }
 }

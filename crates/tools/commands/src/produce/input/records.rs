@@ -20,8 +20,8 @@ pub(super) trait Records {
     /// Parses the current record into `record`, which has the values from the command line.
     fn parse(&self, record: &mut NewRecord) -> Result<(), String>;
 
-    /// Returns a warning about the current record.
-    fn warning(&self) -> Option<&'static str> {
+    /// Returns a warning about the current record, which was parsed into `_record`.
+    fn warning(&self, _record: &NewRecord) -> Option<&'static str> {
         None
     }
 }

@@ -1,6 +1,6 @@
 //! Splits CSV into rows and cells (RFC 4180), and detects its delimiter.
 //!
-//! The `csv` crate repairs bad quoting silently: an unclosed quote turns the following rows into one cell. Here it is an error.
+//! `csv` and `csv-core` accept an unclosed or stray quote, which merges rows, and hide their state; a check would need this same parser.
 
 use std::io::{self, BufRead};
 

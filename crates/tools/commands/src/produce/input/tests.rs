@@ -33,12 +33,17 @@ fn input(options: &str) -> Input {
 }
 
 fn read_with(input: &Input, bytes: &[u8]) -> Result<Vec<NewRecord>, String> {
+    read_from(input, None, bytes)
+}
+
+fn read_from(input: &Input, file: Option<&str>, bytes: &[u8]) -> Result<Vec<NewRecord>, String> {
     let mut records = Vec::new();
     let source = Box::new(Trickle(io::Cursor::new(bytes.to_vec())));
-    let read = input.read_source(None, source, &mut Cursor::default(), &mut |found| {
-        records.push(found.record);
-        true
-    });
+    let read =
+        input.read_source(file.map(Arc::from).as_ref(), source, &mut Cursor::default(), &mut |found| {
+            records.push(found.record);
+            true
+        });
     read.map_err(|stop| stop.failure.message)?;
     Ok(records)
 }
@@ -90,16 +95,16 @@ fn every_format_reads_the_same_in_every_encoding() {
             &utf_16(&marked, u16::to_be_bytes),
             padded.as_bytes(),
         ] {
-            assert_eq!(read(options, bytes), clean, "{options}");
+            assert_eq!(shown(&read_from(&input(options), Some("file"), bytes).unwrap()), clean, "{options}");
+            let on_stdin = if options == "-K :" { "-K : --encoding utf-8" } else { options };
+            assert_eq!(read(on_stdin, bytes), clean, "{options}");
         }
         for (name, bytes) in
             [("utf-16le", utf_16(text, u16::to_le_bytes)), ("utf-16be", utf_16(text, u16::to_be_bytes))]
         {
             let option = format!("--encoding {name}");
             assert_eq!(read(&format!("{options} {option}"), &bytes), clean);
-            if options == "-K :" {
-                assert_refused(options, bytes, &option);
-            } else {
+            if options != "-K :" {
                 assert_eq!(read(options, bytes), clean, "{options}");
             }
         }
@@ -116,7 +121,53 @@ fn every_format_reads_the_same_in_every_encoding() {
         "line 3 (record 2): the input is not valid UTF-16",
     );
     assert_refused("--csv", b"\xff\xfe\0\0a\0\0\0", "UTF-32");
-    assert_refused("", "a\rb\r", r"--delimiter '\r'");
+}
+
+/// Returns the warning about the first record.
+fn warning(options: &str, is_file: bool, bytes: &[u8]) -> &'static str {
+    let (input, mut record) = (input(options), NewRecord::default());
+    let mut records = input.open(Box::new(io::Cursor::new(bytes.to_vec())), is_file).unwrap();
+    assert!(records.advance().unwrap());
+    records.parse(&mut record).unwrap();
+    records.warning(&record).unwrap_or_default()
+}
+
+#[test]
+fn doubtful_lines_are_written_unchanged_with_a_warning() {
+    for (line, is_converted_in_file, fix) in [
+        ("\u{feff}text".as_bytes().to_vec(), true, "--encoding utf-8"),
+        (utf_16("\u{feff}text", u16::to_le_bytes), true, "--encoding utf-16le"),
+        (utf_16("\u{feff}text", u16::to_be_bytes), true, "--encoding utf-16be"),
+        (utf_16("text", u16::to_le_bytes), false, "--encoding utf-16le"),
+        (utf_16("text", u16::to_be_bytes), false, "--encoding utf-16be"),
+        (b"S\xfcd".to_vec(), false, "--encoding iso-8859-1"),
+        (b"a\rb".to_vec(), false, r"--delimiter '\r'"),
+    ] {
+        for file in [None, Some("file")] {
+            let records = read_from(&input(""), file, &line).unwrap();
+            let values: Vec<&[u8]> = records.iter().filter_map(|record| record.value.as_deref()).collect();
+            let said = warning("", file.is_some(), &line);
+            if file.is_some() && is_converted_in_file {
+                assert_eq!((values, said), (vec![&b"text"[..]], ""));
+            } else {
+                assert_eq!(values, [&line[..]]);
+                assert!(said.contains(fix), "{fix}: {said}");
+            }
+        }
+        assert_eq!(warning("--encoding binary", false, &line), "");
+    }
+    assert_eq!(read("", "a\rb\r\nc\r"), ["~=a\rb", "~=c"]);
+    assert_eq!(warning("", false, b"a\rb\r\n"), "");
+}
+
+#[test]
+fn json_records_keep_any_timestamp_and_character() {
+    for (ms, expected) in [(0, "~=1@0"), (1234, "~=1@1234"), (1_700_000_000, "~=1@1700000000"), (-1, "~=1")] {
+        let line = format!(r#"{{"value":1,"timestamp":{ms}}}"#);
+        assert_eq!(read("--json", &line), [expected]);
+        assert_eq!(warning("--json", false, line.as_bytes()).contains("seconds"), ms == 1_700_000_000);
+    }
+    assert_eq!(read("--json", r#"{"topic":"t","offset":3,"headers":[],"value":"\ufffd"}"#), ["~=\u{fffd}"]);
 }
 
 #[test]
@@ -163,7 +214,6 @@ fn json_records_of_ottla_kcat_and_rpk_are_read() {
         (r#"{"id":1}"#, "--json-values"),
         ("5", "--json-values"),
         (r#"{"value":1,"partition":"x"}"#, "partition is"),
-        (r#"{"value":1,"timestamp":1782907230}"#, "looks like seconds"),
         (r#"{"value":1,"timestamp":"01/02/2026"}"#, "is not a time"),
         (r#"{"value":1,"headers":5}"#, "headers must be"),
         (r#"{"value":1,"headers":["a"]}"#, "headers must be"),
@@ -278,6 +328,13 @@ fn through_schema(format: Format, text: &str, options: &str, csv: &str) -> Resul
     let decode =
         |record: &NewRecord| parse().decode(&[], &record.value.as_ref().unwrap()[prefix_bytes..]).unwrap();
     Ok(read_with(&input, csv.as_bytes())?.iter().map(decode).collect())
+}
+
+#[test]
+fn blank_line_is_a_record_if_the_schema_accepts_it() {
+    let load = |schema, lines| through_schema(Format::Avro, schema, "", lines).unwrap();
+    assert_eq!(load(r#""string""#, "a\n\n \n"), [r#""a""#, r#""""#, r#"" ""#]);
+    assert_eq!(load(r#""int""#, "\u{feff}1\n\n \n"), ["1"]);
 }
 
 #[test]
