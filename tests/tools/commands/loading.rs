@@ -176,6 +176,34 @@ fn transaction_gets_the_longest_timeout_and_reports_when_it_is_over() {
 }
 
 #[test]
+fn transaction_finds_an_unreadable_timeout_limit_and_reports_an_unanswered_commit() {
+    let mut fixture = Fixture::new(&[
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found=true",
+        "transaction.max.timeout.ms=600000",
+        "transaction.state.log.num.partitions=1",
+    ]);
+    fixture.stdout_of(&["topic", "create", "t", "-n", "1"]);
+    let acl = ["acl", "create", "--principal", "User:ANONYMOUS", "--resource", "cluster", "--operation"];
+    fixture.stdout_of(&[&acl[..], &["All"]].concat());
+    fixture.stdout_of(&[&acl[..], &["DescribeConfigs", "--deny"]].concat());
+    wait::until("the limit is unreadable, and a timeout below it is found", || {
+        fixture.stdout_of(&["produce", "t", "--txn", "first", "--value", "kept"]);
+        fixture.json(&["txn", "describe", "first"]).0["items"][0]["timeout_ms"] == 506_250
+    });
+
+    let load = fixture.tool(&["produce", "t", "--txn", "second", "--timeout", "5s"]);
+    let (load, input) = start_load(&fixture, load, "doubtful");
+    assert_eq!(fixture.json(&["txn", "describe", "second"]).0["items"][0]["state"], "Ongoing");
+    fixture.broker.kill();
+    drop(input);
+    let finished = finish(load);
+    let item = &envelope(&finished)["items"][0];
+    assert_eq!((finished.code, &item["transaction"]), (Some(1), &json!("unknown")), "{finished}");
+    assert_eq!((&item["records"], &item["unknown"]), (&json!(0), &json!(1)), "{finished}");
+}
+
+#[test]
 fn failed_copy_and_benchmark_report_what_they_wrote() {
     let fixture = Fixture::new(&[]);
     fixture.stdout_of(&["topic", "create", "from", "to", "-n", "2"]);
