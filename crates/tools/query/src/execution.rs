@@ -55,7 +55,7 @@ impl Execution {
     /// The execution cannot continue.
     pub fn push(&mut self, record: &Record) -> Result<Option<Row>, ExecutionError> {
         let plan = &*self.plan;
-        let input = Input::of_record(record, &plan.fields, Syntax::Sql);
+        let input = Input::of_record(record, &plan.fields, Syntax::Sql, Budget::new(record.size_bytes()));
         self.has_input = true;
         self.unseen_fields.retain(|index| input.fields()[*index].is_none());
         let is_deletion = plan.is_latest && record.value.is_none();
@@ -112,12 +112,15 @@ impl Execution {
         }
         if let Some(grouping) = &plan.grouping {
             let groups = if plan.is_latest { &latest_groups } else { &self.groups };
+            let mut budget = Budget::default();
             for columns in groups.results(grouping, plan.inputs.len()) {
                 let columns = columns?;
-                let input = Input::of_columns(&columns);
+                let bytes = columns.iter().map(|value| value.bytes().len()).sum();
+                let input = Input::of_columns(&columns, budget.for_next_group(bytes));
                 if let Some(values) = evaluate(grouping.having.as_ref(), &grouping.outputs, &input)? {
                     rows.add(plan, &values, None, &mut memory)?;
                 }
+                budget = input.budget;
             }
         }
         Ok(rows.finish(plan))

@@ -106,7 +106,7 @@ impl Expr {
             return Value::Null;
         }
         let value = match self {
-            Self::Literal(value) => return value.borrowed(),
+            Self::Literal(value) => value.borrowed(),
             Self::Part(part) => input.part(part),
             Self::Field(index) => input.field(*index),
             Self::Column(index) => input.columns.get(*index).map_or(Value::Null, Value::borrowed),
@@ -152,15 +152,17 @@ fn call<'a>(op: &'a Op, operands: &'a [Expr], input: &Input<'a>) -> Value<'a> {
         Op::Coalesce => { all }.find(|value| !value.is_null()).unwrap_or(Value::Null),
         Op::Arithmetic(how) => how.apply(&at(0), &at(1)).unwrap_or(Value::Null),
         Op::Path(steps) => steps.iter().fold(at(0), |value, step| step.apply(value, &input.budget)),
-        Op::Regex(pattern) => at(0).to_text().map(|text| pattern.is_match(&text)).into(),
+        Op::Regex(pattern) => at(0).to_text().and_then(|text| pattern.is_match(&text, &input.budget)).into(),
         Op::Function(function) => {
             (function.run)(&all.collect::<Vec<_>>(), &input.budget).unwrap_or(Value::Null)
         }
         Op::Exists => Value::Bool(!matches!(at(0), Value::Null | Value::Bool(false))),
-        Op::LooseCompare(how) => Value::Bool(how.holds(loose::order(&at(0), &at(1)))),
-        Op::LooseContains => Value::Bool(loose::contains(&at(0), &at(1))),
+        Op::LooseCompare(how) => Value::Bool(how.holds(loose::order(&at(0), &at(1), &input.budget))),
+        Op::LooseContains => Value::Bool(loose::contains(&at(0), &at(1), &input.budget)),
         Op::LooseRegex(pattern) => {
-            Value::Bool(loose::text(&at(0)).is_some_and(|text| pattern.is_match(&text)))
+            let is_match =
+                loose::text(&at(0), &input.budget).and_then(|text| pattern.is_match(&text, &input.budget));
+            Value::Bool(is_match == Some(true))
         }
     }
 }

@@ -14,7 +14,7 @@ mod token;
 use client::Record;
 
 use crate::Bounds;
-use crate::expr::{Expr, FieldNames, Input, Syntax};
+use crate::expr::{Budget, Expr, FieldNames, Input, Syntax};
 
 #[derive(Clone, Debug)]
 pub struct Filter {
@@ -30,7 +30,14 @@ impl Filter {
     }
 
     pub fn is_true(&self, record: &Record) -> bool {
-        self.condition.is_true(&Input::of_record(record, &self.fields, Syntax::Filter))
+        self.condition.is_true(&Input::of_record(record, &self.fields, Syntax::Filter, Budget::unlimited()))
+    }
+
+    /// Like [`Self::is_true`], but returns `None` if the record would take too much time or memory.
+    pub fn is_true_within_limits(&self, record: &Record) -> Option<bool> {
+        let input = Input::of_record(record, &self.fields, Syntax::Filter, Budget::new(record.size_bytes()));
+        let is_true = self.condition.is_true(&input);
+        (!input.budget.is_exhausted()).then_some(is_true)
     }
 
     /// Returns the part of a topic in which records can match.

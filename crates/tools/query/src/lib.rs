@@ -15,6 +15,7 @@ mod expr;
 mod filter;
 mod json;
 mod plan;
+pub mod regex_limits;
 mod scan;
 mod sql;
 mod table;

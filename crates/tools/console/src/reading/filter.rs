@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use query::Bounds;
+use query::{Bounds, regex_limits};
 use record_codec::Part;
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::value::RawValue;
@@ -18,9 +18,12 @@ const PARAMETER_BYTES_MAX: usize = 8 << 10;
 const QUERIED_BYTES_MAX: usize = 8 << 20;
 /// Memory limit of one regular expression.
 const EXPRESSION_BYTES_MAX: usize = 1 << 20;
+/// Limit on the steps that the patterns may take for one record in their worst case.
+const STEPS_MAX: usize = 1 << 31;
 /// Limits of the field filter, which bound its memory. A larger value does not match.
 const FIELD_SOURCE_BYTES_MAX: usize = 1 << 20;
 const FIELD_DEPTH_MAX: usize = 16;
+const TOO_EXPENSIVE: &str = "the record is too large for this search; simplify it, or use ottla consume";
 
 /// A record matches if it meets all conditions that are set.
 #[derive(Debug, Default)]
@@ -36,6 +39,8 @@ pub(crate) struct Filter {
     field: Option<Field>,
     since: Option<i64>,
     until: Option<i64>,
+    /// The greatest [`regex_limits::steps_per_byte`] of the patterns.
+    steps_per_byte: usize,
 }
 
 impl Filter {
@@ -55,7 +60,7 @@ impl Filter {
             Ok(filter) => Ok((filter, text.to_owned())),
             Err(error) => Err(Failure::bad(format!("invalid filter: {error}"))),
         });
-        Ok(Self {
+        let mut filter = Self {
             text: query.get("text").map(pattern).transpose()?,
             expression: expression.transpose()?,
             key: query.get("key").map(pattern).transpose()?,
@@ -64,7 +69,14 @@ impl Filter {
             field: query.get("field").map(Field::parse).transpose()?,
             since: query.number("since")?,
             until: query.number("until")?,
-        })
+            steps_per_byte: 0,
+        };
+        let header = filter.header.as_ref().and_then(|(_, pattern)| pattern.as_ref());
+        let field = filter.field.as_ref().map(|field| &field.pattern);
+        let patterns = [filter.text.as_ref(), filter.key.as_ref(), filter.value.as_ref(), header, field];
+        let steps = |pattern: &Regex| regex_limits::steps_per_byte(pattern.as_str(), EXPRESSION_BYTES_MAX);
+        filter.steps_per_byte = patterns.into_iter().flatten().map(steps).max().unwrap_or(0);
+        Ok(filter)
     }
 
     /// Returns the name of a parameter that sets a condition, if there is one.
@@ -76,6 +88,10 @@ impl Filter {
     /// A record that is too large to check is added to `missing`.
     pub(crate) fn accepts(&self, message: &Message, missing: &mut Missing) -> bool {
         if self.expression.is_some() && !is_within_query_limit(message, missing) {
+            return false;
+        }
+        if message.size_bytes().saturating_mul(self.steps_per_byte) > STEPS_MAX {
+            missing.add(message.name(), TOO_EXPENSIVE);
             return false;
         }
         let has = |pattern: &Option<Regex>, bytes: Option<&[u8]>| {
@@ -100,7 +116,12 @@ impl Filter {
                 .field
                 .as_ref()
                 .is_none_or(|field| value.or(stored_value).is_some_and(|json| field.matches(json)))
-            && self.expression.as_ref().is_none_or(|(filter, _)| filter.is_true(&message.readable()))
+            && self.expression.as_ref().is_none_or(|(filter, _)| {
+                filter.is_true_within_limits(&message.readable()).unwrap_or_else(|| {
+                    missing.add(message.name(), TOO_EXPENSIVE);
+                    false
+                })
+            })
     }
 
     /// Returns the part of the topic in which records can match.
@@ -227,6 +248,7 @@ fn pattern(text: &str) -> Result<Regex, Failure> {
     let source =
         regular_expression(text).map_or_else(|| format!("(?i){}", regex::escape(text)), str::to_owned);
     let built = RegexBuilder::new(&source)
+        .nest_limit(regex_limits::NESTING_MAX)
         .size_limit(EXPRESSION_BYTES_MAX)
         .dfa_size_limit(EXPRESSION_BYTES_MAX)
         .build();
@@ -240,6 +262,10 @@ mod tests {
     use super::*;
 
     fn accepts(query: &str) -> bool {
+        check(query, "{\"Total\": 12}".to_owned(), &mut Missing::default())
+    }
+
+    fn check(query: &str, value: String, missing: &mut Missing) -> bool {
         let stored = client::Record {
             topic: "t".into(),
             partition: 0,
@@ -248,14 +274,21 @@ mod tests {
             timestamp_type: TimestampType::CreateTime,
             leader_epoch: 0,
             key: Some("k-1".into()),
-            value: Some("{\"Total\": 12}".into()),
+            value: Some(value.into()),
             headers: vec![("trace".into(), Some("A1".into())), ("empty".into(), None)],
         };
         let filter = Filter::of(&Parameters::parse(query).unwrap()).unwrap();
-        filter.accepts(
-            &Message { stored, codec: Compression::None, decoded: [None, None] },
-            &mut Missing::default(),
-        )
+        filter.accepts(&Message { stored, codec: Compression::None, decoded: [None, None] }, missing)
+    }
+
+    #[test]
+    fn expensive_patterns_are_refused_or_name_the_records_that_they_skip() {
+        for query in ["text=/^a|b{3000}/", "filter=value+matches+'^a|b{3000}'"] {
+            let mut missing = Missing::default();
+            assert!(check(query, "a".repeat(1000), &mut missing) && missing.is_empty(), "{query}");
+            assert!(!check(query, "a".repeat(1 << 20), &mut missing) && !missing.is_empty(), "{query}");
+        }
+        assert!(pattern(&format!("/{}a{}/", "(".repeat(124), ")*".repeat(124))).is_err());
     }
 
     #[test]

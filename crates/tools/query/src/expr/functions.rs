@@ -83,8 +83,8 @@ pub(crate) static NAMED: &[Function] = &[
         let mut count = 0;
         json::for_each_item(&args[0].to_text()?, |_| count += 1).then(|| int(count))?
     }),
-    function(&["contains"], (2, 2), |args, _| {
-        (!args.iter().any(Value::is_null)).then(|| Value::Bool(loose::contains(&args[0], &args[1])))
+    function(&["contains"], (2, 2), |args, budget| {
+        (!args.iter().any(Value::is_null)).then(|| Value::Bool(loose::contains(&args[0], &args[1], budget)))
     }),
     function(&["date"], (1, 1), |args, _| calendar::start_of_its_day(args[0].to_time()?).map(Value::Time)),
     function(&["epoch_ms"], (1, 1), |args, _| args[0].to_time().map(Value::Int)),

@@ -84,17 +84,16 @@ pub(crate) struct Input<'a> {
 }
 
 impl<'a> Input<'a> {
-    pub(crate) fn of_record(record: &'a Record, names: &'a FieldNames, syntax: Syntax) -> Self {
-        let budget = match syntax {
-            // A filter has no functions that create text.
-            Syntax::Filter => Budget::unlimited(),
-            Syntax::Sql => Budget::new(record.size_bytes()),
-        };
+    pub(crate) fn of_record(
+        record: &'a Record,
+        names: &'a FieldNames,
+        syntax: Syntax,
+        budget: Budget,
+    ) -> Self {
         Self { record: Some(record), syntax, names: &names.0, fields: OnceCell::new(), columns: &[], budget }
     }
 
-    pub(crate) fn of_columns(columns: &'a [Value<'a>]) -> Self {
-        let budget = Budget::new(columns.iter().map(|value| value.bytes().len()).sum());
+    pub(crate) fn of_columns(columns: &'a [Value<'a>], budget: Budget) -> Self {
         Self { record: None, syntax: Syntax::Sql, names: &[], fields: OnceCell::new(), columns, budget }
     }
 

@@ -3,24 +3,32 @@
 use regex::{Regex, RegexBuilder};
 
 use super::Budget;
+use crate::regex_limits;
 
 /// Limits on a compiled regular expression and on its cache. The `regex` crate does not report a size, so a
 /// pattern counts with the first limit that it fits.
 const SIZE_LIMITS: [usize; 3] = [128 << 10, 1 << 20, 10 << 20];
 const TOTAL_BYTES_MAX: usize = 32 << 20;
+/// Steps of a match that cost as much as reading one byte. Few patterns ever take their worst case.
+const STEPS_PER_COST: usize = 4;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Pattern(Regex);
+pub(crate) struct Pattern {
+    regex: Regex,
+    steps_per_byte: usize,
+}
 
 impl Pattern {
-    pub(super) fn is_match(&self, text: &str) -> bool {
-        self.0.is_match(text)
+    /// Returns `None` if the budget does not cover the worst case, because a match cannot be interrupted.
+    pub(super) fn is_match(&self, text: &str, budget: &Budget) -> Option<bool> {
+        budget.read(text.len().saturating_mul(self.steps_per_byte) / STEPS_PER_COST)?;
+        Some(self.regex.is_match(text))
     }
 }
 
 impl PartialEq for Pattern {
     fn eq(&self, other: &Self) -> bool {
-        self.0.as_str() == other.0.as_str()
+        self.regex.as_str() == other.regex.as_str()
     }
 }
 
@@ -37,10 +45,19 @@ impl Patterns {
             if self.bytes + limit > TOTAL_BYTES_MAX {
                 break;
             }
-            match RegexBuilder::new(pattern).size_limit(limit).dfa_size_limit(limit).build() {
+            let mut builder = RegexBuilder::new(pattern);
+            match builder
+                .nest_limit(regex_limits::NESTING_MAX)
+                .size_limit(limit)
+                .dfa_size_limit(limit)
+                .build()
+            {
                 Ok(regex) => {
                     self.bytes += limit;
-                    return Ok(Pattern(regex));
+                    return Ok(Pattern {
+                        regex,
+                        steps_per_byte: regex_limits::steps_per_byte(pattern, limit),
+                    });
                 }
                 Err(regex::Error::CompiledTooBig(_)) => {}
                 Err(error) => return Err(error.to_string()),

@@ -43,6 +43,7 @@ fn expressions_evaluate_against_a_record() {
         "value.amount != 'many'",
     ] {
         assert!(Filter::parse(text).unwrap().is_true(&record), "{text}");
+        assert_eq!(Filter::parse(text).unwrap().is_true_within_limits(&record), Some(true), "{text}");
         let not = format!("not ({text})");
         assert!(!Filter::parse(&not).unwrap().is_true(&record), "{not}");
     }

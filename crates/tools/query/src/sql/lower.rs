@@ -16,6 +16,8 @@ const DEPTH_MAX: usize = 100;
 /// Limit on the operators, functions and columns of a statement, with its aliases expanded.
 const OPERATIONS_MAX: usize = 2_000;
 const LITERAL_BYTES_MAX: usize = 2 << 20;
+/// Limit on the text of all regular expressions. Parsing `\w` takes several KiB before any size limit applies.
+const PATTERN_BYTES_MAX: usize = 8 << 10;
 
 /// The names that an expression may use.
 #[derive(Clone, Copy, Debug)]
@@ -54,6 +56,9 @@ pub(super) struct Lowering<'a> {
     pub(super) nodes: usize,
     aliases: Vec<Alias<'a>>,
     patterns: Patterns,
+    pattern_bytes: usize,
+    /// Shared by all constant expressions.
+    budget: Budget,
     depth: usize,
     operations: usize,
     literal_bytes: usize,
@@ -199,8 +204,9 @@ impl<'a> Lowering<'a> {
         if !is_constant {
             return Ok(call);
         }
-        let input = Input::of_columns(&[]);
+        let input = Input::of_columns(&[], self.budget.clone());
         let value = call.evaluate(&input).into_owned();
+        self.budget.update(&input.budget);
         if input.budget.is_exhausted() { Err(Budget::EXHAUSTED.to_owned()) } else { Ok(Expr::Literal(value)) }
     }
 
@@ -296,6 +302,10 @@ impl<'a> Lowering<'a> {
         let Expr::Literal(Value::Text(pattern)) = self.lower(pattern, scope)? else {
             return Err("a regular expression must be a string in single quotes".to_owned());
         };
+        self.pattern_bytes += pattern.len();
+        if self.pattern_bytes > PATTERN_BYTES_MAX {
+            return Err(format!("the regular expressions are longer than {} KiB", PATTERN_BYTES_MAX >> 10));
+        }
         let pattern = self.patterns.compile(&format!("{flags}{pattern}")).map_err(|error| shorten(&error))?;
         self.apply(Op::Regex(pattern), &[text], scope)
     }

@@ -91,3 +91,55 @@ fn a_star_has_a_limited_number_of_columns() {
     assert_eq!((table.columns.len(), &*table.columns[256]), (257, "_value"));
     assert_eq!(table.rows[299][256], Value::Json("{\"f299\": 1}".into()));
 }
+
+#[test]
+fn the_deepest_filter_compiles_on_the_stack_of_a_runtime_thread() {
+    let parse = |depth: usize| {
+        let pattern = format!("{}a{}", "(".repeat(depth), ")*".repeat(depth));
+        Filter::parse(&format!("{}value matches '{pattern}'{}", "(".repeat(64), ")".repeat(64)))
+    };
+    let test = move || {
+        assert!(parse(49).is_ok());
+        assert!(parse(124).unwrap_err().contains("nested"));
+    };
+    std::thread::Builder::new().stack_size(2 << 20).spawn(test).unwrap().join().unwrap();
+}
+
+#[test]
+fn work_that_cannot_be_interrupted_is_refused_in_advance() {
+    let text = records([format!("\"{}\"", "a".repeat(500_000))]);
+    let objects = records([format!("[{}0]", r#"{"":0},"#.repeat(100_000))]);
+    for (all, filter, sql) in [
+        (&text, "value matches 'a[ab]{2000}c'", "_value ~ 'a[ab]{2000}c'"),
+        (&objects, "value contains value", "contains(_value, _value)"),
+    ] {
+        assert_eq!(Filter::parse(filter).unwrap().is_true_within_limits(&all[0]), None, "{filter}");
+        assert!(execute(&parse(&format!("select {sql} from t")), all, usize::MAX).is_err(), "{sql}");
+    }
+    for filter in ["value == value", "value matches 'a'"] {
+        assert_eq!(Filter::parse(filter).unwrap().is_true_within_limits(&objects[0]), None, "{filter}");
+    }
+    assert_eq!(run("select _value ~ '^a{3}[0-9]?' from t", &text), "true");
+    let error = Query::parse(&format!("select a ~ '{}' from t", "(?:)".repeat(3_000)), NOW).unwrap_err();
+    assert!(error.contains("longer than 8 KiB"), "{error}");
+}
+
+#[test]
+fn the_groups_of_a_result_share_one_budget() {
+    // Creates 3 MB of text.
+    let large = |text: &str| format!("typeof(replace('{}', 'a', {text}))", "a".repeat(100));
+    let filler = "b".repeat(30_000);
+    let query = parse(&format!("select {} from t group by _key", large(&format!("'{filler}' || _key"))));
+    assert!(execute(&query, &records(["1"]), usize::MAX).is_ok());
+    assert!(execute(&query, &records(["1"; 10]), usize::MAX).is_err());
+}
+
+#[test]
+fn the_constants_of_a_statement_share_one_budget() {
+    // Costs more than half of the budget, although it matches at once.
+    let text = format!("replace('{}', 'a', '{}')", "a".repeat(500), "a".repeat(500));
+    let constant = format!("{text} ~ '^a|b{{1200}}'");
+    assert!(Query::parse(&format!("select {constant} from t"), NOW).is_ok());
+    let error = Query::parse(&format!("select {constant}, {constant} from t"), NOW).unwrap_err();
+    assert!(error.contains("too much text"), "{error}");
+}
