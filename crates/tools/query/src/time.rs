@@ -69,11 +69,22 @@ pub(crate) fn date_time(text: &str) -> Option<i64> {
         (None, Some(at)) => {
             let (time, offset) = time.split_at(at);
             let sign = if offset.starts_with('-') { -1 } else { 1 };
-            (time, sign * clock_ms(&offset[1..])?)
+            (time, sign * utc_offset_ms(&offset[1..])?)
         }
         (None, None) => (time, 0),
     };
     Some(day_ms + clock_ms(time)? - offset_ms)
+}
+
+/// Parses `02`, `0200` or `02:00`.
+fn utc_offset_ms(text: &str) -> Option<i64> {
+    match text.split_at_checked(2) {
+        Some((hours, "")) => clock_ms(&format!("{hours}:00")),
+        Some((hours, minutes)) if minutes.len() == 2 && !text.contains(':') => {
+            clock_ms(&format!("{hours}:{minutes}"))
+        }
+        _ => clock_ms(text),
+    }
 }
 
 /// Parses `12:00`, `12:00:30` or `12:00:30.250` into milliseconds since midnight.
@@ -82,7 +93,8 @@ fn clock_ms(text: &str) -> Option<i64> {
     let hours: i64 = parts.next()?.parse().ok().filter(|hours| (0..24).contains(hours))?;
     let minutes: i64 = parts.next()?.parse().ok().filter(|minutes| (0..60).contains(minutes))?;
     let seconds: f64 = parts.next().map_or(Ok(0.0), str::parse).ok().filter(|s| (0.0..60.0).contains(s))?;
-    Some((hours * 3_600 + minutes * 60) * SECOND_MS + (seconds * 1_000.0).round() as i64)
+    // Rounding to milliseconds would move 23:59:59.9999 to the next day.
+    Some((hours * 3_600 + minutes * 60) * SECOND_MS + (seconds * 1e9).round() as i64 / 1_000_000)
 }
 
 /// Formats a timestamp like `2026-07-01T12:00:30.250Z`, or as `-` if it is negative.
@@ -106,6 +118,9 @@ mod tests {
             ("2026-07-01T12:00:30.250Z", NOW),
             ("2026-07-01T14:00:30.25+02:00", NOW),
             ("2026-07-01 12:00:30.25", NOW),
+            ("2026-07-01T17:30:30.250+0530", NOW),
+            ("2026-07-01 10:00:30.25-02", NOW),
+            ("1970-01-01T23:59:59.999999999Z", 86_399_999),
             ("2024-02-29", 1_709_164_800_000),
             ("1970-01-01", 0),
             ("@17", 17),

@@ -20,6 +20,12 @@ pub(super) fn order(a: &Value<'_>, b: &Value<'_>, budget: &Budget) -> Option<Ord
         (Value::Bool(a), Value::Bool(b)) => Some(a.cmp(b)),
         (Value::Int(a), Value::Int(b)) => Some(a.cmp(b)),
         (Value::Text(a), Value::Text(b)) => Some(a.cmp(b)),
+        // Integers beyond `i64` would equal their neighbours as floats.
+        (Value::Int(_) | Value::Json(_), Value::Int(_) | Value::Json(_))
+            if a.is_number() && b.is_number() =>
+        {
+            Some(a.total_cmp(b))
+        }
         _ if a.is_number() && b.is_number() => a.to_number()?.to_f64().partial_cmp(&b.to_number()?.to_f64()),
         (Value::Text(_), number) | (number, Value::Text(_)) if number.is_number() => {
             Some(text(a, budget)?.cmp(&text(b, budget)?))

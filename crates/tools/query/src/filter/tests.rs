@@ -88,6 +88,7 @@ fn comparisons_are_never_unknown() {
         (r#"{"a": 0, "b": ""}"#, "value.a and value.b and value.a != false"),
         (r#"{"a": 9}"#, "value.a > '10' and value.a == 9.0 and value.a matches '^9$'"),
         (r#"{"a": 1.50, "a": 2.50}"#, "value.a == '2.5'"),
+        ("18446744073709551615", "value == 18446744073709551615 and value > 18446744073709551614"),
         ("18446744073709551615", "value == '18446744073709551615' and value > 1"),
         (
             r#"{"a": {"y": 1, "x": [2]}, "b": {"x":[2],"y":1}}"#,

@@ -329,3 +329,17 @@ fn errors_name_the_mistake_or_the_unsupported_feature() {
         assert!(error.contains(expected), "{text}: {error}");
     }
 }
+
+#[test]
+fn text_is_compared_exactly_with_an_integer_beyond_i64() {
+    let value = r#"{"id": 18446744073709551615}"#;
+    check_expressions(
+        &record(0, 0, 0, Some("18446744073709551614"), Some(value)),
+        &[
+            ("id = '18446744073709551614'", "false"),
+            ("id = '18446744073709551615'", "true"),
+            ("_key < id", "true"),
+            ("id > '7'", "true"),
+        ],
+    );
+}

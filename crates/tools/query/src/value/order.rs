@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::hash::{Hash as _, Hasher};
 
 use super::{Number, Value};
+use crate::json;
 
 impl Value<'_> {
     /// Returns the total order of sorting and grouping: by type, with null first, and then by value.
@@ -41,8 +42,20 @@ impl Value<'_> {
             {
                 Some(a.cmp(b))
             }
+            (Value::Text(_), Value::Json(_)) | (Value::Json(_), Value::Text(_)) => {
+                match self.as_large_integer().zip(other.as_large_integer()) {
+                    Some((a, b)) => Some(compare_numbers(&a, &b)),
+                    None => Some(self.to_number()?.total_cmp(other.to_number()?)),
+                }
+            }
             _ => Some(self.to_number()?.total_cmp(other.to_number()?)),
         }
+    }
+
+    /// Returns the integer beyond `i64` that the value is or spells. As a float, it would equal its neighbours.
+    fn as_large_integer(&self) -> Option<Value<'_>> {
+        let (Self::Text(text) | Self::Json(text)) = self else { return None };
+        json::parse(text).filter(|value| matches!(value, Value::Json(_)) && value.is_number())
     }
 
     fn rank(&self) -> u8 {
