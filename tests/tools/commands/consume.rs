@@ -133,6 +133,15 @@ fn patterns_select_topics_and_follow_new_ones() {
 }
 
 #[test]
+fn group_with_an_offset_beyond_the_end_is_an_error() {
+    let fixture = Fixture::new(&["offsets.topic.num.partitions=1"]);
+    fixture.fill("t", "1", "k:v\n");
+    fixture.broker.client().commit_offset("g", "t", 0, 50);
+    let failed = fixture.fails(&["consume", "t", "--group", "g"], 1);
+    assert!(failed.stderr.contains("beyond the end of the log"), "{failed}");
+}
+
+#[test]
 fn internal_topics_are_decoded() {
     let fixture = Fixture::new(&["offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"]);
     fixture.stdout_of(&["topic", "create", "t", "copy"]);

@@ -22,6 +22,8 @@ pub(super) struct Cursor {
     pub(super) range: Option<Range<i64>>,
     /// The start and end that must be looked up before the next fetch.
     seeks: Option<[Seek; 2]>,
+    /// Whether an exact start is after the end that was looked up. One fetch shows if it is also beyond the end of the log.
+    pub(super) must_check_start: bool,
     added_ms: i64,
     pub(super) topic_id: Uuid,
     /// The number of the latest request for this partition. Other responses are outdated.
@@ -48,6 +50,7 @@ impl Cursor {
         Self {
             seeks: range.is_none().then_some(seeks),
             range,
+            must_check_start: false,
             added_ms: now_ms,
             topic_id: Uuid::default(),
             request: None,
@@ -58,7 +61,7 @@ impl Cursor {
     }
 
     pub(super) fn is_at_end(&self) -> bool {
-        self.range.as_ref().is_some_and(Range::is_empty)
+        !self.must_check_start && self.range.as_ref().is_some_and(Range::is_empty)
     }
 
     /// Returns `None` if the partition is finished or has failed permanently.
@@ -107,6 +110,7 @@ impl Cursor {
                 (Some("it is beyond the end of the log".to_owned()), format!("offset {}", refused.start));
             return Err(ClientError::Refused { code: ErrorCode::OffsetOutOfRange, message, what });
         }
+        self.must_check_start = matches!(self.seeks, Some([Seek::Exact(start), _]) if start > range.end);
         (self.range, self.seeks) = (Some(range), None);
         Ok(())
     }
@@ -137,6 +141,15 @@ mod tests {
         assert_eq!(cursor.found(3..50).unwrap_err().code(), Some(ErrorCode::OffsetOutOfRange));
         cursor.found(9..50).unwrap();
         assert_eq!(cursor.step(), Some(Step::Fetch(9)));
+    }
+
+    #[test]
+    fn exact_start_after_the_end_is_not_taken_for_a_finished_range() {
+        for (start, step) in [(3, None), (50, Some(Step::Fetch(50)))] {
+            let mut cursor = Cursor::new(Seek::Exact(start), Some(Seek::END), 0);
+            cursor.found(start..3).unwrap();
+            assert_eq!(cursor.step(), step);
+        }
     }
 
     #[test]

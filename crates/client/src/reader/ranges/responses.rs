@@ -90,6 +90,9 @@ impl RangeReader {
                     return Ok(());
                 }
                 ClientError::check(data.error_code, None, || "a fetch".to_owned())?;
+                if std::mem::take(&mut cursor.must_check_start) {
+                    return Ok(());
+                }
                 let log_end = if committed_only { data.last_stable_offset } else { data.high_watermark };
                 let is_stuck = is_idle && range.end != UNBOUNDED && log_end >= range.end;
                 cursor.empty_fetches = if is_stuck { cursor.empty_fetches.saturating_add(1) } else { 0 };
