@@ -1,6 +1,7 @@
 //! `ottla consume`: the newest records, patterns, internal topics, share groups and offline partitions.
 
 use std::io::{BufRead as _, BufReader, Read};
+use std::net::TcpListener;
 use std::process::Child;
 
 use serde_json::Value;
@@ -139,6 +140,20 @@ fn group_with_an_offset_beyond_the_end_is_an_error() {
     fixture.broker.client().commit_offset("g", "t", 0, 50);
     let failed = fixture.fails(&["consume", "t", "--group", "g"], 1);
     assert!(failed.stderr.contains("beyond the end of the log"), "{failed}");
+}
+
+#[test]
+fn group_member_waits_for_a_broker_that_is_restarting() {
+    let mut fixture = Fixture::new(&["offsets.topic.num.partitions=1"]);
+    fixture.fill("t", "1", "k:v\n");
+    fixture.broker.kill();
+    let stand_in = TcpListener::bind(fixture.broker.address()).unwrap();
+    let member = fixture.tool(&["consume", "t", "--group", "g", "--timeout", "10m"]).spawn();
+    drop(stand_in.accept().unwrap());
+    drop(stand_in);
+    let _broker = fixture.broker.kill_and_restart();
+    let finished = finish(member);
+    assert!(finished.code == Some(0) && finished.stdout == "v\n", "{finished}");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The record source of `ottla consume`: partitions, a consumer group or a share group.
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use client::admin::offsets::OffsetSpec;
 use client::{
@@ -17,6 +18,9 @@ use super::topics::{Layout, Selection, Watcher};
 use crate::ui::{Failure, escape, print_stderr};
 use crate::unavailable::{OutageLog, failures};
 use crate::words::Position;
+
+/// Backoff while no broker can be reached.
+const PAUSE: Duration = Duration::from_millis(100);
 
 pub(super) struct Source {
     cluster: Arc<Cluster>,
@@ -49,7 +53,7 @@ impl Source {
         selection: Arc<Selection>,
         printer: &mut Printer<'_>,
     ) -> Result<Self, Failure> {
-        let layout = selection.resolve(cluster).await?;
+        let layout = resolve(cluster, args, &selection).await?;
         let mut warnings = check_topics(args, &selection, &layout)?;
         let options = ReaderOptions { committed_only: args.committed, ..ReaderOptions::default() };
         let mut failed = Vec::new();
@@ -219,6 +223,19 @@ impl Source {
         };
         self.failures.extend(closed.err().map(Failure::from));
         self.failures
+    }
+}
+
+/// Finds the topics. A group member waits for a cluster that is restarting, as it does when it joins.
+async fn resolve(cluster: &Cluster, args: &ConsumeArgs, selection: &Selection) -> Result<Layout, Failure> {
+    let started = Instant::now();
+    loop {
+        let layout = selection.resolve(cluster).await;
+        let may_wait = args.group.is_some() && started.elapsed() < cluster.options().request_timeout;
+        match layout {
+            Err(error) if may_wait && error.is_broker_absent() => tokio::time::sleep(PAUSE).await,
+            layout => return Ok(layout?),
+        }
     }
 }
 
