@@ -2,45 +2,32 @@
 //!
 //! Input: an expression, then optionally a line with the record value to evaluate it against.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
-
-use crate::commands::expression::Expression;
-use crate::words::{iso, parse_time};
+use client::Record;
+use model::TimestampType;
+use query::Filter;
+use query::time::{iso, parse_time};
 
 const DEFAULT_VALUE: &[u8] = br#"{"a": 1.5, "b": [{"c": 7}, "d", null], "e": "text", "f": true}"#;
 /// The start of the year 10000, from which a year has more than four digits.
 const YEAR_10000_MS: i64 = 253_402_300_800_000;
-
-/// Stands in for `client::Record`.
-pub(crate) struct Record {
-    pub(crate) topic: Arc<str>,
-    pub(crate) partition: i32,
-    pub(crate) offset: i64,
-    pub(crate) timestamp: i64,
-    pub(crate) key: Option<Bytes>,
-    pub(crate) value: Option<Bytes>,
-    pub(crate) headers: Vec<(Bytes, Option<Bytes>)>,
-}
-
-/// Stands in for `client::now_ms`. A fixed time keeps runs reproducible.
-pub(crate) fn now_ms() -> i64 {
-    1_700_000_000_000
-}
+/// A fixed time keeps runs reproducible.
+const NOW_MS: i64 = 1_700_000_000_000;
 
 pub fn run(input: &[u8]) {
     let mut lines = input.splitn(2, |byte| *byte == b'\n');
     let Ok(text) = str::from_utf8(lines.next().unwrap_or_default()) else { return };
-    if let Ok(ms @ 0..YEAR_10000_MS) = parse_time(text, now_ms()) {
-        assert_eq!(parse_time(&iso(ms), now_ms()), Ok(ms));
+    if let Ok(ms @ 0..YEAR_10000_MS) = parse_time(text, NOW_MS) {
+        assert_eq!(parse_time(&iso(ms), NOW_MS), Ok(ms));
     }
-    let Ok(expression) = Expression::parse(text) else { return };
+    let Ok(expression) = Filter::parse(text) else { return };
     let record = Record {
         topic: "orders".into(),
         partition: 2,
         offset: 41,
-        timestamp: now_ms(),
+        timestamp: NOW_MS,
+        timestamp_type: TimestampType::CreateTime,
+        leader_epoch: 0,
         key: Some("17".into()),
         value: Some(Bytes::copy_from_slice(lines.next().unwrap_or(DEFAULT_VALUE))),
         headers: vec![("a".into(), Some("x y".into())), ("b".into(), None)],
@@ -56,6 +43,6 @@ pub fn run(input: &[u8]) {
         (format!("true && ({text})"), is_true),
         (format!("{text} || true"), true),
     ] {
-        assert_eq!(Expression::parse(&law).unwrap().is_true(&record), expected, "{law}");
+        assert_eq!(Filter::parse(&law).unwrap().is_true(&record), expected, "{law}");
     }
 }

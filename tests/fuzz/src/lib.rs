@@ -12,23 +12,10 @@ pub mod scram;
 mod checksums;
 mod credentials;
 
-// The filter language and the JKS reader are private to crates with many dependencies, so their source files
-// are included by path. This crate stands in for `client` and `rustls`, of which they use only a few names.
-extern crate self as client;
+// The JKS reader is private to its crate, so its source files are included by path. This crate stands in for
+// `rustls`, of which they use only a few names.
 extern crate self as rustls;
-use filter::{Record, now_ms};
 use rustls_pki_types as pki_types;
-
-#[path = "../../../crates/tools/commands/src"]
-mod commands {
-    pub(crate) mod expression;
-}
-
-#[path = "../../../crates/tools/commands/src/words"]
-mod words {
-    mod time;
-    pub(crate) use time::{iso, parse_time};
-}
 
 #[path = "../../../crates/common/transport/src/tls"]
 mod tls {
