@@ -7,7 +7,7 @@ mod node;
 mod topics;
 mod waiting;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +18,7 @@ use protocol::Request;
 use protocol::messages::api_versions::ApiVersionsResponse;
 use tokio::time::Instant;
 
+use super::error::DEPARTED;
 use super::metadata::{Metadata, Topic, Topics};
 use super::{ClientError, ClientOptions};
 
@@ -51,6 +52,8 @@ struct State {
     /// The bootstrap servers, starting with the one that responded last.
     bootstrap: Vec<Arc<Node>>,
     brokers: HashMap<BrokerId, Arc<Node>>,
+    /// Every broker that a response has named, including those that have since stopped.
+    seen_brokers: HashSet<BrokerId>,
     controller: Option<BrokerId>,
     coordinators: HashMap<(CoordinatorKind, String), BrokerId>,
     topics: HashMap<String, Arc<Topic>>,
@@ -181,6 +184,7 @@ impl Cluster {
             let node = known.map_or_else(|| Arc::new(Node::new(&self.options, host, port)), Arc::clone);
             brokers.insert(broker.id, node);
         }
+        state.seen_brokers.extend(brokers.keys().copied().chain(metadata.controller));
         state.brokers = brokers;
         if keeps_topics {
             for topic in &metadata.topics {
@@ -304,29 +308,35 @@ impl Cluster {
         let mut pause = PAUSE;
         let mut wait = self.begin_wait();
         loop {
-            let node = match target {
+            let id = match target {
                 Target::Any => return self.ask_any(call_options, erased_request).await,
-                Target::Broker(id) => self.node(id).await?,
+                Target::Broker(id) => id,
                 Target::Controller => match self.controller().await? {
-                    Some(id) => self.node(id).await?,
+                    Some(id) => id,
                     None => return self.ask_any(call_options, erased_request).await,
                 },
-                Target::Coordinator(kind, key) => self.node(self.coordinator(kind, key).await?).await?,
+                Target::Coordinator(kind, key) => self.coordinator(kind, key).await?,
             };
-            let answered = node.send(call_options, erased_request).await;
-            if let Err(error @ ClientError::Unreachable { .. }) = &answered
-                && wait.retries(error).await
-            {
-                self.forget(target);
-                continue;
-            }
+            let answered = match self.find_node(id).await? {
+                Some(node) => {
+                    let answered = node.send(call_options, erased_request).await;
+                    if let Err(error @ ClientError::Unreachable { .. }) = &answered
+                        && wait.retries(error).await
+                    {
+                        self.forget(target);
+                        continue;
+                    }
+                    answered.map_err(|error| self.explain(error, &node))
+                }
+                None => Err(self.unlisted(id)),
+            };
             let has_moved = match &answered {
                 Ok(()) => erased_request.has_moved(),
                 Err(ClientError::Unreachable { .. }) => !matches!(target, Target::Broker(_)),
                 Err(_) => false,
             };
             if !has_moved || matches!(target, Target::Broker(_)) || Instant::now() + pause > deadline {
-                return answered.map_err(|error| self.explain(error, &node));
+                return answered;
             }
             self.forget(target);
             tokio::time::sleep(pause).await;
@@ -422,13 +432,24 @@ impl Cluster {
         self.state.lock().brokers.contains_key(&id)
     }
 
-    async fn node(&self, id: BrokerId) -> Result<Arc<Node>, ClientError> {
+    /// Returns `None` if fresh metadata does not list the broker either.
+    async fn find_node(&self, id: BrokerId) -> Result<Option<Arc<Node>>, ClientError> {
         let find = || self.state.lock().brokers.get(&id).cloned();
         if let Some(known) = find() {
-            return Ok(known);
+            return Ok(Some(known));
         }
         self.metadata(Topics::None).await?;
-        find().ok_or_else(|| ClientError::Invalid(format!("broker {id} is not in the cluster")))
+        Ok(find())
+    }
+
+    /// Returns the error for a broker that the metadata does not list. One that has stopped can still be cached as a leader or
+    /// coordinator, so it counts as unreachable, which callers retry.
+    fn unlisted(&self, id: BrokerId) -> ClientError {
+        if self.state.lock().seen_brokers.contains(&id) {
+            ClientError::Unreachable { address: format!("broker {id}"), reason: DEPARTED.to_owned() }
+        } else {
+            ClientError::Invalid(format!("broker {id} is not in the cluster"))
+        }
     }
 
     /// Returns the API versions that `broker` supports, or those of any broker for `None`.
@@ -437,7 +458,7 @@ impl Cluster {
     /// The broker does not respond.
     pub async fn versions(&self, broker: Option<BrokerId>) -> Result<ApiVersionsResponse, ClientError> {
         let node = match broker {
-            Some(id) => self.node(id).await?,
+            Some(id) => self.find_node(id).await?.ok_or_else(|| self.unlisted(id))?,
             None => {
                 // Fetching metadata moves a reachable broker to the front of `bootstrap`.
                 if self.state.lock().brokers.is_empty() {

@@ -36,8 +36,12 @@ pub enum ClientError {
     Invalid(String),
 }
 
+/// The reason why a broker that the metadata no longer lists is unreachable.
+pub(crate) const DEPARTED: &str = "it is no longer in the cluster";
+
 /// The beginnings of the reasons, other than system errors, for which an absent broker is unreachable.
-const ABSENCES: [&str; 4] = [
+const ABSENCES: [&str; 5] = [
+    DEPARTED,
     "timed out while connecting",
     "failed to lookup address",
     "the peer closed the connection",

@@ -53,8 +53,9 @@ impl<Q: Request, E: Clone> AtCoordinators<Q, E> {
                 for (key, found) in keys.into_iter().zip(results_of_keys) {
                     let is_retried = match &found {
                         Ok((_, entry)) => has_moved(ErrorCode::from_code((self.status)(entry).1)),
-                        Err(ClientError::Unreachable { .. }) => wait == Wait::ForFailover,
-                        Err(ClientError::Invalid(_)) => !cluster.has_broker(coordinator),
+                        Err(ClientError::Unreachable { .. }) => {
+                            wait == Wait::ForFailover || !cluster.has_broker(coordinator)
+                        }
                         Err(_) => false,
                     };
                     if is_retried || found.as_ref().is_err_and(ClientError::is_of_network) {

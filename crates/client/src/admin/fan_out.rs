@@ -79,6 +79,8 @@ pub(crate) trait AtLeaders {
         let mut answers: Vec<Option<_>> = items.iter().map(|_| None).collect();
         // Brokers that let a request time out, which is not waited for twice.
         let mut silent: HashMap<BrokerId, ClientError> = HashMap::new();
+        // Leaders that could not be reached. The cached metadata may be outdated, so their items are retried once.
+        let mut unreachable: HashSet<BrokerId> = HashSet::new();
         loop {
             // A broker rejects a request that names a partition twice.
             let mut named = HashSet::new();
@@ -116,6 +118,7 @@ pub(crate) trait AtLeaders {
             }
             let responses = join_all(asked).await;
             for ((leader, which), response) in by_leader.into_iter().zip(responses) {
+                let is_first_failure = response.iter().any(is_unsent) && unreachable.insert(leader);
                 for (at, answer) in which.into_iter().zip(response) {
                     let error = answer.as_ref().err();
                     let is_elsewhere = error.and_then(ClientError::code).is_some_and(is_leader_change);
@@ -125,7 +128,9 @@ pub(crate) trait AtLeaders {
                     if let Some(error @ ClientError::TimedOut { .. }) = error {
                         silent.entry(leader).or_insert_with(|| error.clone());
                     }
-                    if is_elsewhere && Self::may_repeat(&items[at]) && backoff.allows_retry() {
+                    let may_retry = (is_elsewhere && Self::may_repeat(&items[at]))
+                        || (is_first_failure && is_unsent(&answer));
+                    if may_retry && backoff.allows_retry() {
                         is_retried = true;
                     } else {
                         answers[at] = Some(answer);
@@ -169,6 +174,10 @@ pub(crate) trait AtLeaders {
         }
         answers
     }
+}
+
+fn is_unsent<T>(answer: &Result<T, ClientError>) -> bool {
+    matches!(answer, Err(ClientError::Unreachable { .. }))
 }
 
 /// Returns the current leader of each partition. Topics that are not cached are fetched together.

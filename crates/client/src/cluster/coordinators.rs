@@ -48,7 +48,9 @@ impl Cluster {
             let requested = self.request_coordinators(kind, batch).await;
             for (key, coordinator) in batch.iter().zip(requested) {
                 if let Ok(id) = &coordinator {
-                    self.state.lock().coordinators.insert((kind, (*key).to_owned()), *id);
+                    let mut state = self.state.lock();
+                    state.seen_brokers.insert(*id);
+                    state.coordinators.insert((kind, (*key).to_owned()), *id);
                 }
                 found.insert(*key, coordinator);
             }

@@ -114,14 +114,15 @@ fn answer(frame: Bytes, port: u16) -> Bytes {
             encode_response_of::<ListGroupsRequest>(&response, api_version, correlation_id)
         }
         ApiKey::ListOffsets => {
-            let error_code = END.lock().pop().map_or(0, ErrorCode::code);
+            let name = read_request_of::<ListOffsetsRequest>(frame).unwrap().topics.remove(0).name;
+            let error_code = if &*name == "orders" { END.lock().pop().map_or(0, ErrorCode::code) } else { 0 };
             let partition = ListOffsetsPartitionResponse {
                 error_code,
                 offset: 42,
                 ..ListOffsetsPartitionResponse::default()
             };
             let topic = ListOffsetsTopicResponse {
-                name: "orders".into(),
+                name,
                 partitions: vec![partition],
                 ..ListOffsetsTopicResponse::default()
             };
@@ -179,6 +180,26 @@ async fn request_is_retried_until_the_leader_knows_its_end_offset() {
     assert_eq!(offsets::starts(&cluster, &wanted, false).await.unwrap()[0].1, 42);
     *END.lock() = vec![ErrorCode::TopicAuthorizationFailed];
     assert!(offsets::starts(&cluster, &wanted, false).await.is_err());
+}
+
+#[tokio::test]
+async fn requests_move_on_from_a_broker_that_has_left_the_cluster() {
+    let (cluster, stopped) = (of_one_broker().await, BrokerId(3));
+    let mut outdated = cluster.metadata(Topics::Named(&["moved"])).await.unwrap();
+    outdated.brokers[0].id = stopped;
+    outdated.topics[0].partitions[0].leader = Some(stopped);
+    cluster.learn(&outdated, true);
+    cluster.state.lock().coordinators.insert((CoordinatorKind::Group, "billing".to_owned()), stopped);
+    cluster.metadata(Topics::None).await.unwrap();
+
+    let request = OffsetFetchRequest { group_id: "billing".into(), ..OffsetFetchRequest::default() };
+    cluster.send_to_coordinator(CoordinatorKind::Group, "billing", &request).await.unwrap();
+    let wanted = [Wanted::new("moved", 0, OffsetSpec::Latest)];
+    assert_eq!(offsets::starts(&cluster, &wanted, false).await.unwrap()[0].1, 42);
+    // Producers and readers retry network errors.
+    assert!(cluster.send_to(stopped, &request).await.unwrap_err().is_of_network());
+    let unknown = cluster.send_to(BrokerId(9), &request).await.unwrap_err();
+    assert_eq!(unknown, ClientError::Invalid("broker 9 is not in the cluster".to_owned()));
 }
 
 #[tokio::test]
