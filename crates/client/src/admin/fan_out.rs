@@ -57,6 +57,11 @@ pub(crate) trait AtLeaders {
     ) -> Entries<'a, Self::Entry>;
     fn answer(entry: &Self::Entry, item: &Self::Item) -> Result<Self::Answer, ClientError>;
 
+    /// Returns the result for an item that the response leaves out, unless that is an error.
+    fn omitted(_: &<Self::Request as Request>::Response, _: &Self::Item) -> Option<Self::Answer> {
+        None
+    }
+
     /// Returns whether the item is safe to retry. A leader may have applied it before losing leadership, and
     /// report only the loss.
     fn may_repeat(_: &Self::Item) -> bool {
@@ -168,7 +173,8 @@ pub(crate) trait AtLeaders {
                 let (topic, partition) = Self::partition(item);
                 answers.push(match entries.get(&(topic, partition)) {
                     Some(entry) => Self::answer(entry, item),
-                    None => Err(ClientError::Invalid(format!("no response for {topic}-{partition}"))),
+                    None => Self::omitted(&response, item)
+                        .ok_or_else(|| ClientError::Invalid(format!("no response for {topic}-{partition}"))),
                 });
             }
         }

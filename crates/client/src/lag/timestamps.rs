@@ -202,12 +202,26 @@ impl AtLeaders for FirstRecords {
         entries
     }
 
+    /// A broker that throttles a fetch returns no partitions.
+    fn omitted(response: &FetchResponse, item: &Lookup) -> Option<Self::Answer> {
+        (response.throttle_time_ms > 0).then_some((None, item.offsets.start))
+    }
+
     fn answer(entry: &PartitionData, item: &Lookup) -> Result<Self::Answer, ClientError> {
         ClientError::check(entry.error_code, None, || item.name())?;
         let Records::Bytes(bytes) = &entry.records else { return Ok((None, item.offsets.start)) };
         first_timestamp(bytes, item.offsets.clone())
             .map_err(|error| ClientError::Invalid(format!("{}: {error}", item.name())))
     }
+}
+
+#[test]
+fn a_throttled_lookup_is_repeated() {
+    let lookup =
+        Lookup { at: 0, topic: "t".to_owned(), topic_id: Uuid::ZERO, partition: 0, offsets: 5..9, step: 0 };
+    let throttled = FetchResponse { throttle_time_ms: 100, ..FetchResponse::default() };
+    assert_eq!(FirstRecords::omitted(&throttled, &lookup), Some((None, 5)));
+    assert_eq!(FirstRecords::omitted(&FetchResponse::default(), &lookup), None);
 }
 
 #[test]
