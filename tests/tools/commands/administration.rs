@@ -101,7 +101,6 @@ fn reports_have_gaps_while_a_broker_is_down() {
         2,
         1,
         &[
-            "broker.session.timeout.ms=2000",
             "broker.heartbeat.interval.ms=200",
             "offsets.topic.num.partitions=1",
             "offsets.topic.replication.factor=2",
