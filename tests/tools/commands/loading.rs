@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::Write as _;
 use std::os::unix::process::ExitStatusExt as _;
-use std::process::{Child, ChildStdin};
+use std::process::{Child, ChildStdin, Command, Stdio};
 
 use serde_json::{Value, json};
 use tests::broker_process::binary;
@@ -132,12 +132,19 @@ fn signal_ends_a_load_with_a_report_and_aborts_its_transaction() {
         fixture.stdout_of(&["consume", "t", "--committed"]) == "plain\n"
     });
 
-    let nohup = Tool::new("sh").args(["-c", "trap '' HUP INT; exec \"$@\"", "sh"]).arg(binary());
-    let nohup = nohup
-        .args(["produce", "t", "-b", &fixture.address()])
+    // Not a `Tool`, whose wrapper kills the program five seconds after any signal.
+    let mut load = Command::new("sh")
+        .args(["-c", "trap '' HUP INT; exec \"$@\"", "sh"])
+        .arg(binary())
+        .args(["produce", "t", "-q", "-b", &fixture.address()])
         .env("HOME", "/nonexistent")
-        .env("XDG_CONFIG_HOME", "");
-    let (load, mut input) = start_load(&fixture, nohup, "nohup");
+        .env("XDG_CONFIG_HOME", "")
+        .stdin(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut input = load.stdin.take().unwrap();
+    writeln!(input, "nohup").unwrap();
+    wait::until("the load has started", || fixture.stdout_of(&["consume", "t"]).contains("nohup"));
     signal(&load, "HUP");
     signal(&load, "INT");
     writeln!(input, "survived").unwrap();
