@@ -1,13 +1,14 @@
 //! The record source of `ottla consume`: partitions, a consumer group or a share group.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use client::admin::offsets::OffsetSpec;
 use client::{
     Cluster, GroupConsumer, GroupOptions, ReaderOptions, Record, Seek, Subscription, Unavailable, now_ms,
 };
 use model::ErrorCode;
+use tokio::time::Instant;
 
 use super::ConsumeArgs;
 use super::partitions::Partitions;
