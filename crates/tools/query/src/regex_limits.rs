@@ -1,8 +1,8 @@
 //! Limits for regular expressions that users supply. Neither compiling nor matching can be interrupted.
 
-/// Limit on the depth of groups and repetitions. The compiler recurses, and the `regex` crate's default of 250
-/// overflows a stack of 2 MiB in a debug build.
-pub const NESTING_MAX: u32 = 100;
+/// Limit on the depth of groups and repetitions. The compiler recurses, and in a debug build 100 levels of
+/// `{2,}` overflow a stack of 2 MiB. The `regex` crate's default is 250.
+pub const NESTING_MAX: u32 = 50;
 
 /// A lower bound on the compiled size of one state.
 const STATE_BYTES: usize = 16;

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::Filter;
+use crate::regex_limits::NESTING_MAX;
 
 #[test]
 fn deep_and_long_statements_are_refused() {
@@ -94,13 +95,14 @@ fn a_star_has_a_limited_number_of_columns() {
 
 #[test]
 fn the_deepest_filter_compiles_on_the_stack_of_a_runtime_thread() {
-    let parse = |depth: usize| {
-        let pattern = format!("{}a{}", "(".repeat(depth), ")*".repeat(depth));
+    let parse = |depth: u32| {
+        // This repetition has the largest frames.
+        let pattern = format!("a{}", "{2,}".repeat(depth as usize));
         Filter::parse(&format!("{}value matches '{pattern}'{}", "(".repeat(64), ")".repeat(64)))
     };
     let test = move || {
-        assert!(parse(49).is_ok());
-        assert!(parse(124).unwrap_err().contains("nested"));
+        assert!(parse(NESTING_MAX).unwrap_err().contains("too large"));
+        assert!(parse(NESTING_MAX + 1).unwrap_err().contains("nested"));
     };
     std::thread::Builder::new().stack_size(2 << 20).spawn(test).unwrap().join().unwrap();
 }
