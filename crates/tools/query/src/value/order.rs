@@ -4,7 +4,6 @@ use std::cmp::Ordering;
 use std::hash::{Hash as _, Hasher};
 
 use super::{Number, Value};
-use crate::json;
 
 impl Value<'_> {
     /// Returns the total order of sorting and grouping: by type, with null first, and then by value.
@@ -55,7 +54,11 @@ impl Value<'_> {
     /// Returns the integer beyond `i64` that the value is or spells. As a float, it would equal its neighbours.
     fn as_large_integer(&self) -> Option<Value<'_>> {
         let (Self::Text(text) | Self::Json(text)) = self else { return None };
-        json::parse(text).filter(|value| matches!(value, Value::Json(_)) && value.is_number())
+        let text = text.trim_ascii();
+        let digits = text.strip_prefix('-').unwrap_or(text);
+        let is_integer =
+            matches!(digits.as_bytes(), [b'1'..=b'9', rest @ ..] if rest.iter().all(u8::is_ascii_digit));
+        (is_integer && text.parse::<i64>().is_err()).then(|| Value::Json(text.into()))
     }
 
     fn rank(&self) -> u8 {
