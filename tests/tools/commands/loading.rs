@@ -226,6 +226,8 @@ fn failed_copy_and_benchmark_report_what_they_wrote() {
     assert_eq!((code, &item["duplicates_max"]), (Some(1), &json!(0)), "{report}");
     assert_eq!(item["records"], sorted_numbers(&fixture, "to").len(), "{report}");
     fixture.stdout_of(&["config", "set", "topic:to", "cleanup.policy=delete"]);
+    let beyond = fixture.fails(&["topic", "copy", "from", "to", "--resume", "0:0-1000"], 2);
+    assert!(beyond.stderr.contains("from-0 ends at offset"), "{beyond}");
     fixture.stdout_of(&["topic", "copy", "from", "to", "--resume", item["resume"].as_str().unwrap()]);
     assert_eq!(sorted_numbers(&fixture, "to"), (1..=20).collect::<Vec<u64>>());
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use clap::Args;
 use client::admin::configs::{self, Resource, ResourceKind};
+use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::topics::{self, NewTopic};
 use client::{
     Cluster, NewRecord, Producer, ProducerOptions, RangeReader, ReaderOptions, Record, Seek, Topic, Topics,
@@ -79,6 +80,9 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     let options = ReaderOptions { committed_only: true, ..ReaderOptions::default() };
     let mut reader = RangeReader::new(Arc::clone(&session.cluster), options);
     let requested = args.resume.as_ref().map(|rest| rest.0.keys().copied().collect()).or(requested);
+    if let Some(rest) = &args.resume {
+        refuse_unwritten_offsets(&session.cluster, &source, rest).await?;
+    }
     let mut tally = Tally::default();
     for index in super::select_partitions(&topic, requested.as_deref())? {
         match args.resume.as_ref().and_then(|rest| rest.0.get(&index)?.as_ref()) {
@@ -126,6 +130,20 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
         return Ok(report(session, &reader, &line, item));
     }
     Ok(unread.into_iter().fold(report_stop(session, tally, stopped, &line, item), Outcome::failed))
+}
+
+/// Refuses a range that ends beyond its partition, for which the copy would wait forever.
+async fn refuse_unwritten_offsets(cluster: &Cluster, topic: &str, rest: &Rest) -> Result<(), Failure> {
+    let ranges = || rest.0.iter().filter_map(|(index, range)| Some((*index, range.as_ref()?.end)));
+    let wanted: Vec<_> = ranges().map(|(index, _)| Wanted::new(topic, index, OffsetSpec::Latest)).collect();
+    for ((index, end), (_, latest)) in ranges().zip(offsets::list(cluster, &wanted, false).await?) {
+        // The copy itself reports a partition that is unavailable.
+        if let Some(latest) = latest.ok().filter(|latest| latest.offset < end) {
+            let message = format!("--resume: {topic}-{index} ends at offset {}, before {end}", latest.offset);
+            return Err(Failure::usage(message));
+        }
+    }
+    Ok(())
 }
 
 /// Reports a copy that a write error, an offline partition or a signal has left incomplete, and how to resume it.
