@@ -16,15 +16,14 @@ use protocol::messages::list_transactions::{
     ListTransactionsRequest, ListTransactionsResponse, TransactionState as State,
 };
 use protocol::{Decoder, Str, UnknownTags};
-use regex::{Regex, RegexBuilder};
+use regex::Regex;
 use security::acl::ResourceType;
+use topic_pattern::compile_within_limits;
 
 use super::replies::{self, Outcome};
 use crate::Context;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
-/// Size limit of a compiled pattern.
-const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: ListTransactionsRequest = context.decode(input)?;
@@ -66,13 +65,13 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
 }
 
 /// Compiles a pattern that must match a whole id. An empty pattern gives `None`, which matches all ids.
-fn compile(pattern: &str) -> Result<Option<Regex>, regex::Error> {
+fn compile(pattern: &str) -> Result<Option<Regex>, String> {
     if pattern.is_empty() {
         return Ok(None);
     }
     // Compile it on its own first, so that it cannot break out of the enclosing group.
-    RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build()?;
-    RegexBuilder::new(&format!("^(?:{pattern})$")).size_limit(PATTERN_BYTES_MAX).build().map(Some)
+    compile_within_limits(pattern)?;
+    compile_within_limits(&format!("^(?:{pattern})$")).map(Some)
 }
 
 fn collect(outcomes: Vec<Outcome>, pattern: Option<&Regex>) -> Result<Vec<State>, ErrorCode> {
@@ -113,7 +112,7 @@ mod tests {
         assert!(!matches("a", "xa\n"));
         assert!(matches("a.*", "abc"));
         assert!(compile("").unwrap().is_none());
-        for bad in ["(", "a)(", "[", "x{1000000}"] {
+        for bad in ["(", "a)(", "[", "x{1000000}", &format!("a{}", "{1,}".repeat(240))] {
             assert!(compile(bad).is_err(), "{bad}");
         }
     }

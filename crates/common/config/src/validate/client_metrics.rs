@@ -18,6 +18,8 @@ const MATCH_KEYS: [&str; 6] = [
 ];
 /// Size limit of a compiled regular expression, so that one cannot exhaust memory.
 const REGEX_BYTES_MAX: usize = 1 << 20;
+/// Compiling recurses, and the default limit of 250 overflows the stack in a debug build.
+const REGEX_NESTING_MAX: u32 = 50;
 
 pub(super) fn validate_client_metrics_config(name: &str, value: Option<&str>) -> Result<(), ApiError> {
     let key = keys::client_metrics_key(name).ok_or_else(|| {
@@ -52,7 +54,13 @@ fn is_condition(text: &str) -> bool {
     }
     let Some((key, pattern)) = text.split_once('=') else { return false };
     let (key, pattern) = (key.trim(), pattern.trim());
-    let compiles =
-        || regex::RegexBuilder::new(pattern).size_limit(REGEX_BYTES_MAX).build().map(|_: Regex| ()).is_ok();
+    let compiles = || {
+        regex::RegexBuilder::new(pattern)
+            .nest_limit(REGEX_NESTING_MAX)
+            .size_limit(REGEX_BYTES_MAX)
+            .build()
+            .map(|_: Regex| ())
+            .is_ok()
+    };
     MATCH_KEYS.contains(&key) && !pattern.is_empty() && !pattern.contains('=') && compiles()
 }
