@@ -60,22 +60,7 @@ pub(crate) struct CopyArgs {
 
 pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, Failure> {
     let (source, requested) = parse_partitions(&args.from_topic).map_err(Failure::usage)?;
-    let to_config = args.to_config.as_ref().or(args.to_profile.as_ref());
-    let is_elsewhere = args.to_brokers.is_some() || to_config.is_some();
-    if !is_elsewhere && source == args.to_topic {
-        return Err(Failure::usage(format!("{} cannot be copied onto itself", args.to_topic)));
-    }
-    let target = if is_elsewhere {
-        session.common.connect_to(args.to_brokers.as_deref(), to_config)?
-    } else {
-        Arc::clone(&session.cluster)
-    };
-    if is_elsewhere && source == args.to_topic {
-        let here = session.cluster.metadata(Topics::None).await?.cluster_id;
-        if here.is_some() && here == target.metadata(Topics::None).await?.cluster_id {
-            return Err(Failure::usage(format!("{} cannot be copied onto itself", args.to_topic)));
-        }
-    }
+    let target = target_cluster(session, args, &source).await?;
     let topic = session.cluster.topic(&source).await?;
     let options = ReaderOptions { committed_only: true, ..ReaderOptions::default() };
     let mut reader = RangeReader::new(Arc::clone(&session.cluster), options);
@@ -130,6 +115,27 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
         return Ok(report(session, &reader, &line, item));
     }
     Ok(unread.into_iter().fold(report_stop(session, tally, stopped, &line, item), Outcome::failed))
+}
+
+/// Returns the cluster to write to, unless the target is the source topic itself.
+async fn target_cluster(session: &Session, args: &CopyArgs, source: &str) -> Result<Arc<Cluster>, Failure> {
+    let to_config = args.to_config.as_ref().or(args.to_profile.as_ref());
+    let is_elsewhere = args.to_brokers.is_some() || to_config.is_some();
+    if !is_elsewhere && source == args.to_topic {
+        return Err(Failure::usage(format!("{} cannot be copied onto itself", args.to_topic)));
+    }
+    let target = if is_elsewhere {
+        session.common.connect_to(args.to_brokers.as_deref(), to_config)?
+    } else {
+        Arc::clone(&session.cluster)
+    };
+    if is_elsewhere && source == args.to_topic {
+        let here = session.cluster.metadata(Topics::None).await?.cluster_id;
+        if here.is_some() && here == target.metadata(Topics::None).await?.cluster_id {
+            return Err(Failure::usage(format!("{} cannot be copied onto itself", args.to_topic)));
+        }
+    }
+    Ok(target)
 }
 
 /// Refuses a range that ends beyond its partition, for which the copy would wait forever.
