@@ -1,4 +1,4 @@
-//! What `ottla produce`, `topic copy` and `bench` report and leave behind when they end early.
+//! Reports and clean-up when `ottla produce`, `topic copy` and `bench` end early.
 
 use std::fs;
 use std::io::Write as _;

@@ -1,4 +1,4 @@
-//! Changes with a preview: what is applied is what was previewed, and the preview's command does the same.
+//! Changes with a preview: the result matches the preview, and so does that of its terminal command.
 
 use std::io::Write as _;
 use std::process::Child;

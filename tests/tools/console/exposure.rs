@@ -1,4 +1,4 @@
-//! Who can reach the console, and its read-only mode.
+//! The console's read-only mode, and its use behind a published port.
 
 use serde_json::json;
 use tests::broker_process::BrokerProcess;

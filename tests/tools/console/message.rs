@@ -168,7 +168,7 @@ fn messages_are_searched_inspected_exported_and_resent_in_a_browser() {
     let (broker, console) = orders(1200);
     load_odd(&broker, &console);
     let mut visit = Visit { browser: Browser::start(), url: console.url() };
-    // As on a page without TLS. Downloads are recorded instead of saved.
+    // Simulate a page without TLS. Downloads are recorded instead of saved.
     visit.browser.add_init_script(
         "delete Navigator.prototype.clipboard;
          document.execCommand = () => {

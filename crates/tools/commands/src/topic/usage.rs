@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::common::Session;
 use crate::report::{wait, warn_of_gaps};
 
-/// What the brokers report about some topics. A value is `None` if a broker is down or refuses the request.
+/// Offsets and sizes of some topics. A value is `None` if a broker is down or refuses the request.
 #[derive(Debug, Default)]
 pub(super) struct Usage {
     /// By topic, partition and [`OffsetSpec::code`].

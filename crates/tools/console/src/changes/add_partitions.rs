@@ -43,7 +43,7 @@ pub(super) struct Plan {
     to: i32,
 }
 
-/// What a new partition count does to the keys of recent records.
+/// A sample of recent keys, to estimate how many would change partition.
 #[derive(Debug, Default)]
 struct Sample {
     keys: BTreeSet<Vec<u8>>,

@@ -41,7 +41,7 @@ const SLOT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum number of matches or rows that are listed. An export has no limit.
 const LIMIT_MAX: usize = 1000;
 
-/// What to search for.
+/// A filter or SQL search.
 enum Search {
     Matches(Scope, Box<Filter>),
     Sql(Query, String),

@@ -1,4 +1,4 @@
-//! What new settings do to a topic's records and producers.
+//! The effects of new settings on a topic's records and producers.
 
 use std::collections::BTreeMap;
 

@@ -24,7 +24,7 @@ pub(super) trait Sink: Send {
         Ok(())
     }
 
-    /// Returns whether so much output is waiting that [`Self::take`] must be called before anything else.
+    /// Returns whether the output buffer is full. If so, call [`Self::take`] next.
     fn is_full(&self) -> bool;
 
     /// Moves the waiting output, or a part of it, into an update, and sets the update's `matched`.

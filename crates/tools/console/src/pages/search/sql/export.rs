@@ -17,7 +17,7 @@ const BATCH_ROWS: usize = 1000;
 /// The CSV column for the fields of `*` that the first rows did not have.
 const OTHER_FIELDS: &str = "_other";
 
-/// As JSON Lines, a plain `select *` gives records, and any other query an object for each row.
+/// Exports a query's result. In JSON Lines, a plain `select *` writes whole records; other queries write one object per row.
 pub(crate) struct SqlExport {
     run: Run,
     format: Format,
