@@ -32,7 +32,8 @@ fn output_is_available_as_table_csv_yaml_or_names() {
     );
     assert_eq!(fixture.stdout_of(&["topics", "ls", "-o", "name", "^b"]), "b\n");
     assert!(fixture.stdout_of(&["topic", "list", "-o", "csv"]).starts_with("topic,partitions,replicas,"));
-    assert!(fixture.stdout_of(&["topic", "list", "-o", "yaml"]).contains("  - \"bytes\": 0\n"));
+    let yaml = fixture.stdout_of(&["topic", "list", "-o", "yaml"]);
+    assert!(yaml.contains("  - \"bytes\": 0\n") && yaml.contains("\n    \"id\":"), "{yaml}");
 }
 
 #[test]
