@@ -64,24 +64,7 @@ impl Plan {
         dir: &Path,
         overrides: &[String],
     ) -> Result<Self, String> {
-        let failed = |error: std::io::Error| format!("{}: {error}", dir.display());
-        std::fs::create_dir_all(dir).map_err(failed)?;
-        let path = dir.join(FILE);
-        let ports: Vec<Ports> = match std::fs::read_to_string(&path) {
-            Ok(text) => {
-                // Windows editors may add a byte order mark.
-                serde_json::from_str(text.trim_start_matches('\u{feff}'))
-                    .map_err(|error| format!("{}: {error}", path.display()))?
-            }
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-                let ports = choose_ports(count, port.unwrap_or(PORT_DEFAULT)).map_err(failed)?;
-                let text = serde_json::to_string(&ports).unwrap_or_default();
-                std::fs::write(&path, text).map_err(failed)?;
-                ports
-            }
-            Err(error) => return Err(failed(error)),
-        };
-        check_saved_ports(&ports, count, port, dir)?;
+        let ports = load_or_choose_ports(count, port, dir)?;
         let nodes = (1u16..).zip(ports).map(|(id, ports)| {
             let dir = dir.join(format!("node-{id}"));
             Node { id, ports, dir }
@@ -212,6 +195,29 @@ impl Plan {
     }
 }
 
+/// Returns the ports that are saved in the directory, after choosing and saving them if it is new.
+fn load_or_choose_ports(count: u16, port: Option<u16>, dir: &Path) -> Result<Vec<Ports>, String> {
+    let failed = |error: std::io::Error| format!("{}: {error}", dir.display());
+    std::fs::create_dir_all(dir).map_err(failed)?;
+    let path = dir.join(FILE);
+    let ports: Vec<Ports> = match std::fs::read_to_string(&path) {
+        Ok(text) => {
+            // Windows editors may add a byte order mark.
+            serde_json::from_str(text.trim_start_matches('\u{feff}'))
+                .map_err(|error| format!("{}: {error}", path.display()))?
+        }
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+            let ports = choose_ports(count, port.unwrap_or(PORT_DEFAULT)).map_err(failed)?;
+            let text = serde_json::to_string(&ports).unwrap_or_default();
+            std::fs::write(&path, text).map_err(failed)?;
+            ports
+        }
+        Err(error) => return Err(failed(error)),
+    };
+    check_saved_ports(&ports, count, port, dir)?;
+    Ok(ports)
+}
+
 /// Checks that the requested node count and port match those saved in the directory.
 fn check_saved_ports(ports: &[Ports], count: u16, port: Option<u16>, dir: &Path) -> Result<(), String> {
     let first = ports.first().map_or(0, |ports| ports.kafka);
@@ -274,14 +280,19 @@ mod tests {
         let ports = choose_ports(3, 9092).unwrap();
         assert_eq!(ports[2], Ports { kafka: 9094, controller: 9194, metrics: 9294, registry: 9394 });
         assert_eq!(ports[0].registry, 8081);
-        let make = |count, port| Plan::make(count, port, dir.path(), &[]);
-        let first = make(1, Some(0)).unwrap();
-        let again = make(1, None).unwrap();
-        assert_eq!(first.nodes[0].ports, again.nodes[0].ports);
-        assert!(make(2, None).unwrap_err().contains("holds a cluster of 1 nodes"));
-        assert!(make(1, Some(1)).unwrap_err().contains("first port"));
-        let _taken = TcpListener::bind(("localhost", first.nodes[0].ports.kafka)).unwrap();
-        assert!(make(1, None).unwrap_err().contains("is in use"));
+        let load = |count, port| load_or_choose_ports(count, port, dir.path());
+        assert_eq!(load(1, Some(0)).unwrap(), load(1, None).unwrap());
+        assert!(load(2, None).unwrap_err().contains("holds a cluster of 1 nodes"));
+        assert!(load(1, Some(1)).unwrap_err().contains("first port"));
+    }
+
+    #[test]
+    fn a_kafka_port_that_is_in_use_is_refused() {
+        let dir = tempfile::tempdir().unwrap();
+        let taken = TcpListener::bind("localhost:0").unwrap();
+        let port = taken.local_addr().unwrap().port();
+        let error = Plan::make(1, Some(port), dir.path(), &[]).unwrap_err();
+        assert!(error.starts_with(&format!("port {port} is in use")), "{error}");
     }
 
     #[test]
