@@ -17,6 +17,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("log-config", &["model"]),
     ("topic-pattern", &[]),
     ("history", &["model"]),
+    ("balancer", &["model"]),
     ("schema-formats", &[]),
     ("schema-store", &["security", "schema-formats"]),
     ("storage", &["model", "platform", "timebase", "log-config"]),
