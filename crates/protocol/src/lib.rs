@@ -5,6 +5,7 @@
 //! the messages so that tests can compare them with Apache Kafka's definitions.
 
 pub mod api_key;
+pub mod balancing;
 pub mod deleted_topics;
 pub mod diagnostics;
 pub mod every;

@@ -51,6 +51,17 @@ config_keys! {
     /// How often the controller checks for partitions that are not led by their preferred replica.
     LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS = "leader.imbalance.check.interval.seconds",
         long().default("300").at_least(1).high();
+    /// Whether the controller moves replicas by itself: to new brokers, away from brokers that are gone, to repair
+    /// rack placement, and to even out disks and leadership.
+    OTTLA_BALANCE_ENABLE = "ottla.balance.enable", boolean().default("false").cluster_wide().high();
+    /// With ottla.balance.enable, how long a broker must be down before its replicas are rebuilt on other brokers.
+    /// -1: never.
+    OTTLA_BALANCE_REBUILD_AFTER_MS = "ottla.balance.rebuild.after.ms",
+        long().default("1800000").at_least(-1).cluster_wide().medium();
+    /// Rate at which each broker sends, and receives, new replicas during self-balancing. It is also the default
+    /// for a decommission and for the moves that ottla commands start.
+    OTTLA_BALANCE_THROTTLE_BYTES_PER_SECOND = "ottla.balance.throttle.bytes.per.second",
+        long().default("52428800").at_least(1).cluster_wide().medium();
     /// Whether an out-of-sync replica can become leader as a last resort, which can lose records.
     UNCLEAN_LEADER_ELECTION_ENABLE = "unclean.leader.election.enable",
         boolean().default("false").cluster_wide().high();
