@@ -11,6 +11,8 @@ pub(crate) mod delegation_token;
 pub(crate) mod deleted_topic;
 pub(crate) mod full_log_dirs;
 mod isr_admission;
+pub(crate) mod move_terms;
+pub(crate) mod node_state;
 pub(crate) mod records;
 pub(crate) mod scram;
 pub(crate) mod topic;
@@ -27,6 +29,7 @@ use client_quota::{QuotaEntity, QuotaValues};
 use config::{ConfigImage, ConfigResource};
 use delegation_token::DelegationToken;
 use deleted_topic::DeletedTopic;
+use node_state::NodeState;
 use scram::ScramCredential;
 use topic::TopicImage;
 
@@ -59,6 +62,8 @@ pub struct MetadataImage {
     pub(crate) brokers: RedBlackTreeMapSync<BrokerId, Arc<BrokerImage>>,
     /// Resources with at least one config set.
     pub(crate) configs: RedBlackTreeMapSync<ConfigResource, ConfigImage>,
+    /// The parsed configs of [`NodeState::resource`].
+    pub(crate) node_states: RedBlackTreeMapSync<BrokerId, NodeState>,
     /// Entities with at least one quota.
     pub(crate) client_quotas: RedBlackTreeMapSync<QuotaEntity, QuotaValues>,
     pub(crate) acls: AclIndex,
@@ -83,6 +88,7 @@ impl Default for MetadataImage {
             deleted_topics: RedBlackTreeMapSync::default(),
             brokers: RedBlackTreeMapSync::default(),
             configs: RedBlackTreeMapSync::default(),
+            node_states: RedBlackTreeMapSync::default(),
             client_quotas: RedBlackTreeMapSync::default(),
             acls: AclIndex::default(),
             scram_credentials: RedBlackTreeMapSync::default(),

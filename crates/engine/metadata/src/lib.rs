@@ -21,6 +21,8 @@ pub use image::config::{ConfigImage, ConfigResource, ConfigResourceKind};
 pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{DeletedTopic, forget_topics, remove_topic};
 pub use image::full_log_dirs::{read_full_log_dirs, write_full_log_dirs};
+pub use image::move_terms::{MoveReason, MoveTerms};
+pub use image::node_state::{NodeState, node_state_record};
 pub use image::records::{topic_config_records, topic_records};
 pub use image::scram::ScramCredential;
 pub use image::topic::{LeaderRecoveryState, PLACED_BY_OPERATOR_TAG, PartitionImage, TopicImage};

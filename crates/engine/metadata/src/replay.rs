@@ -362,6 +362,7 @@ impl Replay {
         if !config.is_empty() {
             self.image.configs.insert_mut(resource.clone(), config);
         }
+        self.image.index_node_state(record);
         self.delta.configs_changed.insert(resource);
         Ok(())
     }

@@ -19,6 +19,7 @@ use super::broker::BrokerImage;
 use super::client_quota::{QuotaEntity, QuotaValues};
 use super::config::{ConfigImage, ConfigResource};
 use super::deleted_topic::{DeletedTopic, remove_topic};
+use super::move_terms::MoveTerms;
 use super::scram::ScramCredential;
 use super::topic::{PLACED_BY_OPERATOR_TAG, PartitionImage, TopicImage};
 use super::{MetadataImage, acl};
@@ -40,6 +41,7 @@ impl MetadataImage {
             deleted_topics,
             brokers,
             configs,
+            node_states: _,
             client_quotas,
             acls,
             scram_credentials,
@@ -164,10 +166,14 @@ fn partition_record(partition: &PartitionImage) -> PartitionRecord {
         leader_epoch,
         partition_epoch,
         is_placed_by_operator,
+        move_terms,
     } = partition;
     let mut unknown_tags = UnknownTags::default();
     if *is_placed_by_operator {
         unknown_tags.push(PLACED_BY_OPERATOR_TAG, Bytes::new());
+    }
+    if *move_terms != MoveTerms::default() {
+        move_terms.write(&mut unknown_tags);
     }
     let ids = |brokers: &[model::BrokerId]| brokers.iter().map(|id| id.0).collect::<Vec<i32>>();
     let ids_if_any = |brokers: &[model::BrokerId]| (!brokers.is_empty()).then(|| ids(brokers));

@@ -6,6 +6,8 @@ use model::{BrokerId, LeaderEpoch, Uuid};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::records::metadata::partition_record::PartitionRecord;
 
+use super::move_terms::MoveTerms;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicImage {
     pub id: Uuid,
@@ -48,6 +50,8 @@ pub struct PartitionImage {
     pub partition_epoch: i32,
     /// Whether an operator chose the replicas, in which case the cluster never adds any automatically.
     pub is_placed_by_operator: bool,
+    /// The reason and throttle of the running reassignment; the default if there is none.
+    pub move_terms: MoveTerms,
 }
 
 /// Empty tag in PartitionRecord and PartitionChangeRecord whose presence sets
@@ -89,6 +93,7 @@ impl PartitionImage {
             leader_epoch: LeaderEpoch(record.leader_epoch),
             partition_epoch: record.partition_epoch,
             is_placed_by_operator: record.unknown_tags.get(PLACED_BY_OPERATOR_TAG).is_some(),
+            move_terms: MoveTerms::read(&record.unknown_tags).unwrap_or_default(),
         }
     }
 
@@ -115,6 +120,12 @@ impl PartitionImage {
         if record.leader != NO_LEADER_CHANGE {
             self.leader = leader(record.leader);
             self.leader_epoch.0 += 1;
+        }
+        if let Some(terms) = MoveTerms::read(&record.unknown_tags) {
+            self.move_terms = terms;
+        } else if record.adding_replicas.is_some() || record.removing_replicas.is_some() {
+            // The reassignment has ended, or was replaced by one without terms.
+            self.move_terms = MoveTerms::default();
         }
         self.partition_epoch += 1;
         self.is_placed_by_operator |= record.unknown_tags.get(PLACED_BY_OPERATOR_TAG).is_some();

@@ -1,0 +1,93 @@
+//! The reason and the throttle of a running reassignment.
+//!
+//! They are a tagged field of the record that starts the reassignment, and end with it, so nothing is left to clean up. Apache Kafka
+//! and older releases ignore the field and see an unthrottled manual reassignment.
+
+use bytes::{BufMut as _, BytesMut};
+use model::BrokerId;
+use protocol::UnknownTags;
+
+use super::topic::PartitionImage;
+
+/// Tag in PartitionRecord and PartitionChangeRecord: the reason in one byte, then the throttle in eight.
+const TAG: u32 = 20_002;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MoveTerms {
+    pub reason: MoveReason,
+    /// Rate limit for copying the new replicas. `i64::MAX` is no limit.
+    pub bytes_per_second: i64,
+}
+
+/// Why a partition moves. The discriminant is stored in the metadata log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum MoveReason {
+    /// A client asked for it. The controller never changes or cancels such a move.
+    Manual = 0,
+    Decommission = 1,
+    /// Replaces a replica on a broker that is gone.
+    Rebuild = 2,
+    Rack = 3,
+    Disk = 4,
+    /// Changes only the preferred leader.
+    Leader = 5,
+}
+
+impl MoveReason {
+    pub const ALL: [Self; 6] =
+        [Self::Manual, Self::Decommission, Self::Rebuild, Self::Rack, Self::Disk, Self::Leader];
+
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Manual => "manual",
+            Self::Decommission => "decommission",
+            Self::Rebuild => "rebuild",
+            Self::Rack => "rack",
+            Self::Disk => "disk",
+            Self::Leader => "leader",
+        }
+    }
+}
+
+impl Default for MoveTerms {
+    /// Returns the terms of a reassignment in Apache Kafka: manual and unthrottled.
+    fn default() -> Self {
+        Self { reason: MoveReason::Manual, bytes_per_second: i64::MAX }
+    }
+}
+
+impl MoveTerms {
+    /// Adds the field to a partition's record. Call it after adding any other tagged field.
+    pub fn write(self, tags: &mut UnknownTags) {
+        let mut field = BytesMut::new();
+        field.put_u8(self.reason as u8);
+        field.put_i64(self.bytes_per_second);
+        tags.push(TAG, field.freeze());
+    }
+
+    /// A reason from a later release reads as manual, so the controller leaves that move alone.
+    pub(super) fn read(tags: &UnknownTags) -> Option<Self> {
+        let (code, rest) = tags.get(TAG)?.split_first()?;
+        let reason = MoveReason::ALL.into_iter().find(|reason| *reason as u8 == *code);
+        let bytes_per_second = i64::from_be_bytes(*rest.first_chunk()?);
+        Some(Self { reason: reason.unwrap_or(MoveReason::Manual), bytes_per_second })
+    }
+}
+
+impl PartitionImage {
+    /// Returns whether a reassignment is running.
+    #[must_use]
+    pub fn is_moving(&self) -> bool {
+        !self.adding.is_empty() || !self.removing.is_empty()
+    }
+
+    /// Returns the rate limit for copying to `replica`, in bytes per second. Only a replica that a throttled reassignment adds has
+    /// one, until it is in sync, so other replicas always catch up at full speed.
+    #[must_use]
+    pub fn move_throttle(&self, replica: BrokerId) -> Option<i64> {
+        let rate = self.move_terms.bytes_per_second;
+        (rate != i64::MAX && self.adding.contains(&replica) && !self.isr.contains(&replica)).then_some(rate)
+    }
+}
