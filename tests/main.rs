@@ -22,6 +22,7 @@ mod coordinators {
 mod operations {
     mod config;
     mod config_rules;
+    mod ephemeral;
     mod idle;
     mod image_variables;
     mod log_lines;

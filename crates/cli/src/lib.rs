@@ -10,6 +10,7 @@ mod config_defaults;
 mod config_explain;
 mod dev;
 mod docker;
+mod ephemeral;
 mod generate;
 mod health;
 mod install_tools;
@@ -50,7 +51,7 @@ const LONG_ABOUT: &str = "A Kafka-compatible broker in one binary.\n\n\
     Without arguments, ottla starts one node on localhost:9092 that keeps its data in ./ottla-data. Any Kafka client and \
     all kafka-*.sh tools work with it. Configuration keys are Kafka's own.";
 
-const EXAMPLES: &str = "Examples:\n  ottla                                             start on localhost:9092, data in ./ottla-data\n  ottla serve --data-dir /var/lib/ottla             use another data directory\n  ottla serve --override listeners=PLAINTEXT://0.0.0.0:9092 \\\n              --override advertised.listeners=PLAINTEXT://kafka.example.org:9092\n                                                    let other machines connect\n  ottla serve --config server.properties            start with an Apache Kafka configuration\n  ottla dev -n 3                                    start three brokers in this terminal\n  ottla config check --config ottla.toml            validate without starting\n  ottla config explain log.retention.ms             describe a key and show its value\n  ottla topic create orders                         create a topic\n  echo hello | ottla produce orders                 write a record\n  ottla consume orders                              read the topic's records\n  KAFKA_NUM_PARTITIONS=3 ottla                      set a key by environment variable";
+const EXAMPLES: &str = "Examples:\n  ottla                                             start on localhost:9092, data in ./ottla-data\n  ottla serve --data-dir /var/lib/ottla             use another data directory\n  ottla serve --override listeners=PLAINTEXT://0.0.0.0:9092 \\\n              --override advertised.listeners=PLAINTEXT://kafka.example.org:9092\n                                                    let other machines connect\n  ottla serve --config server.properties            start with an Apache Kafka configuration\n  ottla serve --ephemeral                           start a temporary broker for a test\n  ottla dev -n 3                                    start three brokers in this terminal\n  ottla config check --config ottla.toml            validate without starting\n  ottla config explain log.retention.ms             describe a key and show its value\n  ottla topic create orders                         create a topic\n  echo hello | ottla produce orders                 write a record\n  ottla consume orders                              read the topic's records\n  KAFKA_NUM_PARTITIONS=3 ottla                      set a key by environment variable";
 
 #[derive(Subcommand, Debug)]
 enum Verb {

@@ -4,20 +4,30 @@ use std::process::ExitCode;
 
 use clap::Args;
 use config::Config;
+use controller::NewTopic;
 use logging::output::complain;
+use server::start::StartError;
 
+use super::ephemeral::{EphemeralBroker, parse_topic};
 use super::{ConfigArgs, EXIT_FAILED, explain_start_error, report};
 
 #[derive(Args, Debug)]
 pub(super) struct ServeArgs {
-    /// Stop when standard input closes, so that the broker does not outlive its parent process
-    #[arg(long, hide = true)]
+    /// Run a broker for a test: on free ports, without fsync, in a temporary directory that is deleted when the broker or its
+    /// parent exits. Prints the addresses as one JSON line, and ignores configuration in the environment
+    #[arg(long)]
+    ephemeral: bool,
+    /// With --ephemeral, create a topic before printing the addresses; repeatable
+    #[arg(long = "topic", value_name = "NAME[:PARTITIONS]", requires = "ephemeral", value_parser = parse_topic)]
+    topics: Vec<NewTopic>,
+    /// Stop when standard input closes, so that the broker does not outlive the process that holds the pipe
+    #[arg(long)]
     stop_with_stdin: bool,
     #[command(flatten)]
     config: ConfigArgs,
 }
 
-/// Like `run`, but with `--stop-with-stdin` also stops when standard input closes.
+/// Like `run`, with the flags that tie a broker to its parent process.
 pub(super) fn run_as_child(args: ServeArgs) -> ExitCode {
     if args.stop_with_stdin {
         std::thread::spawn(|| {
@@ -28,7 +38,17 @@ pub(super) fn run_as_child(args: ServeArgs) -> ExitCode {
             }
         });
     }
-    run(args.config)
+    if args.ephemeral { run_ephemeral(args.config, args.topics) } else { run(args.config) }
+}
+
+fn run_ephemeral(args: ConfigArgs, topics: Vec<NewTopic>) -> ExitCode {
+    let broker = match EphemeralBroker::configure(args) {
+        Ok(broker) => broker,
+        Err(code) => return code,
+    };
+    logging::init_quiet_logging();
+    log_warnings(broker.config());
+    exit_code(broker.run(topics))
 }
 
 pub(super) fn run(args: ConfigArgs) -> ExitCode {
@@ -42,10 +62,18 @@ pub(super) fn run(args: ConfigArgs) -> ExitCode {
 
 /// Like `run`, once the configuration is loaded and logging is set up.
 pub(super) fn run_with(config: Config) -> ExitCode {
+    log_warnings(&config);
+    exit_code(server::start::run(config))
+}
+
+fn log_warnings(config: &Config) {
     for warning in config.warnings().iter().chain(config.advice()) {
         tracing::warn!("{warning}");
     }
-    match server::start::run(config) {
+}
+
+fn exit_code(served: Result<(), StartError>) -> ExitCode {
+    match served {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             complain(&format!("error: {}", explain_start_error(&error)));

@@ -66,7 +66,7 @@ pub(crate) fn announce_ready(info: &ReadyInfo) {
     drop(output::stdout().write_all(text.as_bytes()));
 }
 
-fn json_line(info: &ReadyInfo) -> String {
+pub(crate) fn json_line(info: &ReadyInfo) -> String {
     let line = ReadyLine {
         kafka: info.addresses.first().map_or("", String::as_str),
         addresses: &info.addresses,

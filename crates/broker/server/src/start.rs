@@ -14,6 +14,7 @@ mod controller_service;
 mod hostname;
 mod joining;
 mod listening;
+mod mode;
 mod obstacles;
 mod quorum_probe;
 mod runtimes;
@@ -31,27 +32,27 @@ use std::time::Duration;
 use config::listeners::host_and_port;
 use config::{BROKER, Config, keys};
 use controller::{Controller, ControllerError};
-use futures_util::future::Either;
 use network::task;
 use node::descriptors::raise_limit;
 use node::service::Tasks;
 use storage::log_manager::LogManagerError;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::banner::{ReadyInfo, announce_ready};
+use crate::banner::ReadyInfo;
 use crate::console::{BoundListener, ConsoleListener};
 use crate::endpoints::EndpointListeners;
 use crate::http::{HttpBindError, HttpServer, load_access};
 use components::{NodeComponents, open};
 use joining::join;
 use listening::{BoundSocket, accept_brokers, accept_controllers, bind_all};
+use mode::Mode;
+pub use mode::{Embedding, Ephemeral};
 pub use obstacles::{Inspection, inspect};
 pub use quorum_probe::active_controller;
 use runtimes::Runtimes;
-use stopping::{CLOSE_TIMEOUT, shut_down, stop_signal};
+use stopping::{CLOSE_TIMEOUT, shut_down};
 
 /// The reason why the broker failed to start or had to stop.
 #[derive(Debug, thiserror::Error)]
@@ -77,18 +78,15 @@ pub enum StartError {
 /// # Errors
 /// A listener, a log directory or the metadata log cannot be used.
 pub fn run(config: Config) -> Result<(), StartError> {
-    raise_limit();
-    platform::allocator::tune();
-    run_node(config, None)
+    run_process(config, Mode::Standalone)
 }
 
-/// Controls a node that shares its process, in place of signals and standard output.
-#[derive(Debug)]
-pub struct Embedding {
-    /// Receives the addresses of the listeners once the node is ready.
-    pub ready: std::sync::mpsc::Sender<Vec<String>>,
-    /// Stops the node gracefully when cancelled.
-    pub stop: CancellationToken,
+/// Runs a broker that never fsyncs, until `ephemeral` stops it. The caller must delete its log directories afterwards.
+///
+/// # Errors
+/// See [`run`]. Also if a topic cannot be created, or the addresses cannot be printed.
+pub fn run_ephemeral(config: Config, ephemeral: &Ephemeral) -> Result<(), StartError> {
+    run_process(config, Mode::Ephemeral(ephemeral))
 }
 
 /// Runs the broker inside another program, such as a test, until `embedding` stops it.
@@ -96,17 +94,24 @@ pub struct Embedding {
 /// # Errors
 /// See [`run`].
 pub fn run_embedded(config: Config, embedding: &Embedding) -> Result<(), StartError> {
-    run_node(config, Some(embedding))
+    run_node(config, Mode::Embedded(embedding))
 }
 
-fn run_node(config: Config, embedding: Option<&Embedding>) -> Result<(), StartError> {
+/// Runs a node that has the process to itself.
+fn run_process(config: Config, mode: Mode<'_>) -> Result<(), StartError> {
+    raise_limit();
+    platform::allocator::tune();
+    run_node(config, mode)
+}
+
+fn run_node(config: Config, mode: Mode<'_>) -> Result<(), StartError> {
     let runtimes = Runtimes::new()?;
-    let served = runtimes.serving.block_on(serve(config, runtimes.control.handle(), embedding));
+    let served = runtimes.serving.block_on(serve(config, runtimes.control.handle(), mode));
     runtimes.shut_down(CLOSE_TIMEOUT);
     served
 }
 
-async fn serve(config: Config, control: &Handle, embedding: Option<&Embedding>) -> Result<(), StartError> {
+async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), StartError> {
     let started = Instant::now();
     let config = Arc::new(config);
     let listeners = bind_all(&config).await?;
@@ -114,13 +119,9 @@ async fn serve(config: Config, control: &Handle, embedding: Option<&Embedding>) 
     let (http, console) =
         tokio::try_join!(HttpServer::start(&config, access), ConsoleListener::open(&config))?;
     let endpoints = EndpointListeners::open(&config).await?;
-    let stop = match embedding {
-        Some(embedding) => Either::Left(embedding.stop.cancelled()),
-        None => Either::Right(stop_signal()?),
-    };
-    tokio::pin!(stop);
+    let mut stop = mode.stop_requested()?;
     let components = tokio::select! {
-        components = open(&config, &listeners, control) => components?,
+        components = open(&config, &listeners, control, mode) => components?,
         () = &mut stop => return Ok(()),
     };
     let connections = TaskTracker::new();
@@ -161,26 +162,16 @@ async fn serve(config: Config, control: &Handle, embedding: Option<&Embedding>) 
     let failure = tokio::select! {
         () = stop => None,
         reason = broker.node.failed() => Some(reason),
-        () = async {
+        Err(reason) = async {
             if broker.node.is_broker() {
                 broker.services.membership.lifecycle.unfenced().await;
             }
             ready.started_in_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-            report_ready(ready, embedding);
-            std::future::pending::<()>().await;
-        } => None,
+            mode.report_ready(&broker.node, ready).await
+        } => Some(reason),
     };
-    shut_down(&broker, &connections).await;
+    shut_down(&broker, &connections, mode).await;
     failure.map_or(Ok(()), |reason| Err(StartError::Failed(reason)))
-}
-
-fn report_ready(ready: ReadyInfo, embedding: Option<&Embedding>) {
-    if let Some(embedding) = embedding {
-        drop(embedding.ready.send(ready.addresses));
-    } else {
-        announce_ready(&ready);
-        systemd::report_state(systemd::READY);
-    }
 }
 
 /// Waits until the controller cannot continue. For the time before registration, when no other task checks.

@@ -69,15 +69,25 @@ static LOGGERS: OnceLock<Loggers> = OnceLock::new();
 /// Initializes logging for this process; a second call does nothing. `OTTLA_LOG` sets the filter like
 /// `RUST_LOG`, for example `OTTLA_LOG=debug`.
 pub fn init_logging() {
+    let wants_text = std::env::var(LOG_FORMAT).is_ok_and(|format| format == "text");
+    init(DEFAULT_LEVEL, wants_text || std::io::stdout().is_terminal());
+}
+
+/// Like [`init_logging`], but always writes text to stderr, and by default only warnings and errors.
+pub fn init_quiet_logging() {
+    init("WARN", true);
+}
+
+fn init(root_level: &'static str, is_text: bool) {
+    let levels = BTreeMap::from([(ROOT.to_owned(), root_level)]);
     let requested = std::env::var("OTTLA_LOG").ok().filter(|requested| !requested.is_empty());
     let requested =
         requested.and_then(|requested| EnvFilter::try_new(by_crate(&format!("audit=info,{requested}"))).ok());
-    let filter = requested.unwrap_or_else(|| EnvFilter::new(format!("info,{ALWAYS}")));
+    let filter = requested.unwrap_or_else(|| EnvFilter::new(directives(&levels)));
     // Internal errors would be printed to stderr with a macro that panics if stderr is closed.
     let builder = tracing_subscriber::fmt().with_env_filter(filter).log_internal_errors(false);
     // `try_init` fails if an embedding program has set up its own logging, which is then left alone.
-    let wants_text = std::env::var(LOG_FORMAT).is_ok_and(|format| format == "text");
-    if wants_text || std::io::stdout().is_terminal() {
+    if is_text {
         let builder = builder
             .with_writer(Recorded(output::stderr))
             .with_ansi(std::io::stderr().is_terminal())
@@ -86,7 +96,7 @@ pub fn init_logging() {
         let handle = builder.reload_handle();
         let reload = Box::new(move |filter| drop(handle.reload(filter)));
         if builder.finish().with(RepeatFilter).try_init().is_ok() {
-            remember(reload);
+            remember(levels, reload);
         }
     } else {
         let builder =
@@ -94,13 +104,13 @@ pub fn init_logging() {
         let handle = builder.reload_handle();
         let reload = Box::new(move |filter| drop(handle.reload(filter)));
         if builder.finish().with(RepeatFilter).try_init().is_ok() {
-            remember(reload);
+            remember(levels, reload);
         }
     }
 }
 
-fn remember(reload: Box<dyn Fn(EnvFilter) + Send + Sync>) {
-    drop(LOGGERS.set(Loggers { levels: Mutex::new(BTreeMap::new()), reload }));
+fn remember(levels: BTreeMap<String, &'static str>, reload: Box<dyn Fn(EnvFilter) + Send + Sync>) {
+    drop(LOGGERS.set(Loggers { levels: Mutex::new(levels), reload }));
 }
 
 /// Returns every logger with its level, using Kafka's names. Directives from `OTTLA_LOG` are not reflected.

@@ -31,6 +31,7 @@ use super::StartError;
 use super::controller_access::ControllerAccess;
 use super::controller_options::controller_options;
 use super::listening::{BoundSocket, ListenerContext};
+use super::mode::Mode;
 use super::takeover::take_over;
 use crate::authentication::Authenticator;
 
@@ -68,9 +69,14 @@ pub(super) async fn open(
     config: &Arc<Config>,
     listeners: &[BoundSocket],
     control: &Handle,
+    mode: Mode<'_>,
 ) -> Result<NodeComponents, StartError> {
     let metrics = Arc::new(NodeCounters::new(listeners.iter().map(|bound| Arc::clone(&bound.name))));
-    let fs: Arc<dyn Fs> = Arc::new(RealFs::observed(Arc::clone(&metrics.flushes) as _));
+    let fs: Arc<dyn Fs> = Arc::new(if mode.is_ephemeral() {
+        RealFs::ephemeral()
+    } else {
+        RealFs::observed(Arc::clone(&metrics.flushes) as _)
+    });
     // A controller that joins an existing quorum takes that cluster's id, unless it was already formatted
     // with one.
     let learns_cluster_id = !config.has_role(CONTROLLER) || follows_others(config) && is_new(config, &*fs);

@@ -1,13 +1,12 @@
-//! Stop signals and the shutdown sequence.
+//! The shutdown sequence.
 
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use network::file_work;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::task::TaskTracker;
 
+use super::mode::Mode;
 use super::systemd;
 use crate::broker::Broker;
 
@@ -19,21 +18,11 @@ const COMPUTE_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// then.
 pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Resolves at SIGTERM or SIGINT.
-pub(super) fn stop_signal() -> io::Result<impl Future<Output = ()>> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    Ok(async move {
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = interrupt.recv() => {}
-        }
-    })
-}
-
-pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
+pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker, mode: Mode<'_>) {
     tracing::info!("stopping");
-    systemd::report_state(systemd::STOPPING);
+    if !mode.is_ephemeral() {
+        systemd::report_state(systemd::STOPPING);
+    }
     if broker.node.is_broker() {
         broker.services.membership.lifecycle.leave().await;
     }
@@ -41,14 +30,11 @@ pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
     broker.node.shutdown.cancel();
     broker.services.all.iter().for_each(|service| service.stop());
     connections.close();
-    if tokio::time::timeout(COMPUTE_DRAIN_TIMEOUT, connections.wait()).await.is_err() {
+    if mode.is_ephemeral() {
+        // An idle consumer's fetch would add half a second to the end of every test.
         broker.node.compute.close();
-    }
-    if tokio::time::timeout(DRAIN_TIMEOUT, connections.wait()).await.is_err() {
-        tracing::warn!(
-            connections = connections.len(),
-            "closed connections that still had requests in flight"
-        );
+    } else {
+        drain(broker, connections).await;
     }
     broker.services.all.iter().for_each(|service| service.close());
     let (log_manager, broker_epoch) = (Arc::clone(&broker.node.log_manager), broker.node.broker_epoch.0);
@@ -59,4 +45,17 @@ pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
         tracing::warn!("timed out closing the metadata log; the next start recovers it");
     }
     tracing::info!("stopped");
+}
+
+/// Waits for the requests in flight.
+async fn drain(broker: &Broker, connections: &TaskTracker) {
+    if tokio::time::timeout(COMPUTE_DRAIN_TIMEOUT, connections.wait()).await.is_err() {
+        broker.node.compute.close();
+    }
+    if tokio::time::timeout(DRAIN_TIMEOUT, connections.wait()).await.is_err() {
+        tracing::warn!(
+            connections = connections.len(),
+            "closed connections that still had requests in flight"
+        );
+    }
 }

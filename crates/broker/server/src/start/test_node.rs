@@ -6,6 +6,7 @@ use config::Config;
 use node::api::ApiSpec;
 use protocol::ApiKey;
 
+use super::mode::Mode;
 use super::runtimes::Runtimes;
 use super::{CLOSE_TIMEOUT, bind_all, join, open};
 
@@ -17,7 +18,8 @@ pub(crate) static APIS: LazyLock<Vec<ApiSpec>> = LazyLock::new(|| {
     let runtimes = Runtimes::new().unwrap();
     let broker = runtimes.serving.block_on(async {
         let listeners = bind_all(&config).await.unwrap();
-        let components = open(&config, &listeners, runtimes.control.handle()).await.unwrap();
+        let components =
+            open(&config, &listeners, runtimes.control.handle(), Mode::Standalone).await.unwrap();
         let broker = join(components, &listeners).await.unwrap();
         broker.node.controller.shutdown().await;
         broker

@@ -38,6 +38,8 @@ pub struct RealFs {
     /// deadlock: files are closed when a flush ends, and a flush syncs directories. Every open holds the read
     /// lock, so that it cannot take the released descriptor.
     spare: Arc<RwLock<Option<fs::File>>>,
+    /// See [`RealFs::ephemeral`].
+    is_ephemeral: bool,
 }
 
 /// Measures flush rounds.
@@ -57,6 +59,7 @@ impl Default for RealFs {
             maps: MapCache::of_process(),
             observer: None,
             spare,
+            is_ephemeral: false,
         }
     }
 }
@@ -65,6 +68,13 @@ impl RealFs {
     #[must_use]
     pub fn observed(observer: Arc<dyn FlushObserver>) -> Self {
         Self { observer: Some(observer), ..Self::default() }
+    }
+
+    /// Creates a file system for data that is deleted when the process exits. Syncs do nothing, so **nothing becomes durable**, and no
+    /// disk space is reserved.
+    #[must_use]
+    pub fn ephemeral() -> Self {
+        Self { is_ephemeral: true, ..Self::default() }
     }
 
     /// Creates a file system that keeps its maps in `maps`, and not in the process-wide cache.
@@ -123,6 +133,7 @@ impl Fs for RealFs {
             was_truncated,
             is_direct,
             has_large_pages,
+            is_ephemeral: self.is_ephemeral,
         }))
     }
 
@@ -159,6 +170,9 @@ impl Fs for RealFs {
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         refuse("sync_dir");
+        if self.is_ephemeral {
+            return Ok(());
+        }
         match fs::File::open(path) {
             Err(error) if is_out_of_descriptors(&error) => {}
             dir => return dir?.sync_all(),
@@ -220,7 +234,7 @@ impl Fs for RealFs {
     }
 
     fn reserve_bytes(&self) -> u64 {
-        RESERVE_BYTES
+        if self.is_ephemeral { 0 } else { RESERVE_BYTES }
     }
 }
 
@@ -237,6 +251,7 @@ struct RealFile {
     /// `O_DIRECT` is set.
     is_direct: AtomicBool,
     has_large_pages: bool,
+    is_ephemeral: bool,
 }
 
 /// The result of a non-blocking read.
@@ -368,6 +383,9 @@ impl File for RealFile {
 
     fn sync_data(&self) -> io::Result<()> {
         refuse("sync_data");
+        if self.is_ephemeral {
+            return Ok(());
+        }
         let was_truncated = self.was_truncated.swap(false, Ordering::AcqRel);
         let synced = if was_truncated { self.file.sync_all() } else { self.file.sync_data() };
         // Pages that failed to write stay readable but may be dropped at any time, so clear the marker.
@@ -376,11 +394,14 @@ impl File for RealFile {
 
     fn begin_write_back(&self, from: u64, to: u64) {
         refuse("begin_write_back");
-        platform::file::begin_write_back(&self.file, from, to);
+        if !self.is_ephemeral {
+            platform::file::begin_write_back(&self.file, from, to);
+        }
     }
 
     fn bypass_page_cache(&self) {
-        self.is_direct.store(platform::file::enable_direct_io(&self.file).is_ok(), Ordering::Relaxed);
+        let is_direct = !self.is_ephemeral && platform::file::enable_direct_io(&self.file).is_ok();
+        self.is_direct.store(is_direct, Ordering::Relaxed);
     }
 
     fn large_page_bytes(&self) -> Option<u64> {
@@ -449,6 +470,18 @@ mod tests {
         assert_eq!(fs.open(&path, Open::Read).unwrap().has_inode_marker(), can_remember);
         std::fs::copy(&path, dir.path().join("b")).unwrap();
         assert!(!fs.open(&dir.path().join("b"), Open::Read).unwrap().has_inode_marker());
+    }
+
+    /// A sync of `/dev/null` or of a missing directory fails, which shows that it was attempted.
+    #[test]
+    fn only_an_ephemeral_file_system_skips_syncs() {
+        let dir = tempfile::tempdir().unwrap();
+        for (fs, is_skipped) in [(RealFs::default(), false), (RealFs::ephemeral(), true)] {
+            let file = fs.open("/dev/null".as_ref(), Open::Read).unwrap();
+            assert_eq!(file.sync_data().is_ok(), is_skipped);
+            assert_eq!(fs.sync_dir(&dir.path().join("missing")).is_ok(), is_skipped);
+            assert_eq!(fs.reserve_bytes() == 0, is_skipped);
+        }
     }
 
     #[test]
