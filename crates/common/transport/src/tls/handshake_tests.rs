@@ -406,3 +406,24 @@ fn a_version_1_certificate_can_be_rotated() {
     assert!(tls.renew(settings("v1-under-intermediate.pem", "ca.pem"), NOW_S).unwrap());
     assert_eq!(tls.certificate().unwrap().issuer, "CN=intermediate");
 }
+
+#[test]
+fn a_directory_with_a_key_and_a_certificate_is_a_keystore_and_is_reloaded() {
+    const NOW_S: i64 = 1_800_000_000;
+    let dir = tempfile::tempdir().unwrap();
+    let install = |name: &str| {
+        let pem = std::fs::read_to_string(path(name)).unwrap();
+        let (key, chain) = pem.split_at(pem.find("-----BEGIN CERTIFICATE").unwrap());
+        std::fs::write(dir.path().join("tls.key"), key.trim_end()).unwrap();
+        std::fs::write(dir.path().join("tls.crt"), chain).unwrap();
+    };
+    let keystore = Some(Store::File { path: dir.path().to_owned(), password: None });
+    let config = TlsConfig { keystore, ..settings("v1.pem", "ca.pem") };
+    assert!(ClientTls::new(config.clone()).unwrap_err().to_string().contains("tls.key"));
+    install("v1.pem");
+    let tls = ClientTls::new(config.clone()).unwrap();
+    assert!(!tls.renew(config.clone(), NOW_S).unwrap());
+    install("v1-under-intermediate.pem");
+    assert!(tls.renew(config, NOW_S).unwrap());
+    assert_eq!(tls.certificate().unwrap().issuer, "CN=intermediate");
+}

@@ -2,7 +2,7 @@
 //! detected from the content.
 
 use std::fmt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use config::{Secret, Store, TlsConfig, decode_text};
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
@@ -88,6 +88,11 @@ pub(super) fn own_keys(store: &Store, key_password: Option<&Secret>) -> Result<V
     identities(contents).map_err(|reason| TlsError::Content { place: place(store), reason })
 }
 
+/// Returns the files of the keystore at `path`. A directory is a mounted TLS Secret of Kubernetes.
+pub(super) fn keystore_files(path: &Path) -> Vec<PathBuf> {
+    if path.is_dir() { vec![path.join("tls.key"), path.join("tls.crt")] } else { vec![path.to_owned()] }
+}
+
 /// Reads CRLs from a PEM or DER file.
 fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>, TlsError> {
     let place = || path.display().to_string();
@@ -122,8 +127,16 @@ fn open(store: &Store, purpose: Purpose<'_>) -> Result<Contents, TlsError> {
     let (bytes, password) = match store {
         Store::Inline(Secret(text)) => (text.clone().into_bytes(), None),
         Store::File { path, password } => {
-            let read = std::fs::read(path);
-            (read.map_err(|error| TlsError::Read { place: place.clone(), error })?, password.as_ref())
+            let read = |file: &PathBuf| {
+                std::fs::read(file)
+                    .map_err(|error| TlsError::Read { place: file.display().to_string(), error })
+            };
+            let files = match purpose {
+                Purpose::Keystore { .. } => keystore_files(path),
+                Purpose::Truststore => vec![path.clone()],
+            };
+            let parts: Result<Vec<_>, _> = files.iter().map(read).collect();
+            (parts?.join(&b'\n'), password.as_ref())
         }
     };
     let key_password = match purpose {

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use rustls::{ClientConfig, ServerConfig};
 use security::{Certificate, crl_next_update};
 
-use super::material::{Material, TlsError};
+use super::material::{Material, TlsError, keystore_files};
 use super::settings::{client_config, server_config};
 
 /// The TLS configuration of one listener.
@@ -152,14 +152,15 @@ impl LoadAttempt {
     fn of(config: TlsConfig) -> Self {
         let stores = [&config.keystore, &config.truststore].into_iter().flatten();
         let stores = stores.filter_map(|store| match store {
-            Store::File { path, .. } => Some(path),
+            Store::File { path, .. } => Some(keystore_files(path)),
             Store::Inline(_) => None,
         });
         let changed = |path: &PathBuf| {
             let metadata = std::fs::metadata(path).ok()?;
             Some((metadata.modified().ok()?, metadata.len()))
         };
-        let files = stores.chain(&config.revocations).map(|path| (path.clone(), changed(path))).collect();
+        let paths = stores.flatten().chain(config.revocations.clone());
+        let files = paths.map(|path| (path.clone(), changed(&path))).collect();
         Self { config: Arc::new(config), files }
     }
 }
