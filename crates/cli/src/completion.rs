@@ -41,11 +41,12 @@ mod tests {
     use super::*;
 
     /// The commands that connect to no cluster. A new command must be listed here or take the connection options.
-    const LOCAL: [&str; 17] = [
+    const LOCAL: [&str; 18] = [
         "serve",
         "dev",
         "storage",
         "docker",
+        "kubernetes",
         "tls",
         "install-kafka-tools",
         "generate",

@@ -14,6 +14,7 @@ mod ephemeral;
 mod generate;
 mod health;
 mod install_tools;
+mod kubernetes;
 mod remote;
 mod serve;
 mod start_error;
@@ -69,6 +70,9 @@ enum Verb {
     /// The container entry point: like serve, with container defaults and NAME=VALUE arguments
     #[command(hide = true)]
     Docker { variables: Vec<String> },
+    /// The entry points of the Helm chart's pods and hooks
+    #[command(subcommand, hide = true)]
+    Kubernetes(kubernetes::KubernetesVerb),
     /// Create, inspect, change, copy and delete topics
     #[command(alias = "topics", disable_help_flag = true)]
     Topic(Rest),
@@ -286,6 +290,7 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::Dev(args)) => dev::run(&args),
         Some(Verb::Storage(verb)) => storage::run(verb),
         Some(Verb::Docker { variables }) => docker::run(&variables),
+        Some(Verb::Kubernetes(verb)) => kubernetes::run(&verb),
         Some(Verb::Config(ConfigVerb::Check(args))) => config_check::run(args),
         Some(Verb::Config(ConfigVerb::Defaults)) => config_defaults::run(),
         Some(Verb::Config(ConfigVerb::Explain { key, config })) => config_explain::run(&key, config),

@@ -2,7 +2,7 @@
 //!
 //! The CA's private key is discarded, so no further certificates can be signed with it.
 
-mod certificate;
+pub(crate) mod certificate;
 
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};

@@ -113,7 +113,7 @@ fn kind_of_metadata_dir(quorum_bootstrap: &QuorumBootstrap, node_id: BrokerId) -
 }
 
 /// Returns the log directories and the metadata directory, without duplicates.
-pub(super) fn directories(config: &Config) -> Vec<PathBuf> {
+pub(crate) fn directories(config: &Config) -> Vec<PathBuf> {
     let mut directories = config.log_dirs();
     let metadata_dir = config.metadata_log_dir();
     if !directories.contains(&metadata_dir) {

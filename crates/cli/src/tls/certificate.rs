@@ -9,14 +9,14 @@ use rcgen::{
 };
 
 /// A certificate authority (CA).
-pub(super) struct CertificateAuthority {
+pub(crate) struct CertificateAuthority {
     issuer: CertifiedIssuer<'static, KeyPair>,
     /// Validity period of all certificates that it signs, in seconds since the epoch.
     valid: Range<i64>,
 }
 
 impl CertificateAuthority {
-    pub(super) fn new(name: &str, valid: Range<i64>) -> Result<Self, Error> {
+    pub(crate) fn new(name: &str, valid: Range<i64>) -> Result<Self, Error> {
         let mut parameters = parameters(name, &[], &valid)?;
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
@@ -24,17 +24,22 @@ impl CertificateAuthority {
     }
 
     /// Returns the CA's self-signed certificate as PEM.
-    pub(super) fn certificate(&self) -> String {
+    pub(crate) fn certificate(&self) -> String {
         self.issuer.pem()
     }
 
     /// Returns a new key and its certificate as PEM: for a server with these host names and addresses, or for
     /// a client if there are none.
-    pub(super) fn issue(&self, name: &str, hosts: &[String]) -> Result<String, Error> {
+    pub(crate) fn issue(&self, name: &str, hosts: &[String]) -> Result<String, Error> {
+        self.issue_apart(name, hosts).map(|(key, certificate)| key + &certificate)
+    }
+
+    /// Like [`Self::issue`], but returns the key and the certificate separately.
+    pub(crate) fn issue_apart(&self, name: &str, hosts: &[String]) -> Result<(String, String), Error> {
         let mut parameters = parameters(name, hosts, &self.valid)?;
         parameters.use_authority_key_identifier_extension = true;
         let key = generate_key()?;
-        Ok(key.serialize_pem() + &parameters.signed_by(&key, &self.issuer)?.pem())
+        Ok((key.serialize_pem(), parameters.signed_by(&key, &self.issuer)?.pem()))
     }
 }
 

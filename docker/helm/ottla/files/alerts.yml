@@ -1,0 +1,228 @@
+# Ottla's alert rules for Prometheus: list this file under rule_files. `action` is the remedy.
+# Rules that use no ottla_ series also work for Apache Kafka behind jmx_exporter.
+groups:
+  - name: ottla-cluster
+    rules:
+      - alert: KafkaNoActiveController
+        expr: "sum by (kafka_cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.kafka_cluster }} has {{ $value }} active controllers"
+          action: "Start controllers until a majority runs. If a majority has lost its disks, run `ottla storage recover-quorum` on a survivor."
+      - alert: KafkaControllerDown
+        expr: "sum by (kafka_cluster) (ottla_quorum_unavailable_voters) > 0"
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} controllers of cluster {{ $labels.kafka_cluster }} do not follow the active one"
+          action: "Start the controller; `ottla cluster quorum` shows its progress. If it is gone for good, run `ottla cluster remove-controller ID`."
+      - alert: KafkaVoterListDiffers
+        expr: "ottla_quorum_voters_mismatched > 0"
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "controller.quorum.voters of {{ $labels.instance }} differs from the voters"
+          action: "Give every controller the same controller.quorum.voters. The controller's log names the missing step."
+      - alert: KafkaMetadataLost
+        expr: "ottla_metadata_entries_lost > 0"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} started without {{ $value }} committed metadata entries"
+          action: "Repeat the changes to topics, settings and ACLs that were made during the backup. A restart clears this finding."
+      - alert: KafkaBrokerFenced
+        expr: "sum by (kafka_cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0"
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} registered brokers are down"
+          action: "Start the broker. If it is gone for good, run `ottla broker drain ID --wait` and `ottla broker forget ID`."
+      - alert: KafkaNotScraped
+        expr: "up{job=~\"kafka.*\"} == 0"
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not respond"
+          action: "Start the node if it is down. If it runs, check the network and its advertised.listeners."
+      - alert: KafkaWrongAddress
+        expr: "increase(ottla_peer_misdirected_connections_total[2m]) > 0"
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Connections from {{ $labels.instance }} keep reaching the wrong node"
+          action: "Correct the DNS record or the broker's advertised.listeners."
+      - alert: KafkaClockSkew
+        expr: "increase(ottla_clock_steps_total[10m]) > 0"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} was stepped"
+          action: "Synchronize the clocks with NTP. Record timestamps, retention and certificate validity depend on them."
+      - alert: KafkaPartitionsOffline
+        expr: "sum by (kafka_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions have no leader"
+          action: "Start the brokers that `ottla partition list --ailing` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records."
+      - alert: KafkaWritesRefused
+        expr: "kafka_server_replicamanager_underminisrpartitioncount > 0"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.instance }} are below min.insync.replicas and refuse acks=all"
+          action: "Start the missing brokers, or accept fewer replicas with `ottla config set topic:TOPIC min.insync.replicas=COUNT`."
+      - alert: KafkaUnderReplicated
+        expr: "kafka_server_replicamanager_underreplicatedpartitions > 0"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.instance }} are under-replicated"
+          action: "Look for a broker that is down, slow or out of disk space; `ottla partition list --ailing` names the replicas."
+      - alert: KafkaRecordsMayBeLost
+        expr: "increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0"
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "An out-of-sync replica was elected leader"
+          action: "Have producers resend their recent records to the partitions that the controller's log names, and set unclean.leader.election.enable=false."
+      - alert: KafkaRecordsMissing
+        expr: "ottla_logs_missing_records > 0"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} serves {{ $value }} logs that have lost records"
+          action: "The broker's log names the lost offsets. Resend those records, and check committed offsets with `ottla group describe`. A restart clears this finding."
+      - alert: KafkaInSyncReplicasFlap
+        expr: "changes(kafka_server_replicamanager_isrshrinks_total[30m]) > 10"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas repeatedly leave the ISRs of {{ $labels.instance }}"
+          action: "Check the network, disks and load of the followers that the leader's log names."
+  - name: ottla-disks
+    rules:
+      - alert: KafkaLogDirectoryOffline
+        expr: "kafka_log_logmanager_offlinelogdirectorycount > 0"
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} log directories of {{ $labels.instance }} are offline"
+          action: "Find the disk error in the broker's log, repair or replace the disk, and restart the broker."
+      - alert: KafkaDiskRefusesRecords
+        expr: "ottla_log_dir_refuses_records > 0"
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.log_dir }} of {{ $labels.instance }} is full or read-only"
+          action: "Enlarge the volume, or free space with `ottla topic trim TOPIC --before '7d ago'`. Writes resume without a restart."
+      - alert: KafkaDiskFillsUp
+        expr: "ottla_log_dir_free_bytes / ottla_log_dir_size_bytes < 0.1 or (ottla_log_dir_free_bytes / ottla_log_dir_size_bytes < 0.4 and predict_linear(ottla_log_dir_free_bytes[6h], 24 * 3600) < 0)"
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.log_dir }} of {{ $labels.instance }} is almost full, or will be within a day"
+          action: "Enlarge the volume, or limit large topics with `ottla config set topic:TOPIC retention.bytes=BYTES`."
+      - alert: KafkaLogsNotCompacted
+        expr: "sum by (instance) (kafka_log_logcleanermanager_uncleanable_partitions_count) > 0"
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} logs of {{ $labels.instance }} cannot be compacted and keep growing"
+          action: "Search the broker's log for `not compacted`, remove the cause, and restart the broker."
+      - alert: KafkaRemoteWritesFail
+        expr: "increase(kafka_server_brokertopicmetrics_remotecopyerrors_total[10m]) + increase(kafka_server_brokertopicmetrics_remotedeleteerrors_total[10m]) > 0"
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails to upload or delete remote segments"
+          action: "Fix the cause that the broker's log gives, such as a missing permission on the bucket. The broker keeps retrying."
+      - alert: KafkaUnknownRemoteObjects
+        expr: "sum by (kafka_cluster) (ottla_remote_unknown_objects) > 0"
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The bucket of cluster {{ $labels.kafka_cluster }} has {{ $value }} unknown objects"
+          action: "Review `ottla remote list-unknown`. If no other cluster uses these objects, run `ottla remote delete-unknown`."
+  - name: ottla-clients
+    rules:
+      - alert: KafkaGroupFarBehind
+        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds) > 600"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
+          action: "Add consumers, or find what slows them down; `ottla group lag GROUP --partitions --sample 10s` shows their rate."
+      - alert: KafkaGroupStandsStill
+        expr: "sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) > 0 and sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0"
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }} and commits nothing"
+          action: "Look for a record that its consumers fail on; `ottla group describe GROUP` shows who reads each partition."
+      - alert: KafkaTransactionOpen
+        expr: "kafka_server_transaction_coordinator_metrics_active_transaction_total_time_max > 900000"
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction has been open for over 15 minutes and blocks read_committed consumers"
+          action: "If its producer is gone, run `ottla txn abort TOPIC --producer ID`; `ottla txn list` shows open transactions."
+      - alert: KafkaDeadLetterTopicMisconfigured
+        expr: "max by (kafka_cluster, group) (ottla_share_group_dead_letter_topic_misconfigured) > 0"
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.group }} cannot write to its dead-letter topic"
+          action: "Set up the dead-letter topic as `ottla doctor` and the broker's log describe."
+      - alert: KafkaDeadLettersDropped
+        expr: "min by (kafka_cluster, group) (ottla_share_group_dead_letter_last_drop_age_seconds) < 600"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.group }} has dropped dead letters"
+          action: "Make the group's dead-letter topic writable. The broker's log gives the cause."
+      - alert: KafkaSchemaRegistryStalled
+        expr: "ottla_registry_stalled_seconds > 30"
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The schema registry of {{ $labels.instance }} cannot read _schemas"
+          action: "The broker's log gives the cause. With ACLs, the brokers' principals must be in super.users."
+      - alert: KafkaSchemaRecordsMalformed
+        expr: "max by (kafka_cluster) (ottla_registry_malformed_records) > 0"
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The schema registry of cluster {{ $labels.kafka_cluster }} has skipped {{ $value }} malformed records"
+          action: "Read the records with `ottla consume _schemas`, and register any missing schema again. Grant Write on _schemas only to mirrors."
+      - alert: KafkaLoginsFail
+        expr: "rate(kafka_server_socket_server_metrics_failed_authentication_total[10m]) > 0.1"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients fail to authenticate on listener {{ $labels.listener }} of {{ $labels.instance }}"
+          action: "The broker's log names each client and the reason."
+      - alert: KafkaCertificateEnds
+        expr: "ottla_certificate_expiry_timestamp_seconds - time() < 30 * 24 * 3600"
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of listener {{ $labels.listener }} expires in {{ $value | humanizeDuration }}"
+          action: "Replace the file that ssl.keystore.location names. Ottla reloads it without a restart."
+  - name: ottla-load
+    rules:
+      - alert: KafkaBrokerBusy
+        expr: "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1"
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The threads of {{ $labels.instance }} are over 90 % busy"
+          action: "Add brokers, and run `ottla partition balance`."
+      - alert: KafkaFilesRunOut
+        expr: "process_open_fds{job=~\"kafka.*\"} / process_max_fds > 0.85"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
+          action: "Raise the limit (LimitNOFILE in systemd, or ulimit -n), or reduce the broker's partitions and connections."
