@@ -97,10 +97,12 @@ listeners:
 tls:
   # The certificate of the listeners that have tls: true. Client certificates are checked against its ca.crt.
   secretName: ""
-  # Mutual TLS for replication and the controllers.
+  # Another certificate for the external listener.
+  externalSecretName: ""
+  # Mutual TLS for replication and the controllers. Switching it on or off needs a restart of all pods at once.
   interNode:
     enabled: true
-    # By default, a hook creates the Secret NAME-inter-node once, with a self-signed certificate.
+    # By default, a hook creates the Secret NAME-inter-node once, with a CA of its own.
     secretName: ""
     # The certificate's subject, which is a super user.
     subject: CN=ottla-node
@@ -152,7 +154,7 @@ metrics:
 
 shutdown:
   # How long a pod that is being deleted waits until it is safe to stop. After that it stops anyway.
-  safeToStopSeconds: 300
+  safeToStopSeconds: 120
   # Further time to hand over leadership and flush.
   graceSeconds: 60
 
@@ -168,6 +170,15 @@ scaleDown:
   # Kubernetes 1.30 or later.
   admissionPolicy: true
 
+# The Jobs that run before and after an install or upgrade. They use the brokers' nodeSelector and tolerations.
+hooks:
+  # For example, to keep a service mesh from adding a sidecar.
+  podAnnotations: {}
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+    limits: {memory: 256Mi}
+
+# The nodes' service account.
 serviceAccount:
   annotations: {}
 

@@ -1,0 +1,114 @@
+{{/*
+The configuration that the pods of a StatefulSet share. Takes the context and the role. A change restarts the pods.
+`ottla kubernetes start` adds node.id, advertised.listeners and broker.rack.
+*/}}
+{{- define "ottla.config" -}}
+{{- $root := index . 0 -}}
+{{- $values := $root.Values -}}
+{{- $isBroker := eq (index . 1) "broker" -}}
+{{- $isController := or (not $isBroker) (not $values.controllers.dedicated) -}}
+{{- $interNode := ternary "SSL" "PLAINTEXT" $values.tls.interNode.enabled -}}
+{{- $listeners := ternary (list "REPLICATION://:9091" "INTERNAL://:9092") list $isBroker -}}
+{{- $protocols := list (print "CONTROLLER:" $interNode) (print "REPLICATION:" $interNode) -}}
+{{- $clients := dict -}}
+{{- if $isBroker -}}
+  {{- $_ := set $clients "internal" $values.listeners.internal -}}
+  {{- if $values.listeners.external.enabled -}}
+    {{- $_ := set $clients "external" $values.listeners.external -}}
+    {{- $listeners = append $listeners "EXTERNAL://:9094" -}}
+  {{- end -}}
+{{- end -}}
+{{- if $isController }}{{ $listeners = append $listeners "CONTROLLER://:9093" }}{{ end -}}
+{{- range $name, $listener := $clients -}}
+  {{- $protocols = append $protocols (printf "%s:%s" (upper $name) (include "ottla.protocol" $listener)) -}}
+{{- end -}}
+process.roles={{ ternary "broker,controller" (index . 1) (and $isBroker $isController) }}
+{{- /* Not the root of the volume, which may hold lost+found. */}}
+log.dirs=/var/lib/kafka/data/log
+listeners={{ join "," $listeners }}
+listener.security.protocol.map={{ join "," $protocols }}
+controller.listener.names=CONTROLLER
+{{- if $isController }}
+controller.quorum.auto.join.enable=true
+{{- end }}
+config.providers=env
+config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+ottla.metrics.listener=:9644
+{{- if $values.tls.interNode.enabled }}
+{{- range ternary (list "controller" "replication") (list "controller") $isBroker }}
+listener.name.{{ . }}.ssl.keystore.location=/etc/tls/inter-node
+listener.name.{{ . }}.ssl.truststore.location=/etc/tls/inter-node/ca.crt
+listener.name.{{ . }}.ssl.client.auth=required
+listener.name.{{ . }}.ssl.principal.mapping.rules=DEFAULT
+{{- end }}
+{{- end }}
+{{- range $name, $listener := $clients }}
+{{- if $listener.tls }}
+listener.name.{{ $name }}.ssl.keystore.location=/etc/tls/{{ $name }}
+{{- /* The console connects to the internal listener. A public CA's Secret has no ca.crt. */}}
+{{- if or (eq $listener.authentication "mtls") (and (eq $name "internal") $values.console.enabled) }}
+listener.name.{{ $name }}.ssl.truststore.location=/etc/tls/{{ $name }}/ca.crt
+{{- end }}
+{{- end }}
+{{- if eq $listener.authentication "mtls" }}
+listener.name.{{ $name }}.ssl.client.auth=required
+{{- else if eq $listener.authentication "scram" }}
+listener.name.{{ $name }}.sasl.enabled.mechanisms=SCRAM-SHA-512
+{{- end }}
+{{- end }}
+{{- if $values.authorization.enabled }}
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users={{ prepend $values.authorization.superUsers (print "User:" $values.tls.interNode.subject) | join ";" | include "ottla.propertyValue" }}
+{{- end }}
+{{- if $isBroker }}
+inter.broker.listener.name=REPLICATION
+{{- end }}
+{{- if and $isBroker $values.console.enabled }}
+ottla.console.listener={{ ternary "" "localhost" $values.console.remote }}:9645
+ottla.console.allow.remote={{ $values.console.remote }}
+ottla.console.read.only={{ $values.console.readOnly }}
+ottla.console.broker.listener.name=INTERNAL
+ottla.console.trusted.proxies={{ join "," $values.console.trustedProxies }}
+{{- else }}
+ottla.console.listener=none
+{{- end }}
+{{- if and $isBroker $values.registry.enabled }}
+ottla.registry.listener=:8081
+ottla.registry.security.listener.name=INTERNAL
+{{- else }}
+ottla.registry.listener=none
+{{- end }}
+{{- with $values.tieredStorage.url }}
+remote.log.storage.system.enable=true
+ottla.remote.storage={{ include "ottla.propertyValue" . }}
+{{- end }}
+{{- range $key, $value := $values.config }}
+{{- if not (kindIs "invalid" $value) }}
+{{ $key }}={{ include "ottla.propertyValue" $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The keys that depend on the number of pods. A change restarts nothing, and applies at a pod's next start. */}}
+{{- define "ottla.sizeConfig" -}}
+{{- $brokers := int .Values.brokers.replicas -}}
+{{- $controllers := list . "-controller" .Values.controllers.replicas ":9093" -}}
+{{- if not .Values.controllers.dedicated -}}
+  {{- $controllers = list . "" (min $brokers .Values.controllers.replicas) ":9093" -}}
+{{- end -}}
+controller.quorum.bootstrap.servers={{ include "ottla.hosts" $controllers }}
+{{- range $key, $value := dict "default.replication.factor" (min $brokers 3) "min.insync.replicas" (ternary 2 1 (ge $brokers 3)) }}
+{{- if kindIs "invalid" (index $.Values.config $key) }}
+{{ $key }}={{ $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Formats a value for a properties file. Helm reads every number as a float, and would print a million as 1e+06. */}}
+{{- define "ottla.propertyValue" -}}
+{{- if and (kindIs "float64" .) (eq (floor .) .) -}}
+{{ int64 . }}
+{{- else -}}
+{{ ternary (join "," .) (toString .) (kindIs "slice" .) | replace "\\" "\\\\" | replace "\r" "\\r" | replace "\n" "\\n" }}
+{{- end -}}
+{{- end }}

@@ -1,0 +1,36 @@
+{{- with .Values.metrics.serviceMonitor }}
+{{- if .enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  {{- include "ottla.metadata" (list $ "") | nindent 2 }}
+    {{- with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "ottla.selector" $ | nindent 6 }}
+      app.kubernetes.io/component: nodes
+  endpoints:
+    - port: metrics
+      interval: {{ .interval }}
+      {{- /* The labels that the alert rules and the dashboard select by. A pod's name is stable, unlike its address. */}}
+      relabelings:
+        - {action: replace, targetLabel: job, replacement: kafka}
+        - {action: replace, targetLabel: kafka_cluster, replacement: {{ include "ottla.globalName" $ }}}
+        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+{{- end }}
+{{- end }}
+{{- with .Values.metrics.prometheusRule }}
+{{- if .enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "ottla.metadata" (list $ "") | nindent 2 }}
+    {{- with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  {{- /* The output of `ottla generate alerts`. */}}
+  {{- $.Files.Get "files/alerts.yml" | trim | nindent 2 }}
+{{- end }}
+{{- end }}
