@@ -2,6 +2,7 @@
 //! returns a result per item.
 
 pub mod acls;
+pub mod balancing;
 pub mod configs;
 mod coordinators;
 pub mod copies;

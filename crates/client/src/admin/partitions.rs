@@ -11,6 +11,7 @@ use protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics, OngoingTopicReassignment,
 };
 
+use super::balancing::Throttle;
 use super::fan_out::{PARTITIONS_PER_REQUEST, add_batch, by_topic};
 use super::{Answers, PartitionAnswers};
 use crate::{ClientError, Cluster};
@@ -26,6 +27,12 @@ pub struct ReassignOptions {
     pub timeout_ms: i32,
 }
 
+impl Default for ReassignOptions {
+    fn default() -> Self {
+        Self { allow_replication_factor_change: true, timeout_ms: TIMEOUT_MS }
+    }
+}
+
 /// Reassigns partitions to the given replicas, of which the first is the preferred leader. `None` cancels an
 /// ongoing reassignment. Results are keyed by `topic-partition`.
 ///
@@ -35,8 +42,7 @@ pub async fn reassign(
     cluster: &Cluster,
     moves: &[(String, i32, Option<Vec<i32>>)],
 ) -> Result<Answers<()>, ClientError> {
-    let options = ReassignOptions { allow_replication_factor_change: true, timeout_ms: TIMEOUT_MS };
-    let answers = reassign_with(cluster, moves, options).await?.into_iter();
+    let answers = reassign_with(cluster, moves, ReassignOptions::default()).await?.into_iter();
     Ok(answers.map(|((topic, index), answer)| (format!("{topic}-{index}"), answer)).collect())
 }
 
@@ -49,9 +55,23 @@ pub async fn reassign_with(
     moves: &[(String, i32, Option<Vec<i32>>)],
     options: ReassignOptions,
 ) -> Result<PartitionAnswers<()>, ClientError> {
+    reassign_throttled(cluster, moves, options, Throttle::Unlimited).await
+}
+
+/// Like [`reassign_with`], with a throttle that ends with each reassignment. A controller for which
+/// [`balancing::describe`](super::balancing::describe) returns `None` ignores the throttle.
+///
+/// # Errors
+/// The controller rejects the whole request.
+pub async fn reassign_throttled(
+    cluster: &Cluster,
+    moves: &[(String, i32, Option<Vec<i32>>)],
+    options: ReassignOptions,
+    throttle: Throttle,
+) -> Result<PartitionAnswers<()>, ClientError> {
     let mut answers = Vec::with_capacity(moves.len());
     for batch in moves.chunks(PARTITIONS_PER_REQUEST) {
-        let started = reassign_batch(cluster, batch, options).await;
+        let started = reassign_batch(cluster, batch, options, throttle).await;
         add_batch(&mut answers, started, batch.iter().map(|(topic, index, _)| (topic.clone(), *index)))?;
     }
     Ok(answers)
@@ -61,6 +81,7 @@ async fn reassign_batch(
     cluster: &Cluster,
     moves: &[(String, i32, Option<Vec<i32>>)],
     options: ReassignOptions,
+    throttle: Throttle,
 ) -> Result<PartitionAnswers<()>, ClientError> {
     let partitions = moves.iter().map(|(topic, index, replicas)| {
         let (partition_index, replicas) = (*index, replicas.clone());
@@ -71,12 +92,15 @@ async fn reassign_batch(
         partitions,
         ..ReassignableTopic::default()
     };
-    let request = AlterPartitionReassignmentsRequest {
+    let mut request = AlterPartitionReassignmentsRequest {
         timeout_ms: options.timeout_ms,
         allow_replication_factor_change: options.allow_replication_factor_change,
         topics: by_topic(partitions).into_iter().map(topic).collect(),
         ..AlterPartitionReassignmentsRequest::default()
     };
+    if throttle != Throttle::Unlimited {
+        protocol::balancing::set_throttle(&mut request, throttle.to_wire());
+    }
     let response = cluster.send_to_controller(&request).await?;
     ClientError::check(response.error_code, response.error_message.as_deref(), || {
         "the reassignments".to_owned()

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use model::ErrorCode;
+use protocol::balancing::{self, BALANCING_API_KEY};
 use protocol::diagnostics::{self, DIAGNOSTICS_API_KEY};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::schema_registry::{self, SCHEMA_REGISTRY_API_KEY, Support};
@@ -41,6 +42,8 @@ pub(super) struct Node {
     has_registry: OnceCell<()>,
     /// The same for the Diagnostics API.
     has_diagnostics: OnceCell<()>,
+    /// The same for the Balancing API.
+    has_balancing: OnceCell<()>,
 }
 
 impl Node {
@@ -60,6 +63,7 @@ impl Node {
             versions: OnceCell::new(),
             has_registry: OnceCell::new(),
             has_diagnostics: OnceCell::new(),
+            has_balancing: OnceCell::new(),
         }
     }
 
@@ -92,14 +96,18 @@ impl Node {
         response.map(Some).map_err(|error| ClientError::from_peer_error(error, self.address()))
     }
 
-    /// Checks that the node serves the private Diagnostics API. Others close the connection when they receive it.
-    async fn check_diagnostics(&self) -> Result<(), ClientError> {
-        let response = self.ask_for_support(diagnostics::ask_for_support).await?;
-        if response.as_ref().is_some_and(diagnostics::is_supported) {
+    /// Checks that the node serves a private API. Others close the connection when they receive it.
+    async fn check_private_api(
+        &self,
+        api: &'static str,
+        ask: fn(&mut ApiVersionsRequest),
+        is_supported: fn(&ApiVersionsResponse) -> bool,
+    ) -> Result<(), ClientError> {
+        if self.ask_for_support(ask).await?.as_ref().is_some_and(is_supported) {
             return Ok(());
         }
         let address = self.address().to_owned();
-        Err(ClientError::UnsupportedVersion { api: "Diagnostics", address, theirs: None })
+        Err(ClientError::UnsupportedVersion { api, address, theirs: None })
     }
 
     /// Checks that the broker serves the schema registry's private API. Others close the connection when they receive it.
@@ -154,8 +162,15 @@ impl Node {
             self.has_registry.get_or_try_init(|| Box::pin(self.check_registry())).await?;
             theirs = Some((schema_registry::VERSION, schema_registry::VERSION));
         } else if api.key == DIAGNOSTICS_API_KEY {
-            self.has_diagnostics.get_or_try_init(|| Box::pin(self.check_diagnostics())).await?;
+            let (ask, is_supported) = (diagnostics::ask_for_support, diagnostics::is_supported);
+            let check = || Box::pin(self.check_private_api(api.name, ask, is_supported));
+            self.has_diagnostics.get_or_try_init(check).await?;
             theirs = Some((diagnostics::VERSION, diagnostics::VERSION));
+        } else if api.key == BALANCING_API_KEY {
+            let (ask, is_supported) = (balancing::ask_for_support, balancing::is_supported);
+            let check = || Box::pin(self.check_private_api(api.name, ask, is_supported));
+            self.has_balancing.get_or_try_init(check).await?;
+            theirs = Some((balancing::VERSION, balancing::VERSION));
         }
         let (min, max) = theirs.unwrap_or((0, -1));
         let client = if call_options.lane == Lane::Quick { &self.quick } else { &self.waiting };
