@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::{ClientError, Cluster};
-use health::{Area, Finding, Problem, Snapshot};
+use health::{Area, Finding, Problem, Snapshot, checks};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -77,13 +77,19 @@ fn health_answer(snapshot: &Snapshot, failures: &[Finding]) -> Outcome {
     let brokers = snapshot.metadata.brokers.len();
     let verdict = if failures.is_empty() { "healthy" } else { "not healthy" };
     let problems = health::by_cause(snapshot, failures);
-    let details: String = problems.iter().map(lines).collect();
+    // These leave the cluster healthy, but whoever restarts or resizes it should know.
+    let names = [checks::DECOMMISSION_STUCK.name, checks::MAINTENANCE_FORGOTTEN.name];
+    let mut warnings = health::evaluate(snapshot);
+    warnings.retain(|finding| names.contains(&&*finding.check));
+    let warnings = health::by_cause(snapshot, &warnings);
+    let details: String = problems.iter().chain(&warnings).map(lines).collect();
     let row = json!({
         "healthy": failures.is_empty(),
         "brokers": brokers,
         "without_leader": health::offline_partitions(snapshot),
         "under_replicated": health::under_replicated_partitions(snapshot),
         "findings": problems.iter().flat_map(items).collect::<Value>(),
+        "warnings": warnings.iter().flat_map(items).collect::<Value>(),
     });
     let text = format!("{verdict}: {}\n{details}", plural(brokers, "broker"));
     Outcome::table(HEALTH, vec![row]).text(text).unhealthy_if(!failures.is_empty())

@@ -59,7 +59,7 @@ checks! {
         "Correct the bootstrap list. If these nodes were meant to form one cluster, keep the one with your data and add the others to it with empty disks.";
 
     BROKER_DOWN = "KafkaBrokerFenced", Degraded, Brokers,
-        "Start the broker. If it is gone for good, run `ottla broker drain ID --wait` and `ottla broker forget ID`.",
+        "Start the broker. If it is gone for good, run `ottla broker decommission ID`.",
         alert(
             "sum by (kafka_cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0",
             "5m",
@@ -75,6 +75,10 @@ checks! {
             "5m",
             "Connections from {{ $labels.instance }} keep reaching the wrong node"
         );
+    DECOMMISSION_STUCK = "KafkaDecommissionStuck", Warning, Brokers,
+        "Remove the cause that `ottla cluster balance` gives; the controller then continues. To keep the broker, run `ottla broker decommission ID --cancel`.";
+    MAINTENANCE_FORGOTTEN = "KafkaMaintenanceForgotten", Warning, Brokers,
+        "If the work on the broker is finished, run `ottla broker maintenance ID --end`.";
     LOOPBACK_ADDRESS = "KafkaLoopbackAddress", Warning, Brokers,
         "Set the broker's advertised.listeners to an address that its clients can reach.";
     CLOCK_SKEW = "KafkaClockSkew", Warning, Brokers,
@@ -244,7 +248,7 @@ checks! {
         );
 
     BROKER_BUSY = "KafkaBrokerBusy", Warning, Load,
-        "Add brokers, and run `ottla partition balance`.",
+        "Add brokers, and run `ottla partition balance` unless ottla.balance.enable is on.",
         alert(
             "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1",
             "15m",

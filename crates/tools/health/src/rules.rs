@@ -21,6 +21,7 @@ use crate::snapshot::Snapshot;
 pub fn evaluate(snapshot: &Snapshot) -> Vec<Finding> {
     let mut findings = nodes::controllers(snapshot);
     findings.extend(nodes::brokers(snapshot));
+    findings.extend(nodes::modes(snapshot));
     findings.extend(partitions::availability(snapshot));
     findings.extend(partitions::racks(snapshot));
     findings.extend(nodes::disks(snapshot));

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::admin::{partitions, quorum};
+use client::admin::{balancing, partitions, quorum};
 use client::{ClientError, Cluster, Metadata, Topic, Topics, now_ms};
 use futures_util::future::join_all;
 use model::{BrokerId, ErrorCode};
 use protocol::Bytes;
+use protocol::balancing::NodeProgress;
 use protocol::messages::describe_cluster::{DescribeClusterBroker, DescribeClusterRequest};
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
@@ -34,6 +35,10 @@ pub struct Snapshot {
     pub(crate) min_isr: BTreeMap<String, usize>,
     /// Replicas that a reassignment is adding, by topic and partition.
     pub(crate) adding: BTreeMap<String, BTreeMap<i32, Vec<i32>>>,
+    /// Nodes in maintenance, being decommissioned, or otherwise out of normal service.
+    pub(crate) modes: Vec<NodeProgress>,
+    /// When the snapshot was taken, in Unix milliseconds.
+    pub(crate) time_ms: i64,
 }
 
 #[derive(Debug, Default)]
@@ -73,7 +78,7 @@ impl Snapshot {
             .brokers
             .iter()
             .map(|broker| async move { (broker.id, within(timeout, probe(cluster, broker.id)).await) });
-        let (probes, fenced, min_isr, (described, adding)) = tokio::join!(
+        let (probes, fenced, min_isr, (described, adding, report)) = tokio::join!(
             join_all(probes),
             within(timeout, fenced_brokers(cluster)),
             min_isr(cluster, &degraded, timeout),
@@ -81,7 +86,11 @@ impl Snapshot {
                 let described = within(timeout, quorum::describe(controllers)).await;
                 let is_needed = described.is_ok() && !degraded.is_empty();
                 let adding = if is_needed { within(timeout, adding(controllers)).await.ok() } else { None };
-                (described, adding.unwrap_or_default())
+                let report = match described {
+                    Ok(_) => within(timeout, balancing::describe(controllers)).await,
+                    Err(_) => Ok(None),
+                };
+                (described, adding.unwrap_or_default(), report)
             },
         );
         for (id, probed) in probes {
@@ -107,7 +116,12 @@ impl Snapshot {
             }
             _ => snapshot.quorum = Quorum::Leaderless,
         }
+        match report {
+            Ok(report) => snapshot.modes = report.map(|report| report.nodes).unwrap_or_default(),
+            Err(error) => snapshot.skip("maintenance and decommissions", &error),
+        }
         snapshot.adding = adding;
+        snapshot.time_ms = now_ms();
         Ok(snapshot)
     }
 
@@ -121,6 +135,8 @@ impl Snapshot {
             quorum: Quorum::Unknown,
             min_isr: BTreeMap::new(),
             adding: BTreeMap::new(),
+            modes: Vec::new(),
+            time_ms: 0,
         }
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use client::text::{size, span};
 use model::BrokerId;
+use protocol::balancing::{NodeProgress, state};
 use protocol::messages::describe_log_dirs::DescribeLogDirsResult;
 use protocol::messages::describe_quorum::ReplicaState;
 
@@ -18,6 +19,7 @@ const FREE_PERCENT_MIN: i64 = 10;
 /// Below this, a disk counts as full on a broker that does not report whether it refuses records.
 const FREE_BYTES_MIN: i64 = 1 << 20;
 const CLOCK_SKEW_MAX_MS: i64 = 60_000;
+const MAINTENANCE_MAX_MS: i64 = 24 * 3_600_000;
 
 pub(super) fn controllers(snapshot: &Snapshot) -> Vec<Finding> {
     let state = match &snapshot.quorum {
@@ -83,6 +85,27 @@ pub(super) fn brokers(snapshot: &Snapshot) -> Vec<Finding> {
         }
     }
     findings
+}
+
+/// Finds decommissions that cannot finish, and maintenance that nobody has ended.
+pub(super) fn modes(snapshot: &Snapshot) -> Vec<Finding> {
+    let finding = |node: &NodeProgress| {
+        let id = BrokerId(node.node_id);
+        let age_ms = snapshot.time_ms.saturating_sub(node.since_ms);
+        let (check, message) = match &*node.state {
+            state::DECOMMISSIONING => {
+                let reason = node.stuck.as_ref()?;
+                (checks::DECOMMISSION_STUCK, format!("The decommission of broker {id} is stuck: {reason}"))
+            }
+            state::MAINTENANCE if age_ms > MAINTENANCE_MAX_MS => {
+                let age = span(age_ms.unsigned_abs() / 1000);
+                (checks::MAINTENANCE_FORGOTTEN, format!("Broker {id} has been in maintenance for {age}"))
+            }
+            _ => return None,
+        };
+        Some(check.finding(subject(id), message).with("ID", id))
+    };
+    snapshot.modes.iter().filter_map(finding).collect()
 }
 
 pub(super) fn disks(snapshot: &Snapshot) -> Vec<Finding> {

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 
 use client::{Broker, Metadata, Partition, Topic};
 use model::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
+use protocol::balancing::NodeProgress;
 use protocol::messages::describe_log_dirs::DescribeLogDirsResult;
 use protocol::messages::describe_quorum::{ReplicaState, ResponsePartitionData};
 
@@ -166,6 +167,34 @@ fn node_reports_reveal_local_findings_wrong_addresses_and_clock_skew() {
             "The clock of broker 2 is 10m ahead of the clock of broker 1",
         ]
     );
+}
+
+#[test]
+fn only_a_stuck_decommission_and_a_long_maintenance_are_reported() {
+    let node = |node_id, state: &str, stuck: Option<&str>| NodeProgress {
+        node_id,
+        state: state.into(),
+        stuck: stuck.map(Into::into),
+        ..NodeProgress::default()
+    };
+    // Broker 2 leads in place of broker 1.
+    let mut snapshot = cluster(&["a"; 4], &[(&[1, 2], &[2, 1])]);
+    snapshot.modes = vec![
+        node(1, "maintenance", Some("one replica")),
+        node(3, "decommissioning", None),
+        node(5, "decommissioned", None),
+    ];
+    snapshot.time_ms = 3_600_000;
+    assert_eq!(evaluate(&snapshot), []);
+    snapshot.time_ms = 25 * 3_600_000;
+    snapshot.modes.push(node(4, "decommissioning", Some("add a broker")));
+    assert_eq!(
+        messages(&snapshot),
+        ["Broker 1 has been in maintenance for 1d1h", "The decommission of broker 4 is stuck: add a broker"]
+    );
+    let findings = evaluate(&snapshot);
+    assert!(!findings.iter().any(crate::Finding::is_failure), "they would block a rolling restart");
+    assert!(findings[0].remedy.contains("`ottla broker maintenance 1 --end`"), "{}", findings[0].remedy);
 }
 
 #[test]
