@@ -34,6 +34,7 @@ assets! {
     "changes/dialog.js": SCRIPT,
     "changes/groups.js": SCRIPT,
     "changes/moves.js": SCRIPT,
+    "changes/nodes.js": SCRIPT,
     "changes/settings.js": SCRIPT,
     "changes/topic.js": SCRIPT,
     "changes/undelete.js": SCRIPT,

@@ -1,4 +1,4 @@
-//! Changes to topics, groups and transactions, each in two steps.
+//! Changes to brokers, topics, groups and transactions, each in two steps.
 //!
 //! ```text
 //! POST PATH/preview  form ──▶ consequences, and a plan that records the state they were computed from
@@ -10,11 +10,11 @@
 mod abort;
 mod add_partitions;
 mod cancel_move;
-mod controller;
 mod delete_group;
 mod delete_topic;
 mod empty;
 mod moves;
+mod nodes;
 mod permission;
 mod preview;
 mod reassign;
@@ -51,6 +51,12 @@ pub(crate) async fn route(user: &User, path: &[&str], body: &[u8]) -> Result<Pag
             cancel_move::preview(user, topic, parse(body)?).boxed()
         }
         ["topics", topic, "move", "cancel"] => cancel_move::apply(user, topic, parse(body)?).boxed(),
+        ["brokers", id, action @ .., "preview"] => {
+            nodes::preview(user, id, nodes::Action::of(action)?).boxed()
+        }
+        ["brokers", id, action @ ..] => {
+            nodes::apply(user, id, nodes::Action::of(action)?, parse(body)?).boxed()
+        }
         ["deleted-topics", id, "undelete", "preview"] => undelete::preview(user, id).boxed(),
         ["deleted-topics", id, "undelete"] => undelete::apply(user, id).boxed(),
         ["groups", group, "delete", "preview"] => delete_group::preview(user, group).boxed(),

@@ -20,6 +20,7 @@ mod browser;
 mod changes;
 mod command;
 mod compute;
+mod controller;
 mod events;
 mod forwarded;
 mod guard;

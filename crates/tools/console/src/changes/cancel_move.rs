@@ -10,8 +10,11 @@ use super::preview::{Preview, outdated};
 use super::reassign::{PERMISSION, Plan, submit};
 use super::target::{Target, partitions_operand};
 use crate::answer::{Failure, Page};
+use crate::controller::balancing_report;
 use crate::topology::Partition;
 use crate::user::User;
+
+const RESTARTS: &str = "The controller starts its own moves again, unless you cancel the decommission or turn self-balancing off.";
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -33,7 +36,12 @@ pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page,
     let indexes: Vec<i32> = moves.iter().map(|one| one.partition).collect();
     let operand = if indexes.is_empty() { name.to_owned() } else { partitions_operand(name, &indexes) };
     let plan = json!({ "topic_id": target.id.to_string(), "moves": moves });
-    let rows = progress(user, &BTreeMap::from([(name.to_owned(), moves)]), &mut preview.missing).await?;
+    let report = balancing_report(user).await.unwrap_or_default();
+    let topics = BTreeMap::from([(name.to_owned(), moves)]);
+    let rows = progress(user, &topics, report.as_ref(), &mut preview.missing).await?;
+    if rows.iter().any(|row| row["reason"].as_str().is_some_and(|reason| reason != "manual")) {
+        preview.warnings.push(RESTARTS.to_owned());
+    }
     let command = user.ottla_command("partition move").with("--cancel").argument(&operand);
     Ok(preview.into_page(json!({ "topic": name, "moves": rows }), plan, command))
 }

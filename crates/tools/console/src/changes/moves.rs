@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 
 use client::Topics;
+use client::admin::balancing::limit;
 use client::admin::partitions;
 use model::BrokerId;
+use protocol::balancing::{BalancingResponse, state};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::controller::from_controller;
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
+use crate::controller::{balancing_report, from_controller, mode_json};
 use crate::pages::log_dirs::{log_dirs_of, sizes};
 use crate::user::User;
 
@@ -33,10 +35,20 @@ impl Move {
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let mut missing = Missing::default();
-    let topics =
-        in_progress(user).await.map_err(|error| missing.add("partition moves", error)).unwrap_or_default();
-    let body = json!({ "moves": progress(user, &topics, &mut missing).await? });
-    Ok(Page::new(body, user.ottla_command("partition moves"), missing))
+    let (topics, report) = tokio::join!(in_progress(user), balancing_report(user));
+    let topics = topics.map_err(|error| missing.add("partition moves", error)).unwrap_or_default();
+    let report = report.map_err(|error| missing.add("partition moves", error)).unwrap_or_default();
+    let rows = progress(user, &topics, report.as_ref(), &mut missing).await?;
+    let controller = report.map(|report| {
+        let busy = report.nodes.iter().filter(|node| &*node.state != state::DECOMMISSIONED);
+        json!({
+            "is_self_balancing": report.is_self_balancing,
+            "waiting_for": report.waiting_for.as_deref(),
+            "modes": busy.map(mode_json).collect::<Value>(),
+        })
+    });
+    let verb = if controller.is_some() { "cluster balance" } else { "partition moves" };
+    Ok(Page::new(json!({ "moves": rows, "controller": controller }), user.ottla_command(verb), missing))
 }
 
 /// Returns the moves in progress by topic, sorted by partition.
@@ -56,10 +68,12 @@ pub(super) async fn in_progress(user: &User) -> Result<BTreeMap<String, Vec<Move
     Ok(topics)
 }
 
-/// Returns a row for each move, with the bytes that its new replicas need and have.
+/// Returns a row for each move, with the bytes that its new replicas need and have. The moves that `report` lists also get their
+/// reason and throttle.
 pub(super) async fn progress(
     user: &User,
     topics: &BTreeMap<String, Vec<Move>>,
+    report: Option<&BalancingResponse>,
     missing: &mut Missing,
 ) -> Result<Vec<Value>, Failure> {
     if topics.is_empty() {
@@ -73,10 +87,13 @@ pub(super) async fn progress(
     }
     let dirs = log_dirs_of(user, &alive, wanted, missing).await;
     let (sizes, none) = (sizes(&dirs), BTreeMap::new());
+    let listed = report.iter().flat_map(|report| &report.moves);
+    let terms: BTreeMap<_, _> = listed.map(|one| ((&*one.topic, one.partition), one)).collect();
     let mut rows = Vec::new();
     for (topic, moves) in topics {
         for one in moves {
             let bytes = bytes(one, sizes.get(&(&**topic, one.partition)).unwrap_or(&none));
+            let terms = terms.get(&(&**topic, one.partition));
             rows.push(json!({
                 "topic": topic,
                 "partition": one.partition,
@@ -84,6 +101,8 @@ pub(super) async fn progress(
                 "to": one.to,
                 "bytes": bytes.map(|(_, total)| total),
                 "copied": bytes.map(|(copied, _)| copied),
+                "reason": terms.map(|terms| &*terms.reason),
+                "throttle": terms.and_then(|terms| limit(terms.throttle_bytes_per_second)),
                 "down": one.adding().filter(|id| !alive.contains(&BrokerId(*id))).collect::<Vec<_>>(),
             }));
         }

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::StatusCode;
 use client::Topics;
-use client::admin::partitions;
+use client::admin::balancing::{Throttle, limit};
+use client::admin::partitions::{self, ReassignOptions};
 use client::text::{plural, size};
 use model::BrokerId;
 use security::acl::Operation;
@@ -18,6 +19,7 @@ use super::target::{Target, join, partitions_operand};
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::command::all_of;
+use crate::controller::balancing_report;
 use crate::pages::log_dirs::LogDir;
 use crate::user::User;
 
@@ -68,8 +70,10 @@ pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page,
     preview.confirm = moves.iter().any(|one| one.to.len() < one.from.len()).then(|| name.to_owned());
     let to_copy = |one: &Move| Some(sizes.get(&one.partition)? * one.adding().count() as i64);
     let row = |one: &Move| json!({ "partition": one.partition, "from": one.from, "to": one.to, "bytes": to_copy(one) });
+    let report = balancing_report(user).await.map_err(|error| preview.missing.add("the throttle", error));
     let body = json!({
         "topic": name,
+        "throttle": report.ok().flatten().and_then(|report| limit(report.throttle_bytes_per_second)),
         "moves": moves.iter().map(row).collect::<Value>(),
         "bytes": moves.iter().map(to_copy).sum::<Option<i64>>(),
     });
@@ -99,21 +103,27 @@ pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, F
     submit(user, name, "move the partitions", wanted).await
 }
 
-/// Starts or cancels reassignments.
+/// Starts reassignments with the cluster's default throttle, or cancels them.
 pub(super) async fn submit(
     user: &User,
     name: &str,
     action: &str,
     wanted: Vec<(String, i32, Option<Vec<i32>>)>,
 ) -> Result<Page, Failure> {
-    let answers = partitions::reassign(&user.controllers, &wanted).await;
+    let answers = partitions::reassign_throttled(
+        &user.controllers,
+        &wanted,
+        ReassignOptions::default(),
+        Throttle::ClusterDefault,
+    )
+    .await;
     let answers = answers.map_err(|error| PERMISSION.failure(action, error))?;
     let has_succeeded = answers.iter().any(|(_, answer)| answer.is_ok());
     let mut failures = Missing::default();
-    for (partition, answer) in answers {
+    for ((topic, index), answer) in answers {
         match answer {
             Ok(()) => {}
-            Err(error) if has_succeeded => failures.add(partition, Failure::from(error)),
+            Err(error) if has_succeeded => failures.add(format!("{topic}-{index}"), Failure::from(error)),
             Err(error) => return Err(PERMISSION.failure(action, error)),
         }
     }

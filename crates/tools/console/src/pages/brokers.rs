@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use client::admin::balancing;
 use model::BrokerId;
+use protocol::balancing::{BalancingResponse, state};
 use protocol::messages::describe_cluster::{
     DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse,
 };
@@ -12,6 +14,7 @@ use super::configs::{Resource, configs};
 use super::log_dirs::{LogDir, log_dirs};
 use crate::answer::{Failure, Page, refused};
 use crate::ask::Missing;
+use crate::controller::{balancing_report, mode_json};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -20,10 +23,13 @@ const BROKERS: i8 = 1;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let mut missing = Missing::default();
-    let (described, topology) = tokio::join!(described(user), Topology::of_all(user));
+    let (described, topology, report) =
+        tokio::join!(described(user), Topology::of_all(user), balancing_report(user));
+    let report =
+        report.map_err(|error| missing.add("maintenance and decommissions", error)).unwrap_or_default();
     let (described, topology) = (described?, topology?);
     let dirs = log_dirs(user, &topology.brokers, &mut missing).await;
-    let body = to_json(&described, &topology, &dirs);
+    let body = to_json(&described, &topology, &dirs, report.as_ref());
     Ok(Page::new(body, user.ottla_command("broker list"), missing))
 }
 
@@ -46,7 +52,12 @@ pub(crate) async fn described(user: &User) -> Result<DescribeClusterResponse, Fa
     Ok(response)
 }
 
-fn to_json(described: &DescribeClusterResponse, topology: &Topology, dirs: &[LogDir]) -> Value {
+fn to_json(
+    described: &DescribeClusterResponse,
+    topology: &Topology,
+    dirs: &[LogDir],
+    report: Option<&BalancingResponse>,
+) -> Value {
     let (mut leading, mut holding) = (BTreeMap::<i32, usize>::new(), BTreeMap::<i32, usize>::new());
     for partition in topology.topics.values().flat_map(|topic| topic.partitions.values()) {
         if let Some(leader) = partition.leader {
@@ -66,6 +77,7 @@ fn to_json(described: &DescribeClusterResponse, topology: &Topology, dirs: &[Log
             "address": format!("{}:{}", broker.host, broker.port),
             "rack": broker.rack.as_deref(),
             "is_up": !broker.is_fenced,
+            "mode": report.and_then(|report| balancing::node(report, BrokerId(id))).map(mode_json),
             "leads": leading.get(&id).copied().unwrap_or_default(),
             "holds": holding.get(&id).copied().unwrap_or_default(),
             "bytes": bytes,
@@ -74,5 +86,12 @@ fn to_json(described: &DescribeClusterResponse, topology: &Topology, dirs: &[Log
     };
     let mut brokers: Vec<&DescribeClusterBroker> = described.brokers.iter().collect();
     brokers.sort_by_key(|broker| broker.broker_id);
-    json!({ "cluster_id": &*described.cluster_id, "brokers": brokers.into_iter().map(row).collect::<Value>() })
+    let nodes = report.iter().flat_map(|report| &report.nodes);
+    let removed = nodes.filter(|node| &*node.state == state::DECOMMISSIONED).map(|node| node.node_id);
+    json!({
+        "cluster_id": &*described.cluster_id,
+        "brokers": brokers.into_iter().map(row).collect::<Value>(),
+        "has_modes": report.is_some(),
+        "decommissioned": removed.collect::<Value>(),
+    })
 }

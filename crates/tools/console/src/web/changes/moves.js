@@ -1,6 +1,7 @@
 // Partition moves: the form that starts them, and the page that shows their progress.
 
 import { review } from '/assets/changes/dialog.js';
+import { modeButtons, modeCell, rate } from '/assets/changes/nodes.js';
 import { address, el, text } from '/assets/dom.js';
 import { plural, size } from '/assets/format.js';
 import { field, mark, table, topicLink } from '/assets/parts.js';
@@ -22,10 +23,13 @@ export const moves = {
     const moving = [...new Set(data.moves.map((move) => move.topic))];
     const sum = (name) => data.moves.reduce((total, move) => total + (move[name] ?? 0), 0);
     return [
+      data.controller && controllerWork(data.controller, route),
       data.moves.length > 0 && el('p', null, `${plural(data.moves.length, 'partition')} moving; ${size(sum('copied'))} of ${size(sum('bytes'))} copied.`),
       table(route.keep, 'moves', [
         { label: 'Topic', by: (move) => move.topic, cell: (move) => topicLink(move.topic) },
         ...REPLICAS,
+        { label: 'Reason', by: (move) => move.reason ?? '', cell: (move) => text(move.reason ?? '–') },
+        { label: 'Throttle', number: true, cell: (move) => (move.reason ? rate(move.throttle) : '–') },
         { label: 'Progress', cell: progress },
         { label: 'Action', writes: true, cell: (move) => el('button', { type: 'button', onclick: () => cancel(move.topic, [move.partition], route) }, 'Cancel…') },
       ], data.moves, { search: (move) => move.topic, hint: 'Search topics', none: data.missing.length ? 'No move is known.' : ['No partition is moving.', el('span', { class: 'writes' }, ' A topic’s Manage tab starts a move.')] }),
@@ -33,6 +37,22 @@ export const moves = {
     ];
   },
 };
+
+/**
+ * @param {{ is_self_balancing: boolean, waiting_for: string | null, modes: any[] }} controller
+ * @param {{ keep: object, reload: () => void }} route
+ */
+function controllerWork(controller, route) {
+  return [
+    el('p', { class: 'quiet' }, `Self-balancing is ${controller.is_self_balancing ? 'on' : 'off'} (`, el('code', null, 'ottla.balance.enable'), ').',
+      controller.waiting_for && [' Waiting: ', text(controller.waiting_for)]),
+    controller.modes.length > 0 && table(route.keep, 'modes', [
+      { label: 'Broker', cell: (mode) => mode.broker },
+      { label: 'Mode', cell: modeCell },
+      { label: 'Action', writes: true, cell: (mode) => modeButtons(mode.broker, mode, route) },
+    ], controller.modes),
+  ];
+}
 
 /** @param {{ bytes: number | null, copied: number | null, down: number[] }} move */
 function progress({ bytes, copied, down }) {
@@ -81,7 +101,8 @@ export function moveForm(topic, route) {
       },
       describe: (preview) => [
         el('p', null, `This moves ${plural(preview.moves.length, 'partition')}`,
-          preview.bytes !== null && [' and copies ', el('strong', null, size(preview.bytes)), ' between brokers'], '. The old replicas are deleted when the new ones are in sync.'),
+          preview.bytes !== null && [' and copies ', el('strong', null, size(preview.bytes)), ' between brokers'],
+          preview.throttle !== null && `, at up to ${rate(preview.throttle)} per broker`, '. The old replicas are deleted when the new ones are in sync.'),
         table({}, 'moves', [...REPLICAS, { label: 'To copy', number: true, cell: (move) => size(move.bytes) }], preview.moves),
       ],
       done: () => route.go('/moves'),

@@ -1,5 +1,6 @@
 // Brokers, their log directories and the controller quorum.
 
+import { modeButtons, modeCell } from '/assets/changes/nodes.js';
 import { address, el, link, text } from '/assets/dom.js';
 import { count, duration, size } from '/assets/format.js';
 import { historyCharts } from '/assets/history.js';
@@ -9,7 +10,15 @@ export const brokers = {
   title: () => 'Brokers',
   api: () => '/brokers',
   every: 5,
-  draw: (data, { keep }) => [table(keep, 'brokers', BROKERS, data.brokers), el('p', { class: 'quiet' }, `Cluster ${data.cluster_id}`)],
+  draw: (data, route) => [
+    table(route.keep, 'brokers', [
+      ...BROKERS,
+      { label: 'Mode', by: (row) => row.mode?.name ?? '', cell: (row) => (data.has_modes ? modeCell(row.mode) : '–') },
+      { label: 'Action', writes: true, cell: (row) => data.has_modes && modeButtons(row.id, row.mode, route) },
+    ], data.brokers),
+    data.decommissioned.length > 0 && el('p', { class: 'quiet' }, `Decommissioned, and safe to stop: ${data.decommissioned.join(', ')}`),
+    el('p', { class: 'quiet' }, `Cluster ${data.cluster_id}`),
+  ],
 };
 
 const BROKERS = [

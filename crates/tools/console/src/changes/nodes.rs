@@ -1,0 +1,199 @@
+//! Starts and ends the maintenance or the decommission of a broker.
+
+use std::collections::BTreeSet;
+
+use client::admin::balancing::{self, NodeChange, Throttle, limit};
+use client::admin::quorum;
+use client::text::plural;
+use model::BrokerId;
+use protocol::balancing::{BalancingResponse, state};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::preview::{Preview, applied, outdated};
+use super::reassign::PERMISSION;
+use crate::answer::{Failure, Page, not_found};
+use crate::ask::Missing;
+use crate::controller::{balancing_report, from_controller};
+use crate::pages::brokers::described;
+use crate::pages::log_dirs::log_dirs;
+use crate::topology::{Partition, Topology};
+use crate::user::User;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    StartMaintenance,
+    EndMaintenance,
+    Decommission,
+    CancelDecommission,
+}
+
+/// The broker's mode at the time of the preview. Both fields are absent for normal service.
+#[derive(Debug, Deserialize, PartialEq, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Plan {
+    mode: Option<String>,
+    since_ms: Option<i64>,
+}
+
+impl Action {
+    /// Parses the path below `brokers/ID`, without `preview`.
+    pub(super) fn of(path: &[&str]) -> Result<Self, Failure> {
+        match path {
+            ["maintenance"] => Ok(Self::StartMaintenance),
+            ["maintenance", "end"] => Ok(Self::EndMaintenance),
+            ["decommission"] => Ok(Self::Decommission),
+            ["decommission", "cancel"] => Ok(Self::CancelDecommission),
+            _ => Err(not_found()),
+        }
+    }
+
+    /// Returns why the action makes no sense in this mode.
+    fn obstacle(self, id: BrokerId, mode: Option<&str>) -> Option<String> {
+        let is_leaving = matches!(mode, Some(state::DECOMMISSIONING | state::DECOMMISSIONED));
+        let is_in_maintenance = mode == Some(state::MAINTENANCE);
+        let reason = match self {
+            Self::StartMaintenance if is_in_maintenance => "is already in maintenance",
+            Self::StartMaintenance | Self::Decommission if is_leaving => "is already leaving the cluster",
+            Self::EndMaintenance if !is_in_maintenance => "is not in maintenance",
+            Self::CancelDecommission if !is_leaving => "is not being decommissioned",
+            _ => return None,
+        };
+        Some(format!("Broker {id} {reason}."))
+    }
+}
+
+impl Plan {
+    fn of(report: &BalancingResponse, id: BrokerId) -> Self {
+        let node = balancing::node(report, id);
+        Self { mode: node.map(|node| node.state.to_string()), since_ms: node.map(|node| node.since_ms) }
+    }
+}
+
+pub(super) async fn preview(user: &User, id: &str, action: Action) -> Result<Page, Failure> {
+    let id = parse_id(id)?;
+    let mut preview = Preview::default();
+    let (verb, option) = match action {
+        Action::StartMaintenance => ("broker maintenance", ""),
+        Action::EndMaintenance => ("broker maintenance", " --end"),
+        Action::Decommission => ("broker decommission", ""),
+        Action::CancelDecommission => ("broker decommission", " --cancel"),
+    };
+    let command = user.ottla_command(verb).with(&format!("{id}{option}"));
+    if let Some(obstacle) = PERMISSION.obstacle(user).await {
+        preview.block(Some(obstacle));
+        return Ok(preview.into_page(json!({ "broker": id.0 }), json!(null), command));
+    }
+    let report = report(user).await?;
+    let plan = Plan::of(&report, id);
+    let is_registered = described(user).await?.brokers.iter().any(|broker| broker.broker_id == id.0);
+    preview.block((!is_registered && plan.mode.is_none()).then(|| format!("There is no broker {id}.")));
+    preview.block(action.obstacle(id, plan.mode.as_deref()));
+    let topology = Topology::of_all(user).await?;
+    let hosted = hosted_by(&topology, id);
+    let mut body = json!({
+        "broker": id.0,
+        "leads": hosted.iter().filter(|partition| partition.leader == Some(id)).count(),
+        "replicas": hosted.len(),
+    });
+    if action == Action::StartMaintenance {
+        preview.warnings.extend(kept_leaderships(id, &hosted));
+    } else if action == Action::Decommission {
+        let is_available = |other: &&BrokerId| **other != id && balancing::node(&report, **other).is_none();
+        let available: BTreeSet<i32> =
+            topology.brokers.iter().filter(is_available).map(|other| other.0).collect();
+        preview.warnings.extend(immovable_replicas(&available, &hosted));
+        preview.confirm = Some(format!("broker {id}"));
+        body["bytes"] = bytes_on(user, &topology, id, &mut preview.missing).await.into();
+        body["throttle"] = limit(report.throttle_bytes_per_second).into();
+        match from_controller(quorum::describe(&user.controllers)).await {
+            Ok((quorum, _)) => {
+                body["is_voter"] = quorum.current_voters.iter().any(|voter| voter.replica_id == id.0).into();
+            }
+            Err(error) => preview.missing.add("the quorum", error),
+        }
+    }
+    Ok(preview.into_page(body, json!(plan), command))
+}
+
+pub(super) async fn apply(user: &User, id: &str, action: Action, plan: Plan) -> Result<Page, Failure> {
+    let id = parse_id(id)?;
+    if Plan::of(&report(user).await?, id) != plan {
+        return Err(outdated(format_args!("the mode of broker {id} has changed since the preview")));
+    }
+    let (change, what) = match action {
+        Action::StartMaintenance => (NodeChange::StartMaintenance, "start the maintenance"),
+        Action::EndMaintenance => (NodeChange::EndMaintenance, "end the maintenance"),
+        Action::Decommission => {
+            (NodeChange::StartDecommission(Throttle::ClusterDefault), "decommission the broker")
+        }
+        Action::CancelDecommission => (NodeChange::CancelDecommission, "cancel the decommission"),
+    };
+    balancing::change(&user.controllers, &[id], change)
+        .await
+        .map_err(|error| PERMISSION.failure(what, error))?;
+    Ok(applied(json!({ "broker": id.0 }), Missing::default()))
+}
+
+fn parse_id(text: &str) -> Result<BrokerId, Failure> {
+    let id = text.parse().ok().filter(|id| *id >= 0);
+    id.map(BrokerId).ok_or_else(|| Failure::bad(format!("{text:?} is not a broker id")))
+}
+
+async fn report(user: &User) -> Result<BalancingResponse, Failure> {
+    let too_old = || Failure::bad("the active controller runs an older release; finish the upgrade first");
+    balancing_report(user).await?.ok_or_else(too_old)
+}
+
+fn hosted_by(topology: &Topology, id: BrokerId) -> Vec<&Partition> {
+    let all = topology.topics.values().flat_map(|topic| topic.partitions.values());
+    all.filter(|partition| partition.replicas.contains(&id.0)).collect()
+}
+
+/// Returns the size of a broker's logs, unless it is down.
+async fn bytes_on(user: &User, topology: &Topology, id: BrokerId, missing: &mut Missing) -> Option<i64> {
+    if !topology.brokers.contains(&id) {
+        return None;
+    }
+    let dirs = log_dirs(user, &[id], missing).await;
+    (!dirs.is_empty()).then(|| dirs.iter().flat_map(|dir| &dir.logs).map(|log| log.bytes).sum())
+}
+
+fn kept_leaderships(id: BrokerId, hosted: &[&Partition]) -> Option<String> {
+    let count =
+        hosted.iter().filter(|partition| partition.leader == Some(id) && partition.isr.len() < 2).count();
+    (count > 0).then(|| {
+        format!("It keeps leading {}, because no other replica is in sync.", plural(count, "partition"))
+    })
+}
+
+/// Warns of partitions that have a replica on each of the `available` brokers already.
+fn immovable_replicas(available: &BTreeSet<i32>, hosted: &[&Partition]) -> Option<String> {
+    let is_everywhere = |partition: &&&Partition| available.iter().all(|id| partition.replicas.contains(id));
+    let count = hosted.iter().filter(is_everywhere).count();
+    (count > 0).then(|| {
+        format!(
+            "No other broker can take {}. The decommission waits until you add a broker or lower the replication factor.",
+            plural(count, "replica")
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_cannot_leave_the_broker_is_warned_of() {
+        let partition = |replicas: &[i32], isr: &[i32]| Partition {
+            leader: Some(BrokerId(1)),
+            replicas: replicas.to_vec(),
+            isr: isr.to_vec(),
+        };
+        let hosted = [&partition(&[1, 2], &[1, 2]), &partition(&[1, 2, 3], &[1])];
+        assert!(kept_leaderships(BrokerId(1), &hosted).unwrap().contains("1 partition"));
+        assert_eq!(kept_leaderships(BrokerId(1), &hosted[..1]), None);
+        assert!(immovable_replicas(&BTreeSet::from([2, 3]), &hosted).unwrap().contains("1 replica"));
+        assert_eq!(immovable_replicas(&BTreeSet::from([2, 3, 4]), &hosted), None);
+    }
+}
