@@ -38,6 +38,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "commands",
         &[
             "model",
+            "balancer",
             "metadata",
             "platform",
             "protocol",

@@ -97,7 +97,7 @@ enum Verb {
     /// Manage subscriptions to the metrics that clients push
     #[command(disable_help_flag = true)]
     ClientMetrics(Rest),
-    /// List brokers and their disks; drain and unregister brokers
+    /// List brokers and their disks; maintenance, decommission and draining
     #[command(alias = "brokers", disable_help_flag = true)]
     Broker(Rest),
     /// List, reassign and balance partitions, and elect leaders

@@ -1,19 +1,28 @@
 //! `ottla broker`
 
+mod decommission;
+mod maintenance;
 mod removal;
 
 use std::collections::HashMap;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use client::Topics;
 use client::admin::log_dirs;
 use model::BrokerId;
+use protocol::balancing::BalancingResponse;
 use serde_json::json;
 
 use super::common::{Common, Session};
-use super::ui::{Column, Failure, Outcome, col};
+use super::modes;
+use super::throttle::ThrottleArg;
+use super::ui::{Column, Failure, Outcome, col, escape, print_stderr};
 use super::words::size;
+
+/// Time for the controller to report the modes. The list is most needed when no controller responds.
+const MODES_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum BrokerVerb {
@@ -23,7 +32,20 @@ pub(crate) enum BrokerVerb {
     /// Show the brokers' log directories and their free space
     #[command(visible_alias = "logdirs")]
     Disks(PlainArgs),
-    /// Move all replicas off a broker and keep new ones away, before it is removed
+    /// Move leadership off a broker and keep it away, until --end
+    #[command(after_help = "Examples:\n  ottla broker maintenance 3 --wait 5m\n  \
+                            ottla broker maintenance 3 --end --wait 30m")]
+    Maintenance(maintenance::MaintenanceArgs),
+    /// Have the controller move all replicas off brokers, and then remove the brokers and their votes
+    #[command(
+        after_help = "The controller continues if this command ends. Repeat the command to wait again, or to \
+                            change the throttle.\n\n\
+                            Examples:\n  ottla broker decommission 4 5 --dry-run\n  \
+                            ottla broker decommission 4 5 --throttle 100MiB --wait 6h\n  \
+                            ottla broker decommission 4 --cancel"
+    )]
+    Decommission(decommission::DecommissionArgs),
+    /// Move all replicas off a broker and keep new ones away; also works with Apache Kafka
     #[command(
         after_help = "Examples:\n  ottla broker drain 4 --dry-run\n  ottla broker drain 4 --wait && ottla broker forget 4"
     )]
@@ -49,6 +71,8 @@ pub(crate) struct DrainArgs {
     /// Wait until all replicas have moved
     #[arg(long)]
     wait: bool,
+    #[command(flatten)]
+    rate: ThrottleArg,
     #[command(flatten)]
     common: Common,
 }
@@ -76,9 +100,16 @@ pub(crate) fn run(verb: BrokerVerb) -> ExitCode {
     match verb {
         BrokerVerb::List(args) => args.common.run("broker list", list),
         BrokerVerb::Disks(args) => args.common.run("broker disks", disks),
-        BrokerVerb::Drain(args) => {
-            args.common.clone().run("broker drain", async |s| removal::drain(s, args.id, args.wait).await)
+        BrokerVerb::Maintenance(args) => {
+            args.common.clone().run("broker maintenance", async |s| maintenance::run(s, &args).await)
         }
+        BrokerVerb::Decommission(args) => {
+            args.common.clone().run("broker decommission", async |s| decommission::run(s, &args).await)
+        }
+        BrokerVerb::Drain(args) => args
+            .common
+            .clone()
+            .run("broker drain", async |s| removal::drain(s, args.id, args.rate, args.wait).await),
         BrokerVerb::Undrain(args) => {
             args.common.clone().run("broker undrain", async |s| removal::undrain(s, args.id).await)
         }
@@ -97,6 +128,7 @@ const BROKERS: &[Column] = &[
     col("REPLICAS", "replicas"),
     col("NOT-IN-SYNC", "not_in_sync"),
     col("STATE", "state"),
+    col("MODE", "mode"),
 ];
 
 /// A broker's numbers of partitions.
@@ -128,6 +160,7 @@ async fn list(session: &Session) -> Result<Outcome, Failure> {
         rack: broker.rack,
     }));
     brokers.sort_by_key(|broker| broker.id);
+    let report = read_modes(session).await;
     let item = |broker: &client::Broker| {
         let (id, load) = (broker.id, loads.get(&broker.id).copied().unwrap_or_default());
         json!({
@@ -139,9 +172,21 @@ async fn list(session: &Session) -> Result<Outcome, Failure> {
             "replicas": load.replicas,
             "not_in_sync": load.not_in_sync,
             "state": if metadata.broker(id).is_some() { "up" } else { "down" },
+            "mode": report.as_ref().map(|report| modes::mode(report, id)),
         })
     };
     Ok(Outcome::table(BROKERS, brokers.iter().map(item).collect()))
+}
+
+/// Returns the controller's report, or `None` with a warning if it cannot be read.
+async fn read_modes(session: &Session) -> Option<BalancingResponse> {
+    let reason = match tokio::time::timeout(MODES_TIMEOUT, modes::describe_if_possible(session)).await {
+        Ok(Ok(report)) => return report,
+        Ok(Err(error)) => escape(&error.to_string()),
+        Err(_) => "the active controller does not respond".to_owned(),
+    };
+    print_stderr(&format!("warning: failed to read the brokers' modes: {reason}"));
+    None
 }
 
 const DISKS: &[Column] = &[

@@ -8,6 +8,7 @@ use client::Topics;
 use client::admin::quorum;
 use serde_json::json;
 
+use super::balance;
 use super::common::{Common, Session};
 use super::controllers;
 use super::doctor::cluster_health;
@@ -24,6 +25,11 @@ pub(crate) enum ClusterVerb {
         after_help = "Examples:\n  ottla cluster health\n  ottla cluster health --wait 2m      after a restart"
     )]
     Health(HealthArgs),
+    /// Show the progress of maintenance, decommissions and self-balancing; --dry-run adds the controller's plan
+    #[command(after_help = "This command changes nothing. To turn self-balancing on:\n  \
+                            ottla config set brokers ottla.balance.enable=true\n\n\
+                            Examples:\n  ottla cluster balance --dry-run\n  ottla cluster balance --watch")]
+    Balance(PlainArgs),
     /// Show the metadata quorum: its leader, and each member's progress
     Quorum(PlainArgs),
     /// Show or raise feature levels; ottla feature also lowers them
@@ -75,6 +81,7 @@ pub(crate) fn run(verb: ClusterVerb) -> ExitCode {
         ClusterVerb::Health(args) => {
             args.common.clone().run("cluster health", async |s| cluster_health(s, args.wait).await)
         }
+        ClusterVerb::Balance(args) => args.common.run("cluster balance", balance::show),
         ClusterVerb::Quorum(args) => args.common.run("cluster quorum", quorum),
         ClusterVerb::AddController(args) => controllers::run_add(&args),
         ClusterVerb::RemoveController(args) => controllers::run_remove(&args),

@@ -192,7 +192,7 @@ fn is_read_only(command: &str) -> bool {
         "sql",
     ];
     let verb = command.rsplit(' ').next().unwrap_or_default();
-    VERBS.contains(&verb)
+    VERBS.contains(&verb) || command == "cluster balance"
 }
 
 /// Returns whether the raw arguments request JSON output, so that usage errors can be reported as JSON too.

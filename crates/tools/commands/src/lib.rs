@@ -9,6 +9,7 @@
 //! crate runs earlier.
 
 mod acl;
+mod balance;
 mod bench;
 mod broker;
 mod client_metrics;
@@ -27,6 +28,7 @@ mod habits;
 mod import;
 mod interrupt;
 mod load;
+mod modes;
 mod partition;
 mod produce;
 mod profile;
@@ -39,6 +41,7 @@ mod schema;
 mod share;
 mod sql;
 mod streams;
+mod throttle;
 mod token;
 mod topic;
 mod txn;

@@ -1,21 +1,24 @@
 //! `ottla partition`: replica placement and leadership.
 
-pub(crate) mod plan;
+mod kafka_throttle;
+mod mover;
+pub(crate) mod placement;
+mod plan;
 
-use std::collections::{HashMap, HashSet};
 use std::process::ExitCode;
-use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use client::Topics;
-use client::admin::{log_dirs, partitions};
+use client::admin::partitions::{self, ReassignOptions};
 use model::BrokerId;
 use serde_json::json;
 
 use super::common::{Common, Session};
+use super::throttle::ThrottleArg;
 use super::topic;
-use super::ui::{Column, Failure, Outcome, col, print_stderr};
+use super::ui::{Column, Failure, Outcome, col};
 use super::words::{parse_partitions, plural};
+pub(crate) use mover::Mover;
 use plan::Assignment;
 
 #[derive(Subcommand, Debug)]
@@ -65,11 +68,13 @@ pub(crate) struct MoveArgs {
     #[arg(long, value_name = "ID,…", value_delimiter = ',', required_unless_present = "cancel")]
     to: Vec<i32>,
     /// Cancel a reassignment in progress
-    #[arg(long, conflicts_with = "to")]
+    #[arg(long, conflicts_with_all = ["to", "throttle"])]
     cancel: bool,
     /// Wait until the reassignment is complete
     #[arg(long)]
     wait: bool,
+    #[command(flatten)]
+    rate: ThrottleArg,
     #[command(flatten)]
     common: Common,
 }
@@ -79,6 +84,8 @@ pub(crate) struct BalanceArgs {
     /// Wait until the reassignments are complete, then elect the preferred leaders
     #[arg(long)]
     wait: bool,
+    #[command(flatten)]
+    rate: ThrottleArg,
     #[command(flatten)]
     common: Common,
 }
@@ -105,7 +112,7 @@ pub(crate) fn run(verb: PartitionVerb) -> ExitCode {
         }
         PartitionVerb::Moves(args) => args.common.run("partition moves", moves),
         PartitionVerb::Balance(args) => {
-            args.common.clone().run("partition balance", async |s| balance(s, args.wait).await)
+            args.common.clone().run("partition balance", async |s| balance(s, &args).await)
         }
         PartitionVerb::Elect(args) => {
             args.common.clone().run("partition elect", async |s| elect(s, &args).await)
@@ -152,6 +159,7 @@ async fn relocate(session: &Session, args: &MoveArgs) -> Result<Outcome, Failure
     let (name, requested) = &args.topic;
     let wanted = topic::partitions(session, name, requested.as_deref()).await?;
     let target = Some(args.to.clone()).filter(|_| !args.cancel);
+    let mover = Mover::new(session, args.rate, args.wait).await?;
     let mut outcome = Outcome::default();
     let what = if args.cancel { "Cancel the reassignment of" } else { "Move" };
     if !session.confirm_destructive(&format!("{what} {} of {name}?", plural(wanted.len(), "partition")))? {
@@ -161,113 +169,32 @@ async fn relocate(session: &Session, args: &MoveArgs) -> Result<Outcome, Failure
         }
         return Ok(outcome);
     }
-    let wanted: Vec<_> = wanted.into_iter().map(|(topic, index)| (topic, index, target.clone())).collect();
-    for (partition, begun) in partitions::reassign(&session.cluster, &wanted).await? {
+    let answers = if args.cancel {
+        let wanted: Vec<_> = wanted.into_iter().map(|(topic, index)| (topic, index, None)).collect();
+        partitions::reassign_with(&session.cluster, &wanted, ReassignOptions::default()).await?
+    } else {
+        let assignment = |(topic, index)| Assignment { topic, index, replicas: args.to.clone() };
+        mover.reassign(&wanted.into_iter().map(assignment).collect::<Vec<_>>(), true).await?
+    };
+    for ((topic, index), begun) in answers {
         match begun {
             Ok(()) => {
-                let verb = if args.cancel { "stays" } else { "moves" };
+                let (partition, verb) =
+                    (format!("{topic}-{index}"), if args.cancel { "stays" } else { "moves" });
                 outcome.done(&format!("{partition} {verb}"), json!({ "partition": partition, "to": target }));
             }
             Err(error) => outcome.fail(error),
         }
     }
-    if args.wait && !args.cancel {
-        wait(session, &[name]).await?;
-    }
     Ok(outcome)
 }
 
-async fn balance(session: &Session, waits: bool) -> Result<Outcome, Failure> {
-    let (all, brokers) = placed(session).await?;
-    execute_plan(session, &plan::balance(&all, &brokers), waits).await
-}
-
-/// Returns all partitions, and the live brokers that accept new replicas.
-pub(crate) async fn placed(session: &Session) -> Result<(Vec<Assignment>, plan::Brokers), Failure> {
-    let cordoned = log_dirs::cordoned_brokers(&session.cluster).await?;
-    let metadata = session.cluster.metadata(Topics::All).await?;
-    let all = metadata.topics.iter().flat_map(|topic| {
-        topic.partitions.iter().map(|partition| Assignment {
-            topic: topic.name.to_string(),
-            index: partition.index,
-            replicas: numbers(&partition.replicas),
-        })
-    });
-    Ok((
-        all.collect(),
-        metadata
-            .brokers
-            .iter()
-            .filter(|broker| !cordoned.contains(&broker.id))
-            .map(|broker| (broker.id.0, broker.rack.as_deref().map(str::to_owned)))
-            .collect(),
-    ))
-}
-
-/// Reassigns the partitions according to the plan.
-async fn execute_plan(session: &Session, plan: &[Assignment], waits: bool) -> Result<Outcome, Failure> {
+async fn balance(session: &Session, args: &BalanceArgs) -> Result<Outcome, Failure> {
+    let mover = Mover::new(session, args.rate, args.wait).await?;
+    let plan = placement::load(session).await?.balance();
     let is_confirmed = !plan.is_empty()
         && session.confirm_destructive(&format!("Move {}?", plural(plan.len(), "partition")))?;
-    reassign(session, plan, is_confirmed, waits).await
-}
-
-/// Starts the planned moves, or only lists them if `is_confirmed` is false.
-pub(crate) async fn reassign(
-    session: &Session,
-    plan: &[Assignment],
-    is_confirmed: bool,
-    waits: bool,
-) -> Result<Outcome, Failure> {
-    let mut outcome = Outcome::default();
-    if plan.is_empty() {
-        outcome.done("no partitions need to move", json!({ "moved": false }));
-        return Ok(outcome);
-    }
-    let verb = if is_confirmed { "moves" } else { "would move" };
-    let wanted: Vec<_> = plan
-        .iter()
-        .map(|placed| (placed.topic.clone(), placed.index, Some(placed.replicas.clone())))
-        .collect();
-    let begun =
-        if is_confirmed { partitions::reassign(&session.cluster, &wanted).await? } else { Vec::new() };
-    let begun: HashMap<_, _> = begun.into_iter().collect();
-    for placed in plan {
-        let name = format!("{}-{}", placed.topic, placed.index);
-        if let Some(Err(error)) = begun.get(&name) {
-            outcome.fail(error.clone());
-            continue;
-        }
-        let to: Vec<String> = placed.replicas.iter().map(ToString::to_string).collect();
-        let item = json!({ "partition": name, "to": placed.replicas, "moved": is_confirmed });
-        outcome.done(&format!("{name} {verb} to {}", to.join(",")), item);
-    }
-    if is_confirmed && waits {
-        wait(session, &plan.iter().map(|placed| placed.topic.as_str()).collect::<Vec<_>>()).await?;
-        partitions::elect(&session.cluster, None, false).await?;
-    }
-    Ok(outcome)
-}
-
-/// Waits until these topics have no reassignment in progress.
-async fn wait(session: &Session, topics: &[&str]) -> Result<(), Failure> {
-    let topics: HashSet<&str> = topics.iter().copied().collect();
-    let mut before = usize::MAX;
-    loop {
-        let in_progress = partitions::reassignments(&session.cluster).await?;
-        let left = in_progress
-            .iter()
-            .filter(|moving| topics.contains(&*moving.name))
-            .map(|moving| moving.partitions.len());
-        let left: usize = left.sum();
-        if left == 0 {
-            return Ok(());
-        }
-        if left != before && !session.common.quiet {
-            print_stderr(&format!("{} still moving", plural(left, "partition")));
-        }
-        before = left;
-        tokio::time::sleep(Duration::from_millis(500)).await;
-    }
+    mover.carry_out(&plan, is_confirmed).await
 }
 
 const MOVES: &[Column] = &[

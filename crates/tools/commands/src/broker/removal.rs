@@ -9,7 +9,8 @@ use model::BrokerId;
 use serde_json::json;
 
 use crate::common::Session;
-use crate::partition;
+use crate::partition::{Mover, placement};
+use crate::throttle::ThrottleArg;
 use crate::ui::{Failure, Outcome, print_stderr};
 use crate::words::plural;
 
@@ -17,12 +18,15 @@ const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
 /// Number of partitions that a refusal names.
 const EXAMPLES_MAX: usize = 3;
 
-pub(super) async fn drain(session: &Session, id: i32, waits: bool) -> Result<Outcome, Failure> {
-    let plan = async || {
-        let (all, brokers) = partition::placed(session).await?;
-        Ok::<_, Failure>(partition::plan::drain(&all, &brokers, id))
-    };
-    let (mut moved, mut stuck) = plan().await?;
+pub(super) async fn drain(
+    session: &Session,
+    id: i32,
+    rate: ThrottleArg,
+    waits: bool,
+) -> Result<Outcome, Failure> {
+    let mover = Mover::new(session, rate, waits).await?;
+    let mut current = placement::load(session).await?;
+    let (mut moved, mut stuck) = current.drain(BrokerId(id));
     let is_confirmed = if moved.is_empty() {
         !session.common.dry_run
     } else {
@@ -31,16 +35,15 @@ pub(super) async fn drain(session: &Session, id: i32, waits: bool) -> Result<Out
     if is_confirmed {
         cordon(session, id).await?;
         // Topics may have been created before the cordon took effect.
-        (moved, stuck) = plan().await?;
+        current = placement::load(session).await?;
+        (moved, stuck) = current.drain(BrokerId(id));
     }
-    let outcome = partition::reassign(session, &moved, is_confirmed, waits).await?;
-    Ok(stuck.iter().fold(outcome, |outcome, placed| {
-        let message = format!("{}-{}: every other broker already has a replica", placed.topic, placed.index);
-        outcome.failed(
-            Failure::new("NO_BROKER", message)
-                .with_hint("add a broker, or reduce the topic's replication factor"),
-        )
-    }))
+    let outcome = mover.carry_out(&moved, is_confirmed).await?;
+    if is_confirmed {
+        // An earlier drain may have started moves that are not in this plan.
+        mover.wait(current.topics_on(BrokerId(id))).await?;
+    }
+    Ok(stuck.into_iter().fold(outcome, Outcome::failed))
 }
 
 /// Cordons a running broker. A failure only prints a warning: the replicas can be moved without the cordon, which older clusters

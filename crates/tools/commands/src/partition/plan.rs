@@ -1,11 +1,16 @@
-//! Plans replica moves that balance the brokers or drain one of them. Pure.
+//! Plans the moves of `partition balance` and `broker drain` with the `balancer` crate. Pure.
 //!
-//! Brokers are balanced by replica count, not by size, and as little data as possible is moved. A move never
-//! reduces the number of racks that a partition is in, unless a drain has no other broker to use.
+//! Brokers are balanced by replica count, not by size. A move never reduces the number of racks that a partition is in, unless a
+//! drain has no other broker to use.
 
-use std::collections::BTreeMap;
+use std::collections::HashSet;
 
-/// A partition and its replicas, the preferred leader first.
+use balancer::{Broker, BrokerState, Obstacle, Options, Partition, Stuck};
+use model::BrokerId;
+
+use crate::ui::Failure;
+
+/// A partition and its new replicas, the preferred leader first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Assignment {
     pub(crate) topic: String,
@@ -13,227 +18,236 @@ pub(crate) struct Assignment {
     pub(crate) replicas: Vec<i32>,
 }
 
-/// The live brokers, with their racks.
-pub(crate) type Brokers = BTreeMap<i32, Option<String>>;
+/// The brokers and the partitions of a cluster.
+#[derive(Debug, Default)]
+pub(crate) struct Placement {
+    brokers: Vec<Broker>,
+    partitions: Vec<Partition>,
+    /// Topic and index of each entry in `partitions`.
+    names: Vec<(String, i32)>,
+}
 
-impl Assignment {
-    /// Returns how many of the replicas other than `from` are in the rack of `broker`.
-    fn neighbours(&self, brokers: &Brokers, from: i32, broker: i32) -> usize {
-        let rack = |id: &i32| brokers.get(id)?.as_deref();
-        let others = self.replicas.iter().filter(|id| **id != from);
-        rack(&broker).map_or(0, |wanted| others.filter(|id| rack(id) == Some(wanted)).count())
+impl Placement {
+    pub(super) fn add_broker(&mut self, id: BrokerId, rack: Option<&str>, state: BrokerState) {
+        self.brokers.push(Broker { id, rack: rack.map(str::to_owned), capacity_bytes: None, state });
     }
-}
 
-/// Returns the new assignments that move all replicas off `broker`, and the partitions that no other broker
-/// can take.
-pub(crate) fn drain(
-    all: &[Assignment],
-    brokers: &Brokers,
-    broker: i32,
-) -> (Vec<Assignment>, Vec<Assignment>) {
-    let mut counts = count(all, brokers, |placed| &placed.replicas);
-    counts.remove(&broker);
-    let (mut moved, mut stuck) = (Vec::new(), Vec::new());
-    for placed in all.iter().filter(|placed| placed.replicas.contains(&broker)) {
-        let free = counts.iter().filter(|(id, _)| !placed.replicas.contains(id));
-        let Some(target) = free
-            .min_by_key(|(id, count)| (placed.neighbours(brokers, broker, **id), **count, **id))
-            .map(|(id, _)| *id)
-        else {
-            stuck.push(placed.clone());
-            continue;
-        };
-        *counts.entry(target).or_default() += 1;
-        let replicas = placed.replicas.iter().map(|id| if *id == broker { target } else { *id }).collect();
-        moved.push(Assignment { replicas, ..placed.clone() });
+    pub(super) fn add_partition(&mut self, topic: &str, index: i32, partition: Partition) {
+        self.names.push((topic.to_owned(), index));
+        self.partitions.push(partition);
     }
-    (moved, stuck)
-}
 
-/// Returns the new assignments that bring the brokers' replica and leader counts within one of each other,
-/// where possible.
-pub(crate) fn balance(all: &[Assignment], brokers: &Brokers) -> Vec<Assignment> {
-    let mut placed = all.to_vec();
-    let replica_fits = |placed: &Assignment, from: i32, to: i32| {
-        !placed.replicas.contains(&to)
-            && placed.neighbours(brokers, from, to) <= placed.neighbours(brokers, from, from)
-    };
-    let move_replica = |placed: &mut Assignment, from: i32, to: i32| {
-        placed.replicas.iter_mut().filter(|id| **id == from).for_each(|id| *id = to);
-    };
-    even_out(&mut placed, brokers, |placed| &placed.replicas, &replica_fits, move_replica);
-    let leader_fits = |placed: &Assignment, _: i32, to: i32| placed.replicas.contains(&to);
-    let move_leader = |placed: &mut Assignment, _: i32, to: i32| {
-        if let Some(second) = placed.replicas.iter().position(|id| *id == to) {
-            placed.replicas.swap(0, second);
-        }
-    };
-    even_out(
-        &mut placed,
-        brokers,
-        |placed| placed.replicas.get(..1).unwrap_or_default(),
-        &leader_fits,
-        move_leader,
-    );
-    placed.into_iter().zip(all).filter(|(after, before)| after != *before).map(|(after, _)| after).collect()
-}
-
-fn count(all: &[Assignment], brokers: &Brokers, of: fn(&Assignment) -> &[i32]) -> BTreeMap<i32, usize> {
-    let mut counts: BTreeMap<i32, usize> = brokers.keys().map(|id| (*id, 0)).collect();
-    for id in all.iter().flat_map(of) {
-        if let Some(count) = counts.get_mut(id) {
-            *count += 1;
-        }
+    pub(crate) fn replicas_on(&self, id: BrokerId) -> usize {
+        self.partitions.iter().filter(|partition| partition.replicas.contains(&id)).count()
     }
-    counts
-}
 
-/// Moves what `of` selects from loaded brokers to less loaded ones, for as long as a partition `fits`. Every move narrows the gap
-/// between two brokers, so this ends.
-///
-/// In one pass, each pair of brokers considers a partition once. A move can make a partition fit that did not, so passes are repeated.
-fn even_out(
-    all: &mut [Assignment],
-    brokers: &Brokers,
-    of: fn(&Assignment) -> &[i32],
-    fits: &dyn Fn(&Assignment, i32, i32) -> bool,
-    apply: fn(&mut Assignment, i32, i32),
-) {
-    let mut counts = count(all, brokers, of);
-    let mut has_moved = true;
-    while std::mem::take(&mut has_moved) {
-        let mut held: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
-        for (at, placed) in all.iter().enumerate() {
-            of(placed).iter().for_each(|id| held.entry(*id).or_default().push(at));
-        }
-        let mut candidates: BTreeMap<(i32, i32), std::slice::Iter<'_, usize>> = BTreeMap::new();
-        while let Some((at, from, to)) = next_move(&counts, |from, to| {
-            let of_broker = held.get(&from)?;
-            let left = candidates.entry((from, to)).or_insert_with(|| of_broker.iter());
-            left.find(|at| of(&all[**at]).contains(&from) && fits(&all[**at], from, to)).copied()
-        }) {
-            apply(&mut all[at], from, to);
-            counts.entry(from).and_modify(|count| *count -= 1);
-            counts.entry(to).and_modify(|count| *count += 1);
-            has_moved = true;
-        }
+    /// Returns the topics that have a replica on the broker, including those that are already moving away.
+    pub(crate) fn topics_on(&self, id: BrokerId) -> HashSet<&str> {
+        let all = self.names.iter().zip(&self.partitions);
+        all.filter(|(_, partition)| partition.replicas.contains(&id))
+            .map(|((topic, _), _)| &**topic)
+            .collect()
     }
-}
 
-/// Finds a move from the most loaded broker to the least loaded one for which `candidate` returns a partition.
-fn next_move(
-    counts: &BTreeMap<i32, usize>,
-    mut candidate: impl FnMut(i32, i32) -> Option<usize>,
-) -> Option<(usize, i32, i32)> {
-    let mut by_count: Vec<(i32, usize)> = counts.iter().map(|(id, count)| (*id, *count)).collect();
-    by_count.sort_by_key(|(_, count)| *count);
-    for (from, most) in by_count.iter().rev() {
-        for (to, _) in by_count.iter().take_while(|(_, fewest)| most.saturating_sub(*fewest) > 1) {
-            if let Some(at) = candidate(*from, *to) {
-                return Some((at, *from, *to));
+    /// Returns the moves that bring the brokers' replica and leader counts within one of each other, where possible.
+    pub(crate) fn balance(&self) -> Vec<Assignment> {
+        let options = Options { repair_racks: false, tolerance_percent: 0, ..Options::BALANCE };
+        self.assignments(balancer::plan(&self.brokers, &self.partitions, &options).moves)
+    }
+
+    /// Returns the moves that take all replicas off a broker, and a failure for each replica that no other broker can take.
+    pub(crate) fn drain(&self, id: BrokerId) -> (Vec<Assignment>, Vec<Failure>) {
+        let mut brokers = self.brokers_without(&[id]);
+        let mut partitions = self.partitions.clone();
+        for partition in &mut partitions {
+            // A running move that would end on the broker is redirected.
+            if let Some(target) = partition.moving_to.take_if(|target| target.contains(&id)) {
+                partition.in_sync.retain(|replica| target.contains(replica));
+                partition.replicas = target;
+            }
+            // The move of an offline partition starts too, and completes when the partition has a leader again.
+            if partition.in_sync.is_empty() {
+                partition.in_sync.clone_from(&partition.replicas);
             }
         }
+        let mut plan = balancer::plan(&brokers, &partitions, &Options::EVACUATE);
+        if !plan.stuck.is_empty() {
+            // What cannot move without sharing a rack moves anyway.
+            for planned in &plan.moves {
+                partitions[planned.partition].moving_to = Some(planned.replicas.clone());
+            }
+            brokers.iter_mut().for_each(|broker| broker.rack = None);
+            let rest = balancer::plan(&brokers, &partitions, &Options::EVACUATE);
+            plan.moves.extend(rest.moves);
+            plan.stuck = rest.stuck;
+        }
+        (self.assignments(plan.moves), plan.stuck.iter().map(|stuck| self.failure(stuck)).collect())
     }
-    None
+
+    /// Returns a failure for each replica that the controller could not move off these brokers now, disk space aside.
+    pub(crate) fn obstacles_to_decommission(&self, ids: &[BrokerId]) -> Vec<Failure> {
+        let plan = balancer::plan(&self.brokers_without(ids), &self.partitions, &Options::EVACUATE);
+        plan.stuck.iter().map(|stuck| self.failure(stuck)).collect()
+    }
+
+    /// Returns the brokers with those in `leaving` marked to be emptied. One that is no longer registered may still have replicas.
+    fn brokers_without(&self, leaving: &[BrokerId]) -> Vec<Broker> {
+        let mut brokers = self.brokers.clone();
+        for id in leaving.iter().copied() {
+            let state = BrokerState::Decommissioning;
+            match brokers.iter_mut().find(|broker| broker.id == id) {
+                Some(broker) => broker.state = state,
+                None => brokers.push(Broker { id, rack: None, capacity_bytes: None, state }),
+            }
+        }
+        brokers
+    }
+
+    fn assignments(&self, mut moves: Vec<balancer::Move>) -> Vec<Assignment> {
+        moves.sort_by_key(|planned| planned.partition);
+        let assignment = |planned: &balancer::Move| {
+            let (topic, index) = self.names[planned.partition].clone();
+            Assignment { topic, index, replicas: planned.replicas.iter().map(|id| id.0).collect() }
+        };
+        moves.iter().map(assignment).collect()
+    }
+
+    fn failure(&self, stuck: &Stuck) -> Failure {
+        let (topic, index) = &self.names[stuck.partition];
+        match stuck.obstacle {
+            Obstacle::NoBroker => Failure::new(
+                "NO_BROKER",
+                format!("{topic}-{index}: every other broker already has a replica"),
+            )
+            .with_hint("add a broker, or reduce the topic's replication factor"),
+            obstacle => Failure::new("NO_BROKER", format!("{topic}-{index}: {obstacle}")),
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
-    fn placed(replicas: &[&[i32]]) -> Vec<Assignment> {
-        let one = |(index, replicas): (i32, &&[i32])| Assignment {
-            topic: "t".to_owned(),
-            index,
-            replicas: replicas.to_vec(),
-        };
-        (0..).zip(replicas).map(one).collect()
+    fn ids(numbers: &[i32]) -> Vec<BrokerId> {
+        numbers.iter().copied().map(BrokerId).collect()
     }
 
-    fn rackless(ids: &[i32]) -> Brokers {
-        ids.iter().map(|id| (*id, None)).collect()
+    /// Creates the brokers 1 to `count` and one topic. With `racks` above 0, the brokers take the racks in turn.
+    fn cluster(count: i32, racks: i32, replicas: &[&[i32]]) -> Placement {
+        let mut placement = Placement::default();
+        for id in 1..=count {
+            let rack = id.checked_rem(racks).map(|rack| rack.to_string());
+            placement.add_broker(BrokerId(id), rack.as_deref(), BrokerState::Active);
+        }
+        for (index, replicas) in (0..).zip(replicas) {
+            let partition =
+                Partition { replicas: ids(replicas), in_sync: ids(replicas), ..Partition::default() };
+            placement.add_partition("t", index, partition);
+        }
+        placement
     }
 
-    fn after(all: &[Assignment], moved: &[Assignment]) -> Vec<Assignment> {
-        let find = |old: &Assignment| moved.iter().find(|new| new.index == old.index).unwrap_or(old).clone();
-        all.iter().map(find).collect()
+    /// Carries out the moves, and returns the number of replicas that were copied.
+    fn apply(placement: &mut Placement, moves: &[Assignment]) -> usize {
+        let mut copied = 0;
+        for moved in moves {
+            let partition = &mut placement.partitions[usize::try_from(moved.index).unwrap()];
+            let replicas = ids(&moved.replicas);
+            copied += replicas.iter().filter(|id| !partition.replicas.contains(id)).count();
+            partition.in_sync.clone_from(&replicas);
+            partition.replicas = replicas;
+        }
+        copied
     }
 
-    fn spread(all: &[Assignment], brokers: &[i32], of: fn(&Assignment) -> &[i32]) -> Vec<usize> {
-        count(all, &rackless(brokers), of).into_values().collect()
+    fn replica_counts(placement: &Placement) -> Vec<usize> {
+        placement.brokers.iter().map(|broker| placement.replicas_on(broker.id)).collect()
+    }
+
+    fn leader_counts(placement: &Placement) -> Vec<usize> {
+        let led =
+            |broker: &Broker| placement.partitions.iter().filter(|p| p.replicas[0] == broker.id).count();
+        placement.brokers.iter().map(led).collect()
+    }
+
+    fn targets(moves: Vec<Assignment>) -> Vec<Vec<i32>> {
+        moves.into_iter().map(|moved| moved.replicas).collect()
     }
 
     #[test]
     fn balance_fills_a_new_broker_with_minimal_moves() {
-        let all = placed(&[&[1, 2], &[1, 2], &[1, 2], &[1, 2], &[1, 2], &[1, 2]]);
-        let moved = balance(&all, &rackless(&[1, 2, 3]));
-        let after = after(&all, &moved);
-        assert_eq!(spread(&after, &[1, 2, 3], |placed| &placed.replicas), [4, 4, 4]);
-        assert_eq!(spread(&after, &[1, 2, 3], |placed| &placed.replicas[..1]), [2, 2, 2]);
-        let kept = |(new, old): &(&Assignment, &Assignment)| {
-            new.replicas.iter().filter(|id| old.replicas.contains(id)).count()
-        };
-        let kept: usize = after.iter().zip(&all).map(|pair| kept(&pair)).sum();
-        assert_eq!(kept, 8, "four replicas move");
-        assert_eq!(balance(&after, &rackless(&[1, 2, 3])), []);
-    }
-
-    #[test]
-    fn balance_considers_each_partition_once() {
-        let mut all = placed(&[&[1][..]].repeat(3_000));
-        let checks = std::cell::Cell::new(0);
-        // Only the later half can move, so a search that starts anew for each move passes the first half every time.
-        let fits = |placed: &Assignment, _: i32, _: i32| {
-            checks.set(checks.get() + 1);
-            placed.index >= 1_500
-        };
-        even_out(
-            &mut all,
-            &rackless(&[1, 2]),
-            |placed| &placed.replicas,
-            &fits,
-            |placed, _, to| placed.replicas = vec![to],
-        );
-        assert_eq!(spread(&all, &[1, 2], |placed| &placed.replicas), [1_500, 1_500]);
-        assert_eq!(checks.get(), 3_000);
+        let mut placement = cluster(3, 0, &[&[1, 2][..]].repeat(6));
+        let moves = placement.balance();
+        assert_eq!(apply(&mut placement, &moves), 4);
+        assert_eq!((replica_counts(&placement), leader_counts(&placement)), (vec![4; 3], vec![2; 3]));
+        assert_eq!(placement.balance(), []);
     }
 
     #[test]
     fn drain_prefers_the_least_loaded_brokers() {
-        let all = placed(&[&[3, 1], &[2, 3], &[1, 2], &[3, 2, 1]]);
-        let (moved, stuck) = drain(&all, &rackless(&[1, 2, 3, 4]), 3);
+        let replicas: &[&[i32]] = &[&[3, 1], &[2, 3], &[1, 2], &[3, 2, 1]];
+        let (moves, stuck) = cluster(4, 0, replicas).drain(BrokerId(3));
         assert_eq!(stuck, []);
-        assert_eq!(
-            moved.iter().map(|placed| placed.replicas.clone()).collect::<Vec<_>>(),
-            [vec![4, 1], vec![2, 4], vec![4, 2, 1]]
-        );
-        let (moved, stuck) = drain(&all, &rackless(&[1, 2, 3]), 3);
-        assert_eq!((moved.len(), stuck.len()), (2, 1));
+        assert_eq!(targets(moves), [vec![4, 1], vec![2, 4], vec![4, 2, 1]]);
+        let (moves, stuck) = cluster(3, 0, replicas).drain(BrokerId(3));
+        assert_eq!((moves.len(), stuck.len()), (2, 1));
     }
 
     #[test]
     fn no_move_puts_two_replicas_into_one_rack() {
-        let rack = |id: &i32| id % 3;
-        let brokers: Brokers = (1..=7).map(|id| (id, Some(rack(&id).to_string()))).collect();
-        let all = placed(&[&[1, 2, 3][..], &[2, 3, 4], &[1, 5, 3]].repeat(6));
-        let (drained, stuck) = drain(&all, &brokers, 1);
+        let mut placement = cluster(7, 3, &[&[1, 2, 3][..], &[2, 3, 4], &[1, 5, 3]].repeat(6));
+        let (drained, stuck) = placement.drain(BrokerId(1));
         assert_eq!((drained.len(), stuck.len()), (12, 0));
-        let balanced = balance(&all, &brokers);
+        let balanced = placement.balance();
         for moved in drained.iter().chain(&balanced) {
-            let racks: std::collections::BTreeSet<i32> = moved.replicas.iter().map(rack).collect();
+            let racks: BTreeSet<i32> = moved.replicas.iter().map(|id| id % 3).collect();
             assert_eq!(racks.len(), 3, "{moved:?}");
         }
-        let ids: Vec<i32> = (1..=7).collect();
-        assert_eq!(spread(&after(&all, &balanced), &ids, |placed| &placed.replicas), [6, 9, 9, 6, 9, 9, 6]);
+        apply(&mut placement, &balanced);
+        assert_eq!(replica_counts(&placement), [6, 9, 9, 6, 9, 9, 6]);
     }
 
     #[test]
     fn planning_terminates_when_balance_is_impossible() {
-        let all = placed(&[&[1, 2, 3], &[1, 2, 3], &[1, 2, 3]]);
-        let after = after(&all, &balance(&all, &rackless(&[1, 2, 3])));
-        assert_eq!(spread(&after, &[1, 2, 3], |placed| &placed.replicas[..1]), [1, 1, 1]);
-        assert_eq!(balance(&placed(&[&[1]]), &rackless(&[1, 2])), []);
-        assert_eq!(balance(&[], &rackless(&[])), []);
+        let mut placement = cluster(3, 0, &[&[1, 2, 3][..]].repeat(3));
+        let moves = placement.balance();
+        apply(&mut placement, &moves);
+        assert_eq!(leader_counts(&placement), [1, 1, 1]);
+        assert_eq!(cluster(2, 0, &[&[1]]).balance(), []);
+        assert_eq!(cluster(0, 0, &[]).balance(), []);
+    }
+
+    #[test]
+    fn only_a_drain_shares_a_rack_when_no_other_broker_is_left() {
+        let mut placement = cluster(4, 2, &[&[1, 2]]);
+        placement.brokers[2].state = BrokerState::Down;
+        assert_eq!(placement.obstacles_to_decommission(&[BrokerId(1)]).len(), 1);
+        let (moves, stuck) = placement.drain(BrokerId(1));
+        assert_eq!((targets(moves), stuck), (vec![vec![4, 2]], Vec::new()));
+    }
+
+    #[test]
+    fn brokers_that_are_out_of_service_receive_nothing() {
+        for state in [BrokerState::Cordoned, BrokerState::Maintenance, BrokerState::Down] {
+            let mut placement = cluster(3, 0, &[&[1][..]].repeat(4));
+            placement.brokers[2].state = state;
+            assert_eq!(targets(placement.balance()), [[2], [2]], "{state:?}");
+            assert_eq!(targets(placement.drain(BrokerId(1)).0), [[2]; 4], "{state:?}");
+        }
+    }
+
+    #[test]
+    fn drain_keeps_the_replication_factor_of_moving_and_offline_partitions() {
+        let mut placement = cluster(2, 0, &[&[3], &[2], &[3]]);
+        placement.brokers[1].state = BrokerState::Cordoned;
+        placement.partitions[0].moving_to = Some(ids(&[2]));
+        placement.partitions[1].moving_to = Some(ids(&[3]));
+        placement.partitions[2].in_sync.clear();
+        let moves = placement.drain(BrokerId(3)).0;
+        assert_eq!(moves.iter().map(|moved| moved.index).collect::<Vec<_>>(), [1, 2]);
+        assert_eq!(targets(moves), [[1], [1]]);
     }
 }

@@ -1,0 +1,142 @@
+//! `ottla broker maintenance`
+
+use std::time::Duration;
+
+use clap::Args;
+use client::admin::balancing::{self, NodeChange};
+use client::admin::partitions;
+use client::{ClientError, Metadata, Partition, Topics};
+use model::BrokerId;
+use protocol::balancing::{BalancingResponse, state};
+use serde_json::json;
+
+use crate::common::{Common, Session};
+use crate::modes::{self, Pending};
+use crate::ui::{Failure, Outcome};
+use crate::words::{parse_span, plural};
+
+const ON_KAFKA: &str = "a broker that is stopped gracefully also hands over its leaderships";
+
+#[derive(Args, Debug)]
+pub(crate) struct MaintenanceArgs {
+    /// The broker's node.id
+    id: i32,
+    /// End the maintenance, so that the broker leads partitions again
+    #[arg(long)]
+    end: bool,
+    /// Wait up to this long until the broker leads nothing or, with --end, has its leaderships back
+    #[arg(long, value_name = "TIME", value_parser = parse_span)]
+    wait: Option<Duration>,
+    #[command(flatten)]
+    pub(super) common: Common,
+}
+
+pub(super) async fn run(session: &Session, args: &MaintenanceArgs) -> Result<Outcome, Failure> {
+    let id = BrokerId(args.id);
+    // This also finds other brokers to ask, in case the bootstrap broker stops.
+    let metadata = session.cluster.metadata(Topics::None).await?;
+    let before = modes::describe(session, ON_KAFKA).await?;
+    if session.common.dry_run {
+        modes::check_registered(session, &metadata, id).await?;
+        return preview(session, id, args.end).await;
+    }
+    if args.end { end(session, &before, id, args.wait).await } else { start(session, id, args.wait).await }
+}
+
+async fn preview(session: &Session, id: BrokerId, ends: bool) -> Result<Outcome, Failure> {
+    let metadata = session.cluster.metadata(Topics::All).await?;
+    let mut outcome = Outcome::default();
+    if ends {
+        let away = led_elsewhere(&metadata, id).count();
+        let line = format!("broker {id} would take back {}", plural(away, "leadership"));
+        outcome.done(&line, json!({ "broker": id.0, "changed": false, "leaderships": away }));
+        return Ok(outcome);
+    }
+    let led = metadata.topics.iter().flat_map(|topic| &topic.partitions).filter(|p| p.leader == Some(id));
+    let (movable, kept): (Vec<&Partition>, Vec<&Partition>) = led.partition(|p| p.isr.len() > 1);
+    let mut line = format!("broker {id} would hand over {}", plural(movable.len(), "leadership"));
+    if !kept.is_empty() {
+        line.push_str(&format!(", and keep {} that no other replica is in sync for", kept.len()));
+    }
+    let item = json!({ "broker": id.0, "changed": false, "leaderships": movable.len(), "kept": kept.len() });
+    outcome.done(&line, item);
+    Ok(outcome)
+}
+
+async fn start(session: &Session, id: BrokerId, wait: Option<Duration>) -> Result<Outcome, Failure> {
+    let mut report = balancing::change(&session.cluster, &[id], NodeChange::StartMaintenance).await?;
+    let mut outcome = Outcome::default();
+    if let Some(limit) = wait {
+        let poll = async || {
+            if let Some(newer) = balancing::describe(&session.cluster).await? {
+                report = newer;
+            }
+            Ok(balancing::node(&report, id).filter(|node| node.leaders > 0).map(|node| Pending {
+                progress: format!("broker {id} still leads {}", count_partitions(node.leaders)),
+                obstacles: modes::obstacle(node).into_iter().collect(),
+            }))
+        };
+        if let Err(failure) = modes::wait(session, limit, poll).await {
+            outcome.fail(failure);
+        }
+    }
+    let Some(node) = balancing::node(&report, id) else {
+        return Err(Failure::new(
+            "CANCELLED",
+            format!("another client has ended the maintenance of broker {id}"),
+        ));
+    };
+    let leads = match node.leaders {
+        0 => "leads no partition".to_owned(),
+        count => format!("still leads {}", count_partitions(count)),
+    };
+    outcome.done(&format!("broker {id} is in maintenance, and {leads}"), modes::item(node));
+    if let Some(obstacle) = modes::obstacle(node).filter(|_| wait.is_none()) {
+        outcome.note(&format!("warning: {obstacle}"));
+    }
+    Ok(outcome)
+}
+
+async fn end(
+    session: &Session,
+    before: &BalancingResponse,
+    id: BrokerId,
+    wait: Option<Duration>,
+) -> Result<Outcome, Failure> {
+    let report = balancing::change(&session.cluster, &[id], NodeChange::EndMaintenance).await?;
+    let mut outcome = Outcome::default();
+    let verb = if modes::mode(before, id) == state::MAINTENANCE { "is no longer" } else { "is not" };
+    outcome.done(&format!("broker {id} {verb} in maintenance"), modes::item_of(&report, id));
+    // A broker that is being decommissioned does not get its leaderships back.
+    if let Some(limit) = wait.filter(|_| balancing::node(&report, id).is_none())
+        && let Err(failure) =
+            modes::wait(session, limit, async || return_leaderships(session, id).await).await
+    {
+        outcome.fail(failure);
+    }
+    Ok(outcome)
+}
+
+/// Elects the broker where it is the preferred leader and has caught up. The controller would do that only at its next periodic check.
+async fn return_leaderships(session: &Session, id: BrokerId) -> Result<Option<Pending>, ClientError> {
+    let metadata = session.cluster.metadata(Topics::All).await?;
+    let away = led_elsewhere(&metadata, id).count();
+    let ready = led_elsewhere(&metadata, id).filter(|(_, partition)| partition.isr.contains(&id));
+    let ready: Vec<_> = ready.map(|(topic, partition)| (topic.to_owned(), partition.index)).collect();
+    if !ready.is_empty() {
+        partitions::elect(&session.cluster, Some(&ready), false).await?;
+    }
+    let progress = format!("broker {id} has yet to take back {}", plural(away, "leadership"));
+    Ok((away > 0).then_some(Pending { progress, obstacles: Vec::new() }))
+}
+
+/// Returns the partitions whose preferred leader is `id`, and that it does not lead.
+fn led_elsewhere(metadata: &Metadata, id: BrokerId) -> impl Iterator<Item = (&str, &Partition)> {
+    let all =
+        metadata.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (&*topic.name, p)));
+    all.filter(move |(_, partition)| partition.replicas.first() == Some(&id) && partition.leader != Some(id))
+}
+
+fn count_partitions(count: i32) -> String {
+    plural(usize::try_from(count).unwrap_or(0), "partition")
+}
