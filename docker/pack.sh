@@ -4,6 +4,9 @@
 set -euo pipefail
 [ $# = 2 ] || { echo "usage: docker/pack.sh PROGRAM DIR" >&2; exit 2; }
 program=$1 root=$2
+here=$(dirname "${BASH_SOURCE[0]}")
+source "$here/binary.sh"
+sysroot=$(sysroot_of "$program")
 mkdir -p "$root"/{usr/local/bin,etc/kafka/docker,etc/kafka/secrets,mnt/shared/config,var/lib/kafka/data,bitnami/kafka/{config,data},tmp}
 chmod -R g=u "$root"/{etc/kafka,var/lib/kafka,bitnami}
 chmod 1777 "$root/tmp"
@@ -11,17 +14,19 @@ install -m 755 "$program" "$root/usr/local/bin/ottla"
 # Under this name, the binary acts as the image's entry point.
 ln -sfn /usr/local/bin/ottla "$root/etc/kafka/docker/run"
 # A static binary has no libraries to copy. A dynamic one loads the Kerberos library only for GSSAPI, so ldd does not list it.
-libraries=$(ldd "$program" | grep -oE '/[^ ]+' || true)
+libraries=$(libraries_of "$program")
 if [ -n "$libraries" ]; then
   kerberos=$(dirname "$(grep '/libc\.so' <<< "$libraries")")/libgssapi_krb5.so.2
-  if [ -e "$kerberos" ]; then
-    libraries+=" $kerberos $(ldd "$kerberos" | grep -oE '/[^ ]+')"
+  if [ -n "$sysroot" ]; then
+    echo "warning: an image for another architecture cannot use Kerberos; to include it, pack on $(architecture_of "$program")" >&2
+  elif [ -e "$kerberos" ]; then
+    libraries+=" $kerberos $(libraries_of "$kerberos")"
   else
     echo "warning: $kerberos not found, so the image cannot use Kerberos; install libgssapi-krb5-2" >&2
   fi
 fi
 for library in $libraries; do
-  install -D -m 755 "$library" "$root$library"
+  install -D -m 755 "$sysroot$library" "$root$library"
 done
 # Default CAs, for nodes without a truststore and for OAUTHBEARER JWKS endpoints.
 authorities=/etc/ssl/certs/ca-certificates.crt
@@ -30,7 +35,6 @@ echo 'appuser:x:1000:1000::/tmp:/' > "$root/etc/passwd"
 echo 'appuser:x:1000:' > "$root/etc/group"
 echo 'hosts: files dns' > "$root/etc/nsswitch.conf"
 
-here=$(dirname "${BASH_SOURCE[0]}")
 install -D -m 644 -t "$root/usr/share/doc/ottla" "$here/../LICENSE" "$here/../NOTICE"
 "$here/third-party-notices.py" > "$root/usr/share/doc/ottla/THIRD-PARTY-NOTICES"
-"$here/system-notices.sh" "$root"
+"$here/system-notices.sh" "$root" "$sysroot"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Adds the copyright files of the Debian packages whose files were copied into an image: docker/system-notices.sh DIR
+# Adds the copyright files of the Debian packages whose files were copied into an image: docker/system-notices.sh DIR [SYSROOT]
 set -euo pipefail
-[ $# = 1 ] || { echo "usage: docker/system-notices.sh DIR" >&2; exit 2; }
-root=$1
+[[ $# = 1 || $# = 2 ]] || { echo "usage: docker/system-notices.sh DIR [SYSROOT]" >&2; exit 2; }
+root=$1 sysroot=${2:-}
 if ! command -v dpkg-query > /dev/null; then
   echo "warning: dpkg-query not found; add the licences of the system libraries and tools in $root before you distribute it" >&2
   exit 0
@@ -14,7 +14,7 @@ while read -r file; do
   [ -e "$file" ] || continue
   target=$(realpath "$file")
   paths+=("$file" "$target" "${target#/usr}")
-done < <(find "$root" -type f -perm -u+x -printf '/%P\n')
+done < <(find "$root" -type f -perm -u+x -printf "$sysroot/%P\n")
 # The CA bundle is generated, so no package owns it.
 [ ! -e "$root/etc/ssl/certs/ca-certificates.crt" ] || paths+=(/usr/sbin/update-ca-certificates)
 [ ${#paths[@]} != 0 ] || exit 0

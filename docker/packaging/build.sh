@@ -11,12 +11,12 @@ program=$(realpath "$1")
 mkdir -p "$2"
 out=$(realpath "$2")
 cd "$(dirname "${BASH_SOURCE[0]}")"
+source ../binary.sh
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 umask 022
 
-version=$("$program" --version)
-version=${version#ottla }
+version=$(version_of "$program")
 # For reproducible builds.
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2> /dev/null || date +%s)}
 
@@ -27,7 +27,7 @@ documentation() { mkdir -p "$1"; cp -r ../../README.md ../../LICENSE ../../NOTIC
 # The required glibc is the newest version that the symbols name. A static binary needs none.
 needs=''
 glibc=$(LC_ALL=C grep -aoE 'GLIBC_2\.[0-9]+' "$program" | sort -uV | tail -n 1 || true)
-if [[ $(ldd "$program" 2> /dev/null) == *libc.so* ]] && [ -n "$glibc" ]; then
+if [[ $(libraries_of "$program") == *libc.so* ]] && [ -n "$glibc" ]; then
   needs="libc6 (>= ${glibc#GLIBC_}), libgcc-s1, "
 fi
 
@@ -37,7 +37,7 @@ install -D -m 644 ottla.toml "$root/etc/ottla/ottla.toml"
 install -D -m 644 ottla.service "$root/usr/lib/systemd/system/ottla.service"
 documentation "$root/usr/share/doc/ottla"
 install -m 644 debian/copyright "$root/usr/share/doc/ottla/copyright"
-completion() { mkdir -p "$(dirname "$root/$2")"; "$program" completion "$1" > "$root/$2"; }
+completion() { mkdir -p "$(dirname "$root/$2")"; run_binary "$program" completion "$1" > "$root/$2"; }
 completion bash usr/share/bash-completion/completions/ottla
 completion zsh usr/share/zsh/vendor-completions/_ottla
 completion fish usr/share/fish/vendor_completions.d/ottla.fish
@@ -45,13 +45,13 @@ size=$(du -sk "$root" | cut -f 1)
 mkdir "$root/DEBIAN"
 install -m 755 debian/postinst debian/prerm debian/postrm "$root/DEBIAN"
 install -m 644 debian/conffiles "$root/DEBIAN"
-architecture=$(dpkg --print-architecture)
+architecture=$(debian_architecture_of "$program")
 sed -e "s/@VERSION@/$version/; s/@ARCHITECTURE@/$architecture/; s/@SIZE@/$size/; s/@NEEDS@/$needs/" debian/control > "$root/DEBIAN/control"
 package=$out/ottla_${version}_$architecture.deb
 dpkg-deb --root-owner-group --build "$root" "$package" > /dev/null
 echo "$package"
 
-name=ottla-$version-linux-$(uname -m)
+name=ottla-$version-linux-$(architecture_of "$program")
 root=$work/$name
 documentation "$root"
 install -m 755 "$program" "$root/ottla"
