@@ -11,6 +11,7 @@ mod day;
 mod exposure;
 mod http;
 mod message;
+mod modes;
 mod moves;
 mod proxy;
 mod schemas;

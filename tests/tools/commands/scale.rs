@@ -1,7 +1,7 @@
 //! The cost of commands at two cluster sizes: requests in CI, and also CPU and wall time on demand.
 
 use std::io::{Read as _, Write as _};
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -10,6 +10,8 @@ use testkit::RawBatch;
 use tests::broker_process::{BrokerProcess, binary};
 use tests::ports::free_ports;
 use tests::tool::Tool;
+
+use super::relay;
 
 /// The commands, in the order in which they run. `TOPICS` and `GROUPS` stand for all names, and `--topic=TOPICS` for one option each.
 /// The group `wide` has an offset in every topic. Those of `kafka-*.sh` get `--bootstrap-server`.
@@ -27,6 +29,7 @@ const COMMANDS: &[&str] = &[
     "doctor",
     "debug bundle -f FILE",
     "cluster health",
+    "cluster balance --dry-run",
     "cluster info",
     "broker list",
     "broker disks",
@@ -78,7 +81,11 @@ struct Bench {
 impl Bench {
     fn start(topics: usize, groups: usize, console: &str) -> Self {
         let target = SocketAddr::from(([127, 0, 0, 1], free_ports(1)));
-        let (address, requests) = count_requests(target);
+        let requests = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&requests);
+        let address = relay::start(target, move |_| {
+            counter.fetch_add(1, Ordering::SeqCst);
+        });
         let broker = BrokerProcess::start(&[
             &format!("listeners=PLAINTEXT://{target}"),
             &format!("advertised.listeners=PLAINTEXT://{address}"),
@@ -172,39 +179,6 @@ fn cpu_time(pid: &str, field: usize) -> Duration {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
     let fields = stat.rsplit_once(") ").unwrap().1.split(' ').skip(field - 3).take(2);
     TICK * fields.map(|ticks| ticks.parse::<u32>().unwrap()).sum::<u32>()
-}
-
-/// Starts a proxy for `target`. Returns its address and the number of requests that it has passed on.
-fn count_requests(target: SocketAddr) -> (SocketAddr, Arc<AtomicUsize>) {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (address, requests) = (listener.local_addr().unwrap(), Arc::new(AtomicUsize::new(0)));
-    let counter = Arc::clone(&requests);
-    std::thread::spawn(move || {
-        for client in listener.incoming().map_while(Result::ok) {
-            let counter = Arc::clone(&counter);
-            std::thread::spawn(move || relay(client, target, &counter));
-        }
-    });
-    (address, requests)
-}
-
-fn relay(mut client: TcpStream, target: SocketAddr, requests: &AtomicUsize) -> std::io::Result<()> {
-    let mut broker = TcpStream::connect(target)?;
-    client.set_nodelay(true)?;
-    broker.set_nodelay(true)?;
-    let (mut responses, mut back) = (broker.try_clone()?, client.try_clone()?);
-    std::thread::spawn(move || {
-        drop(std::io::copy(&mut responses, &mut back));
-        back.shutdown(Shutdown::Both)
-    });
-    let mut len = [0; 4];
-    while client.read_exact(&mut len).is_ok() {
-        let mut frame = len.to_vec();
-        (&client).take(u32::from_be_bytes(len).into()).read_to_end(&mut frame)?;
-        requests.fetch_add(1, Ordering::SeqCst);
-        broker.write_all(&frame)?;
-    }
-    broker.shutdown(Shutdown::Both)
 }
 
 fn costs(topics: usize, groups: usize, pages: &[&str]) -> Vec<Cost> {

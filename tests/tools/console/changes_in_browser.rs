@@ -134,10 +134,24 @@ fn changes_are_previewed_and_confirmed_in_dialogs() {
     page.confirm(Some(SCRIPT));
     page.wait_for_text("main", "No group has read anything yet");
 
+    start_and_end_maintenance(&mut page);
     show_a_root_cause_and_a_move(&mut page);
     assert_ne!(page.browser.run("document.title"), "run");
     let errors = page.browser.console_errors();
     assert!(errors.iter().all(|error| error.contains("409")), "{errors:?}");
+}
+
+fn start_and_end_maintenance(page: &mut Session) {
+    page.open("/brokers");
+    page.click("Maintenance…");
+    page.review("maintenance", "no other replica is in sync");
+    page.confirm(None);
+    page.wait_for_text("tbody", "still leads");
+    page.open("/moves");
+    page.click("End maintenance…");
+    page.review("end-maintenance", "may lead partitions again");
+    page.confirm(None);
+    page.browser.wait_for("!document.querySelector('main').textContent.includes('maintenance')");
 }
 
 /// One broker can neither fail nor move a partition, so these pages get the JSON that `moves` checks on three.

@@ -32,6 +32,8 @@ fn pages_load_and_report_missing_data_while_a_broker_is_down() {
     };
     wait::until("all is well", || !complains(&console.get("/")));
     moves::partitions_move_as_previewed(&cluster, &console);
+    let static_voter = console.post("/brokers/3/decommission/preview", &json!({}));
+    assert!(static_voter["obstacle"].to_string().contains("static quorum"), "{static_voter}");
     cluster.kill(3);
     for page in PAGES
         .iter()

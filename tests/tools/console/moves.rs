@@ -32,6 +32,7 @@ pub(super) fn partitions_move_as_previewed(cluster: &Cluster, console: &Console)
     let bytes = console.get("/topics/moving")["partition_list"][0]["bytes"].as_i64().unwrap();
     let wider = preview(json!({ "brokers": [2, 3] }));
     assert_eq!((&wider["bytes"], &wider["confirm"]), (&json!(2 * bytes), &Value::Null), "{wider}");
+    assert_eq!(wider["throttle"], 50 << 20);
     assert_eq!(console.post(MOVE, &wider["plan"])["done"], true);
     await_replicas(console, &json!([[2, 3], [3, 2]]));
     assert_refused(console, MOVE, &wider["plan"], (409, "have changed since the preview"));
@@ -64,6 +65,7 @@ pub(super) fn a_stuck_move_is_shown_and_cancelled(cluster: &Cluster, console: &C
             "{page}"
         );
         assert!(shown["copied"] == 0 && shown["bytes"].as_i64() > Some(0), "{page}");
+        assert_eq!((&shown["reason"], &shown["throttle"]), (&json!("manual"), &json!(50 << 20)));
         assert!(run(&page).contains("moving-0"));
         let mut replicas = Value::Null;
         wait::until("broker 1 knows the move", || {

@@ -35,7 +35,7 @@ impl Throttle {
 pub enum NodeChange {
     StartMaintenance,
     EndMaintenance,
-    /// Also changes the throttle of a decommission that is running.
+    /// Also changes the throttle of a decommission that is running, unless it is [`Throttle::ClusterDefault`].
     StartDecommission(Throttle),
     /// Also lets a node that has been removed join again.
     CancelDecommission,

@@ -1,6 +1,6 @@
 //! The controller quorum, feature levels and broker unregistration.
 
-use model::BrokerId;
+use model::{BrokerId, Uuid};
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, Node, RequestPartitionData, RequestTopicData, ResponsePartitionData,
 };
@@ -27,6 +27,12 @@ pub async fn describe(cluster: &Cluster) -> Result<(ResponsePartitionData, Vec<N
     let partition = partition.ok_or_else(|| ClientError::Invalid("no response for the quorum".to_owned()))?;
     ClientError::check(partition.error_code, partition.error_message.as_deref(), what)?;
     Ok((partition, response.nodes))
+}
+
+/// Returns whether `controller.quorum.voters` sets the voters (`kraft.version` 0), which then have no directory ids.
+#[must_use]
+pub fn is_static(quorum: &ResponsePartitionData) -> bool {
+    quorum.current_voters.iter().all(|voter| voter.replica_directory_id == Uuid::ZERO)
 }
 
 /// Sets a feature level, or only validates the change if `validate_only` is set.

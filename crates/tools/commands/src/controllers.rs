@@ -6,7 +6,6 @@ use clap::Args;
 use client::ClientError;
 use client::admin::quorum;
 use config::listeners::split_address;
-use model::Uuid;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
 use protocol::messages::describe_quorum::{Node, ReplicaState, ResponsePartitionData};
 use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
@@ -149,10 +148,10 @@ async fn remove_voter(session: &Session, voter: &ReplicaState) -> Result<(), Cli
     ClientError::check(response.error_code, response.error_message.as_deref(), what)
 }
 
-/// Describes the quorum, and refuses one with `kraft.version` 0, whose voters have no directory ids.
+/// Describes the quorum, and refuses one with `kraft.version` 0.
 async fn describe_dynamic(session: &Session) -> Result<(ResponsePartitionData, Vec<Node>), Failure> {
     let (state, nodes) = quorum::describe(&session.cluster).await?;
-    if state.current_voters.iter().all(|voter| voter.replica_directory_id == Uuid::ZERO) {
+    if quorum::is_static(&state) {
         let message = "the voters are set by controller.quorum.voters (kraft.version is 0)".to_owned();
         return Err(Failure::new("UNSUPPORTED_VERSION", message).with_hint(
             "change that list on every controller and restart them one at a time, or first run `ottla cluster features --set \

@@ -43,14 +43,14 @@ pub(super) async fn run(session: &Session, args: &DecommissionArgs) -> Result<Ou
     let ids: Vec<BrokerId> = ids.into_iter().collect();
     // This also finds other brokers to ask, in case the bootstrap broker is one that leaves.
     let metadata = session.cluster.metadata(Topics::None).await?;
-    let mut report = modes::describe(session, ON_KAFKA).await?;
+    let before = modes::describe(session, ON_KAFKA).await?;
     if args.cancel {
-        return cancel(session, &report, &ids).await;
+        return cancel(session, &before, &ids).await;
     }
     if session.common.dry_run {
-        return preview(session, &report, &metadata, &ids).await;
+        return preview(session, &before, &metadata, &ids).await;
     }
-    let new: Vec<BrokerId> = ids.iter().copied().filter(|id| !is_leaving(&report, *id)).collect();
+    let new: Vec<BrokerId> = ids.iter().copied().filter(|id| !is_leaving(&before, *id)).collect();
     if !new.is_empty() {
         let names: Vec<String> = new.iter().map(ToString::to_string).collect();
         session.confirm_destructive(&format!(
@@ -58,12 +58,8 @@ pub(super) async fn run(session: &Session, args: &DecommissionArgs) -> Result<Ou
             names.join(", ")
         ))?;
     }
-    // A repeated command without --throttle keeps the rate that the first one has set.
-    let changed = if args.rate.throttle.is_some() { &ids } else { &new };
-    if !changed.is_empty() {
-        let change = NodeChange::StartDecommission(args.rate.throttle.unwrap_or_default());
-        report = balancing::change(&session.cluster, changed, change).await?;
-    }
+    let change = NodeChange::StartDecommission(args.rate.throttle.unwrap_or_default());
+    let mut report = balancing::change(&session.cluster, &ids, change).await?;
     let mut outcome = Outcome::default();
     if let Some(limit) = args.wait {
         let poll = async || {
@@ -127,14 +123,21 @@ async fn preview(
     ids: &[BrokerId],
 ) -> Result<Outcome, Failure> {
     let placement = placement::load(session).await?;
-    let voters = quorum::describe(&session.cluster).await?.0.current_voters;
+    let (quorum, _) = quorum::describe(&session.cluster).await?;
     let mut outcome = Outcome::default();
     for id in ids.iter().copied() {
         if modes::mode(report, id) == state::DECOMMISSIONED {
             outcome.done(&format!("broker {id} is decommissioned"), modes::item_of(report, id));
             continue;
         }
-        let is_voter = voters.iter().any(|voter| voter.replica_id == id.0);
+        let is_voter = quorum.current_voters.iter().any(|voter| voter.replica_id == id.0);
+        if is_voter && quorum::is_static(&quorum) {
+            let message =
+                format!("node {id} is a voter of a static quorum, which the controller cannot change");
+            outcome.fail(Failure::new("INVALID_REQUEST", message).with_hint(
+                "remove it from controller.quorum.voters first, or run `ottla feature upgrade kraft.version=1`",
+            ));
+        }
         if !is_voter {
             modes::check_registered(session, metadata, id).await?;
         }

@@ -117,7 +117,8 @@ async fn end(
     Ok(outcome)
 }
 
-/// Elects the broker where it is the preferred leader and has caught up. The controller would do that only at its next periodic check.
+/// Elects the broker where it is the preferred leader and in sync. A replica that catches up after the end of the
+/// maintenance would otherwise wait for the controller's periodic check.
 async fn return_leaderships(session: &Session, id: BrokerId) -> Result<Option<Pending>, ClientError> {
     let metadata = session.cluster.metadata(Topics::All).await?;
     let away = led_elsewhere(&metadata, id).count();

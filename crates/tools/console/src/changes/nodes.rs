@@ -20,6 +20,9 @@ use crate::pages::log_dirs::log_dirs;
 use crate::topology::{Partition, Topology};
 use crate::user::User;
 
+const STATIC_VOTER: &str = "This node is a voter of a static quorum, which the controller cannot change. Remove it from \
+                            controller.quorum.voters first, or make the quorum dynamic.";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     StartMaintenance,
@@ -108,7 +111,9 @@ pub(super) async fn preview(user: &User, id: &str, action: Action) -> Result<Pag
         body["throttle"] = limit(report.throttle_bytes_per_second).into();
         match from_controller(quorum::describe(&user.controllers)).await {
             Ok((quorum, _)) => {
-                body["is_voter"] = quorum.current_voters.iter().any(|voter| voter.replica_id == id.0).into();
+                let is_voter = quorum.current_voters.iter().any(|voter| voter.replica_id == id.0);
+                preview.block((is_voter && quorum::is_static(&quorum)).then(|| STATIC_VOTER.to_owned()));
+                body["is_voter"] = is_voter.into();
             }
             Err(error) => preview.missing.add("the quorum", error),
         }
