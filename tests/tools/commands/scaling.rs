@@ -64,6 +64,7 @@ fn maintenance_moves_leadership_away_and_back(cluster: &Cluster) {
     assert_fails(ottla(cluster, "broker maintenance 3 --wait 0s"), 1, "broker 3 still leads 1 partition");
     ottla(cluster, "partition move solo --to 1 --yes --wait").succeeds();
     assert_eq!(item(cluster, "broker maintenance 3 --wait 1m")["leads"], 0);
+    await_broker_3(cluster, "leads", &json!(0));
     let listed = &items(cluster, "broker list")[2];
     assert_eq!((&listed["state"], &listed["mode"]), (&json!("up"), &json!("maintenance")));
     ottla(cluster, "cluster health --wait 1m").succeeds();

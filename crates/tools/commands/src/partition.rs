@@ -5,15 +5,18 @@ mod mover;
 pub(crate) mod placement;
 mod plan;
 
+use std::collections::HashSet;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use client::Topics;
 use client::admin::partitions::{self, ReassignOptions};
-use model::BrokerId;
+use client::{ClientError, Topics};
+use model::{BrokerId, ErrorCode};
+use protocol::balancing::state;
 use serde_json::json;
 
 use super::common::{Common, Session};
+use super::modes;
 use super::throttle::ThrottleArg;
 use super::topic;
 use super::ui::{Column, Failure, Outcome, col};
@@ -235,14 +238,35 @@ async fn elect(session: &Session, args: &ElectArgs) -> Result<Outcome, Failure> 
     if elected.is_empty() {
         outcome.done("no partition needs an election", json!({ "elected": false }));
     }
+    let is_refused = |error: &ClientError| error.code() == Some(ErrorCode::PreferredLeaderNotAvailable);
+    let has_refusals = elected.iter().any(|(_, elected)| elected.as_ref().is_err_and(is_refused));
+    let avoided = if has_refusals { avoided_leaders(session).await? } else { HashSet::new() };
     for (partition, elected) in elected {
         match elected {
             Ok(()) => {
                 outcome
                     .done(&format!("elected the leader of {partition}"), json!({ "partition": partition }));
             }
+            Err(error) if is_refused(&error) && avoided.contains(&partition) => outcome.done(
+                &format!("{partition} keeps its leader: the preferred one is in maintenance or leaving"),
+                json!({ "partition": partition, "elected": false }),
+            ),
             Err(error) => outcome.fail(error),
         }
     }
     Ok(outcome)
+}
+
+/// Returns the names of the partitions whose preferred leader is kept from leading on purpose.
+async fn avoided_leaders(session: &Session) -> Result<HashSet<String>, Failure> {
+    let report = modes::describe_if_possible(session).await?.unwrap_or_default();
+    let is_avoided =
+        |id: &BrokerId| matches!(modes::mode(&report, *id), state::MAINTENANCE | state::DECOMMISSIONING);
+    let mut names = HashSet::new();
+    for topic in session.cluster.metadata(Topics::All).await?.topics {
+        let avoided =
+            topic.partitions.iter().filter(|partition| partition.replicas.first().is_some_and(is_avoided));
+        names.extend(avoided.map(|partition| format!("{}-{}", topic.name, partition.index)));
+    }
+    Ok(names)
 }
