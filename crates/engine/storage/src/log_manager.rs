@@ -102,6 +102,8 @@ pub enum LogManagerError {
     NoneOnline,
     #[error("found two directories for one partition: {} and {}; move the older one out of the log directories", first.display(), second.display())]
     DuplicatePartition { first: PathBuf, second: PathBuf },
+    #[error("{partition} and {other} would share their files, because the file system of {} ignores case", dir.display())]
+    CaseConflict { dir: PathBuf, partition: TopicPartition, other: TopicPartition },
     #[error("{} is not a topic partition of this broker", path.display())]
     Unknown { path: PathBuf },
     #[error("{}: {source}", path.display())]
@@ -224,7 +226,7 @@ impl LogManager {
                     deleted.push(dir.path().join(name));
                 } else if let Some(partition) = parse_dir_name(name) {
                     let entry = Entry::new(Arc::clone(dir), State::Closed);
-                    dir.add_log();
+                    dir.add_log(&partition)?;
                     if let Some(other) = logs.insert(partition, Arc::new(entry)) {
                         let (first, second) = (other.dir.path().join(name), dir.path().join(name));
                         return Err(LogManagerError::DuplicatePartition { first, second });

@@ -116,7 +116,7 @@ impl LogManager {
     ///
     /// # Errors
     /// There is no such log, `to` is offline, or the topic name is too long for the future log's directory
-    /// name.
+    /// name or conflicts with another one there.
     pub fn begin_move(&self, partition: &TopicPartition, to: &Arc<LogDir>) -> Result<bool, LogManagerError> {
         if to.is_offline() {
             return Err(LogManagerError::Offline { dir: to.path().to_owned() });
@@ -135,9 +135,10 @@ impl LogManager {
         }
         let path = self.future_path(partition, to)?;
         let failed = |source| LogManagerError::Io { path: path.clone(), source };
+        to.add_log(partition)?;
         // Create the directory durably, so that the move survives a restart.
-        self.fs.create_dir_all(&path).and_then(|()| self.fs.sync_dir(to.path())).map_err(failed)?;
-        to.add_log();
+        let created = self.fs.create_dir_all(&path).and_then(|()| self.fs.sync_dir(to.path()));
+        created.map_err(failed).inspect_err(|_| to.release_log(partition))?;
         self.futures.lock().insert(partition.clone(), future(partition, to, path));
         Ok(true)
     }
@@ -427,7 +428,10 @@ impl LogManager {
                     }
                     continue;
                 }
-                dir.add_log();
+                if let Err(error) = dir.add_log(&partition) {
+                    tracing::warn!(path = %path.display(), %error, "failed to resume the move of a log");
+                    continue;
+                }
                 let found = future(&partition, dir, path);
                 self.futures.lock().entry(partition.clone()).or_insert(found);
                 if !is_of_use {

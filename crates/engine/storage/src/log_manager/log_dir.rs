@@ -1,5 +1,6 @@
 //! One log directory: its lock, identity, checkpoints and health.
 
+mod case_guard;
 mod checkpoints;
 mod lock;
 mod provenance;
@@ -27,6 +28,7 @@ use crate::fs::{File, Fs};
 use crate::journal::{self, JournaledTail, RecoveredTails};
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
 use crate::recovery::Origin;
+use case_guard::CaseGuard;
 use checkpoints::Checkpoints;
 pub(super) use checkpoints::{CheckpointedLog, LogOffsets};
 pub use lock::is_of_kafka;
@@ -54,6 +56,7 @@ pub struct LogDir {
     is_same_boot: bool,
     names: Vec<String>,
     logs: AtomicUsize,
+    case_guard: CaseGuard,
     is_cordoned: AtomicBool,
     /// Locked only briefly, to read or update the in-memory values.
     checkpoints: Mutex<Checkpoints>,
@@ -254,6 +257,7 @@ impl LogDir {
         (opened.clean, opened.names, opened._lock) = (clean, names, Some(lock));
         (opened.is_same_boot, opened.room, opened.provenance) = (is_same_boot, room, provenance);
         opened.checkpoints = Mutex::new(checkpoints);
+        opened.case_guard = CaseGuard::of(&**fs, &opened.path);
         if journaled.is_empty() {
             opened.flusher.begin_journal();
         }
@@ -270,6 +274,7 @@ impl LogDir {
             is_same_boot: false,
             names: Vec::new(),
             logs: AtomicUsize::new(0),
+            case_guard: CaseGuard::default(),
             is_cordoned: AtomicBool::new(false),
             checkpoints: Mutex::default(),
             writing: Mutex::default(),
@@ -384,8 +389,21 @@ impl LogDir {
         self.logs.load(Ordering::Relaxed)
     }
 
-    pub(super) fn add_log(&self) {
+    /// Counts a log and reserves its name. Call this before the log's directory is touched.
+    pub(super) fn add_log(&self, partition: &TopicPartition) -> Result<(), LogManagerError> {
+        self.case_guard.claim(partition).map_err(|other| LogManagerError::CaseConflict {
+            dir: self.path.clone(),
+            partition: partition.clone(),
+            other,
+        })?;
         self.logs.fetch_add(1, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Reverts [`Self::add_log`].
+    pub(super) fn release_log(&self, partition: &TopicPartition) {
+        self.logs.fetch_sub(1, Ordering::Relaxed);
+        self.case_guard.release(partition);
     }
 
     /// Returns the log's journal entries from the previous process.
@@ -408,7 +426,7 @@ impl LogDir {
 
     /// Forgets a log and its checkpoint entries, so that a new log with the same name starts afresh.
     pub(super) fn remove_log(&self, partition: &TopicPartition) {
-        self.logs.fetch_sub(1, Ordering::Relaxed);
+        self.release_log(partition);
         self.provenance.forget(partition);
         let _writing = self.writing.lock();
         self.checkpoints.lock().forget(partition);

@@ -95,7 +95,7 @@ impl LogManager {
         let online = self.dirs.iter().filter(|dir| !dir.is_offline());
         let emptiest = || online.min_by_key(|dir| (dir.is_cordoned(), dir.log_count())).cloned();
         let dir = preferred_dirs.or_else(emptiest).ok_or(LogManagerError::NoneOnline)?;
-        dir.add_log();
+        dir.add_log(partition)?;
         let entry = Arc::new(Entry::new(dir, State::New));
         logs.insert(partition.clone(), Arc::clone(&entry));
         Ok(entry)

@@ -1,3 +1,4 @@
+mod case;
 mod deletions;
 mod failing;
 mod gaps;

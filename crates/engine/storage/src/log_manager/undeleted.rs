@@ -182,17 +182,19 @@ impl LogManager {
         let Some((dir, path, offsets)) = self.find_deleted(partition, topic_id) else {
             return Ok(self.was_never_created(partition, topic_id));
         };
+        dir.add_log(partition)?;
         if let Some(offsets) = offsets {
-            dir.store_offsets_of(&*self.fs, partition, &offsets)?;
+            dir.store_offsets_of(&*self.fs, partition, &offsets)
+                .inspect_err(|_| dir.release_log(partition))?;
         }
         let to = dir.path().join(dir_name(partition));
         let renamed = rename_dir(&*self.fs, &path, &to)
             .and_then(|()| self.fs.sync_dir(dir.path()))
-            .and_then(|()| remove_if_exists(&*self.fs, &to.join(NOTE)));
+            .and_then(|()| remove_if_exists(&*self.fs, &to.join(NOTE)))
+            .inspect_err(|_| dir.release_log(partition));
         renamed.map_err(|source| LogManagerError::Io { path: path.clone(), source })?;
         self.deleted.lock().retain(|deleted| *deleted != path);
         dir.mark_undeleted(partition);
-        dir.add_log();
         self.logs.lock().insert(partition.clone(), Arc::new(Entry::new(dir, State::Closed)));
         Ok(true)
     }

@@ -152,6 +152,9 @@ impl LogManager {
     }
 
     fn remedy(&self, partition: &TopicPartition, error: &LogManagerError) -> String {
+        if matches!(error, LogManagerError::CaseConflict { .. }) {
+            return "delete one of the two topics, or use a case-sensitive file system".to_owned();
+        }
         let dir = self.dir_of(partition).unwrap_or_else(|| dir_name(partition).into());
         if io_error(error).is_some_and(|error| error.kind() == io::ErrorKind::PermissionDenied) {
             let user = platform::process::user_id();
@@ -206,6 +209,7 @@ impl LogManager {
 fn is_permanent(error: &LogManagerError) -> bool {
     match error {
         LogManagerError::Short { .. }
+        | LogManagerError::CaseConflict { .. }
         | LogManagerError::Log { source: StorageError::Corrupt { .. }, .. }
         | LogManagerError::Log { source: StorageError::TextFile(TextFileError::Malformed { .. }), .. }
         | LogManagerError::TextFile(TextFileError::Malformed { .. }) => true,
