@@ -246,6 +246,7 @@ fn version_prints_the_commit() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: the owner of a port")]
 fn port_in_use_exits_1_and_names_its_owner() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();

@@ -6,7 +6,7 @@ use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::sync::Arc;
 
-use rustix::net::{SendFlags, send};
+use platform::socket::{send, send_file};
 
 use super::{correlation_id, receive_frame};
 
@@ -46,13 +46,11 @@ fn connection(stream: &TcpStream, file: &File, fetch_bytes: usize) -> io::Result
         let mut head = [0; 8];
         head[..4].copy_from_slice(&(fetch_bytes as u32 + 4).to_be_bytes());
         head[4..].copy_from_slice(&correlation_id(frame));
-        send(stream, &head, SendFlags::MORE | SendFlags::NOSIGNAL)?;
+        send(stream, &head, true)?;
         let mut left = fetch_bytes;
         while left > 0 {
-            let sent = rustix::fs::sendfile(stream, file, Some(&mut position), left)?;
-            if sent == 0 {
-                position = 0;
-            }
+            let sent = send_file(stream, file, position, left)?;
+            position = if sent == 0 { 0 } else { position + sent as u64 };
             left -= sent;
         }
     }

@@ -1,5 +1,7 @@
 //! Group metrics compatible with `kafka_exporter`, and lag measured in time.
 
+use std::time::UNIX_EPOCH;
+
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use testkit::RawBatch;
 use testkit::requests::{assigned_topic, topic};
@@ -23,6 +25,7 @@ fn scrape(broker: &BrokerProcess) -> Samples {
 
 #[test]
 fn group_lag_is_reported_in_records_and_seconds() {
+    let started_s = UNIX_EPOCH.elapsed().unwrap().as_secs_f64();
     let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS]);
     let mut client = broker.client();
     client.create_topic(topic("orders", 1, 1));
@@ -45,7 +48,7 @@ fn group_lag_is_reported_in_records_and_seconds() {
     ] {
         assert_eq!(samples.value(name, labels), expected, "{name}");
     }
-    let since = samples.value("process_start_time_seconds", &[]) - LONG_AGO_S;
+    let since = started_s - LONG_AGO_S;
     let lag = samples.value("ottla_group_lag_seconds", &partition);
     assert!((since - 10.0..since + 86_400.0).contains(&lag), "{lag} is about {since}");
 

@@ -98,7 +98,11 @@ fn a_known_load_is_counted_exactly() {
     assert!(one("ottla_log_flush_duration_seconds_count") >= 3.0, "acks=all is flushed");
     let created = samples.value("kafka_server_socket_server_metrics_connection_creation_total", &PLAINTEXT);
     assert!(created >= 5.0);
-    assert!(one("process_resident_memory_bytes") > 1e6 && one("process_open_fds") > 5.0);
+    assert!(one("process_open_fds") > 5.0);
+    // Only Linux reports these.
+    if !cfg!(feature = "portable") {
+        assert!(one("process_resident_memory_bytes") > 1e6 && one("process_start_time_seconds") > 1.6e9);
+    }
 
     let after = scrape(http);
     assert_eq!(after.sum("kafka_network_requestmetrics_requests_total", &[]), {

@@ -45,6 +45,7 @@ fn send_unfinished(broker: &BrokerProcess, count: usize, len: usize) -> Vec<RawC
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: the size of the heap")]
 fn partial_requests_stay_within_the_limit_and_are_evicted_for_complete_ones() {
     let limits = ["socket.request.max.bytes=16777216", "queued.max.request.bytes=33554432"];
     let broker = BrokerProcess::start(&[&limits[..], &[KEEPS_OLD_RECORDS]].concat());
@@ -105,6 +106,7 @@ fn unread_responses_stay_within_the_budget_and_their_connections_are_closed() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: the size of the heap")]
 fn fetch_sessions_over_unknown_partitions_leave_no_memory_behind() {
     let broker = BrokerProcess::start(&[]);
     let before = metric(&broker, ANONYMOUS);

@@ -1,17 +1,19 @@
 //! Reads, writes and page cache control for an open file.
 //!
 //! Each read or write is one system call: it may transfer fewer bytes than requested, or fail with `EINTR`.
-#![allow(unsafe_code)]
+//!
+//! There is no sync here, because those of `std::fs::File` are right everywhere: on macOS both `sync_data` and `sync_all` use
+//! `F_FULLFSYNC`. A plain `fsync` would leave the data in the drive's cache there.
 
-use std::io::{IoSlice, IoSliceMut};
-use std::os::fd::{AsFd, AsRawFd as _};
+use std::io::IoSlice;
+use std::os::fd::AsFd;
 
-use rustix::fs::{Advice, FallocateFlags, OFlags, fadvise, fallocate, fcntl_setfl};
-use rustix::io::{ReadWriteFlags, pread, preadv2, pwritev, retry_on_intr};
+use rustix::io::{pread, pwritev};
 
 use crate::Errno;
+use crate::system::{Selected, System as _};
 
-/// Maximum number of buffers in one vectored write.
+/// Maximum number of buffers in one vectored write, on Linux, macOS and the BSDs alike.
 pub const IOV_MAX: usize = 1024;
 
 /// Writes `bytes` at the file's cursor, bypassing any buffer or lock of the standard library.
@@ -23,7 +25,8 @@ pub fn write(file: impl AsFd, bytes: &[u8]) -> Result<usize, Errno> {
 /// Writes at most [`IOV_MAX`] `parts` contiguously at position `at`.
 #[inline]
 pub fn write_vectored_at(file: impl AsFd, parts: &[IoSlice<'_>], at: u64) -> Result<usize, Errno> {
-    pwritev(file, parts, at)
+    // macOS rejects an empty list with `EINVAL`.
+    if parts.is_empty() { Ok(0) } else { pwritev(file, parts, at) }
 }
 
 /// Reads from position `at`, waiting for the disk if necessary.
@@ -35,45 +38,42 @@ pub fn read_at(file: impl AsFd, buffer: &mut [u8], at: u64) -> Result<usize, Err
 /// Reads from position `at` as far as the bytes are in the page cache.
 ///
 /// # Errors
-/// `EAGAIN` if the first byte is not cached. Another error if the file system cannot tell, as with overlayfs and NFS.
+/// `EAGAIN` if the first byte is not cached. Another error if the file system cannot tell, as with overlayfs and NFS,
+/// and always in the portable implementation.
 #[inline]
 pub fn read_cached_at(file: impl AsFd, buffer: &mut [u8], at: u64) -> Result<usize, Errno> {
-    preadv2(file, &mut [IoSliceMut::new(buffer)], at, ReadWriteFlags::NOWAIT)
+    Selected::read_cached_at(file.as_fd(), buffer, at)
 }
 
-/// Allocates `len` bytes of disk space from position `at`, extending the file.
+/// Allocates `len` bytes of disk space from position `at`, extending the file. Never shortens it or changes its data.
 ///
 /// # Errors
-/// `EOPNOTSUPP`, `ENOSYS` or `EINVAL` if the file system does not support it.
+/// `EOPNOTSUPP`, `ENOSYS` or `EINVAL` if the file system does not support it, and always in the portable implementation.
 pub fn allocate(file: impl AsFd, at: u64, len: u64) -> Result<(), Errno> {
-    retry_on_intr(|| fallocate(&file, FallocateFlags::empty(), at, len))
+    Selected::allocate(file.as_fd(), at, len)
 }
 
 /// Makes reads and writes bypass the page cache (`O_DIRECT`). Unaligned ones then fail with `EINVAL`.
 ///
-/// Clears the file's other status flags, such as `O_APPEND`.
+/// Clears the file's other status flags, such as `O_APPEND`. Fails in the portable implementation.
 pub fn enable_direct_io(file: impl AsFd) -> Result<(), Errno> {
-    fcntl_setfl(file, OFlags::DIRECT)
+    Selected::set_direct_io(file.as_fd(), true)
 }
 
 /// Reverts [`enable_direct_io`].
 pub fn disable_direct_io(file: impl AsFd) -> Result<(), Errno> {
-    fcntl_setfl(file, OFlags::empty())
+    Selected::set_direct_io(file.as_fd(), false)
 }
 
-/// Starts asynchronous write-back of the range `from..to`.
+/// Starts asynchronous write-back of the range `from..to`. Does nothing in the portable implementation.
 ///
 /// This makes nothing durable and reports no errors. The later sync does both, and has less to write.
 pub fn begin_write_back(file: impl AsFd, from: u64, to: u64) {
-    let (Ok(from), Ok(len)) = (i64::try_from(from), i64::try_from(to.saturating_sub(from))) else { return };
-    if len > 0 {
-        let descriptor = file.as_fd().as_raw_fd();
-        // SAFETY: the descriptor is open as long as `file` lives; the call takes no pointer.
-        let _hint = unsafe { libc::sync_file_range(descriptor, from, len, libc::SYNC_FILE_RANGE_WRITE) };
-    }
+    Selected::begin_write_back(file.as_fd(), from, to);
 }
 
-/// Drops the file's pages from the page cache, except those that are dirty or mapped.
+/// Drops the file's pages from the page cache, except those that are dirty or mapped. Does nothing in the portable
+/// implementation.
 pub fn evict_from_page_cache(file: impl AsFd) -> Result<(), Errno> {
-    fadvise(file, 0, None, Advice::DontNeed)
+    Selected::evict_from_page_cache(file.as_fd())
 }

@@ -1,8 +1,8 @@
 //! Exclusive advisory file locks that Java programs respect too.
 //!
 //! Java takes fcntl locks, which do not conflict with an flock, so both are taken. An fcntl lock is released when the
-//! process closes any descriptor of the file, so no other code may open it. On NFS an flock is an fcntl lock with a
-//! different owner (see flock(2)). There the two conflict, and one is enough.
+//! process closes any descriptor of the file, so no other code may open it. On NFS and on macOS an flock is an fcntl
+//! lock with a different owner (see flock(2)). There the two conflict, and one is enough.
 
 use std::fs::TryLockError;
 use std::os::fd::BorrowedFd;
@@ -11,7 +11,8 @@ use rustix::fs::{FlockOperation, fcntl_lock, flock};
 
 use crate::Errno;
 
-/// Locks `file` until it is closed, without waiting. Must not be called twice for a file: on NFS the second call fails.
+/// Locks `file` until it is closed, without waiting. Must not be called twice for a file: on NFS and on macOS the
+/// second call fails.
 ///
 /// # Errors
 /// `WouldBlock` if the lock is held through another open file.

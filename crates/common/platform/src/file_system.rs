@@ -1,9 +1,14 @@
 //! Operations on paths and mounted file systems.
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
-use rustix::fs::{CWD, RenameFlags, renameat_with, statvfs, syncfs};
+use rustix::fs::statvfs;
+
+use crate::system::{Selected, System as _};
+
+/// Whether a copy of a file usually has the creation time of its original.
+pub const COPIES_KEEP_CREATION_TIME: bool = cfg!(target_vendor = "apple");
 
 /// The size of a file system.
 #[derive(Clone, Copy, Debug)]
@@ -20,9 +25,11 @@ pub fn space(path: &Path) -> io::Result<Space> {
     Ok(Space { total_bytes: bytes(stat.f_blocks), available_bytes: bytes(stat.f_bavail) })
 }
 
-/// Makes everything durable that was written to the file system that holds `path`.
-pub fn sync(path: &Path) -> io::Result<()> {
-    Ok(syncfs(fs::File::open(path)?)?)
+/// Makes the directory `path` durable, with everything in it and the directories that lead to it.
+///
+/// The portable implementation opens each file, so none may be locked by this process; see [`crate::file_lock`].
+pub fn sync_tree(path: &Path) -> io::Result<()> {
+    Selected::sync_tree(path)
 }
 
 /// Atomically swaps the names of two files or directories.
@@ -30,13 +37,12 @@ pub fn sync(path: &Path) -> io::Result<()> {
 /// # Errors
 /// `Unsupported` or `InvalidInput` if the file system does not support it.
 pub fn exchange(one: &Path, other: &Path) -> io::Result<()> {
-    Ok(renameat_with(CWD, one, CWD, other, RenameFlags::EXCHANGE)?)
+    Selected::exchange(one, other)
 }
 
-/// Returns the mount points that this process sees, or none if they cannot be read. White space in them stays escaped.
+/// Returns the mount points that this process sees, or none if they cannot be read and in the portable implementation.
+/// White space in them stays escaped.
 #[must_use]
 pub fn mount_points() -> Vec<PathBuf> {
-    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    // The fields are: ID PARENT MAJOR:MINOR ROOT MOUNT_POINT …
-    mounts.lines().filter_map(|mount| mount.split(' ').nth(4)).map(PathBuf::from).collect()
+    Selected::mount_points()
 }

@@ -8,15 +8,13 @@ mod call;
 mod library;
 
 use std::ffi::{CStr, CString, c_int};
-use std::os::fd::{AsRawFd as _, OwnedFd};
 use std::ptr::{null, null_mut};
-use std::sync::OnceLock;
-
-use rustix::fs::{MemfdFlags, memfd_create};
 
 pub use call::{Error, ErrorKind};
 use call::{ObjectKind, Output, Owned, call, input, loaded};
 use library::{Library, Oid, OidSet, Store, StoreEntry};
+
+use crate::system::{Selected, System as _};
 
 /// The environment variable that lists the library's configuration files.
 pub const CONFIG_VARIABLE: &str = "KRB5_CONFIG";
@@ -90,12 +88,10 @@ pub fn default_realm() -> Result<Option<String>, Error> {
 }
 
 /// Returns the name of a replay cache that is in memory and shared by the whole process, or `None` if it
-/// cannot be created.
+/// cannot be created, as in the portable implementation.
 #[must_use]
 pub fn memory_replay_cache() -> Option<String> {
-    static FILE: OnceLock<Option<OwnedFd>> = OnceLock::new();
-    let file = FILE.get_or_init(|| memfd_create("kerberos-replay-cache", MemfdFlags::CLOEXEC).ok());
-    Some(format!("file2:/proc/self/fd/{}", file.as_ref()?.as_raw_fd()))
+    Selected::memory_file().map(|path| format!("file2:{path}"))
 }
 
 impl Credential {

@@ -1,7 +1,10 @@
 //! Safe wrappers for the operating system calls that the standard library lacks, one module per subject.
 //!
 //! This is the only crate of the product that contains `unsafe` code, uses `libc` or `rustix`, or reads `/proc` and `/sys`.
-//! It implements Linux. Other crates may use the portable Unix extensions of the standard library.
+//! Other crates may use the portable Unix extensions of the standard library.
+//!
+//! The calls that differ between systems have two implementations, in the private module `system`. The one for Linux is the
+//! faster. The *portable* one is as durable, and is used on every other Unix, and on Linux with the feature `portable`.
 //!
 //! The functions hold no policy and do not log: retries, fallbacks and messages belong to the caller.
 
@@ -23,6 +26,7 @@ pub mod process;
 pub mod process_stat;
 pub mod resolver;
 pub mod socket;
+mod system;
 pub mod systemd;
 
 pub use errno::Errno;

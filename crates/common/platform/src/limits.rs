@@ -1,8 +1,10 @@
 //! Resource limits of this process. A limit of `None` means unlimited.
 
-use std::{fs, io};
+use std::io;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
+
+use crate::system::{Selected, System as _};
 
 /// Returns the soft limit on open file descriptors.
 #[must_use]
@@ -10,11 +12,12 @@ pub fn descriptors() -> Option<u64> {
     getrlimit(Resource::Nofile).current
 }
 
-/// Raises the soft limit on open file descriptors to the hard limit.
+/// Raises the soft limit on open file descriptors as far as the system allows.
 pub fn raise_descriptors() -> io::Result<()> {
     let mut limit = getrlimit(Resource::Nofile);
-    if limit.current != limit.maximum {
-        limit.current = limit.maximum;
+    let highest = limit.maximum.into_iter().chain(Selected::descriptors_max()).min();
+    if limit.current != highest {
+        limit.current = highest;
         setrlimit(Resource::Nofile, limit)?;
     }
     Ok(())
@@ -35,11 +38,11 @@ pub(crate) fn data_bytes() -> Option<u64> {
 #[must_use]
 pub fn memory_maps() -> usize {
     const KERNEL_DEFAULT: usize = 65_530;
-    let text = fs::read_to_string("/proc/sys/vm/max_map_count").unwrap_or_default();
-    text.trim().parse().unwrap_or(KERNEL_DEFAULT)
+    Selected::memory_maps_max().unwrap_or(KERNEL_DEFAULT)
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn the_descriptor_limit_is_raised_to_the_hard_limit() {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = Some(256);

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering, fence};
 use memmap2::{Advice, MmapMut, MmapOptions, MmapRaw, UncheckedAdvice};
 
 use crate::memory::page_size;
+use crate::system::{Selected, System as _};
 
 /// Pages that one `mincore` call reports on.
 const MINCORE_PAGES: usize = 512;
@@ -42,7 +43,7 @@ pub struct Mapping {
 
 impl Mapping {
     /// Returns whether maps are safe to use here. That takes `MADV_POPULATE_READ` (Linux 5.14), `mincore` (which a seccomp
-    /// filter may refuse) and the SIGBUS handler.
+    /// filter may refuse) and the SIGBUS handler. Always false in the portable implementation.
     pub fn is_supported() -> bool {
         let Ok(map) = MmapMut::map_anon(page_size()) else { return false };
         let probe = Self { map: map.into(), position: 0, has_faulted: AtomicBool::new(false) };
@@ -71,8 +72,9 @@ impl Mapping {
         for first in (pages.start..end).step_by(MINCORE_PAGES) {
             let states = &mut states[..MINCORE_PAGES.min(end - first)];
             let start = self.map.as_mut_ptr().wrapping_add(first * page_bytes);
+            let answers = states.as_mut_ptr().cast();
             // SAFETY: the pages lie within the map, and `states` has one byte for each of them.
-            if unsafe { libc::mincore(start.cast(), states.len() * page_bytes, states.as_mut_ptr()) } != 0 {
+            if unsafe { libc::mincore(start.cast(), states.len() * page_bytes, answers) } != 0 {
                 return first;
             }
             if let Some(missing) = states.iter().position(|state| state & 1 == 0) {
@@ -87,7 +89,7 @@ impl Mapping {
     /// # Errors
     /// `EFAULT` where touching a page would raise SIGBUS.
     pub fn populate(&self, pages: Range<usize>) -> io::Result<()> {
-        self.map.advise_range(Advice::PopulateRead, pages.start * page_size(), pages.len() * page_size())
+        Selected::populate(&self.map, pages.start * page_size(), pages.len() * page_size())
     }
 
     /// Removes all pages from the page table, as memory pressure would. They stay in the page cache.

@@ -1,7 +1,8 @@
-//! Finds the process that listens on a port, using `/proc`. Processes of other users are not visible.
+//! Finds the process that listens on a port.
 
 use std::fmt;
-use std::fs;
+
+use crate::system::{Selected, System as _};
 
 #[derive(Debug)]
 pub struct PortHolder {
@@ -15,37 +16,7 @@ impl fmt::Display for PortHolder {
     }
 }
 
+/// Returns `None` for a process of another user, and always in the portable implementation.
 pub fn find(port: u16) -> Option<PortHolder> {
-    let inodes: Vec<String> =
-        ["/proc/net/tcp", "/proc/net/tcp6"].into_iter().flat_map(|table| inodes_in(table, port)).collect();
-    let processes = fs::read_dir("/proc").ok()?.flatten();
-    processes
-        .filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok())
-        .find(|pid| has_one_of(*pid, &inodes))
-        .map(|pid| {
-            let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
-            PortHolder { pid, name: name.trim().to_owned() }
-        })
-}
-
-/// Returns the sockets in state LISTEN on `port`. The table's columns start with number, local address,
-/// remote address and state. The tenth is the inode.
-fn inodes_in(table: &str, port: u16) -> Vec<String> {
-    const LISTEN: &str = "0A";
-    let suffix = format!(":{port:04X}");
-    let text = fs::read_to_string(table).unwrap_or_default();
-    let sockets = text.lines().skip(1).filter_map(|line| {
-        let columns: Vec<&str> = line.split_whitespace().collect();
-        let listens = columns.get(1)?.ends_with(&suffix) && *columns.get(3)? == LISTEN;
-        listens.then(|| columns.get(9).map(|inode| format!("socket:[{inode}]"))).flatten()
-    });
-    sockets.collect()
-}
-
-fn has_one_of(pid: u32, sockets: &[String]) -> bool {
-    let Ok(descriptors) = fs::read_dir(format!("/proc/{pid}/fd")) else { return false };
-    descriptors
-        .flatten()
-        .filter_map(|entry| fs::read_link(entry.path()).ok())
-        .any(|target| sockets.iter().any(|socket| target.as_os_str() == socket.as_str()))
+    Selected::port_holder(port).map(|(pid, name)| PortHolder { pid, name })
 }

@@ -2,9 +2,11 @@
 #![allow(unsafe_code)]
 
 use std::process::Child;
-use std::{fs, io};
+use std::{fs, io, mem, ptr};
 
 use rustix::process::{Pid, Signal, geteuid, getpid, kill_process};
+
+use crate::system::{Selected, System as _};
 
 /// Returns the effective user ID.
 #[must_use]
@@ -14,18 +16,18 @@ pub fn user_id() -> u32 {
 
 /// Counts the open file descriptors. This takes time in proportion to their number.
 pub fn open_descriptors() -> io::Result<u64> {
-    Ok(fs::read_dir("/proc/self/fd")?.count() as u64)
+    Ok(fs::read_dir(Selected::DESCRIPTORS_PATH)?.count() as u64)
 }
 
 /// Returns whether a signal is ignored, like SIGHUP under `nohup` and SIGINT in a script's background job. Installing a handler
 /// would undo that.
 #[must_use]
 pub fn ignores_signal(number: i32) -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let mask = mask.and_then(|mask| u128::from_str_radix(mask.trim(), 16).ok()).unwrap_or(0);
-    // The lowest bit stands for signal 1.
-    (1..=64).contains(&number) && (mask >> (number - 1)) & 1 == 1
+    // SAFETY: all zeros is a valid `sigaction`. Without a new action, the call only reports the current one.
+    unsafe {
+        let mut action: libc::sigaction = mem::zeroed();
+        libc::sigaction(number, ptr::null(), &raw mut action) == 0 && action.sa_sigaction == libc::SIG_IGN
+    }
 }
 
 /// Restores a signal's default action and raises it. Returns if that does not end the process, as for process 1 of a container.
@@ -45,4 +47,10 @@ pub fn terminate(child: &Child) -> io::Result<()> {
 /// Sends SIGTERM to this process.
 pub fn terminate_self() -> io::Result<()> {
     Ok(kill_process(getpid(), Signal::TERM)?)
+}
+
+/// The portable `socket::send` relies on this.
+#[test]
+fn a_rust_program_ignores_sigpipe() {
+    assert_eq!([libc::SIGPIPE, libc::SIGKILL, 0, -1].map(ignores_signal), [true, false, false, false]);
 }

@@ -1,11 +1,13 @@
-//! Calls on a connected TCP socket. Each is one system call; on a non-blocking socket it may fail with `WouldBlock`.
-#![allow(unsafe_code)]
+//! Calls on a connected TCP socket. On a non-blocking socket each may fail with `WouldBlock`.
+//!
+//! Sending to a closed connection can raise SIGPIPE, which Rust programs ignore.
 
 use std::io;
 use std::os::fd::AsFd;
 
-use rustix::ioctl::{Getter, Opcode, ioctl};
-use rustix::net::{RecvFlags, SendFlags, Shutdown};
+use rustix::net::{RecvFlags, Shutdown};
+
+use crate::system::{Selected, System as _};
 
 /// Receives into `buffer`. Returns the number of bytes, which is 0 at the end of the stream.
 #[inline]
@@ -13,20 +15,19 @@ pub fn receive(socket: impl AsFd, buffer: &mut [u8]) -> io::Result<usize> {
     Ok(rustix::net::recv(socket, buffer, RecvFlags::empty())?.1)
 }
 
-/// Sends a prefix of `bytes` and returns its length. Never raises SIGPIPE.
+/// Sends a prefix of `bytes` and returns its length.
 ///
-/// With `has_more` the kernel holds back a partial packet, so that the next send can fill it.
+/// With `has_more` Linux holds back a partial packet, so that the next send can fill it.
 #[inline]
 pub fn send(socket: impl AsFd, bytes: &[u8], has_more: bool) -> io::Result<usize> {
-    let flags = SendFlags::NOSIGNAL | if has_more { SendFlags::MORE } else { SendFlags::empty() };
-    Ok(rustix::net::send(socket, bytes, flags)?)
+    Selected::send(socket.as_fd(), bytes, has_more)
 }
 
-/// Sends up to `len` bytes of `file` from `position` without copying them through this process (`sendfile`). Returns the
-/// number of bytes, which is 0 at the end of the file. Waits for the disk if they are not in the page cache.
+/// Sends up to `len` bytes of `file` from `position`. Returns the number of bytes, which is 0 at the end of the file. Waits for
+/// the disk if they are not in the page cache. Only the portable implementation copies them through this process.
 #[inline]
-pub fn send_file(socket: impl AsFd, file: impl AsFd, mut position: u64, len: usize) -> io::Result<usize> {
-    Ok(rustix::fs::sendfile(socket, file, Some(&mut position), len)?)
+pub fn send_file(socket: impl AsFd, file: impl AsFd, position: u64, len: usize) -> io::Result<usize> {
+    Selected::send_file(socket.as_fd(), file.as_fd(), position, len)
 }
 
 /// Shuts down both directions.
@@ -34,10 +35,7 @@ pub fn shutdown(socket: impl AsFd) -> io::Result<()> {
     Ok(rustix::net::shutdown(socket, Shutdown::Both)?)
 }
 
-/// Returns the number of bytes written to the socket that the peer has not acknowledged, or 0 if the query fails.
+/// Returns the number of bytes written to the socket that the peer has not acknowledged, or 0 if it is unknown.
 pub fn unsent_bytes(socket: impl AsFd) -> usize {
-    const TIOCOUTQ: Opcode = libc::TIOCOUTQ as Opcode;
-    // SAFETY: the kernel answers TIOCOUTQ with one int.
-    let answer = unsafe { ioctl(socket, Getter::<TIOCOUTQ, libc::c_int>::new()) };
-    answer.ok().and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(0)
+    Selected::unsent_bytes(socket.as_fd()).unwrap_or(0)
 }

@@ -2,10 +2,11 @@
 
 use std::ffi::OsStr;
 use std::io;
-use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
+
+use crate::system::{Selected, System as _};
 
 /// Sent once the broker accepts connections.
 pub const READY: &str = "READY=1";
@@ -29,7 +30,7 @@ pub fn notify(state: &str) -> io::Result<()> {
 fn send(socket: &OsStr, state: &str) -> io::Result<()> {
     // A leading @ denotes an abstract socket rather than a file.
     let address = match socket.as_bytes().strip_prefix(b"@") {
-        Some(name) => SocketAddr::from_abstract_name(name)?,
+        Some(name) => Selected::abstract_socket(name)?,
         None => SocketAddr::from_pathname(socket)?,
     };
     let sender = UnixDatagram::unbound()?;
@@ -59,9 +60,13 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(
+        any(feature = "portable", not(target_os = "linux")),
+        ignore = "needs Linux's abstract sockets"
+    )]
     fn a_socket_may_have_a_name_without_a_file() {
         let name = format!("ottla-test-{}", std::process::id());
-        let address = SocketAddr::from_abstract_name(&name).unwrap();
+        let address = Selected::abstract_socket(name.as_bytes()).unwrap();
         let systemd = UnixDatagram::bind_addr(&address).unwrap();
         send(format!("@{name}").as_ref(), READY).unwrap();
         assert_eq!(received(&systemd), READY);

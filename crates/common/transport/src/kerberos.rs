@@ -38,7 +38,7 @@ fn load_library() -> Result<Option<String>, String> {
     let realm = gssapi::default_realm().map_err(|error| match error.kind {
         ErrorKind::NoLibrary => format!(
             "failed to load the Kerberos library: {error}; GSSAPI needs a dynamically linked ottla and the \
-             package libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (Red Hat)"
+             package libgssapi-krb5-2 (Debian, Ubuntu), krb5-libs (Red Hat) or krb5 (Homebrew)"
         ),
         _ => error.to_string(),
     })?;

@@ -33,7 +33,7 @@ pub use real_fs::{FlushObserver, RealFs};
 /// Chunk size for copying between files.
 const COPIED_BYTES: usize = 1 << 20;
 
-/// The size of a memory page, and an upper bound on the disk block size. See [`File::bypass_page_cache`].
+/// The alignment for direct I/O: an upper bound on the disk block size, whatever the page size. See [`File::bypass_page_cache`].
 pub(crate) const BLOCK_BYTES: usize = 4096;
 
 /// A buffer of zeros, aligned so that it can be written with direct I/O.
@@ -163,7 +163,7 @@ pub trait File: Send + Sync + Debug {
     /// # Errors
     /// The OS error, most often a full disk.
     fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()>;
-    /// Allocates disk space from `from` to `to`, extending the file. The contents are unspecified.
+    /// Allocates disk space from `from` to `to`, extending the file but never shortening it. The contents are unspecified.
     ///
     /// # Errors
     /// The OS error. Part of the range may have been allocated.

@@ -5,7 +5,12 @@ use std::sync::OnceLock;
 
 use crate::resolver;
 
-const FILE_NAME: &CStr = c"libgssapi_krb5.so.2";
+/// The library of macOS is not MIT's and lacks `gss_acquire_cred_from`. Homebrew installs MIT's outside the search path.
+const FILE_NAME: &CStr = match (cfg!(target_vendor = "apple"), cfg!(target_arch = "aarch64")) {
+    (true, true) => c"/opt/homebrew/opt/krb5/lib/libgssapi_krb5.dylib",
+    (true, false) => c"/usr/local/opt/krb5/lib/libgssapi_krb5.dylib",
+    (false, _) => c"libgssapi_krb5.so.2",
+};
 
 /// An opaque name, credential or context. Null means none.
 pub(super) type Handle = *mut c_void;
@@ -19,7 +24,9 @@ pub(super) struct Buffer {
     pub(super) bytes: *const u8,
 }
 
+/// On Intel Macs gssapi.h packs its structures, which moves a field only in this one.
 #[repr(C)]
+#[cfg_attr(all(target_vendor = "apple", target_arch = "x86_64"), repr(packed(2)))]
 pub(super) struct Oid {
     pub(super) len: u32,
     pub(super) bytes: *const u8,

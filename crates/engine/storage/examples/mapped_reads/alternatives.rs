@@ -6,7 +6,7 @@ use std::io::{IoSlice, Read, Write};
 use std::net::{TcpListener, TcpStream};
 
 use memmap2::MmapMut;
-use rustix::fs::{FallocateFlags, fallocate, sendfile};
+use platform::socket::send_file;
 use storage::Log;
 use storage::fs::Viewed;
 
@@ -29,9 +29,10 @@ pub(crate) fn send(log: &Log) {
                     assert_eq!(slice.view(&mut |bytes| socket.write_all(bytes).unwrap()), Viewed::Valid);
                     return;
                 }
-                let (mut position, mut left) = (slice.position(), slice.len());
-                while left > 0 {
-                    left -= sendfile(&socket, slice.file(), Some(&mut position), left).unwrap();
+                let mut sent = 0;
+                while sent < slice.len() {
+                    let position = slice.position() + sent as u64;
+                    sent += send_file(&socket, slice.file(), position, slice.len() - sent).unwrap();
                 }
             })
         });
@@ -48,7 +49,7 @@ pub(crate) fn append() {
         let name = format!("append 16 KiB batches, sync every {batches_per_sync}, per MiB: pwritev or map");
         compare(&name, |access| {
             let file = tempfile::tempfile().unwrap();
-            fallocate(&file, FallocateFlags::empty(), 0, FILE_BYTES as u64).unwrap();
+            platform::file::allocate(&file, 0, FILE_BYTES as u64).unwrap();
             // SAFETY: the file has no name, so nothing else can change it.
             let mut map = unsafe { MmapMut::map_mut(&file) }.unwrap();
             timed(|| {

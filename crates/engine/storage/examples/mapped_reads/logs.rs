@@ -97,7 +97,7 @@ impl Sample {
     /// Drops the segment from the page cache.
     pub(crate) fn evict(&self) {
         self.segment().sync_data().unwrap();
-        rustix::fs::fadvise(self.segment(), 0, None, rustix::fs::Advice::DontNeed).unwrap();
+        platform::file::evict_from_page_cache(self.segment()).unwrap();
     }
 
     /// Reads the segment into the page cache.

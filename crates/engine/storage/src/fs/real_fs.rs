@@ -13,6 +13,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use model::Millis;
 use parking_lot::RwLock;
 use platform::file::{IOV_MAX, read_cached_at};
+use platform::file_system::COPIES_KEEP_CREATION_TIME;
 use platform::{Errno, inode_marker, large_folios};
 
 use super::file_cache::Descriptor;
@@ -217,7 +218,9 @@ impl Fs for RealFs {
         let metadata = fs::metadata(path).ok()?;
         // Inode numbers are the second choice: they are reused, and some file systems assign new ones at every mount.
         Some(match metadata.created().ok().and_then(|created| created.duration_since(UNIX_EPOCH).ok()) {
-            Some(created) if !created.is_zero() => format!("created {}", created.as_nanos()),
+            Some(created) if !created.is_zero() && !COPIES_KEEP_CREATION_TIME => {
+                format!("created {}", created.as_nanos())
+            }
             _ => format!("inode {}", metadata.ino()),
         })
     }
@@ -315,6 +318,12 @@ impl RealFile {
     }
 }
 
+/// Allocates a range without `fallocate`. The part of it that the file already has is left as it is.
+fn extend_with_zeros(file: &dyn File, from: u64, to: u64) -> io::Result<()> {
+    let from = from.max(file.len()?);
+    if from < to { file.allocate_zeroed(from, to) } else { Ok(()) }
+}
+
 impl File for RealFile {
     fn write_at(&self, parts: &[IoSlice<'_>], mut at: u64) -> io::Result<()> {
         let bytes: usize = parts.iter().map(|part| part.len()).sum();
@@ -376,7 +385,7 @@ impl File for RealFile {
     fn allocate(&self, from: u64, to: u64) -> io::Result<()> {
         refuse("allocate");
         match platform::file::allocate(&self.file, from, to - from) {
-            Err(Errno::OPNOTSUPP | Errno::NOSYS | Errno::INVAL) => self.allocate_zeroed(from, to),
+            Err(Errno::OPNOTSUPP | Errno::NOSYS | Errno::INVAL) => extend_with_zeros(self, from, to),
             allocated => Ok(allocated?),
         }
     }
@@ -438,9 +447,9 @@ impl File for RealFile {
 mod tests {
     use std::io::IoSlice;
 
-    use super::RealFs;
+    use super::{RealFs, extend_with_zeros};
     use crate::fs::mapped_reads::inspect;
-    use crate::fs::{Fs, Open, serving};
+    use crate::fs::{File, Fs, Open, serving};
 
     #[test]
     fn serving_thread_reads_cached_and_uncached_data() {
@@ -481,6 +490,22 @@ mod tests {
             assert_eq!(file.sync_data().is_ok(), is_skipped);
             assert_eq!(fs.sync_dir(&dir.path().join("missing")).is_ok(), is_skipped);
             assert_eq!(fs.reserve_bytes() == 0, is_skipped);
+        }
+    }
+
+    #[test]
+    fn allocating_never_shortens_a_file_or_changes_its_data() {
+        let natively: fn(&dyn File, u64, u64) -> std::io::Result<()> =
+            |file, from, to| file.allocate(from, to);
+        for allocate in [natively, extend_with_zeros] {
+            let dir = tempfile::tempdir().unwrap();
+            let path = dir.path().join("a");
+            let file = RealFs::default().open(&path, Open::CreateNew).unwrap();
+            file.write_at(&[IoSlice::new(b"records")], 0).unwrap();
+            allocate(&*file, 1, 3).unwrap();
+            assert_eq!(std::fs::read(&path).unwrap(), b"records");
+            allocate(&*file, 2, 10).unwrap();
+            assert_eq!(std::fs::read(&path).unwrap(), b"records\0\0\0");
         }
     }
 

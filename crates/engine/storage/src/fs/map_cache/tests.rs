@@ -82,6 +82,7 @@ fn evict(disk: &Disk, file: &dyn File) {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn views_match_the_file_across_pages_and_windows() {
     let (disk, step) = (Disk::new(), WINDOW_STEP as usize);
     let file = disk.file("a", step + 300_000);
@@ -95,6 +96,7 @@ fn views_match_the_file_across_pages_and_windows() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn one_map_follows_the_tail_of_a_growing_file() {
     let disk = Disk::new();
     let file = disk.file("a", 0);
@@ -108,6 +110,7 @@ fn one_map_follows_the_tail_of_a_growing_file() {
 
 /// The kernel raises the same SIGBUS when it fails to read an evicted page back from the disk.
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn a_fault_during_a_view_becomes_the_error_of_a_read() {
     let disk = Disk::new();
     let file = disk.file("a", 100_000);
@@ -122,6 +125,7 @@ fn a_fault_during_a_view_becomes_the_error_of_a_read() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn a_fault_invalidates_the_views_of_other_threads() {
     let disk = Disk::new();
     let file = disk.file("a", 100_000);
@@ -147,6 +151,7 @@ fn a_fault_invalidates_the_views_of_other_threads() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn truncation_within_a_page_yields_an_error_and_not_zeros() {
     let disk = Disk::new();
     let file = disk.file("a", 3000);
@@ -160,6 +165,7 @@ fn truncation_within_a_page_yields_an_error_and_not_zeros() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn truncation_through_any_handle_waits_for_views_and_unmaps_first() {
     let disk = Disk::new();
     let file = disk.file("a", 100_000);
@@ -181,6 +187,7 @@ fn truncation_through_any_handle_waits_for_views_and_unmaps_first() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn a_serving_thread_takes_no_major_fault_on_evicted_pages() {
     let disk = Disk::new();
     let file = disk.file("a", 2 << 20);
@@ -203,6 +210,7 @@ fn a_serving_thread_takes_no_major_fault_on_evicted_pages() {
 
 /// On a tmpfs a fault in a hole allocates a page, and raises SIGBUS if the file system is full.
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn reading_a_hole_on_a_tmpfs_allocates_nothing() {
     let disk = Disk { dir: tempfile::tempdir_in("/dev/shm").unwrap(), ..Disk::new() };
     let file = disk.file("a", 100);
@@ -215,6 +223,7 @@ fn reading_a_hole_on_a_tmpfs_allocates_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn at_the_limit_on_maps_files_are_read() {
     let disk = Disk::with(MapCache::with_limits(4, POPULATED_BYTES_MAX, NEVER));
     let files: Vec<_> = (0..20).map(|index| disk.file(&index.to_string(), 100)).collect();
@@ -241,6 +250,7 @@ fn the_limit_stays_well_below_those_of_the_system() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn a_long_scan_keeps_few_pages_mapped() {
     let disk = Disk::with(MapCache::with_limits(64, 1 << 20, NEVER));
     let files: Vec<_> = (0..12).map(|index| disk.file(&index.to_string(), 256 << 10)).collect();
@@ -251,6 +261,7 @@ fn a_long_scan_keeps_few_pages_mapped() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn lookups_stop_mapping_at_the_limit_on_pages_and_evict_nothing() {
     let disk = Disk::with(MapCache::with_limits(64, 100 << 10, NEVER));
     let files: Vec<_> = (0..4).map(|index| disk.file(&index.to_string(), 64 << 10)).collect();
@@ -261,6 +272,7 @@ fn lookups_stop_mapping_at_the_limit_on_pages_and_evict_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn a_sweep_unmaps_idle_files_and_keeps_busy_ones() {
     let disk = Disk::new();
     let (idle, busy) = (disk.file("idle", 100), disk.file("busy", 100));
@@ -274,6 +286,7 @@ fn a_sweep_unmaps_idle_files_and_keeps_busy_ones() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn the_sweeper_ends_with_the_last_map_and_starts_again() {
     let disk = Disk::with(MapCache::with_limits(64, POPULATED_BYTES_MAX, Duration::from_millis(1)));
     let file = disk.file("a", 100);
@@ -288,6 +301,7 @@ fn the_sweeper_ends_with_the_last_map_and_starts_again() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn closing_a_deleted_file_unmaps_it_at_once() {
     let disk = Disk::new();
     let file = disk.file("a", 100);

@@ -44,6 +44,7 @@ fn slice_from(log: &Log, from: i64) -> LogSlice {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn a_lookup_by_time_maps_the_segment_and_its_indexes_and_deletion_unmaps_them() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = filled(&dir);
@@ -61,6 +62,7 @@ fn a_lookup_by_time_maps_the_segment_and_its_indexes_and_deletion_unmaps_them() 
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn recovery_checks_batches_in_the_map() {
     let dir = tempfile::tempdir().unwrap();
     drop(filled(&dir));
@@ -70,6 +72,7 @@ fn recovery_checks_batches_in_the_map() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn a_mapped_slice_fails_once_a_follower_has_truncated_it() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = filled(&dir);
@@ -83,6 +86,7 @@ fn a_mapped_slice_fails_once_a_follower_has_truncated_it() {
 }
 
 #[test]
+#[cfg_attr(feature = "portable", ignore = "needs Linux: memory maps")]
 fn a_mapped_slice_outlives_the_zeros_after_it() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = filled(&dir);

@@ -55,13 +55,13 @@ impl StoppedDir {
     /// # Errors
     /// The OS error. No node starts on the copy then.
     pub fn finish_copy(&self, to: &Path) -> Result<(), StoppedDirError> {
-        sync_file_system(to)?;
+        sync_tree(to)?;
         for name in [CLEAN_SHUTDOWN, META_PROPERTIES] {
             if self.path.join(name).exists() {
                 copy_file(&self.path.join(name), &to.join(name))?;
             }
         }
-        sync_file_system(to)
+        sync_tree(to)
     }
 }
 
@@ -104,8 +104,8 @@ fn copy_file(from: &Path, to: &Path) -> Result<(), StoppedDirError> {
     fs::copy(from, to).map(drop).map_err(|source| failed(to, source))
 }
 
-fn sync_file_system(path: &Path) -> Result<(), StoppedDirError> {
-    platform::file_system::sync(path).map_err(|source| failed(path, source))
+fn sync_tree(path: &Path) -> Result<(), StoppedDirError> {
+    platform::file_system::sync_tree(path).map_err(|source| failed(path, source))
 }
 
 fn failed(path: &Path, source: io::Error) -> StoppedDirError {

@@ -158,7 +158,7 @@ fn truncation_into_a_gap_ends_at_the_last_batch_and_reopens() {
 
 #[test]
 fn gap_survives_a_process_crash() {
-    let boot_id = Path::new("/proc/sys/kernel/random/boot_id");
+    let boot_id = Path::new(platform::host::BOOT_ID_PATH);
     let fs = SimFs::new();
     fs.create_dir_all(boot_id.parent().unwrap()).unwrap();
     crate::checkpoint::store_text(&fs, boot_id, "first").unwrap();
@@ -175,7 +175,7 @@ fn gap_survives_a_process_crash() {
 
 #[test]
 fn a_gap_before_the_last_index_entry_survives_a_kill_and_then_a_power_cut() {
-    let boot_id = Path::new("/proc/sys/kernel/random/boot_id");
+    let boot_id = Path::new(platform::host::BOOT_ID_PATH);
     // Enough batches for the index to be written, or for several segments.
     for (batches, segment_bytes) in [(600, i32::MAX), (20, 400)] {
         let fs = SimFs::new();

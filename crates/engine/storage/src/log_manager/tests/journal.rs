@@ -155,7 +155,7 @@ impl World {
 
 /// Simulates a reboot, which gives the kernel a new boot ID.
 fn boot(fs: &SimFs, number: u64) {
-    let path = Path::new("/proc/sys/kernel/random/boot_id");
+    let path = Path::new(platform::host::BOOT_ID_PATH);
     fs.create_dir_all(path.parent().unwrap()).unwrap();
     let file = fs.open(path, Open::CreateNew).or_else(|_| fs.open(path, Open::Write)).unwrap();
     file.write_at(&[std::io::IoSlice::new(format!("{number:020}").as_bytes())], 0).unwrap();

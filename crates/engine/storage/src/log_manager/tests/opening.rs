@@ -62,7 +62,7 @@ fn all_logs_are_recovered_and_then_the_next_start_need_not_check_them() {
         let fs = SimFs::new();
         not_closed(&fs);
         let fs = fs.crash(1);
-        let boot = Path::new("/proc/sys/kernel/random/boot_id");
+        let boot = Path::new(platform::host::BOOT_ID_PATH);
         fs.create_dir_all(boot.parent().unwrap()).unwrap();
         fs.open(boot, Open::CreateNew).unwrap().write_at(&[std::io::IoSlice::new(b"boot")], 0).unwrap();
         let logs = open(&fs, &["/a", "/b"]);

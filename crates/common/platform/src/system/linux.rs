@@ -1,0 +1,168 @@
+//! The implementation for Linux.
+#![allow(unsafe_code)]
+
+mod inode_marker;
+mod large_folios;
+mod memory;
+mod port_holder;
+mod process_stat;
+
+use std::fs::{self, File};
+use std::io::{self, IoSliceMut};
+use std::os::fd::{AsRawFd as _, BorrowedFd, OwnedFd};
+use std::os::linux::net::SocketAddrExt as _;
+use std::os::unix::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use memmap2::MmapRaw;
+use rustix::fs::{Advice, CWD, FallocateFlags, MemfdFlags, OFlags, RenameFlags};
+use rustix::io::{Errno, ReadWriteFlags, preadv2, retry_on_intr};
+use rustix::ioctl::{Getter, Opcode, ioctl};
+use rustix::net::SendFlags;
+use rustix::time::{ClockId, clock_gettime};
+
+use super::System;
+use super::stat::ProcessStat;
+
+pub(crate) struct Linux;
+
+impl System for Linux {
+    const BOOT_ID_PATH: &str = "/proc/sys/kernel/random/boot_id";
+    const DESCRIPTORS_PATH: &str = "/proc/self/fd";
+    const DEVICE_ERRORS: &[Errno] = &[Errno::UCLEAN, Errno::REMOTEIO];
+
+    #[inline]
+    fn since_boot_ms() -> i64 {
+        read_ms(ClockId::Boottime)
+    }
+
+    #[inline]
+    fn monotonic_ms() -> i64 {
+        read_ms(ClockId::Monotonic)
+    }
+
+    #[inline]
+    fn read_cached_at(file: BorrowedFd<'_>, buffer: &mut [u8], at: u64) -> Result<usize, Errno> {
+        preadv2(file, &mut [IoSliceMut::new(buffer)], at, ReadWriteFlags::NOWAIT)
+    }
+
+    fn allocate(file: BorrowedFd<'_>, at: u64, len: u64) -> Result<(), Errno> {
+        retry_on_intr(|| rustix::fs::fallocate(file, FallocateFlags::empty(), at, len))
+    }
+
+    fn set_direct_io(file: BorrowedFd<'_>, is_direct: bool) -> Result<(), Errno> {
+        rustix::fs::fcntl_setfl(file, if is_direct { OFlags::DIRECT } else { OFlags::empty() })
+    }
+
+    fn begin_write_back(file: BorrowedFd<'_>, from: u64, to: u64) {
+        let (Ok(from), Ok(len)) = (i64::try_from(from), i64::try_from(to.saturating_sub(from))) else {
+            return;
+        };
+        if len > 0 {
+            // SAFETY: the descriptor is open as long as it is borrowed; the call takes no pointer.
+            let _hint =
+                unsafe { libc::sync_file_range(file.as_raw_fd(), from, len, libc::SYNC_FILE_RANGE_WRITE) };
+        }
+    }
+
+    fn evict_from_page_cache(file: BorrowedFd<'_>) -> Result<(), Errno> {
+        rustix::fs::fadvise(file, 0, None, Advice::DontNeed)
+    }
+
+    fn uses_large_folios(file: &File) -> bool {
+        large_folios::are_used_for(file)
+    }
+
+    fn set_inode_marker(file: &File, is_set: bool) {
+        inode_marker::set(file, is_set);
+    }
+
+    fn has_inode_marker(file: &File) -> bool {
+        inode_marker::is_set(file)
+    }
+
+    fn populate(map: &MmapRaw, offset: usize, len: usize) -> io::Result<()> {
+        map.advise_range(memmap2::Advice::PopulateRead, offset, len)
+    }
+
+    fn memory_file() -> Option<String> {
+        static FILE: OnceLock<Option<OwnedFd>> = OnceLock::new();
+        let file =
+            FILE.get_or_init(|| rustix::fs::memfd_create("kerberos-replay-cache", MemfdFlags::CLOEXEC).ok());
+        Some(format!("/proc/self/fd/{}", file.as_ref()?.as_raw_fd()))
+    }
+
+    fn sync_tree(path: &Path) -> io::Result<()> {
+        Ok(rustix::fs::syncfs(File::open(path)?)?)
+    }
+
+    fn exchange(one: &Path, other: &Path) -> io::Result<()> {
+        Ok(rustix::fs::renameat_with(CWD, one, CWD, other, RenameFlags::EXCHANGE)?)
+    }
+
+    fn mount_points() -> Vec<PathBuf> {
+        let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
+        // The fields are: ID PARENT MAJOR:MINOR ROOT MOUNT_POINT …
+        mounts.lines().filter_map(|mount| mount.split(' ').nth(4)).map(PathBuf::from).collect()
+    }
+
+    #[inline]
+    fn send(socket: BorrowedFd<'_>, bytes: &[u8], has_more: bool) -> io::Result<usize> {
+        let flags = SendFlags::NOSIGNAL | if has_more { SendFlags::MORE } else { SendFlags::empty() };
+        Ok(rustix::net::send(socket, bytes, flags)?)
+    }
+
+    #[inline]
+    fn send_file(socket: BorrowedFd<'_>, file: BorrowedFd<'_>, mut at: u64, len: usize) -> io::Result<usize> {
+        Ok(rustix::fs::sendfile(socket, file, Some(&mut at), len)?)
+    }
+
+    fn unsent_bytes(socket: BorrowedFd<'_>) -> Option<usize> {
+        const TIOCOUTQ: Opcode = libc::TIOCOUTQ as Opcode;
+        // SAFETY: the kernel answers TIOCOUTQ with one int.
+        let answer = unsafe { ioctl(socket, Getter::<TIOCOUTQ, libc::c_int>::new()) };
+        usize::try_from(answer.ok()?).ok()
+    }
+
+    fn abstract_socket(name: &[u8]) -> io::Result<SocketAddr> {
+        SocketAddr::from_abstract_name(name)
+    }
+
+    fn port_holder(port: u16) -> Option<(u32, String)> {
+        port_holder::find(port)
+    }
+
+    fn descriptors_max() -> Option<u64> {
+        None
+    }
+
+    fn memory_maps_max() -> Option<usize> {
+        fs::read_to_string("/proc/sys/vm/max_map_count").ok()?.trim().parse().ok()
+    }
+
+    fn memory_bytes() -> Option<u64> {
+        memory::limit_bytes()
+    }
+
+    fn process_stat() -> ProcessStat {
+        process_stat::read()
+    }
+}
+
+#[inline]
+fn read_ms(clock: ClockId) -> i64 {
+    let now = clock_gettime(clock);
+    now.tv_sec.saturating_mul(1000).saturating_add(now.tv_nsec / 1_000_000)
+}
+
+#[test]
+fn the_time_since_boot_is_the_uptime() {
+    let uptime = || {
+        let text = std::fs::read_to_string("/proc/uptime").unwrap();
+        let (seconds, hundredths) = text.split_once(' ').unwrap().0.split_once('.').unwrap();
+        seconds.parse::<i64>().unwrap() * 1000 + hundredths.parse::<i64>().unwrap() * 10
+    };
+    let (before, now, after) = (uptime(), Linux::since_boot_ms(), uptime());
+    assert!((before..after + 10).contains(&now), "{before} {now} {after}");
+}
