@@ -27,6 +27,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::counters::Counter;
 use crate::follower::FetchPosition;
 use crate::partition::{LeaderOffsets, Partition, PartitionError};
+use crate::throttle::Rate;
 
 /// Backoff after the first error. It doubles with each further error, up to `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
@@ -38,6 +39,8 @@ const BUSY_BYTES: usize = 128 << 10;
 /// Maximum number of fetched bytes that may be awaiting an fsync.
 const UNFLUSHED_BYTES_MAX: usize = 16 << 20;
 
+/// Minimum pause of a throttled partition. Each pause takes it out of the fetch session and puts it back.
+const THROTTLED_MIN: Duration = Duration::from_millis(50);
 /// Maximum delay before a throttled partition is rechecked, since the limit may have changed.
 const THROTTLED_MAX: Duration = Duration::from_secs(1);
 
@@ -91,8 +94,8 @@ pub struct EndpointError {
 
 /// The connection to one leader broker. The server implements it over the network.
 pub trait LeaderEndpoint: Send {
-    /// Sets whether the next fetch waits for records or returns immediately.
-    fn set_waits(&mut self, _waits: bool) {}
+    /// Limits how long the next fetch waits for records. `None` leaves it at the configured time.
+    fn limit_wait(&mut self, _limit: Option<Duration>) {}
     /// Fetches with updated positions for `changed`, without `forgotten`, and with the previous positions for
     /// all other partitions. Waits for records as long as configured. If `interrupted` completes first,
     /// returns `None` and the session state is lost. A response that has started to arrive is always read to
@@ -150,6 +153,20 @@ struct Followed {
     /// The partition is not fetched before this time.
     delayed_until: Option<Instant>,
     failures: u32,
+    /// The high watermark in the leader's last response.
+    leader_high_watermark: Option<Offset>,
+    /// The rate at which the requested records are charged to the follower throttle.
+    rate: Option<Rate>,
+}
+
+impl Followed {
+    /// Updates `rate` for a fetch from `offset`, and returns how long the throttle delays that fetch.
+    fn throttle(&mut self, offset: Offset) -> Option<Duration> {
+        let is_exempt = self.leader_high_watermark.is_some_and(|high_watermark| offset >= high_watermark);
+        self.rate = if is_exempt { None } else { self.partition.follower_rate() };
+        let pause = self.partition.follower_pause(self.rate?)?;
+        Some(pause.clamp(THROTTLED_MIN, THROTTLED_MAX))
+    }
 }
 
 /// The fetch loop for one leader broker.
@@ -164,7 +181,8 @@ pub struct Fetcher<E> {
     dirty: Vec<PartitionKey>,
     /// Partitions that are backing off or throttled.
     delayed: Vec<PartitionKey>,
-    forgotten: Vec<(PartitionKey, Arc<str>)>,
+    /// Partitions to remove from the session, with their topic names.
+    forgotten: HashMap<PartitionKey, Arc<str>>,
     unflushed: Unflushed,
     failures: u32,
 }
@@ -187,7 +205,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             partitions: HashMap::new(),
             dirty: Vec::new(),
             delayed: Vec::new(),
-            forgotten: Vec::new(),
+            forgotten: HashMap::new(),
             unflushed: Unflushed::default(),
             failures: 0,
         }
@@ -195,17 +213,21 @@ impl<E: LeaderEndpoint> Fetcher<E> {
 
     /// Fetches until it receives a stop command.
     pub async fn run(mut self) {
-        loop {
-            if self.apply_commands().await {
-                return;
-            }
-            let changed = self.changed();
-            if !self.partitions.values().any(|followed| followed.requested.is_some()) {
-                self.wait_for_work().await;
-                continue;
-            }
-            self.round(changed).await;
+        while !self.step().await {}
+    }
+
+    /// Fetches once, or waits until there is something to fetch. Returns `true` if the fetcher must stop.
+    async fn step(&mut self) -> bool {
+        if self.apply_commands().await {
+            return true;
         }
+        let changed = self.changed();
+        if self.partitions.values().any(|followed| followed.requested.is_some()) {
+            self.round(changed).await;
+        } else {
+            self.wait_for_work().await;
+        }
+        false
     }
 
     /// Applies the queued commands. Returns `true` if the fetcher must stop.
@@ -230,6 +252,8 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                         requested: None,
                         delayed_until: None,
                         failures: 0,
+                        leader_high_watermark: None,
+                        rate: None,
                     };
                     self.partitions.insert(key, followed);
                     self.dirty.push(key);
@@ -246,7 +270,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         if let Some(followed) = self.partitions.remove(&key)
             && followed.requested.is_some()
         {
-            self.forgotten.push((key, Arc::clone(&followed.partition.id().topic)));
+            self.forgotten.insert(key, Arc::clone(&followed.partition.id().topic));
         }
     }
 
@@ -270,23 +294,24 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             if followed.delayed_until.is_some() || !seen.insert(key) {
                 continue;
             }
-            if let Some(wait) = followed.partition.throttled_for() {
-                followed.delayed_until = Some(now + wait.min(THROTTLED_MAX));
-                self.delayed.push(key);
-                if followed.requested.take().is_some() {
-                    self.forgotten.push((key, Arc::clone(&followed.partition.id().topic)));
+            let position = match followed.partition.fetch_position(followed.leader_epoch, (self.clock)()) {
+                Ok(position) => position,
+                Err(error) => {
+                    refused.push((key, error));
+                    continue;
                 }
+            };
+            if let Some(pause) = followed.throttle(position.offset) {
+                self.suspend(key, now + pause);
                 continue;
             }
-            match followed.partition.fetch_position(followed.leader_epoch, (self.clock)()) {
-                Ok(position) if followed.requested == Some(position) => {}
-                Ok(position) => {
-                    followed.requested = Some(position);
-                    let topic = Arc::clone(&followed.partition.id().topic);
-                    self.forgotten.retain(|(forgotten, _)| *forgotten != key);
-                    changed.push(PartitionFetch { key, topic, position });
-                }
-                Err(error) => refused.push((key, error)),
+            // Other partitions may use up the rate, and the leader serves this one for as long as it is in the session.
+            if followed.rate.is_some() {
+                self.dirty.push(key);
+            }
+            if followed.requested.replace(position) != Some(position) {
+                self.forgotten.remove(&key);
+                changed.push(PartitionFetch { key, topic: Arc::clone(&followed.partition.id().topic), position });
             }
         }
         refused.into_iter().for_each(|(key, error)| self.refused(key, &error));
@@ -337,19 +362,14 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     }
 
     async fn round(&mut self, changed: Vec<PartitionFetch>) {
-        // Do not wait for records while unflushed ones need to be acknowledged soon.
-        self.endpoint.set_waits(self.unflushed.ends.is_empty());
-        let forgotten = std::mem::take(&mut self.forgotten);
+        // The response must come in time to acknowledge unflushed records, or to resume a delayed partition. Interrupting the
+        // fetch instead would cost the connection and the session.
+        let until_due = self.next_delayed().map(|due| due.saturating_duration_since(Instant::now()));
+        self.endpoint.limit_wait(if self.unflushed.ends.is_empty() { until_due } else { Some(Duration::ZERO) });
+        let forgotten = std::mem::take(&mut self.forgotten).into_iter().collect();
         let signal = &self.mailbox.signal;
-        let next_delayed = self.next_delayed();
         let interrupted = async {
-            match next_delayed {
-                Some(until) => tokio::select! {
-                    () = signal.notified() => {}
-                    () = sleep_until(until) => {}
-                },
-                None => signal.notified().await,
-            }
+            signal.notified().await;
             sleep(NEW_PARTITION_WAIT).await;
         };
         match self.endpoint.fetch(changed, forgotten, interrupted).await {
@@ -394,13 +414,14 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     fn append(&mut self, fetched: &[Fetched]) -> usize {
         let (mut received, now) = (0, (self.clock)());
         for Fetched { key, answer } in fetched {
-            let (Answer::Records { records, offsets }, Some(followed)) = (answer, self.partitions.get(key))
+            let (Answer::Records { records, offsets }, Some(followed)) = (answer, self.partitions.get_mut(key))
             else {
                 continue;
             };
             let partition = Arc::clone(&followed.partition);
             received += records.len();
-            partition.record_fetched_bytes(records.len());
+            partition.record_fetched_bytes(records.len(), followed.rate);
+            followed.leader_high_watermark = Some(offsets.high_watermark);
             let appended =
                 partition.append_as_follower(followed.leader_epoch, records.clone(), *offsets, now);
             let done =
@@ -467,10 +488,16 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         let Some(followed) = self.partitions.get_mut(&key) else { return };
         let wait = BACKOFF_MIN.saturating_mul(1 << followed.failures.min(10)).min(self.backoff_max);
         followed.failures = followed.failures.saturating_add(1);
-        followed.delayed_until = Some(Instant::now() + wait);
+        self.suspend(key, Instant::now() + wait);
+    }
+
+    /// Takes the partition out of the fetch session until the given time.
+    fn suspend(&mut self, key: PartitionKey, until: Instant) {
+        let Some(followed) = self.partitions.get_mut(&key) else { return };
+        followed.delayed_until = Some(until);
         self.delayed.push(key);
         if followed.requested.take().is_some() {
-            self.forgotten.push((key, Arc::clone(&followed.partition.id().topic)));
+            self.forgotten.insert(key, Arc::clone(&followed.partition.id().topic));
         }
     }
 }

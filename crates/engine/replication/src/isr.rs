@@ -32,6 +32,10 @@ pub struct Follower {
     mark: (Offset, Monotonic),
     /// The follower is about to join the ISR, so the high watermark must wait for it.
     is_joining: bool,
+    /// The high watermark at the follower's last fetch, if there was one.
+    last_high_watermark: Option<Offset>,
+    /// The follower's last fetch began at or above the high watermark of the one before.
+    is_near: bool,
 }
 
 /// A follower's fetch.
@@ -45,6 +49,8 @@ pub struct FollowerFetch {
     /// The follower's broker is neither fenced nor shutting down, and has the registered broker epoch.
     /// Relevant only outside the ISR.
     pub is_eligible: bool,
+    /// A throttle applies to the follower, on this broker or on its own. Relevant only outside the ISR.
+    pub is_throttled: bool,
     pub now: Monotonic,
 }
 
@@ -89,6 +95,8 @@ impl Follower {
             caught_up_at: if is_in_sync { now } else { Monotonic(i64::MIN / 2) },
             mark: (log_end_offset, now),
             is_joining: false,
+            last_high_watermark: None,
+            is_near: false,
         }
     }
 
@@ -104,6 +112,8 @@ impl Follower {
     }
 
     fn note(&mut self, fetch: FollowerFetch, leader: LeaderView) {
+        let offered = self.last_high_watermark.replace(leader.high_watermark);
+        self.is_near = offered.is_some_and(|offered| fetch.log_end_offset >= offered);
         self.log_end_offset = fetch.log_end_offset;
         self.durable_end = fetch.durable_end;
         self.log_start_offset = fetch.log_start_offset;
@@ -212,7 +222,9 @@ impl Isr {
             return false;
         };
         follower.note(fetch, leader);
-        follower.is_joining = !is_member && fetch.is_eligible && follower.is_caught_up(leader, fetch.now);
+        // Producers must not wait for a follower that its throttle still holds back.
+        let may_join = !is_member && fetch.is_eligible && (follower.is_near || !fetch.is_throttled);
+        follower.is_joining = may_join && follower.is_caught_up(leader, fetch.now);
         let counted = follower.counted(leader.counts_durable);
         let is_in_sync = counted >= leader.high_watermark && counted >= leader.epoch_start;
         if is_member || !fetch.is_eligible || !is_in_sync || self.proposal.is_some() {
@@ -220,6 +232,12 @@ impl Isr {
         }
         self.proposal = Some(Proposal::Expand(fetch.id));
         true
+    }
+
+    /// Returns whether a follower is in the ISR or about to join it, and so must not be throttled.
+    pub(crate) fn is_exempt_from_throttle(&self, id: BrokerId) -> bool {
+        let mut followers = self.followers.iter();
+        followers.any(|follower| follower.id == id && (follower.is_near || self.counts(follower)))
     }
 
     /// Checks for lagging ISR members and returns whether that led to a new proposal.

@@ -428,6 +428,7 @@ mod tests {
             log_start_offset: Offset(0),
             broker_epoch: BrokerEpoch(i64::from(id) * 10),
             is_eligible: true,
+            is_throttled: false,
             now: Monotonic(now),
         }
     }
@@ -500,6 +501,22 @@ mod tests {
         assert_eq!(fetched(&mut leader, 2, 10, 3), [Effect::AlterIsr]);
         assert_eq!(leader.isr_accepted(ME, 0).count(), 0, "an older answer");
         assert_eq!(leader.isr().committed(), ME);
+    }
+
+    #[test]
+    fn producers_wait_for_a_throttled_replica_only_once_it_is_exempt() {
+        let mut leader = of_three(i64::MAX, 1);
+        let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
+        let is_exempt_at = |leader: &mut Leader, offset| {
+            let _ = leader.step(Event::FollowerFetched(FollowerFetch { is_throttled: true, ..fetch(2, offset, 2) }));
+            leader.isr().is_exempt_from_throttle(BrokerId(2))
+        };
+        assert!(!is_exempt_at(&mut leader, 3), "although it was in sync a moment ago");
+        assert_eq!(append(&mut leader, 20, true), [Effect::AdvanceHighWatermark(Offset(20))]);
+        assert!(!is_exempt_at(&mut leader, 9));
+        assert_eq!(append(&mut leader, 30, true), [Effect::AdvanceHighWatermark(Offset(30))]);
+        assert!(is_exempt_at(&mut leader, 20), "it has all that was committed at its previous fetch");
+        assert_eq!(append(&mut leader, 40, true), []);
     }
 
     #[test]

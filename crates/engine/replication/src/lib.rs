@@ -22,7 +22,7 @@ pub use partition::{
     RemoteReadRequest, RemoteRecords, ReplicaState, TopicConfigs,
 };
 pub use replica_manager::{ReplicaManager, Topic};
-pub use throttle::{ReplicationThrottles, ThrottledReplicas, TopicThrottles};
+pub use throttle::{ReplicationThrottles, Throttled, ThrottledReplicas, TopicThrottles};
 
 #[cfg(test)]
 mod simulation;

@@ -292,6 +292,7 @@ impl World {
             log_start_offset: Offset(0),
             broker_epoch: BrokerEpoch(incarnation),
             is_eligible,
+            is_throttled: incarnation % 2 == 1,
             now: Monotonic(self.now),
         }));
         let answer = Message::Answer {

@@ -1,9 +1,15 @@
-//! Replication throttles for replicas that are being moved or are far behind (KIP-73). They limit a broker's
-//! bytes per second for the replicas listed in a topic's configuration, while those are not in sync.
+//! Replication throttles. They limit a broker's bytes per second, in each direction, for replicas that are not in sync.
+//!
+//! A replica's rate is that of the reassignment that adds it, or the broker's configured rate if its topic lists it (KIP-73),
+//! whichever is lower. Replicas with the same rate share it.
 //!
 //! Bytes are charged after the transfer: a replica gets what it requests, and then nothing until enough time
 //! has passed to cover it, but waits no longer than Kafka's quota window.
+//!
+//! Leader and follower both exempt a replica once a fetch has brought it up to the high watermark. It is about to join the ISR, so
+//! producers wait for it.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
@@ -13,6 +19,8 @@ use tokio::time::Instant;
 
 /// Kafka's quota window with the default `replication.quota.window.num` and `.size.seconds`.
 const WINDOW: Duration = Duration::from_secs(10);
+/// Unused time that can be made up for later. Without it, round trips and late timers would lower the rate.
+const BURST: Duration = Duration::from_millis(100);
 
 /// The two throttles of a broker.
 #[derive(Debug, Default)]
@@ -23,45 +31,83 @@ pub struct ReplicationThrottles {
     pub follower: Throttle,
 }
 
-/// A byte rate limit.
+/// A limit in bytes per second, at least 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Rate(i64);
+
+/// What the leader's throttle did to a follower's read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Throttled {
+    /// The records were charged at this rate.
+    Charged(Rate),
+    /// The records are withheld for this long.
+    Paused(Duration),
+}
+
+/// The rate limits of one direction.
 #[derive(Debug)]
 pub struct Throttle {
-    bytes_per_second: AtomicI64,
-    /// The time at which all transferred bytes are paid off.
-    paid_at: Mutex<Option<Instant>>,
+    /// `leader.` or `follower.replication.throttled.rate`
+    configured: AtomicI64,
+    /// For each rate in use, the time at which all transferred bytes are paid off.
+    paid_at: Mutex<BTreeMap<Rate, Instant>>,
+}
+
+impl Rate {
+    /// Returns the size of one read, which is small enough to keep a low rate even.
+    pub(crate) fn read_bytes_max(self) -> usize {
+        usize::try_from(self.0 / 4).unwrap_or(usize::MAX).max(1)
+    }
+
+    fn cost(self, bytes: usize) -> Duration {
+        Duration::try_from_secs_f64(bytes as f64 / self.0 as f64).unwrap_or(WINDOW).min(WINDOW)
+    }
 }
 
 impl Default for Throttle {
     fn default() -> Self {
-        Self { bytes_per_second: AtomicI64::new(i64::MAX), paid_at: Mutex::new(None) }
+        Self { configured: AtomicI64::new(i64::MAX), paid_at: Mutex::default() }
     }
 }
 
 impl Throttle {
-    /// Sets the limit; `i64::MAX` disables it. Changing the limit clears any outstanding debt.
+    /// Sets the rate of the replicas that topics list; `i64::MAX` is no limit.
     pub fn set_limit(&self, bytes_per_second: i64) {
-        if self.bytes_per_second.swap(bytes_per_second, Ordering::Relaxed) != bytes_per_second {
-            *self.paid_at.lock() = None;
-        }
+        self.configured.store(bytes_per_second, Ordering::Relaxed);
     }
 
-    pub fn record(&self, bytes: usize) {
-        let limit = self.bytes_per_second.load(Ordering::Relaxed);
-        if limit == i64::MAX || bytes == 0 {
+    /// Returns the rate of an out-of-sync replica, or `None` if it has no limit.
+    pub(crate) fn rate(&self, is_listed: bool, of_move: Option<i64>) -> Option<Rate> {
+        let configured = if is_listed { self.configured.load(Ordering::Relaxed) } else { i64::MAX };
+        let rate = configured.min(of_move.unwrap_or(i64::MAX));
+        (rate != i64::MAX).then_some(Rate(rate.max(1)))
+    }
+
+    pub(crate) fn charge(&self, rate: Rate, bytes: usize) {
+        if bytes == 0 {
             return;
         }
-        let cost = bytes as f64 / limit.max(1) as f64;
-        let cost = Duration::try_from_secs_f64(cost).unwrap_or(WINDOW).min(WINDOW);
         let now = Instant::now();
+        let earliest = now.checked_sub(BURST).unwrap_or(now);
         let mut paid_at = self.paid_at.lock();
-        *paid_at = Some((paid_at.map_or(now, |paid| paid.max(now)) + cost).min(now + WINDOW));
+        if !paid_at.contains_key(&rate) {
+            paid_at.retain(|_, paid| *paid > earliest);
+        }
+        let paid = paid_at.entry(rate).or_insert(earliest);
+        *paid = ((*paid).max(earliest) + rate.cost(bytes)).min(now + WINDOW);
     }
 
-    /// Returns how long transfers must pause.
-    #[must_use]
-    pub fn wait(&self) -> Option<Duration> {
-        let paid = (*self.paid_at.lock())?;
-        Some(paid.saturating_duration_since(Instant::now())).filter(|wait| !wait.is_zero())
+    /// Undoes [`Self::charge`] for bytes that were not sent after all.
+    pub fn refund(&self, rate: Rate, bytes: usize) {
+        if let Some(paid) = self.paid_at.lock().get_mut(&rate) {
+            *paid = paid.checked_sub(rate.cost(bytes)).unwrap_or(*paid);
+        }
+    }
+
+    /// Returns how long transfers at this rate must pause.
+    pub(crate) fn pause(&self, rate: Rate) -> Option<Duration> {
+        let paid = *self.paid_at.lock().get(&rate)?;
+        Some(paid.saturating_duration_since(Instant::now())).filter(|pause| !pause.is_zero())
     }
 }
 
@@ -71,7 +117,7 @@ pub enum ThrottledReplicas {
     #[default]
     None,
     All,
-    /// Pairs of partition and broker.
+    /// Pairs of partition and broker, sorted.
     Of(Vec<(i32, BrokerId)>),
 }
 
@@ -86,7 +132,8 @@ impl ThrottledReplicas {
             let (partition, broker) = item.split_once(':')?;
             Some((partition.parse().ok()?, BrokerId(broker.parse().ok()?)))
         };
-        let pairs: Vec<_> = items.iter().filter_map(pair).collect();
+        let mut pairs: Vec<_> = items.iter().filter_map(pair).collect();
+        pairs.sort_unstable();
         if pairs.is_empty() { Self::None } else { Self::Of(pairs) }
     }
 
@@ -94,7 +141,7 @@ impl ThrottledReplicas {
         match self {
             Self::None => false,
             Self::All => true,
-            Self::Of(pairs) => pairs.contains(&(partition, replica)),
+            Self::Of(pairs) => pairs.binary_search(&(partition, replica)).is_ok(),
         }
     }
 }
@@ -112,24 +159,38 @@ pub struct TopicThrottles {
 mod tests {
     use super::*;
 
-    #[tokio::test(start_paused = true)]
-    async fn throttle_delay_is_capped_at_one_window() {
+    #[test]
+    fn lower_of_the_configured_rate_and_the_moves_applies() {
         let throttle = Throttle::default();
-        throttle.record(1 << 30);
-        assert_eq!(throttle.wait(), None, "there is no limit");
-        throttle.set_limit(1_000);
-        assert_eq!(throttle.wait(), None);
-        throttle.record(2_000);
-        assert_eq!(throttle.wait(), Some(Duration::from_secs(2)));
+        assert_eq!([throttle.rate(true, None), throttle.rate(true, Some(5))], [None, Some(Rate(5))]);
+        throttle.set_limit(7);
+        let rates = [(false, None), (true, None), (true, Some(9)), (false, Some(9)), (false, Some(-3))];
+        let rates = rates.map(|(is_listed, of_move)| throttle.rate(is_listed, of_move).map(|rate| rate.0));
+        assert_eq!(rates, [None, Some(7), Some(7), Some(9), Some(1)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn pause_covers_the_bytes_and_is_capped_at_one_window() {
+        let (throttle, rate) = (Throttle::default(), Rate(1_000));
+        assert_eq!(throttle.pause(rate), None);
+        throttle.charge(rate, 2_000);
+        assert_eq!(throttle.pause(rate), Some(Duration::from_secs(2) - BURST));
         tokio::time::advance(Duration::from_millis(1_500)).await;
-        throttle.record(1_000);
-        assert_eq!(throttle.wait(), Some(Duration::from_millis(1_500)));
-        throttle.record(1 << 30);
-        assert_eq!(throttle.wait(), Some(WINDOW));
-        throttle.set_limit(1_000);
-        assert!(throttle.wait().is_some());
-        throttle.set_limit(i64::MAX);
-        assert_eq!(throttle.wait(), None, "it was lifted");
+        throttle.charge(rate, 3_000);
+        throttle.refund(rate, 2_000);
+        assert_eq!(throttle.pause(rate), Some(Duration::from_millis(1_500) - BURST));
+        throttle.charge(rate, 1 << 30);
+        assert_eq!(throttle.pause(rate), Some(WINDOW));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_move_does_not_hold_up_one_with_another_rate() {
+        let throttle = Throttle::default();
+        throttle.charge(Rate(1), 1_000);
+        assert_eq!(throttle.pause(Rate(1_000)), None);
+        tokio::time::advance(WINDOW * 2).await;
+        throttle.charge(Rate(1_000), 1);
+        assert_eq!(throttle.paid_at.lock().len(), 1, "a rate that is out of use is forgotten");
     }
 
     #[test]
@@ -138,7 +199,7 @@ mod tests {
             ThrottledReplicas::parse(&items.iter().map(ToString::to_string).collect::<Vec<_>>())
         };
         assert_eq!([parse(&[]), parse(&["x"])], [ThrottledReplicas::None, ThrottledReplicas::None]);
-        let some = parse(&["0:1", "2:3"]);
+        let some = parse(&["2:3", "5:1", "0:1"]);
         assert!(some.contains(0, BrokerId(1)) && some.contains(2, BrokerId(3)));
         assert!(!some.contains(0, BrokerId(3)) && parse(&["*"]).contains(7, BrokerId(9)));
     }

@@ -58,8 +58,8 @@ pub(super) struct PeerEndpoint {
     live: Arc<LiveConfigs>,
     client: Option<PeerClient>,
     session_id: i32,
-    /// Whether the next request waits for records.
-    waits: bool,
+    /// How long the next request waits for records.
+    max_wait_ms: i32,
     /// Session epoch of the next request.
     session_epoch: i32,
     /// All fetched partitions: the contents of the session, or of every request if the leader keeps no
@@ -77,11 +77,11 @@ impl PeerEndpoint {
         Self {
             replica,
             leader,
+            max_wait_ms: settings.max_wait_ms,
             settings,
             live,
             client: None,
             session_id: 0,
-            waits: true,
             session_epoch: INITIAL_EPOCH,
             requested: IndexMap::new(),
         }
@@ -152,7 +152,7 @@ impl PeerEndpoint {
                 replica_epoch: replica_epoch.0,
                 ..ReplicaState::default()
             },
-            max_wait_ms: if self.waits { self.settings.max_wait_ms } else { 0 },
+            max_wait_ms: self.max_wait_ms,
             min_bytes: self.settings.min_bytes,
             max_bytes: self.settings.max_bytes,
             session_id: self.session_id,
@@ -198,8 +198,9 @@ impl PeerEndpoint {
 }
 
 impl LeaderEndpoint for PeerEndpoint {
-    fn set_waits(&mut self, waits: bool) {
-        self.waits = waits;
+    fn limit_wait(&mut self, limit: Option<Duration>) {
+        let limit_ms = limit.and_then(|limit| i32::try_from(limit.as_micros().div_ceil(1_000)).ok());
+        self.max_wait_ms = self.settings.max_wait_ms.min(limit_ms.unwrap_or(i32::MAX));
     }
 
     async fn fetch(

@@ -1,4 +1,4 @@
-use metadata::PartitionImage;
+use metadata::{MoveTerms, PartitionImage};
 use model::{
     BatchBuilder, BrokerId, EndTxnMarker, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker,
 };
@@ -61,8 +61,8 @@ struct Prepared {
 }
 
 impl LeaderEndpoint for Prepared {
-    fn set_waits(&mut self, waits: bool) {
-        self.waited.push(waits);
+    fn limit_wait(&mut self, limit: Option<Duration>) {
+        self.waited.push(limit.is_none());
     }
 
     async fn fetch(
@@ -107,4 +107,76 @@ async fn more_is_fetched_while_much_is_fsynced_and_all_of_it_is_acknowledged() {
     assert!(fetcher.unflushed.ends.is_empty());
     let position = partition.fetch_position(LeaderEpoch(0), NOW).unwrap();
     assert_eq!((position.offset, position.durable_end), (Offset(4), Offset(4)));
+}
+
+/// A leader with a backlog in every partition. It serves one batch per fetch, to each partition of the session in turn.
+#[derive(Default)]
+struct Backlog {
+    session: std::collections::VecDeque<(PartitionKey, Offset)>,
+    high_watermark: i64,
+    sent_bytes: usize,
+}
+
+const BATCH_BYTES: usize = 10_000;
+const RATE: usize = 10 * BATCH_BYTES;
+
+impl LeaderEndpoint for Backlog {
+    async fn fetch(
+        &mut self,
+        changed: Vec<PartitionFetch>,
+        forgotten: Vec<(PartitionKey, Arc<str>)>,
+        _: impl Future<Output = ()> + Send,
+    ) -> Result<Option<Vec<Fetched>>, EndpointError> {
+        sleep(Duration::from_millis(5)).await;
+        self.session.retain(|(key, _)| forgotten.iter().all(|(gone, _)| gone != key));
+        self.session.extend(changed.iter().map(|fetch| (fetch.key, fetch.position.offset)));
+        let (key, offset) = self.session.pop_front().unwrap();
+        let mut batch = BatchBuilder::new().with_base_offset(offset).with_leader_epoch(LeaderEpoch(0));
+        batch.push(NOW.0, None, Some(&vec![7; BATCH_BYTES]), &[]);
+        let records = batch.build();
+        self.sent_bytes += records.len();
+        let offsets = LeaderOffsets { high_watermark: Offset(self.high_watermark), log_start_offset: Offset(0) };
+        Ok(Some(vec![Fetched { key, answer: Answer::Records { records, offsets } }]))
+    }
+}
+
+/// Returns the bytes that a throttled move of `partitions` new replicas fetches in two seconds.
+async fn moved_bytes(partitions: i32, isr: &[BrokerId], high_watermark: i64) -> usize {
+    let config = Arc::new(LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
+    let host = host(log_manager(&SimFs::new()), &config);
+    let image = Arc::new(PartitionImage {
+        replicas: vec![BrokerId(1), BrokerId(2)],
+        adding: vec![BrokerId(1)],
+        isr: isr.to_vec(),
+        leader: Some(BrokerId(2)),
+        move_terms: MoveTerms { bytes_per_second: i64::try_from(RATE).unwrap(), ..MoveTerms::default() },
+        ..PartitionImage::default()
+    });
+    let mailbox = Arc::new(Mailbox::default());
+    for index in 0..partitions {
+        let id = TopicPartition::new("orders", index);
+        let partition = Partition::new(id, TOPIC_ID, Arc::clone(&host), Arc::clone(&image), Arc::clone(&config));
+        mailbox.follow(&partition, LeaderEpoch(0));
+    }
+    let leader = Backlog { high_watermark, ..Backlog::default() };
+    let mut fetcher = Fetcher::new(leader, mailbox, || NOW, Duration::from_secs(1));
+    let end = Instant::now() + Duration::from_secs(2);
+    while Instant::now() < end {
+        assert!(!fetcher.step().await);
+    }
+    fetcher.endpoint.sent_bytes
+}
+
+#[tokio::test(start_paused = true)]
+async fn follower_throttle_keeps_its_rate_with_few_or_many_partitions() {
+    for partitions in [1, 50] {
+        let bytes = moved_bytes(partitions, &[], 1_000).await;
+        assert!(bytes.abs_diff(2 * RATE) <= 3 * BATCH_BYTES, "{partitions} partitions: {bytes} bytes");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn replica_in_the_isr_or_at_the_high_watermark_is_not_throttled() {
+    assert!(moved_bytes(1, &[BrokerId(1)], 1_000).await > 10 * RATE);
+    assert!(moved_bytes(1, &[], 1).await > 10 * RATE);
 }

@@ -15,6 +15,7 @@ use tokio::sync::Notify;
 use super::open::{OpenPartition, Role};
 use super::{Closed, Partition, PartitionError, State, failed};
 use crate::follower::{Epochs, FetchPosition, high_watermark, truncation_offset};
+use crate::throttle::Rate;
 
 /// The leader's offsets, included in each fetch response.
 #[derive(Clone, Copy, Debug)]
@@ -117,22 +118,24 @@ impl Partition {
         Ok(to_flush)
     }
 
-    /// Returns how long this replica must pause fetching, if it is throttled and not in sync.
-    #[must_use]
-    pub fn throttled_for(&self) -> Option<Duration> {
-        let state = self.lock();
-        let me = self.host.node_id;
-        let is_held =
-            state.throttles.follower.contains(self.id.partition, me) && !state.image.isr.contains(&me);
-        if is_held { self.host.throttles.follower.wait() } else { None }
+    /// Returns the rate at which this replica may fetch, if it is throttled and not in sync.
+    pub(crate) fn follower_rate(&self) -> Option<Rate> {
+        let (state, me) = (self.lock(), self.host.node_id);
+        let is_listed = state.throttles.follower.contains(self.id.partition, me);
+        let rate = self.host.throttles.follower.rate(is_listed, state.image.move_throttle(me));
+        rate.filter(|_| !state.image.isr.contains(&me))
     }
 
-    /// Counts fetched bytes for metrics and the follower throttle.
-    pub fn record_fetched_bytes(&self, bytes: usize) {
+    /// Returns how long the followers on this broker that have this rate must pause.
+    pub(crate) fn follower_pause(&self, rate: Rate) -> Option<Duration> {
+        self.host.throttles.follower.pause(rate)
+    }
+
+    /// Counts fetched bytes for metrics, and for the follower throttle if they were fetched at a `rate`.
+    pub(crate) fn record_fetched_bytes(&self, bytes: usize, rate: Option<Rate>) {
         self.counters.replication_bytes_in.add(bytes as u64);
-        let is_counted = self.lock().throttles.follower.contains(self.id.partition, self.host.node_id);
-        if is_counted {
-            self.host.throttles.follower.record(bytes);
+        if let Some(rate) = rate {
+            self.host.throttles.follower.charge(rate, bytes);
         }
     }
 

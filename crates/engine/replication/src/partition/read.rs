@@ -6,6 +6,7 @@ use storage::log::{Log, LogSlice};
 
 use super::{Partition, PartitionError, State, failed};
 use crate::leader::Event;
+use crate::throttle::Throttled;
 
 /// The offset up to which a reader sees records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,6 +64,8 @@ pub struct PartitionRead {
     pub preferred_read_replica: Option<BrokerId>,
     /// Set if the reader's log has diverged: the largest epoch that both may share, and its end offset here.
     pub diverging_epoch: Option<(LeaderEpoch, Offset)>,
+    /// Set if the reader is a throttled follower.
+    pub throttled: Option<Throttled>,
 }
 
 /// A snapshot of a partition's offsets.
@@ -116,6 +119,7 @@ impl PartitionRead {
             aborted_transactions: Vec::new(),
             preferred_read_replica: None,
             diverging_epoch,
+            throttled: None,
         }
     }
 }

@@ -5,9 +5,10 @@ use storage::log::LogSlice;
 
 use super::open::{OpenPartition, Role};
 use super::read::{check_replica, offsets};
-use super::{Partition, PartitionError, PartitionRead, ReadRequest};
+use super::{Partition, PartitionError, PartitionRead, ReadRequest, State};
 use crate::isr::FollowerFetch;
 use crate::leader::{Effects, Event};
+use crate::throttle::{Rate, Throttled};
 
 /// The state that a follower reports in a fetch.
 #[derive(Clone, Copy, Debug)]
@@ -62,6 +63,9 @@ impl Partition {
         let min_isr = self.leader_config(&state.config).min_insync_replicas;
         let is_excluded = !state.image.isr.contains(&replica.id)
             && self.host.brokers.directory_bars_from_isr(&state.image, replica.id, min_isr);
+        let is_listed = state.throttles.leader.contains(self.id.partition, self.host.node_id);
+        let rate = self.host.throttles.leader.rate(is_listed, state.image.move_throttle(replica.id));
+        let is_throttled = rate.is_some() || state.throttles.follower.contains(self.id.partition, replica.id);
         let open = self.open_mut(&mut state)?;
         let leader = open.leader().ok_or(PartitionError::Deleted)?;
         let known = leader.follower_epoch(replica.id).ok_or(PartitionError::NotReplica(replica.id))?;
@@ -83,26 +87,39 @@ impl Partition {
             broker_epoch: replica.broker_epoch,
             is_eligible: is_member
                 || !is_excluded && self.host.brokers.is_eligible(replica.id, replica.broker_epoch),
+            is_throttled,
             now: (self.host.monotonic_clock)(),
         };
         let effects = open.step(Event::FollowerFetched(fetch));
+        let is_exempt = || open.leader().is_some_and(|it| it.isr().is_exempt_from_throttle(replica.id));
+        let rate = rate.filter(|_| !is_exempt());
         self.apply_effects(&mut state, effects);
         state.waiters.wake_deleted();
-        let me = self.host.node_id;
+        let read = match rate {
+            Some(rate) => self.read_throttled(&mut state, request, rate)?,
+            None => self.read_open(&mut state, request)?,
+        };
+        // A follower outside the ISR may join with any fetch, so `has_more` keeps it checked on each one.
+        Ok(PartitionRead { has_more: read.has_more || !is_member, ..read })
+    }
+
+    fn read_throttled(
+        &self,
+        state: &mut State,
+        request: ReadRequest,
+        rate: Rate,
+    ) -> Result<PartitionRead, PartitionError> {
         let throttle = &self.host.throttles.leader;
-        if is_member || !state.throttles.leader.contains(self.id.partition, me) {
-            let read = self.read_open(&mut state, request)?;
-            // A follower outside the ISR may join with any fetch, so `has_more` keeps it checked on each one.
-            return Ok(PartitionRead { has_more: read.has_more || !is_member, ..read });
-        }
-        if throttle.wait().is_some() {
-            let open = self.open_mut(&mut state)?;
+        if let Some(pause) = throttle.pause(rate) {
+            let open = self.open_mut(state)?;
             let offsets = offsets(&mut *open.log.lock()?, open.high_watermark());
-            return Ok(PartitionRead { has_more: true, ..PartitionRead::empty(offsets, None) });
+            let throttled = Some(Throttled::Paused(pause));
+            return Ok(PartitionRead { throttled, ..PartitionRead::empty(offsets, None) });
         }
-        let read = self.read_open(&mut state, request)?;
-        throttle.record(read.slice.as_ref().map_or(0, LogSlice::len));
-        Ok(PartitionRead { has_more: true, ..read })
+        let max_bytes = request.max_bytes.min(rate.read_bytes_max());
+        let read = self.read_open(state, ReadRequest { max_bytes, ..request })?;
+        throttle.charge(rate, read.slice.as_ref().map_or(0, LogSlice::len));
+        Ok(PartitionRead { throttled: Some(Throttled::Charged(rate)), ..read })
     }
 
     /// Checks for lagging followers. Call this several times per `replica.lag.time.max.ms`.

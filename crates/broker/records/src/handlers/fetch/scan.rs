@@ -1,10 +1,12 @@
 //! Checks those partitions of a fetch request that may have changed.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use model::ErrorCode;
 use node::clock;
-use replication::{Partition, ReplicaManager, Watching};
+use replication::throttle::Throttle;
+use replication::{Partition, PartitionRead, ReplicaManager, Throttled, Watching};
 use security::acl::{CLUSTER_NAME, ResourceType};
 use storage::fs::serving::{lock, try_nonblocking};
 use storage::log::LogSlice;
@@ -38,8 +40,13 @@ pub(super) struct PartitionResult {
 
 impl ScanResults {
     /// Discards the results of the partitions that are checked again. That always includes those with records
-    /// or an error.
-    fn begin(&mut self, due: &[u32]) {
+    /// or an error. `throttle` gets back what it charged for the records.
+    fn begin(&mut self, due: &[u32], throttle: &Throttle) {
+        for read in self.reads() {
+            if let (Some(Throttled::Charged(rate)), Some(slice)) = (read.throttled, &read.slice) {
+                throttle.refund(rate, slice.len());
+            }
+        }
         if !self.partition_results.is_empty() {
             let mut due = due.to_vec();
             due.sort_unstable();
@@ -50,6 +57,22 @@ impl ScanResults {
         // once.
         self.is_urgent &= self.is_cut_short;
         (self.bytes, self.remote_bytes, self.is_cut_short) = (0, 0, false);
+    }
+
+    fn reads(&self) -> impl Iterator<Item = &PartitionRead> {
+        self.partition_results.iter().filter_map(|partition_result| match &partition_result.found {
+            ReadOutcome::Read(read) => Some(read),
+            ReadOutcome::Failed { .. } => None,
+        })
+    }
+
+    /// Returns the time until the leader's throttle releases the first records that it withholds.
+    pub(super) fn throttle_pause(&self) -> Option<Duration> {
+        let pause = |read: &PartitionRead| match read.throttled? {
+            Throttled::Paused(pause) => Some(pause),
+            Throttled::Charged(_) => None,
+        };
+        self.reads().filter_map(pause).min()
     }
 
     fn add(&mut self, partition_result: PartitionResult) {
@@ -108,7 +131,7 @@ impl Fetch {
             partitions.mark_all();
         }
         let due = partitions.take_due();
-        self.round.begin(&due);
+        self.round.begin(&due, &self.context.node.replicas.host().throttles.leader);
         let mut is_one_missing = false;
         for slot in due {
             if self.round.is_cut_short {
