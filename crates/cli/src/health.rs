@@ -15,19 +15,33 @@ use logging::output::answer;
 use protocol::header::end_frame;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, Decoder, Encoder, Message, RequestHeader, ResponseHeader};
+use tokio::time::Instant;
 use transport::web::{WebAddress, WebResponse};
 
 use super::{ConfigArgs, EXIT_FAILED, report};
 
 /// Maximum response size.
 const RESPONSE_BYTES_MAX: u64 = 1 << 20;
+/// Pause between two attempts of `--wait`.
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+/// The options that select the Kafka protocol instead of the HTTP listener.
+const CLIENT_OPTIONS: [&str; 4] = ["brokers", "properties", "command_config", "profile"];
 
 // The client options are declared again because `--config` is the node's file here. The environment and the current profile
 // are not read unless a client option is given: they must not turn a node's probe into one of another cluster.
 #[derive(Args, Debug)]
 pub(super) struct HealthArgs {
-    /// Query /readyz on this HTTP listener [default: ottla.metrics.listener, or else the first Kafka listener]
-    #[arg(long, value_name = "URL", conflicts_with_all = ["brokers", "properties", "command_config", "profile"])]
+    /// Check that the node is ready, its replicas are in sync, and it votes if it is a voter; run it after a restart
+    #[arg(long, conflicts_with_all = CLIENT_OPTIONS)]
+    caught_up: bool,
+    /// Check that no partition would fall below min.insync.replicas and the quorum keeps its majority; run it before a restart
+    #[arg(long, conflicts_with = "caught_up", conflicts_with_all = CLIENT_OPTIONS)]
+    safe_to_stop: bool,
+    /// Repeat the check until it passes, for at most this long
+    #[arg(long, value_name = "TIME", value_parser = parse_span)]
+    wait: Option<Duration>,
+    /// Query this HTTP listener [default: ottla.metrics.listener, or else the first Kafka listener]
+    #[arg(long, value_name = "URL", conflicts_with_all = CLIENT_OPTIONS)]
     url: Option<String>,
     /// Query these Kafka listeners instead, until one responds
     #[arg(short, long, visible_aliases = ["bootstrap", "bootstrap-server"], value_name = "HOST:PORT,…")]
@@ -51,59 +65,142 @@ pub(super) struct HealthArgs {
     config: ConfigArgs,
 }
 
+/// The question that the command answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Check {
+    Ready,
+    CaughtUp,
+    SafeToStop,
+}
+
+impl Check {
+    fn route(self) -> &'static str {
+        match self {
+            Self::Ready => "readyz",
+            Self::CaughtUp => "caught-up",
+            Self::SafeToStop => "safe-to-stop",
+        }
+    }
+
+    fn result(self) -> &'static str {
+        match self {
+            Self::Ready => "healthy",
+            Self::CaughtUp => "caught up",
+            Self::SafeToStop => "safe to stop",
+        }
+    }
+}
+
+/// Where and how the command asks.
+enum Target {
+    Client(Connection),
+    /// Kafka listeners, separated by commas.
+    Kafka(String),
+    Http(String, WebAddress),
+}
+
+/// Why a check did not pass.
+enum Failure {
+    /// It may pass later.
+    Transient(String),
+    Final(String),
+}
+
 pub(super) fn run(args: HealthArgs) -> ExitCode {
     let timeout = args.timeout_ms.map_or(args.timeout, Duration::from_millis).max(Duration::from_millis(1));
-    let checked = if !args.properties.is_empty() || args.command_config.is_some() || args.profile.is_some() {
+    let (wait, started) = (args.wait.unwrap_or_default(), Instant::now());
+    let check = match (args.caught_up, args.safe_to_stop) {
+        (true, _) => Check::CaughtUp,
+        (_, true) => Check::SafeToStop,
+        _ => Check::Ready,
+    };
+    let target = if !args.properties.is_empty() || args.command_config.is_some() || args.profile.is_some() {
         let HealthArgs { brokers, properties, command_config: config, profile, .. } = args;
-        probe_as_client(&Connection { brokers, properties, config, profile, timeout })
+        Ok(Target::Client(Connection { brokers, properties, config, profile, timeout }))
     } else if let Some(brokers) = args.brokers {
-        probe_any(&brokers, timeout)
+        Ok(Target::Kafka(brokers))
     } else if let Some(url) = args.url {
-        is_ready(&url, timeout)
+        http_target(&url, check)
     } else {
         match Config::load_values(&args.config.sources()) {
             Err(errors) => return report(&errors),
-            Ok(config) => match config.metrics_listener() {
-                Some((host, port)) if port != 0 => is_ready(&host_and_port(&host, port), timeout),
-                _ => match config.broker_listeners().first() {
-                    Some(listener) if listener.host.is_empty() => {
-                        probe_kafka(&host_and_port("localhost", listener.port), timeout)
-                    }
-                    Some(listener) => probe_kafka(&listener.address(), timeout),
-                    None => Err("no listener is configured".to_owned()),
-                },
-            },
+            Ok(config) => configured_target(&config, check),
         }
     };
+    let checked = target.and_then(|target| {
+        loop {
+            match ask(&target, check, timeout) {
+                Ok(message) => return Ok(message),
+                Err(Failure::Transient(_)) if started.elapsed() < wait => std::thread::sleep(RETRY_INTERVAL),
+                Err(Failure::Transient(message) | Failure::Final(message)) => return Err(message),
+            }
+        }
+    });
     match checked {
         Ok(message) => {
             answer(&format!("{}\n", redact_urls(&message)));
             ExitCode::SUCCESS
         }
         Err(message) => {
-            answer(&format!("not healthy: {}\n", redact_urls(&message)));
+            answer(&format!("not {}: {}\n", check.result(), redact_urls(&message)));
             ExitCode::from(EXIT_FAILED)
         }
     }
 }
 
-/// Requests `/readyz`, or the path in `url` if it has one.
-fn is_ready(url: &str, timeout: Duration) -> Result<String, String> {
+fn configured_target(config: &Config, check: Check) -> Result<Target, String> {
+    match config.metrics_listener() {
+        Some((host, port)) if port != 0 => http_target(&host_and_port(&host, port), check),
+        _ if check != Check::Ready => {
+            Err("this check needs the HTTP listener; give ottla.metrics.listener a fixed port, or pass --url".to_owned())
+        }
+        _ => match config.broker_listeners().first() {
+            Some(listener) if listener.host.is_empty() => Ok(Target::Kafka(host_and_port("localhost", listener.port))),
+            Some(listener) => Ok(Target::Kafka(listener.address())),
+            None => Err("no listener is configured".to_owned()),
+        },
+    }
+}
+
+/// Appends the check's route to `url`. The plain check uses the path in `url` instead, if it has one.
+fn http_target(url: &str, check: Check) -> Result<Target, String> {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     if !["http", "https"].contains(&scheme) {
         return Err(format!("{url}: expected http:// or https://"));
     }
     let url = match rest.split_once('/') {
-        Some((_, path)) if !path.is_empty() => format!("{scheme}://{rest}"),
-        _ => format!("{scheme}://{}/readyz", rest.trim_end_matches('/')),
+        Some((_, "")) | None => format!("{scheme}://{}/{}", rest.trim_end_matches('/'), check.route()),
+        Some((_, path)) if check == Check::Ready || path == check.route() => format!("{scheme}://{rest}"),
+        Some(_) => return Err(format!("{url}: --{} selects the path; remove it from the URL", check.route())),
     };
     let address = WebAddress::parse(&url).ok_or_else(|| format!("{url}: invalid URL"))?;
-    let response = probe(&address, timeout).map_err(|error| format!("{url}: {error}"))?;
-    if response.is_ok() {
-        return Ok(format!("healthy: {url}"));
+    Ok(Target::Http(url, address))
+}
+
+fn ask(target: &Target, check: Check, timeout: Duration) -> Result<String, Failure> {
+    match target {
+        Target::Client(connection) => probe_as_client(connection).map_err(Failure::Transient),
+        Target::Kafka(addresses) => probe_any(addresses, timeout).map_err(Failure::Transient),
+        Target::Http(url, address) => probe_http(url, address, check, timeout),
     }
-    let body = String::from_utf8_lossy(&response.body);
-    Err(format!("{url}: {} {}", response.code(), body.trim().replace('\n', " ")))
+}
+
+fn probe_http(url: &str, address: &WebAddress, check: Check, timeout: Duration) -> Result<String, Failure> {
+    let response = probe(address, timeout).map_err(|error| {
+        let message = format!("{url}: {error}");
+        // Nobody starts a node in order to stop it, so there is nothing to wait for.
+        let is_final = check == Check::SafeToStop && error.kind() != io::ErrorKind::TimedOut;
+        if is_final { Failure::Final(message) } else { Failure::Transient(message) }
+    })?;
+    let body = String::from_utf8_lossy(&response.body).trim().replace('\n', " ");
+    match response.code() {
+        "200" if check != Check::Ready && body.contains("\"warnings\"") => Ok(format!("{}: {url}: {body}", check.result())),
+        "200" => Ok(format!("{}: {url}", check.result())),
+        "404" if check != Check::Ready => Err(Failure::Final(format!(
+            "{url}: 404; a node of an older release has no such check, so use `ottla cluster health --wait TIME`"
+        ))),
+        code => Err(Failure::Transient(format!("{url}: {code} {body}"))),
+    }
 }
 
 fn probe(address: &WebAddress, timeout: Duration) -> io::Result<WebResponse> {

@@ -6,6 +6,7 @@ pub(crate) mod accept;
 mod access;
 mod health;
 mod occupancy;
+mod restarts;
 mod routes;
 
 use std::io;
@@ -26,6 +27,7 @@ use tokio::net::TcpListener;
 use accept::Service;
 pub(crate) use access::Access;
 use access::Encrypted;
+use restarts::RestartChecks;
 
 /// Length of the kernel's accept queue.
 const BACKLOG: i32 = 1024;
@@ -44,11 +46,16 @@ pub(crate) struct HttpState {
     monitoring: OnceLock<Arc<Monitoring>>,
     scraper: Scraper,
     access: Access,
+    restarts: RestartChecks,
 }
 
 impl HttpState {
     fn node(&self) -> Option<&Node> {
-        self.monitoring.get().map(|monitoring| &*monitoring.node)
+        self.shared_node().map(Arc::as_ref)
+    }
+
+    fn shared_node(&self) -> Option<&Arc<Node>> {
+        self.monitoring.get().map(|monitoring| &monitoring.node)
     }
 }
 

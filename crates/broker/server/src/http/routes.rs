@@ -45,6 +45,8 @@ const ENDPOINTS: &[(&str, &str)] = &[
     (CLIENTS, "telemetry pushed by clients, if subscribed to"),
     ("/livez", "200 while the process is responsive"),
     ("/readyz", "200 when the broker is ready, otherwise 503 with the reasons"),
+    ("/caught-up", "200 when the node is ready and its replicas are in sync"),
+    ("/safe-to-stop", "200 when the partitions and the quorum can do without the node"),
 ];
 
 pub(super) fn router(state: Arc<HttpState>) -> Router {
@@ -60,6 +62,8 @@ pub(super) fn router(state: Arc<HttpState>) -> Router {
         .route("/livez", get(livez))
         .route("/healthz", get(livez))
         .route("/readyz", get(readyz))
+        .route("/caught-up", get(caught_up))
+        .route("/safe-to-stop", get(safe_to_stop))
         .with_state(state)
 }
 
@@ -118,10 +122,33 @@ async fn livez() -> Response {
 
 async fn readyz(State(state): State<Arc<HttpState>>, request: Request) -> Response {
     let (node, shows_paths) = (state.node(), check_access(&state, &request).is_ok());
-    let (reasons, warnings) = (health::reasons(node, shows_paths), health::warnings(node, shows_paths));
-    let ready = reasons.is_empty();
-    let status = if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    let mut body = serde_json::json!({ "ready": ready, "reasons": reasons });
+    outcome("ready", (health::reasons(node, shows_paths), health::warnings(node, shows_paths)))
+}
+
+async fn caught_up(State(state): State<Arc<HttpState>>, request: Request) -> Response {
+    let shows_names = check_access(&state, &request).is_ok();
+    let unready = health::reasons(state.node(), shows_names);
+    let remarks = match state.shared_node().filter(|_| unready.is_empty()) {
+        Some(node) => state.restarts.caught_up(node).await.render(shows_names),
+        None => (unready, Vec::new()),
+    };
+    outcome("caught_up", remarks)
+}
+
+async fn safe_to_stop(State(state): State<Arc<HttpState>>, request: Request) -> Response {
+    let shows_names = check_access(&state, &request).is_ok();
+    let remarks = match state.shared_node() {
+        Some(node) => state.restarts.safe_to_stop(node).await.render(shows_names),
+        // A node that cannot finish starting must be able to restart.
+        None => (Vec::new(), vec!["the node is starting, and serves no partitions yet".to_owned()]),
+    };
+    outcome("safe_to_stop", remarks)
+}
+
+/// Builds the response of a check, which passes if there are no reasons. `field` names the result in the body.
+fn outcome(field: &str, (reasons, warnings): (Vec<String>, Vec<String>)) -> Response {
+    let status = if reasons.is_empty() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    let mut body = serde_json::json!({ field: reasons.is_empty(), "reasons": reasons });
     if !warnings.is_empty() {
         body["warnings"] = warnings.into();
     }

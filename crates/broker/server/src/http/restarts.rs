@@ -1,0 +1,111 @@
+//! The checks that make a rolling restart safe: `/caught-up` and `/safe-to-stop`.
+//!
+//! Both begin by asking the active controller for its high watermark and applying the metadata up to it, so a stale image cannot
+//! pass. Callers need no credentials, so concurrent requests share one evaluation, and evaluations are spaced apart.
+
+mod partitions;
+mod shared;
+mod verdict;
+mod voters;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::keys;
+use metadata::{MetadataImage, NodeState, TopicImage};
+use network::file_work;
+use node::Node;
+use node::newest_image::synchronize;
+
+use shared::SharedCheck;
+use verdict::Remark;
+pub(super) use verdict::Verdict;
+use voters::Vote;
+
+/// Timeout for the active controller's response, and again for its metadata to arrive.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(1);
+/// Longest wait for the other voters' next heartbeats.
+const HEARTBEAT_WAIT_MAX: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct RestartChecks {
+    caught_up: SharedCheck,
+    safe_to_stop: SharedCheck,
+}
+
+impl RestartChecks {
+    /// Checks that a ready node provides all the redundancy that is expected of it.
+    pub(super) async fn caught_up(&self, node: &Arc<Node>) -> Arc<Verdict> {
+        self.caught_up.run(async { caught_up(node).await.unwrap_or_else(Verdict::refusal) }).await
+    }
+
+    /// Checks that the partitions and the quorum stay available without this node.
+    pub(super) async fn safe_to_stop(&self, node: &Arc<Node>) -> Arc<Verdict> {
+        self.safe_to_stop.run(async { safe_to_stop(node).await.unwrap_or_else(Verdict::refusal) }).await
+    }
+}
+
+async fn caught_up(node: &Arc<Node>) -> Result<Verdict, Remark> {
+    synchronize(node, SYNC_TIMEOUT).await.map_err(|error| unconfirmed(&error))?;
+    let (image, me) = (node.live.applied_image(), node.node_id);
+    if image.broker(me).is_some_and(|broker| node.is_broker() && broker.in_controlled_shutdown) {
+        return Err(Remark::new("the broker is stopping"));
+    }
+    let vote = vote(node, &image);
+    let mut verdict = scan(move || partitions::caught_up(&image, me)).await?;
+    voters::caught_up(vote, &mut verdict);
+    Ok(verdict)
+}
+
+async fn safe_to_stop(node: &Arc<Node>) -> Result<Verdict, Remark> {
+    // The leader sends ten heartbeats per fetch timeout. Counting only the responses to the next four excludes a voter that has
+    // just stopped, and that the leader has not missed yet.
+    let fetch_timeout_ms = node.config.get_int(keys::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS).unsigned_abs();
+    let window = Duration::from_millis(fetch_timeout_ms.max(200).into()) * 4 / 10;
+    let is_voter = vote(node, &node.image()) == Vote::Held;
+    if is_voter && !node.controller.is_alone() {
+        tokio::time::sleep(window.min(HEARTBEAT_WAIT_MAX)).await;
+    }
+    let quorum = synchronize(node, SYNC_TIMEOUT).await.map_err(|error| unconfirmed(&error))?;
+    let node = Arc::clone(node);
+    scan(move || {
+        let image = node.live.applied_image();
+        let min_isr = |topic: &TopicImage| {
+            let config = node.replicas.topic_by_id(topic.id).map(|topic| topic.config());
+            config.and_then(|config| usize::try_from(config.min_insync_replicas).ok()).unwrap_or(1)
+        };
+        let mut verdict = partitions::safe_to_stop(&image, node.node_id, min_isr);
+        if is_voter {
+            voters::safe_to_stop(&quorum, &image, node.node_id, window, &mut verdict);
+        }
+        verdict
+    })
+    .await
+}
+
+fn unconfirmed(error: &model::ApiError) -> Remark {
+    Remark::new("failed to confirm with the active controller that the metadata is current").with_detail(error)
+}
+
+/// Runs a pass over all partitions on a blocking thread.
+async fn scan(pass: impl FnOnce() -> Verdict + Send + 'static) -> Result<Verdict, Remark> {
+    file_work::begin(pass).await.map_err(|error| Remark::new("failed to check the partitions").with_detail(error))
+}
+
+fn vote(node: &Node, image: &MetadataImage) -> Vote {
+    let Some(me) = node.controller.as_voter() else { return Vote::NotNeeded };
+    let voters = node.controller.voters();
+    let with_own_id = voters.iter().find(|voter| voter.id == me.id);
+    let joins = node.config.get_bool(keys::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE) && node.controller.kraft_version() > 0;
+    let is_listed = node.config.quorum_voters().iter().any(|voter| voter.id == me.id);
+    let is_leaving = matches!(
+        image.node_state(me.id),
+        Some(NodeState::Decommissioning { .. } | NodeState::Decommissioned { .. })
+    );
+    match with_own_id {
+        Some(voter) if voter.directory_id == me.directory_id => Vote::Held,
+        _ if is_leaving => Vote::NotNeeded,
+        None if !joins && !is_listed => Vote::Observer,
+        _ => Vote::Pending,
+    }
+}
