@@ -3,6 +3,7 @@
 mod brokers;
 mod chaos;
 mod dev;
+mod growth;
 mod metadata_quorum;
 mod operations;
 mod quorum_operations;
@@ -10,7 +11,9 @@ mod racks;
 mod reassignment;
 mod registration;
 mod replacement;
+mod restarts;
 mod roles;
 mod rolling;
 mod snapshots;
+mod throttles;
 mod voters;

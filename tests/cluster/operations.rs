@@ -11,6 +11,7 @@
 
 mod deployment;
 mod ledger;
+mod scaling;
 mod steps;
 
 use std::time::Instant;

@@ -147,6 +147,8 @@ fn controllers_are_added_replaced_and_removed_with_the_cluster_command() {
     cluster.start_all(&[2, 3]);
     for id in [2, 3] {
         until_observer(&cluster, 1, id);
+        let observer = cluster.health(id, &["--caught-up", "--wait", "2m"]).stdout();
+        assert!(observer.contains("does not vote"), "{observer}");
         let address = cluster.controller_address(id).to_string();
         cluster
             .ottla_via(1, &["cluster", "add-controller", &id.to_string(), "--address", &address])
@@ -159,7 +161,10 @@ fn controllers_are_added_replaced_and_removed_with_the_cluster_command() {
 
     replace_disk(&mut cluster, 3);
     until_observer(&cluster, 1, 3);
+    let without_vote = cluster.health(3, &["--caught-up"]).fails();
+    assert!(without_vote.stdout.starts_with("not caught up: "), "{without_vote}");
     cluster.ottla_via(1, &["cluster", "add-controller", "3", "--yes"]).succeeds();
+    cluster.await_caught_up(3);
     until_voters(&cluster, 1, &[1, 2, 3]);
 
     let unregister = |cluster: &Cluster, controller_id| {

@@ -201,8 +201,13 @@ def configure_node(s: Session, node: int, roles: str = "broker,controller") -> N
     (s.home(host) / "server.properties").write_text(s.localize(text, host) + "\n", encoding="utf-8")
 
 
+def with_probes(node: int) -> dict[str, str]:
+    """Gives a node's metrics listener a fixed port. The session's default is port 0, which `ottla health` cannot find."""
+    return {"server.properties": f"server.properties --override ottla.metrics.listener=host-{node}:9644"}
+
+
 def start_node(s: Session, node: int) -> Terminal:
-    return s.start(block(SET_UP, "ottla serve"), host=f"host-{node}")
+    return s.start(block(SET_UP, "ottla serve"), host=f"host-{node}", replace=with_probes(node))
 
 
 def set_up_cluster(s: Session, format_options: str = "") -> dict[int, Terminal]:
@@ -228,9 +233,10 @@ def maintenance(s: Session) -> None:
     s.run(block(REPLACE_DISK, "add-controller"), confirm=True)
     s.run(block(REPLACE_DISK, "cluster health"), "healthy: 3 brokers")
 
+    s.run(block("upgrade.md#rolling-restart", "--safe-to-stop"), "^safe to stop", host="host-2", replace=with_probes(2))
     nodes[2].stop()
     nodes[2] = start_node(s, 2)
-    s.retry(block("upgrade.md#rolling-restart"), "healthy: 3 brokers", host="host-2")
+    s.run(block("upgrade.md#rolling-restart", "--caught-up"), "^caught up", host="host-2", replace=with_probes(2))
 
     features = s.run("ottla feature list -o csv").lower().splitlines()
     level = next(row["highest"] for row in csv.DictReader(features) if "metadata.version" in row.values())

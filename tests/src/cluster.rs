@@ -5,12 +5,15 @@
 mod apache;
 mod maintenance;
 mod metadata;
+mod probes;
 
+use std::collections::HashMap;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tempfile::TempDir;
@@ -35,6 +38,8 @@ pub struct Cluster {
     is_apache: bool,
     /// Environment variables for every node. `{id}` is replaced with the node ID.
     environment: Vec<(String, String)>,
+    /// The JSON line that each node printed when it was last ready.
+    ready_lines: Arc<Mutex<HashMap<i32, String>>>,
 }
 
 #[derive(Debug)]
@@ -208,7 +213,15 @@ impl Cluster {
         });
         let nodes = nodes.collect();
         let overrides = overrides.iter().map(ToString::to_string).collect();
-        Self { dir, nodes, overrides, is_dynamic: false, is_apache: false, environment: Vec::new() }
+        Self {
+            dir,
+            nodes,
+            overrides,
+            is_dynamic: false,
+            is_apache: false,
+            environment: Vec::new(),
+            ready_lines: Arc::default(),
+        }
     }
 
     /// Prepares `count` combined nodes and starts the first as a standalone quorum. The others become
@@ -486,9 +499,11 @@ impl Cluster {
         let lines = BufReader::new(child.stdout.take().expect("stdout")).lines();
         self.node_mut(id).child = Some(child);
         let (ready, is_ready) = std::sync::mpsc::sync_channel(1);
+        let ready_lines = Arc::clone(&self.ready_lines);
         std::thread::spawn(move || {
             for line in lines.map_while(Result::ok) {
                 if line.contains("\"kafka\"") {
+                    ready_lines.lock().unwrap().insert(id, line);
                     let _gone = ready.send(());
                 }
             }

@@ -152,10 +152,13 @@ fn configured_target(config: &Config, check: Check) -> Result<Target, String> {
     match config.metrics_listener() {
         Some((host, port)) if port != 0 => http_target(&host_and_port(&host, port), check),
         _ if check != Check::Ready => {
-            Err("this check needs the HTTP listener; give ottla.metrics.listener a fixed port, or pass --url".to_owned())
+            Err("this check needs the HTTP listener; give ottla.metrics.listener a fixed port, or pass --url"
+                .to_owned())
         }
         _ => match config.broker_listeners().first() {
-            Some(listener) if listener.host.is_empty() => Ok(Target::Kafka(host_and_port("localhost", listener.port))),
+            Some(listener) if listener.host.is_empty() => {
+                Ok(Target::Kafka(host_and_port("localhost", listener.port)))
+            }
             Some(listener) => Ok(Target::Kafka(listener.address())),
             None => Err("no listener is configured".to_owned()),
         },
@@ -171,7 +174,9 @@ fn http_target(url: &str, check: Check) -> Result<Target, String> {
     let url = match rest.split_once('/') {
         Some((_, "")) | None => format!("{scheme}://{}/{}", rest.trim_end_matches('/'), check.route()),
         Some((_, path)) if check == Check::Ready || path == check.route() => format!("{scheme}://{rest}"),
-        Some(_) => return Err(format!("{url}: --{} selects the path; remove it from the URL", check.route())),
+        Some(_) => {
+            return Err(format!("{url}: --{} selects the path; remove it from the URL", check.route()));
+        }
     };
     let address = WebAddress::parse(&url).ok_or_else(|| format!("{url}: invalid URL"))?;
     Ok(Target::Http(url, address))
@@ -194,7 +199,9 @@ fn probe_http(url: &str, address: &WebAddress, check: Check, timeout: Duration) 
     })?;
     let body = String::from_utf8_lossy(&response.body).trim().replace('\n', " ");
     match response.code() {
-        "200" if check != Check::Ready && body.contains("\"warnings\"") => Ok(format!("{}: {url}: {body}", check.result())),
+        "200" if check != Check::Ready && body.contains("\"warnings\"") => {
+            Ok(format!("{}: {url}: {body}", check.result()))
+        }
         "200" => Ok(format!("{}: {url}", check.result())),
         "404" if check != Check::Ready => Err(Failure::Final(format!(
             "{url}: 404; a node of an older release has no such check, so use `ottla cluster health --wait TIME`"

@@ -160,7 +160,8 @@ enum Verb {
     Generate(generate::GenerateVerb),
     /// Check whether a broker is healthy: exit code 0 or 1 and one line, for container health checks
     #[command(after_help = "Examples:\n  ottla health\n  ottla health --url http://localhost:9644\n  \
-                            ottla health -b localhost:9092\n  ottla health --profile prod")]
+                            ottla health -b localhost:9092\n  ottla health --profile prod\n  \
+                            ottla health --safe-to-stop --wait 10m\n  ottla health --caught-up --wait 30m")]
     Health(health::HealthArgs),
     /// Print the version
     Version,

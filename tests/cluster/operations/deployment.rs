@@ -49,6 +49,16 @@ impl Deployment {
         deployment
     }
 
+    /// Starts a node again, waits until it has caught up, and asserts that this is true.
+    pub(super) fn restart(&mut self, id: i32) {
+        self.cluster.restart(id);
+        self.cluster.await_caught_up(id);
+        for topic in TOPICS {
+            let partition = self.cluster.partitions(id, topic).remove(0);
+            assert!(partition.isr_nodes.contains(&id), "{topic}: {partition:?}");
+        }
+    }
+
     /// Asserts that `cluster health` fails right now.
     pub(super) fn assert_unhealthy(&self) {
         let finished = self.cluster.ottla(&["cluster", "health"]).run();

@@ -9,7 +9,7 @@ use tests::tool::Tool;
 use tests::wait;
 
 use super::deployment::Deployment;
-use super::ledger::TOPICS;
+use super::scaling;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Operation {
@@ -17,17 +17,23 @@ pub(super) enum Operation {
     SwapAddresses,
     StepClock,
     FillDisk,
+    Maintain,
     AddAndDrainBroker,
+    GrowAndDecommission,
+    GrowAndRebuild,
     BackUpAndRestore,
     LoseAndRecoverMajority,
 }
 
-pub(super) const OPERATIONS: [Operation; 7] = [
+pub(super) const OPERATIONS: [Operation; 10] = [
     Operation::ReplaceDisk,
     Operation::SwapAddresses,
     Operation::StepClock,
     Operation::FillDisk,
+    Operation::Maintain,
     Operation::AddAndDrainBroker,
+    Operation::GrowAndDecommission,
+    Operation::GrowAndRebuild,
     Operation::BackUpAndRestore,
     Operation::LoseAndRecoverMajority,
 ];
@@ -40,7 +46,7 @@ impl Operation {
             Self::ReplaceDisk => {
                 take_down(deployment, node, rng);
                 deployment.cluster.wipe(node);
-                deployment.cluster.restart(node);
+                deployment.restart(node);
             }
             Self::SwapAddresses => {
                 others.iter().for_each(|id| deployment.cluster.kill(*id));
@@ -49,7 +55,10 @@ impl Operation {
             }
             Self::StepClock => step_clock(deployment, node, rng),
             Self::FillDisk => fill_disk(deployment, node),
-            Self::AddAndDrainBroker => add_and_drain_broker(deployment, nodes),
+            Self::Maintain => scaling::maintain(deployment, node),
+            Self::AddAndDrainBroker => scaling::add_and_drain_broker(deployment, nodes),
+            Self::GrowAndDecommission => scaling::grow_and_decommission(deployment),
+            Self::GrowAndRebuild => scaling::grow_and_rebuild(deployment),
             Self::BackUpAndRestore => back_up_and_restore(deployment, node, rng),
             Self::LoseAndRecoverMajority => lose_and_recover_majority(deployment, node, others),
         }
@@ -61,6 +70,7 @@ fn take_down(deployment: &mut Deployment, node: i32, rng: &mut TestRng) {
     if rng.is(50) {
         deployment.cluster.kill(node);
     } else {
+        deployment.cluster.await_safe_to_stop(node);
         deployment.cluster.stop(node);
     }
     if rng.is(50) {
@@ -101,21 +111,6 @@ fn fill_disk(deployment: &Deployment, node: i32) {
     disk.free();
 }
 
-fn add_and_drain_broker(deployment: &mut Deployment, [node, second, third]: [i32; 3]) {
-    let added = deployment.cluster.add_broker();
-    let (id, replicas) = (added.to_string(), format!("{added},{second},{third}"));
-    let topic = TOPICS[usize::try_from(node - 1).unwrap()];
-    deployment.cluster.ottla(&["partition", "move", topic, "--to", &replicas, "--wait", "--yes"]).succeeds();
-    deployment.await_recovery();
-    let refused = deployment.cluster.ottla(&["broker", "forget", &id, "--yes"]).fails();
-    assert!(refused.stderr.contains("drain"), "{refused}");
-    deployment.cluster.ottla(&["broker", "drain", &id, "--wait", "--yes"]).succeeds();
-    deployment.cluster.stop(added);
-    deployment.await_finding("KafkaBrokerFenced", &format!("Broker {id} "));
-    deployment.cluster.remove_last_broker();
-    deployment.cluster.ottla(&["broker", "forget", &id, "--yes"]).succeeds();
-}
-
 fn back_up_and_restore(deployment: &mut Deployment, node: i32, rng: &mut TestRng) {
     let backup = tempfile::NamedTempFile::new().unwrap();
     let tar = |mode: &str, dir: &Path| Tool::new("tar").arg("-C").arg(dir).arg(mode).arg(backup.path());
@@ -127,7 +122,7 @@ fn back_up_and_restore(deployment: &mut Deployment, node: i32, rng: &mut TestRng
     take_down(deployment, node, rng);
     deployment.cluster.wipe(node);
     tar("-xf", &data_dir).succeeds();
-    deployment.cluster.restart(node);
+    deployment.restart(node);
 }
 
 /// The survivor is in every ISR, so the recovery has no acknowledged record to lose.

@@ -41,7 +41,16 @@ fn ottla_health_exits_0_when_healthy_and_1_without_a_broker() {
         assert_eq!(well.code, Some(0), "{args:?}: {well}");
         assert_eq!(well.stdout.lines().count(), 1, "{well}");
     }
+    assert_eq!(health(&["--caught-up", "--override", &configured]).code, Some(0));
+    let misdirected = health(&["--caught-up", "--url", &format!("http://{http}/livez")]);
+    assert!(
+        misdirected.code == Some(1) && misdirected.stdout.contains("remove it from the URL"),
+        "{misdirected}"
+    );
+    assert_eq!(health(&["--caught-up", "--bootstrap", &kafka]).code, Some(2));
     broker.stop();
+    let stopped = health(&["--safe-to-stop", "--wait", "1h", "--url", &http]);
+    assert!(stopped.code == Some(1) && stopped.stdout.starts_with("not safe to stop: "), "{stopped}");
     for args in calls {
         let gone = health(args);
         assert_eq!(gone.code, Some(1), "{args:?}: {gone}");
@@ -56,6 +65,8 @@ fn health_uses_the_kafka_protocol_when_the_metrics_listener_is_off() {
     let listener = format!("listeners=PLAINTEXT://{}", broker.address());
     let args = ["health", "--override", "ottla.metrics.listener=", "--override", &listener];
     assert!(Tool::new(binary()).args(args).stdout().contains("speaks Kafka"));
+    let refused = Tool::new(binary()).args(args).arg("--caught-up").fails();
+    assert!(refused.stdout.contains("needs the HTTP listener"), "{refused}");
 }
 
 #[test]

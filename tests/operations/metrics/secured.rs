@@ -19,7 +19,7 @@ const PROTECTED: [&str; 7] = [
     "/metrics/strimzi-reporter",
     "/public_metrics",
 ];
-const PROBES: [&str; 3] = ["/livez", "/healthz", "/readyz"];
+const PROBES: [&str; 5] = ["/livez", "/healthz", "/readyz", "/caught-up", "/safe-to-stop"];
 
 #[test]
 fn metrics_need_credentials_and_probes_do_not() {
@@ -32,11 +32,22 @@ fn metrics_need_credentials_and_probes_do_not() {
             "{path}: {answer:?}"
         );
     }
-    assert_eq!(PROBES.map(|path| get(http, path).status), [200; 3]);
-    let mut stream = TcpStream::connect(http).unwrap();
-    stream.write_all(b"GET /metrics HTTP/1.0\r\nAuthorization: Bearer hush\r\n\r\n").unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
+    assert_eq!(PROBES.map(|path| get(http, path).status), [200; 5]);
+    let get_with_token = |path: &str| {
+        let mut stream = TcpStream::connect(http).unwrap();
+        write!(stream, "GET {path} HTTP/1.0\r\nAuthorization: Bearer hush\r\n\r\n").unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).unwrap();
+        answer
+    };
+    broker.connect().create_topic("salaries", 1);
+    let anonymous = get(http, "/safe-to-stop").body;
+    assert!(
+        anonymous.contains("1 partition with too few replicas") && !anonymous.contains("salaries"),
+        "{anonymous}"
+    );
+    assert!(get_with_token("/safe-to-stop").contains("salaries-0"));
+    let answer = get_with_token("/metrics");
     assert!(answer.contains("\nkafka_brokers 1"), "{answer}");
     assert!(!broker.ottla(&["config", "get", "broker:1", "--all"]).stdout().contains("hush"));
 }

@@ -12,6 +12,11 @@ impl Cluster {
         self.overrides.push(setting.to_owned());
     }
 
+    /// Changes a dynamic setting (`key=value`) of all brokers.
+    pub fn set_for_brokers(&self, setting: &str) {
+        self.ottla(&["config", "set", "brokers", setting]).succeeds();
+    }
+
     /// Empties the data directory of a stopped node, as a new disk would. The directory itself stays, as it may be a mount point.
     ///
     /// # Panics
@@ -25,19 +30,19 @@ impl Cluster {
         }
     }
 
-    /// Starts a new broker-only node in a cluster with links, and returns its id.
+    /// Starts a new broker-only node, and returns its id.
     ///
     /// # Panics
     /// When the node does not come up.
     pub fn add_broker(&mut self) -> i32 {
         let id = self.ids().last().unwrap_or(0) + 1;
         let [broker, controller, internal] = free_addresses(3)[..] else { panic!("three addresses") };
-        let proxies = Proxies {
+        let proxies = self.node(1).proxies.as_ref().map(|_| Proxies {
             internal,
             internal_proxy: Proxy::start(internal),
             controller_proxy: Proxy::start(controller),
-        };
-        self.nodes.push(Node { id, roles: BROKER, broker, controller, proxies: Some(proxies), child: None });
+        });
+        self.nodes.push(Node { id, roles: BROKER, broker, controller, proxies, child: None });
         self.restart(id);
         id
     }

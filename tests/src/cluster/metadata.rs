@@ -1,6 +1,7 @@
 //! Helpers that query and change a cluster's metadata.
 
 use model::ErrorCode;
+use protocol::balancing::{self, BalancingRequest};
 use protocol::messages::create_topics::CreatableTopic;
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, DescribeQuorumResponse, RequestPartitionData, RequestTopicData,
@@ -48,6 +49,14 @@ impl Cluster {
     #[must_use]
     pub fn live_brokers(&self, by: i32) -> usize {
         self.connect(by).answer(&MetadataRequest::default(), METADATA_VERSION).brokers.len()
+    }
+
+    /// Returns whether no replica is moving and self-balancing has nothing to do, according to node 1.
+    #[must_use]
+    pub fn is_balanced(&self) -> bool {
+        let request = BalancingRequest { operation: balancing::operation::DRY_RUN, ..Default::default() };
+        let response = self.connect(1).answer(&request, balancing::VERSION);
+        response.error_code == 0 && response.move_count == 0 && response.planned_count == 0
     }
 
     /// Describes the metadata quorum through node `by`. Waits while there is no active controller.

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use metadata::MetadataImage;
 use model::{ApiError, ErrorCode, Offset};
-use protocol::messages::describe_quorum::{DescribeQuorumRequest, RequestPartitionData, RequestTopicData, ResponsePartitionData};
+use protocol::messages::describe_quorum::{
+    DescribeQuorumRequest, RequestPartitionData, RequestTopicData, ResponsePartitionData,
+};
 
 use crate::node::Node;
 use crate::topics::CLUSTER_METADATA;

@@ -311,7 +311,11 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             }
             if followed.requested.replace(position) != Some(position) {
                 self.forgotten.remove(&key);
-                changed.push(PartitionFetch { key, topic: Arc::clone(&followed.partition.id().topic), position });
+                changed.push(PartitionFetch {
+                    key,
+                    topic: Arc::clone(&followed.partition.id().topic),
+                    position,
+                });
             }
         }
         refused.into_iter().for_each(|(key, error)| self.refused(key, &error));
@@ -365,7 +369,11 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         // The response must come in time to acknowledge unflushed records, or to resume a delayed partition. Interrupting the
         // fetch instead would cost the connection and the session.
         let until_due = self.next_delayed().map(|due| due.saturating_duration_since(Instant::now()));
-        self.endpoint.limit_wait(if self.unflushed.ends.is_empty() { until_due } else { Some(Duration::ZERO) });
+        self.endpoint.limit_wait(if self.unflushed.ends.is_empty() {
+            until_due
+        } else {
+            Some(Duration::ZERO)
+        });
         let forgotten = std::mem::take(&mut self.forgotten).into_iter().collect();
         let signal = &self.mailbox.signal;
         let interrupted = async {
@@ -414,7 +422,8 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     fn append(&mut self, fetched: &[Fetched]) -> usize {
         let (mut received, now) = (0, (self.clock)());
         for Fetched { key, answer } in fetched {
-            let (Answer::Records { records, offsets }, Some(followed)) = (answer, self.partitions.get_mut(key))
+            let (Answer::Records { records, offsets }, Some(followed)) =
+                (answer, self.partitions.get_mut(key))
             else {
                 continue;
             };

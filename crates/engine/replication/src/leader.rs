@@ -508,7 +508,8 @@ mod tests {
         let mut leader = of_three(i64::MAX, 1);
         let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
         let is_exempt_at = |leader: &mut Leader, offset| {
-            let _ = leader.step(Event::FollowerFetched(FollowerFetch { is_throttled: true, ..fetch(2, offset, 2) }));
+            let _ = leader
+                .step(Event::FollowerFetched(FollowerFetch { is_throttled: true, ..fetch(2, offset, 2) }));
             leader.isr().is_exempt_from_throttle(BrokerId(2))
         };
         assert!(!is_exempt_at(&mut leader, 3), "although it was in sync a moment ago");

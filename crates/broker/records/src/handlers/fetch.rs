@@ -281,7 +281,8 @@ impl Fetch {
             return self;
         }
         // Nothing announces the end of a throttle's pause.
-        let deadline = self.round.throttle_pause().map_or(deadline, |pause| deadline.min(Instant::now() + pause));
+        let deadline =
+            self.round.throttle_pause().map_or(deadline, |pause| deadline.min(Instant::now() + pause));
         if !self.is_watching {
             // Subscribe and check again: records that arrived since the first check triggered no
             // notification.

@@ -84,19 +84,23 @@ async fn safe_to_stop(node: &Arc<Node>) -> Result<Verdict, Remark> {
 }
 
 fn unconfirmed(error: &model::ApiError) -> Remark {
-    Remark::new("failed to confirm with the active controller that the metadata is current").with_detail(error)
+    Remark::new("failed to confirm with the active controller that the metadata is current")
+        .with_detail(error)
 }
 
 /// Runs a pass over all partitions on a blocking thread.
 async fn scan(pass: impl FnOnce() -> Verdict + Send + 'static) -> Result<Verdict, Remark> {
-    file_work::begin(pass).await.map_err(|error| Remark::new("failed to check the partitions").with_detail(error))
+    file_work::begin(pass)
+        .await
+        .map_err(|error| Remark::new("failed to check the partitions").with_detail(error))
 }
 
 fn vote(node: &Node, image: &MetadataImage) -> Vote {
     let Some(me) = node.controller.as_voter() else { return Vote::NotNeeded };
     let voters = node.controller.voters();
     let with_own_id = voters.iter().find(|voter| voter.id == me.id);
-    let joins = node.config.get_bool(keys::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE) && node.controller.kraft_version() > 0;
+    let joins =
+        node.config.get_bool(keys::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE) && node.controller.kraft_version() > 0;
     let is_listed = node.config.quorum_voters().iter().any(|voter| voter.id == me.id);
     let is_leaving = matches!(
         image.node_state(me.id),

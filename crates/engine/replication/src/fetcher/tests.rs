@@ -135,7 +135,8 @@ impl LeaderEndpoint for Backlog {
         batch.push(NOW.0, None, Some(&vec![7; BATCH_BYTES]), &[]);
         let records = batch.build();
         self.sent_bytes += records.len();
-        let offsets = LeaderOffsets { high_watermark: Offset(self.high_watermark), log_start_offset: Offset(0) };
+        let offsets =
+            LeaderOffsets { high_watermark: Offset(self.high_watermark), log_start_offset: Offset(0) };
         Ok(Some(vec![Fetched { key, answer: Answer::Records { records, offsets } }]))
     }
 }
@@ -155,7 +156,8 @@ async fn moved_bytes(partitions: i32, isr: &[BrokerId], high_watermark: i64) -> 
     let mailbox = Arc::new(Mailbox::default());
     for index in 0..partitions {
         let id = TopicPartition::new("orders", index);
-        let partition = Partition::new(id, TOPIC_ID, Arc::clone(&host), Arc::clone(&image), Arc::clone(&config));
+        let partition =
+            Partition::new(id, TOPIC_ID, Arc::clone(&host), Arc::clone(&image), Arc::clone(&config));
         mailbox.follow(&partition, LeaderEpoch(0));
     }
     let leader = Backlog { high_watermark, ..Backlog::default() };

@@ -31,7 +31,10 @@ impl Tally {
             _ => "partitions",
         };
         let more = if self.count > self.examples.len() { ", …" } else { "" };
-        vec![Remark::new(format!("{} {noun} {problem}", self.count)).with_detail(self.examples.join(", ") + more)]
+        vec![
+            Remark::new(format!("{} {noun} {problem}", self.count))
+                .with_detail(self.examples.join(", ") + more),
+        ]
     }
 }
 
@@ -60,7 +63,11 @@ pub(super) fn caught_up(image: &MetadataImage, me: BrokerId) -> Verdict {
 
 /// Requires every partition that counts on the broker to keep its minimum ISR. One that has too few other replicas for that needs
 /// all of them in sync, which is the most that waiting can achieve. `min_isr` returns a topic's `min.insync.replicas`.
-pub(super) fn safe_to_stop(image: &MetadataImage, me: BrokerId, min_isr: impl Fn(&TopicImage) -> usize) -> Verdict {
+pub(super) fn safe_to_stop(
+    image: &MetadataImage,
+    me: BrokerId,
+    min_isr: impl Fn(&TopicImage) -> usize,
+) -> Verdict {
     let (mut endangered, mut unavoidable) = (Tally::default(), Tally::default());
     let is_active = |id: &&BrokerId| image.broker(**id).is_some_and(|broker| broker.is_active());
     for topic in image.topics() {
@@ -70,7 +77,8 @@ pub(super) fn safe_to_stop(image: &MetadataImage, me: BrokerId, min_isr: impl Fn
                 continue;
             }
             // The leader caps the minimum in the same way.
-            let minimum = (*configured.get_or_insert_with(|| min_isr(topic))).min(partition.replicas.len()).max(1);
+            let minimum =
+                (*configured.get_or_insert_with(|| min_isr(topic))).min(partition.replicas.len()).max(1);
             let remaining = partition.isr.iter().filter(|id| **id != me).filter(is_active).count();
             if remaining < minimum.min(other_replicas(partition, me)) {
                 endangered.add(topic, index);
@@ -112,7 +120,8 @@ mod tests {
         let topic_id = Uuid([7; 16]);
         let broker = |broker_id| -> MetadataRecord {
             let in_controlled_shutdown = broker_id == STOPPING;
-            RegisterBrokerRecord { broker_id, fenced: false, in_controlled_shutdown, ..Default::default() }.into()
+            RegisterBrokerRecord { broker_id, fenced: false, in_controlled_shutdown, ..Default::default() }
+                .into()
         };
         let mut records: Vec<_> = (1..=STOPPING).map(broker).collect();
         records.push(TopicRecord { name: "orders".into(), topic_id, ..Default::default() }.into());
@@ -171,6 +180,9 @@ mod tests {
         let verdict = caught_up(&image(&[1, 2], &[2], &[], 7), ME);
         let text = "7 partitions with an out-of-sync replica on this broker";
         assert_eq!(verdict.render(false).0, [text]);
-        assert_eq!(verdict.render(true).0, [format!("{text}: orders-0, orders-1, orders-2, orders-3, orders-4, …")]);
+        assert_eq!(
+            verdict.render(true).0,
+            [format!("{text}: orders-0, orders-1, orders-2, orders-3, orders-4, …")]
+        );
     }
 }

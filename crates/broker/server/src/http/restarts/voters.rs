@@ -23,7 +23,9 @@ pub(super) enum Vote {
 pub(super) fn caught_up(vote: Vote, verdict: &mut Verdict) {
     match vote {
         Vote::Pending => verdict.reasons.push(Remark::new("this controller is not a voter yet")),
-        Vote::Observer => verdict.warnings.push(Remark::new("this controller is an observer and does not vote")),
+        Vote::Observer => {
+            verdict.warnings.push(Remark::new("this controller is an observer and does not vote"))
+        }
         Vote::Held | Vote::NotNeeded => {}
     }
 }
@@ -41,7 +43,8 @@ pub(super) fn safe_to_stop(
     // The leader reports its own clock as the time at which it was last caught up.
     let now = voters.iter().map(|voter| voter.last_caught_up_timestamp).max().unwrap_or(0);
     let counts = |voter: &&ReplicaState| {
-        let is_stopping = image.broker(BrokerId(voter.replica_id)).is_some_and(|it| it.in_controlled_shutdown);
+        let is_stopping =
+            image.broker(BrokerId(voter.replica_id)).is_some_and(|it| it.in_controlled_shutdown);
         let caught_up_at = voter.last_caught_up_timestamp;
         !is_stopping && caught_up_at >= 0 && Duration::from_millis(now.abs_diff(caught_up_at)) <= window
     };
@@ -74,7 +77,8 @@ mod tests {
         };
         let current_voters = (1..).zip(caught_up_at).map(voter).collect();
         let quorum = ResponsePartitionData { current_voters, ..Default::default() };
-        let broker = RegisterBrokerRecord { broker_id: stopping, in_controlled_shutdown: true, ..Default::default() };
+        let broker =
+            RegisterBrokerRecord { broker_id: stopping, in_controlled_shutdown: true, ..Default::default() };
         let (mut image, mut verdict) = (MetadataImage::default(), Verdict::default());
         image.apply(&[broker.into()], Offset(1)).unwrap();
         safe_to_stop(&quorum, &image, BrokerId(1), Duration::from_millis(800), &mut verdict);
