@@ -39,7 +39,7 @@ start() {
   : > "$work/log"
   qemu-aarch64 "${@:2}" "$program" serve --data-dir "$work/data" --override "listeners=$1://127.0.0.1:0" \
     --override ssl.keystore.type=PEM --override "ssl.keystore.location=$work/keystore.pem" \
-    --override ottla.metrics.listener=none --override ottla.console.listener=none --override ottla.registry.listener=none \
+    --override ottla.metrics.listener=127.0.0.1:0 --override ottla.console.listener=none --override ottla.registry.listener=none \
     > "$work/log" 2>&1 &
   broker=$!
   for _ in $(seq 3000); do
@@ -51,8 +51,8 @@ start() {
   fail "the broker did not start"
 }
 # kcat computes and verifies the checksums on this machine, independently of the broker.
-client() { timeout 300 kcat -b "$address" -m 60 -q -t orders -p 0 -X check.crcs=true "$@"; }
-consumes() { client -C -e "$@" | cmp - "$work/expected" || fail "the consumed records differ from the produced ones"; }
+client() { timeout 300 kcat -b "$address" -m 60 -q -t orders -p 0 "$@"; }
+consumes() { client -C -e -X check.crcs=true "$@" | cmp - "$work/expected" || fail "the consumed records differ from the produced ones"; }
 
 # A kernel with 64 KiB pages cannot load segments that are aligned to less.
 alignment=$(aarch64-linux-gnu-readelf -lW "$program" | awk '$1 == "LOAD" { print $NF }' | sort -u)
@@ -69,8 +69,7 @@ done
 consumes
 echo "ok: records of every codec are produced and consumed"
 
-kill -KILL "$broker"
-wait "$broker" 2> /dev/null || true
+{ kill -KILL "$broker"; wait "$broker" || true; } 2> /dev/null
 # qemu logs each block of code when it first runs it, under the name of its function.
 start SSL -d in_asm -D "$work/executed"
 tls=(-X security.protocol=SSL -X "ssl.ca.location=$work/certificate.pem")
