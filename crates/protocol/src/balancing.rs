@@ -40,6 +40,8 @@ pub mod operation {
     pub const START_DECOMMISSION: i8 = 4;
     /// Cancels a decommission and its running moves. A node that was already removed may join again with its old data directory.
     pub const CANCEL_DECOMMISSION: i8 = 5;
+    /// A broker sends the sizes of its replicas, in a tagged field. It needs `CLUSTER_ACTION` on the cluster.
+    pub const REPORT_DISK_USAGE: i8 = 6;
 }
 
 /// The values of [`NodeProgress::state`].
@@ -154,7 +156,7 @@ pub struct Move {
     /// The replicas after the move. The same brokers in another order change only the preferred leader.
     #[kafka(versions = "0+")]
     pub to: Vec<i32>,
-    /// `manual`, `decommission`, `rebuild`, `rack`, `disk` or `leader`. A later release may add others.
+    /// `manual`, `decommission`, `rebuild`, `rack`, `disk`, `replicas` or `leader`. A later release may add others.
     #[kafka(versions = "0+")]
     pub reason: Str,
     /// Size of one replica at the last measurement, or -1 if unknown.

@@ -480,6 +480,7 @@ fn to_api_error(error: RaftError) -> ApiError {
 
 mod acls;
 mod admin;
+mod balancing;
 mod brokers;
 mod delegation_tokens;
 mod duties;

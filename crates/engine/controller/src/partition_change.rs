@@ -4,6 +4,7 @@
 //! ```text
 //! leader       the current one, if still valid ▶ the first replica in the ISR ▶ an eligible leader replica, once the ISR
 //!              is empty ▶ the last known leader, once those are gone too ▶ any replica, if the topic allows it ▶ none
+//!              A broker in maintenance or being decommissioned leads only if no other replica with free space can
 //! ISR          fenced, stopping or lagging brokers leave it. Without a leader the last members stay, or become eligible
 //!              leader replicas if the cluster has them enabled (KIP-966)
 //! reassignment completes when all new replicas are in the ISR; the old ones are then removed
@@ -14,7 +15,7 @@
 
 use bytes::Bytes;
 use metadata::{
-    ELIGIBLE_LEADER_REPLICAS_VERSION, LeaderRecoveryState, MetadataImage, MetadataRecord,
+    ELIGIBLE_LEADER_REPLICAS_VERSION, LeaderRecoveryState, MetadataImage, MetadataRecord, MoveTerms,
     PLACED_BY_OPERATOR_TAG, PartitionImage,
 };
 use model::{BrokerId, Uuid};
@@ -56,6 +57,8 @@ pub(crate) struct PartitionChange<'a> {
     elr: Vec<BrokerId>,
     recovery: LeaderRecoveryState,
     is_placed_by_operator: bool,
+    /// New terms for the reassignment that runs after this change.
+    move_terms: Option<MoveTerms>,
     /// Brokers that an unclean election may choose although their replica's directory is gone.
     may_start_empty: &'a [BrokerId],
 }
@@ -85,6 +88,7 @@ impl<'a> PartitionChange<'a> {
             elr: before.elr.clone(),
             recovery: before.leader_recovery_state,
             is_placed_by_operator: false,
+            move_terms: None,
             may_start_empty: &[],
         }
     }
@@ -174,6 +178,13 @@ impl<'a> PartitionChange<'a> {
         self
     }
 
+    /// Sets the reason and the throttle of the reassignment, if one is running after this change.
+    #[must_use]
+    pub(crate) fn move_terms(mut self, terms: MoveTerms) -> Self {
+        self.move_terms = Some(terms);
+        self
+    }
+
     /// Elects the leader and returns the change record, or `None` if nothing changes.
     pub(crate) fn build(mut self) -> Option<MetadataRecord> {
         self.complete_move();
@@ -214,10 +225,22 @@ impl<'a> PartitionChange<'a> {
             };
             record.directories = Some(self.replicas.iter().map(directory).collect());
         }
-        if self.is_placed_by_operator && record != unchanged {
+        let terms = self.changed_terms(&record);
+        if self.is_placed_by_operator && (record != unchanged || terms.is_some()) {
             record.unknown_tags.push(PLACED_BY_OPERATOR_TAG, Bytes::new());
         }
+        if let Some(terms) = terms {
+            terms.write(&mut record.unknown_tags);
+        }
         (record != unchanged).then(|| record.into())
+    }
+
+    /// Returns the terms that the record must carry. One that changes the adding or removing replicas resets them.
+    fn changed_terms(&self, record: &PartitionChangeRecord) -> Option<MoveTerms> {
+        let is_reset = record.adding_replicas.is_some() || record.removing_replicas.is_some();
+        let implied = if is_reset { MoveTerms::default() } else { self.before.move_terms };
+        let is_moving = !self.adding.is_empty() || !self.removing.is_empty();
+        self.move_terms.filter(|terms| is_moving && *terms != implied)
     }
 
     fn complete_move(&mut self) {
@@ -232,6 +255,10 @@ impl<'a> PartitionChange<'a> {
         self.isr = staying;
         self.adding.clear();
         self.removing.clear();
+        // The planner has chosen the preferred leader, too.
+        if self.before.is_moved_by_controller() && self.election == Election::Any {
+            self.election = Election::Preferred;
+        }
     }
 
     /// Updates the ELR. A replica that leaves the ISR while it is below its minimum size has all committed
@@ -283,10 +310,14 @@ impl<'a> PartitionChange<'a> {
         };
         let first = self.replicas.first().copied().filter(|_| self.election == Election::Preferred);
         let has_space = |id: &BrokerId| !self.image.is_replica_full(self.before, *id);
+        let is_willing = |id: &BrokerId| !self.image.avoids_leadership(*id);
+        let is_ideal = |id: &BrokerId| has_everything(id) && has_space(id) && is_willing(id);
+        let current = self.before.leader.filter(has_everything);
         let clean = first
-            .filter(has_everything)
-            .filter(has_space)
-            .or_else(|| self.before.leader.filter(has_everything))
+            .filter(is_ideal)
+            .or_else(|| current.filter(is_willing))
+            .or_else(|| self.replicas.iter().copied().find(is_ideal))
+            .or(current)
             .or_else(|| self.replicas.iter().copied().filter(has_everything).find(has_space))
             .or_else(|| self.replicas.iter().copied().find(has_everything));
         if clean.is_some() {

@@ -15,6 +15,8 @@ use model::{ApiError, BrokerId, ErrorCode};
 pub(crate) struct Ring {
     active: Vec<BrokerId>,
     fenced: Vec<BrokerId>,
+    /// Number of brokers that are left out because they are being decommissioned.
+    decommissioning: usize,
     start: usize,
 }
 
@@ -22,12 +24,13 @@ impl Ring {
     /// `random` determines the leader of the first partition.
     pub(crate) fn new(image: &MetadataImage, random: u128) -> Self {
         let ring = |is_active| {
-            let usable = image.brokers().filter(|broker| !broker.is_fully_cordoned());
+            let usable = image.brokers().filter(|broker| accepts_replicas(image, broker));
             alternating(usable.filter(move |broker| broker.is_active() == is_active))
         };
         let (active, fenced) = (ring(true), ring(false));
         let start = usize::try_from(random % (active.len().max(1) as u128)).unwrap_or(0);
-        Self { active, fenced, start }
+        let decommissioning = image.brokers().filter(|broker| image.is_decommissioning(broker.id)).count();
+        Self { active, fenced, decommissioning, start }
     }
 
     /// Checks that partitions can have `count` replicas.
@@ -42,6 +45,12 @@ impl Ring {
         let known = self.active.len() + self.fenced.len();
         if self.active.is_empty() && known > 0 {
             return refuse("All brokers are currently fenced.".to_owned());
+        }
+        if known < count && self.decommissioning > 0 {
+            return refuse(format!(
+                "Only {known} broker(s) accept new replicas, and {} are being decommissioned.",
+                self.decommissioning
+            ));
         }
         if known < count {
             return refuse(format!(
@@ -66,17 +75,30 @@ impl Ring {
     }
 }
 
-/// Refuses a manual assignment of new replicas to a broker whose log directories are all cordoned.
+/// Returns whether new replicas may be placed on the broker.
+pub(crate) fn accepts_replicas(image: &MetadataImage, broker: &BrokerImage) -> bool {
+    !broker.is_fully_cordoned() && !image.is_decommissioning(broker.id)
+}
+
+/// Refuses a manual assignment of new replicas to a broker that is being decommissioned, or whose log directories are all cordoned.
 pub(crate) fn check_not_cordoned<'a>(
     image: &MetadataImage,
     new_replicas: impl IntoIterator<Item = &'a BrokerId>,
 ) -> Result<(), ApiError> {
-    let is_cordoned = |id: &&BrokerId| image.broker(**id).is_some_and(|broker| broker.is_fully_cordoned());
-    let Some(id) = new_replicas.into_iter().find(is_cordoned) else { return Ok(()) };
-    let message = format!(
-        "The manual partition assignment includes broker {id}, but all its log directories are cordoned. To lift the cordon, \
-         run `ottla broker undrain {id}`."
-    );
+    let is_closed =
+        |id: &&BrokerId| image.broker(**id).is_some_and(|broker| !accepts_replicas(image, broker));
+    let Some(id) = new_replicas.into_iter().find(is_closed) else { return Ok(()) };
+    let message = if image.is_decommissioning(*id) {
+        format!(
+            "The manual partition assignment includes broker {id}, but it is being decommissioned. To keep it, run \
+             `ottla broker decommission {id} --cancel`."
+        )
+    } else {
+        format!(
+            "The manual partition assignment includes broker {id}, but all its log directories are cordoned. To lift the cordon, \
+             run `ottla broker undrain {id}`."
+        )
+    };
     Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message))
 }
 

@@ -1,11 +1,12 @@
 //! AlterPartitionReassignments, versions 0 and 1 (KIP-455): moves partitions to other brokers, or cancels
 //! such moves.
 //!
-//! Version 1 (KIP-860) can forbid a change of the replication factor.
+//! Version 1 (KIP-860) can forbid a change of the replication factor. A tagged field that Kafka does not have throttles the moves.
 
 use std::ops::RangeInclusive;
 
-use controller::Reassignment;
+use config::keys;
+use controller::{Reassignment, requested_throttle};
 use model::{ApiError, BrokerId};
 use network::connection::Reply;
 use node::context::RequestContext;
@@ -16,7 +17,7 @@ use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignablePartitionResponse,
     ReassignableTopicResponse,
 };
-use protocol::{Decoder, Str};
+use protocol::{Decoder, Str, balancing};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 
@@ -31,10 +32,16 @@ async fn alter(
     // Each partition gets a copy of its topic's name, which an error message may quote.
     let name_bytes =
         request.topics.iter().map(|topic| truncate_topic_name(&topic.name).len() * topic.partitions.len());
-    if let Err(error) = ResponseBudget::new(&context).take(3 * name_bytes.sum::<usize>()) {
-        let (error_code, error_message) = code_and_message(Err(error));
-        return AlterPartitionReassignmentsResponse { error_code, error_message, ..Default::default() };
-    }
+    let budgeted = ResponseBudget::new(&context).take(3 * name_bytes.sum::<usize>());
+    let throttle = match budgeted.and_then(|()| requested_throttle(balancing::throttle(&request))) {
+        Ok(rate) => {
+            rate.or_else(|| context.node.live.broker_number(keys::OTTLA_BALANCE_THROTTLE_BYTES_PER_SECOND))
+        }
+        Err(error) => {
+            let (error_code, error_message) = code_and_message(Err(error));
+            return AlterPartitionReassignmentsResponse { error_code, error_message, ..Default::default() };
+        }
+    };
     let reassignments: Vec<Reassignment> = request
         .topics
         .iter()
@@ -44,6 +51,7 @@ async fn alter(
             topic: topic.to_string(),
             partition: partition.partition_index,
             replicas: partition.replicas.as_ref().map(|ids| ids.iter().map(|id| BrokerId(*id)).collect()),
+            throttle,
         })
         .collect();
     let allow_replication_factor_change = request.allow_replication_factor_change;

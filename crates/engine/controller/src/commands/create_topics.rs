@@ -316,10 +316,11 @@ pub(crate) fn partition_record(
     let ids: Vec<i32> = replicas.iter().map(|id| id.0).collect();
     let is_active = |id: &&BrokerId| image.broker(**id).is_some_and(|broker| broker.is_active());
     let isr: Vec<i32> = replicas.iter().filter(is_active).map(|id| id.0).collect();
+    let willing = isr.iter().find(|id| !image.avoids_leadership(BrokerId(**id)));
     let record = PartitionRecord {
         partition_id,
         topic_id,
-        leader: isr.first().copied().unwrap_or(-1),
+        leader: willing.or(isr.first()).copied().unwrap_or(-1),
         replicas: ids,
         isr,
         leader_epoch: 0,

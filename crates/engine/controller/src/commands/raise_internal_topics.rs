@@ -8,7 +8,7 @@ use super::alter_configs::{self, MIN_INSYNC_REPLICAS};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::{PartitionChange, image_with};
-use crate::placement::Ring;
+use crate::placement::{Ring, accepts_replicas};
 
 /// The configured replication of an internal topic.
 #[derive(Clone, Copy, Debug)]
@@ -27,13 +27,13 @@ pub(crate) fn decide(
     random: fn() -> u128,
 ) -> Decision<usize> {
     let mut records: Vec<MetadataRecord> = Vec::new();
-    let active = image.brokers().filter(|broker| broker.is_active() && !broker.is_fully_cordoned()).count();
+    let active =
+        image.brokers().filter(|broker| broker.is_active() && accepts_replicas(image, broker)).count();
     for InternalTopic { name, replication_factor: factor, .. } in wanted {
         let Some(topic) = image.topic(name) else { continue };
         let factor = usize::try_from(*factor).unwrap_or(1).min(active);
         let lacks = |partition: &PartitionImage| {
-            let is_moving = !partition.adding.is_empty() || !partition.removing.is_empty();
-            !is_moving && !partition.is_placed_by_operator && partition.replicas.len() < factor
+            !partition.is_moving() && !partition.is_placed_by_operator && partition.replicas.len() < factor
         };
         if !topic.partitions.iter().any(|partition| lacks(partition)) {
             continue;

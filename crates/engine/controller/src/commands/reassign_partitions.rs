@@ -3,7 +3,7 @@
 //! New replicas are added first. The old ones are removed by the ISR change that brings the last new replica
 //! into the ISR. If nothing has to be copied, the reassignment completes immediately.
 
-use metadata::{LeaderRecoveryState, MetadataImage, MetadataRecord, PartitionImage};
+use metadata::{LeaderRecoveryState, MetadataImage, MetadataRecord, MoveReason, MoveTerms};
 use model::{ApiError, BrokerId, ErrorCode};
 
 use super::create_topics::check_assignment;
@@ -18,6 +18,24 @@ pub struct Reassignment {
     pub topic: String,
     pub partition: i32,
     pub replicas: Option<Vec<BrokerId>>,
+    /// Rate limit for copying the new replicas, in bytes per second.
+    pub throttle: Option<i64>,
+}
+
+/// Validates the throttle of a request. Returns `None` if it asks for the cluster's default.
+///
+/// # Errors
+/// INVALID_REQUEST
+pub fn requested_throttle(bytes_per_second: i64) -> Result<Option<i64>, ApiError> {
+    match bytes_per_second {
+        protocol::balancing::DEFAULT_THROTTLE => Ok(None),
+        1.. => Ok(Some(bytes_per_second)),
+        _ => {
+            let message =
+                format!("The throttle must be at least 1 byte per second, but is {bytes_per_second}.");
+            Err(ApiError::new(ErrorCode::InvalidRequest, message))
+        }
+    }
 }
 
 /// One result for each reassignment.
@@ -54,28 +72,20 @@ fn reassign(
         Some(target) => {
             check_assignment(image, target, None)?;
             check_not_cordoned(image, target.iter().filter(|id| !partition.replicas.contains(id)))?;
-            let (old, new) = (size(partition), target.len());
+            let (old, new) = (partition.target_replicas().len(), target.len());
             if !allow_replication_factor_change && old != new {
                 let message = format!("The replication factor is changed from {old} to {new}");
                 return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
             }
-            Ok(start(change, target))
+            let bytes_per_second = wanted.throttle.unwrap_or(i64::MAX);
+            Ok(start(change.move_terms(MoveTerms { reason: MoveReason::Manual, bytes_per_second }), target))
         }
     }
 }
 
-/// Returns the number of replicas after any reassignment in progress has completed.
-fn size(partition: &PartitionImage) -> usize {
-    partition.replicas.iter().filter(|id| !partition.removing.contains(id)).count()
-}
-
-/// Returns the replicas from before any reassignment in progress.
-fn settled(partition: &PartitionImage) -> Vec<BrokerId> {
-    partition.replicas.iter().filter(|id| !partition.adding.contains(id)).copied().collect()
-}
-
-fn start(change: PartitionChange<'_>, target: &[BrokerId]) -> Option<MetadataRecord> {
-    let before = settled(change.before());
+/// Returns the record that starts a reassignment, in place of any that is running.
+pub(super) fn start(change: PartitionChange<'_>, target: &[BrokerId]) -> Option<MetadataRecord> {
+    let before = change.before().original_replicas();
     let adding: Vec<BrokerId> = target.iter().filter(|id| !before.contains(id)).copied().collect();
     let mut removing: Vec<BrokerId> = before.iter().filter(|id| !target.contains(id)).copied().collect();
     let isr = &change.before().isr;
@@ -90,10 +100,10 @@ fn start(change: PartitionChange<'_>, target: &[BrokerId]) -> Option<MetadataRec
 
 fn cancel(change: PartitionChange<'_>, name: &str, index: i32) -> Result<Option<MetadataRecord>, ApiError> {
     let partition = change.before();
-    if partition.adding.is_empty() && partition.removing.is_empty() {
+    if !partition.is_moving() {
         return Err(ErrorCode::NoReassignmentInProgress.into());
     }
-    let replicas = settled(partition);
+    let replicas = partition.original_replicas();
     if partition.isr.iter().any(|id| replicas.contains(id)) {
         return Ok(change.replicas(replicas, Vec::new(), Vec::new()).build());
     }

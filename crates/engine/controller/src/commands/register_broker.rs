@@ -12,13 +12,16 @@
 
 use std::sync::Arc;
 
-use metadata::{BrokerImage, Endpoint, FeatureRange, MetadataImage, MetadataRecord, PartitionImage};
+use metadata::{
+    BrokerImage, Endpoint, FeatureRange, MetadataImage, MetadataRecord, PartitionImage, node_state_record,
+};
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Offset, Uuid};
 use protocol::records::metadata::register_broker_record::{
     BrokerEndpoint, BrokerFeature, RegisterBrokerRecord,
 };
 
 use super::assign_replicas_to_dirs::{DirectoryAssignment, assigned};
+use super::change_node_state::decommissioned_message;
 use super::restored_broker::{is_last_resort, is_outdated};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
@@ -58,6 +61,10 @@ pub(crate) fn decide(
         return Decision { records: Vec::new(), answer: Err(error) };
     }
     let mut records = vec![registration(broker, next_offset)];
+    if image.is_leaving(broker.id) && !image.is_decommissioning(broker.id) {
+        // A new node takes the id of one that was decommissioned.
+        records.push(node_state_record(broker.id, None));
+    }
     records.extend(pin_to_replaced_disk(image, broker));
     let after = image_with(image, &records);
     let id = broker.id;
@@ -115,6 +122,10 @@ fn hand_over<'a>(
 }
 
 fn check(image: &MetadataImage, broker: &BrokerRegistration) -> Result<(), ApiError> {
+    if image.is_decommissioned(broker.id, &broker.log_dirs) {
+        // No other refusal has this code, by which the broker knows that it must wait.
+        return Err(ApiError::new(ErrorCode::BrokerIdNotRegistered, decommissioned_message(broker.id)));
+    }
     if image.broker(broker.id).is_some_and(|known| is_second_process(known, broker)) {
         let message = "Another broker is registered with that broker id. If the broker was recently restarted this \
                        should self-resolve once the heartbeat timeout expires.";

@@ -1,6 +1,6 @@
 //! Unregisters a broker that has been removed permanently (KIP-588).
 
-use metadata::{ConfigResource, MetadataImage, MetadataRecord};
+use metadata::{ConfigResource, MetadataImage, MetadataRecord, node_state_record};
 use model::{ApiError, BrokerId, ErrorCode};
 use protocol::records::metadata::unregister_broker_record::UnregisterBrokerRecord;
 
@@ -25,10 +25,13 @@ pub(crate) fn decide(
         ..UnregisterBrokerRecord::default()
     };
     let mut records: Vec<MetadataRecord> = vec![record.into()];
-    // A new broker that reuses the id must not start out drained.
+    // A new broker that reuses the id must not start out drained or in maintenance.
     let resource = ConfigResource::broker(id);
     if image.configs(&resource).is_some_and(|configs| configs.get(CORDONED_LOG_DIRS).is_some()) {
         records.push(alter_configs::record(&resource, CORDONED_LOG_DIRS, None));
+    }
+    if image.is_in_maintenance(id) {
+        records.push(node_state_record(id, None));
     }
     let without = image_with(image, &records);
     let changes = change_all(

@@ -5,6 +5,7 @@ use std::time::Duration;
 use model::{ApiError, BrokerId, ErrorCode, Uuid};
 
 use super::Controller;
+use crate::commands::change_node_state;
 use crate::configured_voters::VoterMismatch;
 use crate::limits::check_node_lists;
 use crate::node::Node;
@@ -47,12 +48,19 @@ impl Controller {
     /// Makes a controller a voter.
     ///
     /// # Errors
-    /// DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION with `kraft.version` 0; REQUEST_TIMED_OUT when it cannot be
+    /// DUPLICATE_VOTER, INVALID_REQUEST (also for a decommissioned node), UNSUPPORTED_VERSION with `kraft.version` 0; REQUEST_TIMED_OUT when it cannot be
     /// reached or does not catch up.
     pub fn add_voter(&self, new: Voter, timeout: Duration) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(async move {
             check_node_lists(&[new.listeners.len()])?;
-            self.active()?.add_voter(new, timeout).await
+            let (node, id) = (self.active()?, new.id);
+            change_node_state::check_new_voter(&self.image(), &new)?;
+            let reuses_id = self.image().is_leaving(id);
+            node.add_voter(new, timeout).await?;
+            if reuses_id {
+                self.urgent_command(|image| change_node_state::forget_decommission(image, id)).await?;
+            }
+            Ok(())
         })
     }
 

@@ -32,11 +32,19 @@ pub enum MoveReason {
     Disk = 4,
     /// Changes only the preferred leader.
     Leader = 5,
+    ReplicaCount = 6,
 }
 
 impl MoveReason {
-    pub const ALL: [Self; 6] =
-        [Self::Manual, Self::Decommission, Self::Rebuild, Self::Rack, Self::Disk, Self::Leader];
+    pub const ALL: [Self; 7] = [
+        Self::Manual,
+        Self::Decommission,
+        Self::Rebuild,
+        Self::Rack,
+        Self::Disk,
+        Self::Leader,
+        Self::ReplicaCount,
+    ];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -47,6 +55,7 @@ impl MoveReason {
             Self::Rack => "rack",
             Self::Disk => "disk",
             Self::Leader => "leader",
+            Self::ReplicaCount => "replicas",
         }
     }
 }
@@ -81,6 +90,24 @@ impl PartitionImage {
     #[must_use]
     pub fn is_moving(&self) -> bool {
         !self.adding.is_empty() || !self.removing.is_empty()
+    }
+
+    /// Returns whether the controller started the running reassignment by itself.
+    #[must_use]
+    pub fn is_moved_by_controller(&self) -> bool {
+        self.is_moving() && self.move_terms.reason != MoveReason::Manual
+    }
+
+    /// Returns the replicas without those that a running reassignment adds.
+    #[must_use]
+    pub fn original_replicas(&self) -> Vec<BrokerId> {
+        self.replicas.iter().copied().filter(|id| !self.adding.contains(id)).collect()
+    }
+
+    /// Returns the replicas without those that a running reassignment removes.
+    #[must_use]
+    pub fn target_replicas(&self) -> Vec<BrokerId> {
+        self.replicas.iter().copied().filter(|id| !self.removing.contains(id)).collect()
     }
 
     /// Returns the rate limit for copying to `replica`, in bytes per second. Only a replica that a throttled reassignment adds has

@@ -21,7 +21,7 @@ const RESOURCE_NAME: &str = "ottla.node.states";
 pub enum NodeState {
     /// The broker leads a partition only if no other replica can.
     Maintenance { since: Millis },
-    /// The broker gets no new replicas, and the controller moves its replicas away.
+    /// As in maintenance. The broker also gets no new replicas, and the controller moves its replicas away.
     Decommissioning {
         since: Millis,
         replicas_at_start: usize,
@@ -108,12 +108,29 @@ impl MetadataImage {
         matches!(self.node_state(id), Some(NodeState::Decommissioning { .. }))
     }
 
+    /// Returns whether the node must have no replicas, because it is being removed or has been.
+    #[must_use]
+    pub fn is_leaving(&self, id: BrokerId) -> bool {
+        match self.node_state(id) {
+            Some(NodeState::Decommissioning { .. }) => true,
+            // An older controller lets a removed broker register again.
+            Some(NodeState::Decommissioned { .. }) => self.broker(id).is_none(),
+            Some(NodeState::Maintenance { .. }) | None => false,
+        }
+    }
+
+    /// Returns whether the broker leads a partition only if no other replica can.
+    #[must_use]
+    pub fn avoids_leadership(&self, id: BrokerId) -> bool {
+        self.is_in_maintenance(id) || self.is_decommissioning(id)
+    }
+
     /// Returns whether a process with this id and these directories was removed from the cluster. The same id with only new
     /// directories is a new node.
     #[must_use]
     pub fn is_decommissioned(&self, id: BrokerId, own: &[Uuid]) -> bool {
         let Some(NodeState::Decommissioned { directories, .. }) = self.node_state(id) else { return false };
-        own.iter().any(|directory| directories.contains(directory))
+        self.is_leaving(id) && own.iter().any(|directory| directories.contains(directory))
     }
 
     /// Updates the parsed states after a config record.

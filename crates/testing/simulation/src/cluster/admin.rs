@@ -100,6 +100,7 @@ impl World {
             topic: topic.name.to_string(),
             partition: self.rng.below(topic.partitions.len()) as i32,
             replicas: (!self.rng.one_in(5)).then_some(replicas),
+            throttle: None,
         };
         let moved =
             self.runtime.block_on(controller.reassign_partitions(std::slice::from_ref(&wanted), false));

@@ -268,6 +268,7 @@ fn reassignment_completes_when_new_replicas_are_in_sync() {
         topic: "t".into(),
         partition: 0,
         replicas: Some(vec![BrokerId(3), BrokerId(2)]),
+        throttle: None,
     };
     let decide = |image: &metadata::MetadataImage| {
         crate::commands::reassign_partitions::decide(image, &TestRules, &[target], true)
@@ -368,7 +369,8 @@ fn internal_topics_stay_where_an_operator_has_moved_them() {
     let raise = |world: &mut World| {
         world.run(|image| raise_internal_topics::decide(image, &TestRules, &[internal("t")], rand::random))
     };
-    let moved = Reassignment { topic: "t".into(), partition: 0, replicas: Some(vec![BrokerId(2)]) };
+    let moved =
+        Reassignment { topic: "t".into(), partition: 0, replicas: Some(vec![BrokerId(2)]), throttle: None };
     world.run(|image| reassign_partitions::decide(image, &TestRules, &[moved], true)).remove(0).unwrap();
     assert_eq!(world.shown(), "2 + - isr 2 leader 2");
     assert_eq!(raise(&mut world), 0);

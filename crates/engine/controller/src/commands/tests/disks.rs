@@ -185,7 +185,7 @@ fn a_cordoned_broker_keeps_its_replicas_and_gets_no_new_ones() {
     assert_eq!(grown.unwrap_err().code, ErrorCode::InvalidReplicaAssignment);
     let mut reassign = |ids: &[i32]| {
         let replicas = Some(ids.iter().copied().map(BrokerId).collect());
-        let moved = Reassignment { topic: "t".into(), partition: 0, replicas };
+        let moved = Reassignment { topic: "t".into(), partition: 0, replicas, throttle: None };
         world.run(|image| reassign_partitions::decide(image, &TestRules, &[moved], true)).remove(0).is_ok()
     };
     assert_eq!([reassign(&[3, 1]), reassign(&[1]), reassign(&[1, 3])], [true, true, false]);

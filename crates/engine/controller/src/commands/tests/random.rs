@@ -145,7 +145,8 @@ impl Run {
         replicas.rotate_left(turn);
         let is_moving = !self.partition().adding.is_empty();
         let target = (!is_moving || self.dice.below(2) == 0).then_some(replicas);
-        let wanted = Reassignment { topic: self.name.to_owned(), partition: 0, replicas: target };
+        let wanted =
+            Reassignment { topic: self.name.to_owned(), partition: 0, replicas: target, throttle: None };
         drop(self.world.run(|image| reassign_partitions::decide(image, &TestRules, &[wanted], true)));
     }
 

@@ -31,7 +31,7 @@ impl World {
 
     fn reassign(&mut self, replicas: Option<&[i32]>, allow_factor_change: bool) -> Result<(), ApiError> {
         let replicas = replicas.map(|ids| ids.iter().copied().map(BrokerId).collect());
-        let wanted = Reassignment { topic: "t".into(), partition: 0, replicas };
+        let wanted = Reassignment { topic: "t".into(), partition: 0, replicas, throttle: None };
         self.run(|image| reassign_partitions::decide(image, &TestRules, &[wanted], allow_factor_change))
             .remove(0)
     }
