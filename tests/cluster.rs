@@ -2,6 +2,7 @@
 
 mod brokers;
 mod chaos;
+mod decommission;
 mod dev;
 mod growth;
 mod metadata_quorum;

@@ -20,9 +20,9 @@ use std::sync::Arc;
 use node::api::{Api, Listeners};
 use protocol::ApiKey;
 
-use crate::LogMaintenance;
+use crate::{LogMaintenance, Membership};
 
-pub(crate) fn membership_apis() -> Vec<Api> {
+pub(crate) fn membership_apis(service: &Arc<Membership>) -> Vec<Api> {
     vec![
         Api::new(ApiKey::Fetch, fetch_metadata::VERSIONS, |context, input| {
             context.answer_later(input, fetch_metadata::handle)
@@ -50,7 +50,7 @@ pub(crate) fn membership_apis() -> Vec<Api> {
         Api::new(ApiKey::BrokerRegistration, broker_registration::VERSIONS, broker_registration::handle)
             .inline()
             .on(Listeners::Controller),
-        Api::new(ApiKey::BrokerHeartbeat, broker_heartbeat::VERSIONS, broker_heartbeat::handle)
+        Api::of(service, ApiKey::BrokerHeartbeat, broker_heartbeat::VERSIONS, broker_heartbeat::handle)
             .inline()
             .on(Listeners::Controller),
         Api::new(

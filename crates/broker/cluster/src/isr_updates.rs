@@ -95,7 +95,7 @@ impl IsrUpdater {
         }
         AlterPartitionRequest {
             broker_id: self.node.node_id.0,
-            broker_epoch: self.node.broker_epoch.0,
+            broker_epoch: self.node.broker_epoch().0,
             topics,
             ..AlterPartitionRequest::default()
         }
@@ -104,7 +104,7 @@ impl IsrUpdater {
     fn partition_data(&self, proposal: &IsrProposal) -> RequestPartitionData {
         let state = |(id, epoch): &(BrokerId, BrokerEpoch)| BrokerState {
             broker_id: id.0,
-            broker_epoch: if *id == self.node.node_id { self.node.broker_epoch.0 } else { epoch.0 },
+            broker_epoch: if *id == self.node.node_id { self.node.broker_epoch().0 } else { epoch.0 },
             ..BrokerState::default()
         };
         RequestPartitionData {

@@ -1,10 +1,13 @@
-//! Keeps a node in its cluster, and its logs in order. There are two services:
+//! Keeps a node in its cluster, and its logs in order. There are three services:
 //!
 //! - [`Membership`]: registration, heartbeats, failure detection, the controller quorum and ISR changes, with
 //!   the APIs that nodes send to the controller for them.
 //! - [`LogMaintenance`]: recovery, checkpoints, retention, compaction and log directories.
+//! - [`Balancing`]: broker maintenance, decommission and self-balancing, which the active controller carries out.
 
+mod balancing;
 mod cleaner_metrics;
+mod disk_usage;
 mod failure_detector;
 mod handlers;
 mod isr_updates;
@@ -31,6 +34,8 @@ use node::context::ServiceContext;
 use node::service::ServiceRegistry;
 use parking_lot::Mutex;
 
+pub use balancing::Balancing;
+use disk_usage::DiskUsage;
 pub use failure_detector::FailureDetector;
 pub use lifecycle::Lifecycle;
 use log_cleaner::LogCleaning;
@@ -44,6 +49,7 @@ pub struct Membership {
     node: Arc<Node>,
     pub lifecycle: Arc<Lifecycle>,
     pub failure_detector: Arc<FailureDetector>,
+    disk_usage: Arc<DiskUsage>,
 }
 
 #[derive(Debug)]

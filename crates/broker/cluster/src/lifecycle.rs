@@ -3,13 +3,15 @@
 //! ```text
 //! registered ── heartbeats: "caught up to offset n" ─▶ unfenced
 //!            ── SIGTERM: "wants to stop" ─▶ leadership handed over, may stop
+//!            ── decommissioned ─▶ no registration, no heartbeats ── decommission cancelled ─▶ registered
 //! ```
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use config::keys;
-use controller::{BrokerHeartbeat, HeartbeatReply};
+use controller::{BrokerHeartbeat, BrokerRegistration, HeartbeatReply};
 use metadata::{MetadataDelta, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode, Uuid};
 use node::Node;
@@ -18,12 +20,17 @@ use parking_lot::Mutex;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use tokio::sync::{Notify, watch};
 
+use crate::disk_usage::{DiskUsage, USAGE_WANTED_TAG};
+use crate::registration::register;
+
 /// Heartbeat interval while the broker waits to be unfenced or for permission to stop.
 const EAGER_INTERVAL: Duration = Duration::from_millis(50);
 /// Delay after a failed heartbeat. It doubles with each further failure, up to the heartbeat interval.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Interval between checks whether the broker is unfenced.
 const UNFENCED_POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// Interval at which a decommissioned broker checks whether it may join again.
+const REJOIN_INTERVAL: Duration = Duration::from_millis(500);
 /// Timeout of one heartbeat; there may be no active controller.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The first version of the request with cordoned directories.
@@ -37,6 +44,7 @@ const NO_RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub struct Lifecycle {
     node: Arc<Node>,
+    disk_usage: Arc<DiskUsage>,
     /// The cordoned directories as of the last metadata change.
     cordoned: Mutex<Vec<Uuid>>,
     is_stopping: watch::Sender<bool>,
@@ -48,10 +56,10 @@ pub struct Lifecycle {
 }
 
 impl Lifecycle {
-    #[must_use]
-    pub fn new(node: &Arc<Node>) -> Self {
+    pub(crate) fn new(node: &Arc<Node>, disk_usage: &Arc<DiskUsage>) -> Self {
         Self {
             node: Arc::clone(node),
+            disk_usage: Arc::clone(disk_usage),
             cordoned: Mutex::new(cordons::cordoned_log_dirs(node)),
             is_stopping: watch::Sender::new(false),
             may_stop: watch::Sender::new(false),
@@ -78,6 +86,50 @@ impl Lifecycle {
         if has_new_cordons || is_other_leaving(self.node.node_id, image, delta) {
             self.request_heartbeat();
         }
+        self.follow_decommission(image);
+    }
+
+    /// Gives up this broker's epoch when it is decommissioned, and takes the new one when it has joined again. The services that
+    /// apply `image` after this one see the change.
+    pub(crate) fn follow_decommission(&self, image: &MetadataImage) {
+        let node = &self.node;
+        let Some(own) = &node.registration else { return };
+        match image.broker(node.node_id) {
+            None if node.is_registered() && node.is_decommissioned(image) => {
+                node.registered_epoch.store(-1, Ordering::Release);
+                self.request_heartbeat();
+            }
+            Some(broker) if !node.is_registered() && broker.incarnation_id == own.incarnation_id => {
+                node.registered_epoch.store(broker.epoch.0, Ordering::Release);
+            }
+            Some(_) if !node.is_registered() => node.fail(format!(
+                "this broker is decommissioned, and another process has registered as broker {}; do not start this one again",
+                node.node_id
+            )),
+            _ => {}
+        }
+    }
+
+    /// Waits until the decommission of this broker is cancelled, and registers it again.
+    async fn rejoin(&self, own: &BrokerRegistration) {
+        let node = &self.node;
+        tracing::warn!(
+            "this broker is decommissioned and can be stopped; to let it join again, run `ottla broker decommission {} --cancel`",
+            node.node_id
+        );
+        let registration = BrokerRegistration { is_fenced: true, previous_epoch: None, ..own.clone() };
+        while !node.is_registered() {
+            tokio::time::sleep(REJOIN_INTERVAL).await;
+            let image = node.image();
+            if image.broker(node.node_id).is_none()
+                && !node.is_decommissioned(&image)
+                && let Err(error) =
+                    register(&node.config, &node.controller, &node.controller_channel, &registration).await
+            {
+                tracing::warn!(%error, "failed to register again; retrying");
+            }
+        }
+        tracing::info!(epoch = %node.broker_epoch(), "the decommission was cancelled; this broker has registered again");
     }
 
     /// Sends heartbeats until the broker stops.
@@ -86,6 +138,11 @@ impl Lifecycle {
         let interval = Duration::from_millis(interval_ms.into());
         let mut retry = RETRY_INTERVAL;
         loop {
+            if let Some(own) = self.node.registration.as_ref().filter(|_| !self.node.is_registered())
+                && self.node.shutdown.run_until_cancelled(Box::pin(self.rejoin(own))).await.is_none()
+            {
+                return;
+            }
             let is_stopping = *self.is_stopping.borrow();
             let wait = match self.heartbeat(is_stopping).await {
                 Ok(HeartbeatReply { should_shut_down: true, .. }) => {
@@ -117,7 +174,7 @@ impl Lifecycle {
         let offline = dirs.iter().filter(|dir| dir.is_offline());
         let heartbeat = BrokerHeartbeat {
             id: self.node.node_id,
-            epoch: self.node.broker_epoch,
+            epoch: self.node.broker_epoch(),
             metadata_offset: self.node.image().offset(),
             wants_fence: false,
             wants_shut_down,
@@ -126,6 +183,9 @@ impl Lifecycle {
             full_log_dirs: self.full_log_dirs(),
         };
         if self.node.controller.is_active() {
+            if self.disk_usage.is_wanted(heartbeat.id) {
+                self.disk_usage.report_soon();
+            }
             return self.node.controller.broker_heartbeat(&heartbeat).await;
         }
         let mut request = BrokerHeartbeatRequest {
@@ -143,6 +203,9 @@ impl Lifecycle {
         }
         let response =
             self.node.controller_channel.send(HEARTBEAT_TIMEOUT, HEARTBEAT_VERSION, &request).await?;
+        if response.unknown_tags.get(USAGE_WANTED_TAG).is_some() {
+            self.disk_usage.report_soon();
+        }
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => Ok(HeartbeatReply {
                 is_caught_up: response.is_caught_up,
@@ -163,16 +226,19 @@ impl Lifecycle {
         dirs.filter(|dir| dir.refuses_records() && !dir.is_offline()).map(|dir| dir.id()).collect()
     }
 
-    /// Returns when this broker may lead partitions.
+    /// Returns when this broker may lead partitions, or is decommissioned.
     pub async fn unfenced(&self) {
-        while self.node.live.applied_image().broker(self.node.node_id).is_none_or(|broker| broker.fenced) {
+        let is_fenced =
+            || self.node.live.applied_image().broker(self.node.node_id).is_none_or(|broker| broker.fenced);
+        while self.node.is_registered() && is_fenced() {
             tokio::time::sleep(UNFENCED_POLL_INTERVAL).await;
         }
     }
 
-    /// Returns whether another broker could take over this one's leaderships.
+    /// Returns whether another broker could take over this one's leaderships. A decommissioned broker has none.
     fn has_successors(&self) -> bool {
-        self.node.image().brokers().any(|other| other.id != self.node.node_id && other.is_active())
+        self.node.is_registered()
+            && self.node.image().brokers().any(|other| other.id != self.node.node_id && other.is_active())
     }
 
     /// Waits until all other brokers are down or shutting down, as when the whole cluster is stopped.

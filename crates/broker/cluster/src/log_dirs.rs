@@ -100,8 +100,8 @@ impl LogDirMonitor {
     /// fixes.
     fn replaced(&self) -> Option<String> {
         let image = self.node.image();
-        let registered = image.broker(self.node.node_id).filter(|_| self.node.is_broker())?;
-        (registered.epoch > self.node.broker_epoch).then(|| {
+        let registered = image.broker(self.node.node_id).filter(|_| self.node.is_registered())?;
+        (registered.epoch > self.node.broker_epoch()).then(|| {
             format!(
                 "another process has registered as broker {}; make sure that node.id is unique, then restart",
                 self.node.node_id
@@ -129,7 +129,7 @@ impl LogDirMonitor {
         let lost: Vec<_> = lost.iter().map(|lost| (lost.topic_id(), lost.id().partition)).collect();
         let online = self.node.log_manager.dirs().iter().filter(|dir| !dir.is_offline());
         let online: Vec<_> = online.map(|dir| dir.id()).collect();
-        let broker = (self.node.node_id, self.node.broker_epoch);
+        let broker = (self.node.node_id, self.node.broker_epoch());
         if !self.node.controller.is_active() {
             // Heartbeats now report the directory, and the controller works out the partitions itself.
             return true;
@@ -183,7 +183,7 @@ impl LogDirMonitor {
         };
         let request = AssignReplicasToDirsRequest {
             broker_id: self.node.node_id.0,
-            broker_epoch: self.node.broker_epoch.0,
+            broker_epoch: self.node.broker_epoch().0,
             directories: directories.into_iter().map(directory).collect(),
             ..AssignReplicasToDirsRequest::default()
         };

@@ -9,6 +9,7 @@ use node::Node;
 use node::api::Api;
 use node::service::{Service, Tasks};
 
+use crate::disk_usage::DiskUsage;
 use crate::failure_detector::FailureDetector;
 use crate::isr_updates::IsrUpdater;
 use crate::lifecycle::Lifecycle;
@@ -18,21 +19,27 @@ use crate::{Membership, handlers};
 impl Membership {
     #[must_use]
     pub fn new(node: &Arc<Node>) -> Arc<Self> {
+        let disk_usage = Arc::new(DiskUsage::new(node));
         Arc::new(Self {
             node: Arc::clone(node),
-            lifecycle: Arc::new(Lifecycle::new(node)),
+            lifecycle: Arc::new(Lifecycle::new(node, &disk_usage)),
             failure_detector: Arc::new(FailureDetector::new(node)),
+            disk_usage,
         })
     }
 }
 
 impl Service for Membership {
     fn apis(self: Arc<Self>) -> Vec<Api> {
-        handlers::membership_apis()
+        handlers::membership_apis(&self)
     }
 
     fn runs_on_controllers(&self) -> bool {
         true
+    }
+
+    fn load(&self, image: &Arc<MetadataImage>) {
+        self.lifecycle.follow_decommission(image);
     }
 
     fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
@@ -56,6 +63,8 @@ impl Service for Membership {
             let lifecycle = Arc::clone(&self.lifecycle);
             tasks.spawn_control(async move { lifecycle.send_heartbeats().await });
             task::spawn(Arc::new(IsrUpdater { node: Arc::clone(node) }).maintain_isrs());
+            let (disk_usage, shutdown) = (Arc::clone(&self.disk_usage), node.shutdown.clone());
+            task::spawn(async move { shutdown.run_until_cancelled(disk_usage.send_reports()).await });
         }
     }
 }

@@ -11,6 +11,8 @@ use protocol::messages::broker_registration::{BrokerRegistrationRequest, Feature
 use tokio::time::Instant;
 
 const VERSION: i16 = 4;
+/// The error with which the controller refuses a decommissioned broker.
+const DECOMMISSIONED: ErrorCode = ErrorCode::BrokerIdNotRegistered;
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Between attempts while the previous broker with this id still has a session. The controller logs each refusal.
 const DUPLICATE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
@@ -19,22 +21,25 @@ const WARN_AFTER: Duration = Duration::from_secs(5);
 
 /// Registers, and returns when the metadata of this node has caught up with the registration. An error says why the
 /// controller refuses this broker. A replacement with new disks is refused until its predecessor's session expires, and waits for that.
+///
+/// Returns `None` if the broker is decommissioned, once the metadata of this node says so too.
 pub async fn register(
     config: &Config,
     controller: &Controller,
     channel: &ControllerChannel,
-    registration: BrokerRegistration,
-) -> Result<BrokerEpoch, String> {
+    registration: &BrokerRegistration,
+) -> Result<Option<BrokerEpoch>, String> {
     let timeout_ms = config.get_int(keys::INITIAL_BROKER_REGISTRATION_TIMEOUT_MS).unsigned_abs();
     let deadline = Instant::now() + Duration::from_millis(timeout_ms.into());
     let id = registration.id;
     let mut notice = Instant::now() + WARN_AFTER;
     let epoch = loop {
-        let mut pause = RETRY_INTERVAL;
+        let (mut pause, mut is_decommissioned) = (RETRY_INTERVAL, false);
         let failed = if controller.is_active() {
             match controller.register_broker(registration.clone()).await {
                 Ok(epoch) => break epoch,
                 Err(error) if error.code == ErrorCode::NotController => error.to_string(),
+                Err(error) if error.code == DECOMMISSIONED => return Ok(None),
                 Err(error) if error.code == ErrorCode::DuplicateBrokerRegistration => {
                     // Sessions do not expire while the active controller's own node is starting, so waiting would never end.
                     let predecessor = controller.image().broker(id).map(|broker| (id, broker.epoch));
@@ -43,7 +48,7 @@ pub async fn register(
                 Err(error) => return Err(error.to_string()),
             }
         } else {
-            let request = request(&controller.image().cluster_id().clone(), &registration);
+            let request = request(&controller.image().cluster_id().clone(), registration);
             let rest = deadline.saturating_duration_since(Instant::now());
             match channel.send(rest.min(RETRY_INTERVAL * 20), VERSION, &request).await {
                 Ok(response) => match ErrorCode::from_code(response.error_code) {
@@ -52,11 +57,18 @@ pub async fn register(
                         pause = DUPLICATE_RETRY_INTERVAL;
                         refusal(code)
                     }
+                    DECOMMISSIONED => {
+                        (pause, is_decommissioned) = (DUPLICATE_RETRY_INTERVAL, true);
+                        "this broker is decommissioned, and its metadata is catching up".to_owned()
+                    }
                     code => return Err(refusal(code)),
                 },
                 Err(error) => error.to_string(),
             }
         };
+        if is_decommissioned && controller.image().is_decommissioned(id, &registration.log_dirs) {
+            return Ok(None);
+        }
         if Instant::now() >= deadline {
             return Err(format!(
                 "failed to register within initial.broker.registration.timeout.ms: {failed}"
@@ -72,7 +84,7 @@ pub async fn register(
     while controller.image().broker(id).is_none_or(|broker| broker.epoch != epoch) {
         tokio::time::sleep(RETRY_INTERVAL / 10).await;
     }
-    Ok(epoch)
+    Ok(Some(epoch))
 }
 
 fn refusal(code: ErrorCode) -> String {

@@ -27,6 +27,9 @@ impl VoterRegistration {
     pub(crate) async fn maintain_registration(&self) {
         let joins = self.node.config.get_bool(keys::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE);
         loop {
+            let image = self.node.image();
+            let joins =
+                joins && !image.is_decommissioning(self.node.node_id) && !self.node.is_decommissioned(&image);
             let me = self.node.controller.as_voter();
             let voter_request =
                 me.and_then(|me| next_voter_request(&me, &self.node.controller.voters(), joins));

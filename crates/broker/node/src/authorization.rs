@@ -19,7 +19,8 @@ use security::acl::{AccessRequest, AclIndex, Authorizer, Decision, Operation, Re
 
 use denials::Denials;
 pub use table::{
-    DIAGNOSTICS_PERMISSIONS, OnDenial, Permission, SCHEMA_REGISTRY_PERMISSIONS, operation_on, permissions,
+    BALANCING_PERMISSIONS, DIAGNOSTICS_PERMISSIONS, OnDenial, Permission, SCHEMA_REGISTRY_PERMISSIONS,
+    operation_on, permissions,
 };
 
 /// The authorizer of this node.

@@ -1,9 +1,10 @@
 //! The state that all features of a node share.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use config::{Config, keys};
-use controller::Controller;
+use controller::{BrokerRegistration, Controller};
 use metadata::MetadataImage;
 use model::{BrokerEpoch, BrokerId};
 use network::compute::ComputePool;
@@ -21,12 +22,14 @@ use crate::live_configs::LiveConfigs;
 use crate::reader::PartitionReader;
 use crate::response_memory::ResponseMemory;
 
-/// A registered node. A controller-only node has one too, but leads and follows no partitions.
+/// A node that has joined its cluster. A controller-only node has one too, but leads and follows no partitions.
 #[derive(Debug)]
 pub struct Node {
     pub node_id: BrokerId,
-    /// −1 on a controller-only node.
-    pub broker_epoch: BrokerEpoch,
+    /// What this broker registers with. `None` on a controller-only node.
+    pub registration: Option<BrokerRegistration>,
+    /// Read it with [`Self::broker_epoch`]. It changes only when the broker is decommissioned, or joins again.
+    pub registered_epoch: AtomicI64,
     pub config: Arc<Config>,
     pub settings: Settings,
     pub live: Arc<LiveConfigs>,
@@ -89,7 +92,29 @@ impl Node {
     /// Returns whether this node serves clients, which a controller-only node does not.
     #[must_use]
     pub fn is_broker(&self) -> bool {
-        self.broker_epoch.0 >= 0
+        self.registration.is_some()
+    }
+
+    /// Returns the epoch of this broker's registration, or −1 on a controller-only or decommissioned node.
+    #[must_use]
+    pub fn broker_epoch(&self) -> BrokerEpoch {
+        BrokerEpoch(self.registered_epoch.load(Ordering::Acquire))
+    }
+
+    /// Returns whether this process has a broker registration. A broker without one was decommissioned: it has no replicas, and only
+    /// directs clients to the other brokers.
+    #[must_use]
+    pub fn is_registered(&self) -> bool {
+        self.broker_epoch().0 >= 0
+    }
+
+    /// Returns whether this node, broker or controller, has been removed from the cluster and may not join it again.
+    #[must_use]
+    pub fn is_decommissioned(&self, image: &MetadataImage) -> bool {
+        let dirs = self.log_manager.dirs().iter().map(|dir| dir.id());
+        let vote = || self.controller.as_voter().map(|voter| voter.directory_id);
+        image.is_leaving(self.node_id)
+            && image.is_decommissioned(self.node_id, &dirs.chain(vote()).collect::<Vec<_>>())
     }
 
     /// Returns the current metadata image.

@@ -83,10 +83,11 @@ impl Service for Records {
     }
 
     fn load(&self, _: &Arc<MetadataImage>) {
-        self.fetchers.start(self.node.broker_epoch);
+        self.fetchers.set_broker_epoch(self.node.broker_epoch());
     }
 
     fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        self.fetchers.set_broker_epoch(self.node.broker_epoch());
         self.fetchers.apply(delta);
     }
 

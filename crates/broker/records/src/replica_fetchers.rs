@@ -61,10 +61,15 @@ impl ReplicaFetchers {
         }
     }
 
-    /// Starts replication. Called once the broker is registered.
-    pub(crate) fn start(&self, broker_epoch: BrokerEpoch) {
+    /// Starts replication, or restarts it if the epoch has changed. A decommissioned broker has the epoch −1, and fetches nothing.
+    pub(crate) fn set_broker_epoch(&self, broker_epoch: BrokerEpoch) {
+        let broker_epoch = Some(broker_epoch).filter(|epoch| epoch.0 >= 0);
         let mut state = self.state.lock();
-        state.broker_epoch = Some(broker_epoch);
+        if state.broker_epoch == broker_epoch {
+            return;
+        }
+        state.broker_epoch = broker_epoch;
+        state.stop_fetchers();
         for topic in self.replicas.topics() {
             topic.partitions().iter().for_each(|partition| self.follow(&mut state, partition));
         }
@@ -96,8 +101,7 @@ impl ReplicaFetchers {
     pub(crate) fn stop(&self) {
         let mut state = self.state.lock();
         state.is_stopped = true;
-        state.fetchers.drain().for_each(|(_, mailbox)| mailbox.stop());
-        state.followed.clear();
+        state.stop_fetchers();
     }
 
     /// Returns the number of fetch responses that each fetcher has received.
@@ -136,6 +140,11 @@ impl ReplicaFetchers {
 }
 
 impl State {
+    fn stop_fetchers(&mut self) {
+        self.fetchers.drain().for_each(|(_, mailbox)| mailbox.stop());
+        self.followed.clear();
+    }
+
     fn leave(&mut self, key: PartitionKey) {
         let Some((id, _)) = self.followed.remove(&key) else { return };
         if let Some(mailbox) = self.fetchers.get(&id) {

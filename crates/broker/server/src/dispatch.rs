@@ -30,6 +30,7 @@ use node::authorization::Authorization;
 use node::authorization::audit::AuditTrail;
 use node::context::{Origin, RequestContext, Resources, Scheduler, Usage, settle};
 use node::controller_channel::{Caller, InProcessHandler};
+use protocol::balancing::BALANCING_API_KEY;
 use protocol::diagnostics::DIAGNOSTICS_API_KEY;
 use protocol::schema_registry::SCHEMA_REGISTRY_API_KEY;
 use protocol::{ApiKey, Decoder, RequestPrefix};
@@ -126,11 +127,17 @@ impl ClientService {
 
     /// Returns the response without its size prefix, or `None` where a listener would close the connection.
     async fn answer(&self, frame: Bytes) -> Option<Bytes> {
-        let routed = self.context(frame, Instant::now()).ok().and_then(|(_, context, input)| {
-            let name = context.api_key.name();
-            let routed = self.broker.apis.route(context, input);
-            routed.inspect_err(|error| tracing::debug!(api = name, %error, "failed to decode a request")).ok()
-        });
+        let routed = if frame.starts_with(&BALANCING_API_KEY.to_be_bytes()) {
+            self.call_balancing(frame).ok()
+        } else {
+            self.context(frame, Instant::now()).ok().and_then(|(_, context, input)| {
+                let name = context.api_key.name();
+                let routed = self.broker.apis.route(context, input);
+                routed
+                    .inspect_err(|error| tracing::debug!(api = name, %error, "failed to decode a request"))
+                    .ok()
+            })
+        };
         let response = settle(routed?).await?;
         if let Some(stamp) = &response.stamp {
             self.broker.node.metrics.requests.answered(stamp);
@@ -335,6 +342,9 @@ impl Service for ClientService {
         // These APIs are Ottla's own, so they have no `ApiKey` and no row in the table.
         if frame.starts_with(&DIAGNOSTICS_API_KEY.to_be_bytes()) {
             return self.call_diagnostics(frame).unwrap_or_else(Reply::Close);
+        }
+        if frame.starts_with(&BALANCING_API_KEY.to_be_bytes()) {
+            return self.call_balancing(frame).unwrap_or_else(Reply::Close);
         }
         if !self.on_controller && frame.starts_with(&SCHEMA_REGISTRY_API_KEY.to_be_bytes()) {
             return self.call_registry(frame).unwrap_or_else(Reply::Close);

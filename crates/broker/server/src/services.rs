@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use admin::Admin;
-use cluster::{LogMaintenance, Membership};
+use cluster::{Balancing, LogMaintenance, Membership};
 use discovery::Discovery;
 use groups::Groups;
 use monitoring::Monitoring;
@@ -27,6 +27,8 @@ pub(crate) struct Services {
     pub(crate) groups: Arc<Groups>,
     /// Dispatch uses this one directly, for its private API.
     pub(crate) registry: Arc<Registry>,
+    /// Dispatch uses this one directly, for its private API.
+    pub(crate) balancing: Arc<Balancing>,
 }
 
 impl Services {
@@ -39,10 +41,12 @@ impl Services {
         let transactions = Transactions::new(node, &groups);
         let share = Share::new(node, &groups);
         let registry = Registry::new(node, &groups);
+        let balancing = Balancing::new(node, &membership);
         let mut all: Vec<Arc<dyn Service>> = vec![
             membership.clone(),
             Records::new(node, &transactions, &registry),
             LogMaintenance::new(node, &membership, services),
+            balancing.clone(),
             groups.clone(),
             transactions.clone(),
             share.clone(),
@@ -52,6 +56,6 @@ impl Services {
             monitoring.clone(),
         ];
         all.extend(Tiering::open(node)?.map(|tiering| tiering as _));
-        Ok(Self { all: all.into(), membership, monitoring, groups, registry })
+        Ok(Self { all: all.into(), membership, monitoring, groups, registry, balancing })
     }
 }

@@ -88,12 +88,12 @@ impl Transactions {
             return self
                 .node
                 .controller
-                .allocate_producer_ids(self.node.node_id, self.node.broker_epoch)
+                .allocate_producer_ids(self.node.node_id, self.node.broker_epoch())
                 .await;
         }
         let request = AllocateProducerIdsRequest {
             broker_id: self.node.node_id.0,
-            broker_epoch: self.node.broker_epoch.0,
+            broker_epoch: self.node.broker_epoch().0,
             ..AllocateProducerIdsRequest::default()
         };
         let response = self.node.controller_channel.send(REQUEST_TIMEOUT, 0, &request).await?;

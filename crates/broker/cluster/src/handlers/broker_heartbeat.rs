@@ -3,24 +3,32 @@
 //!
 //! - 1 (KIP-858): log directories that have failed; their partitions get other leaders.
 //! - 2 (KIP-1066): cordoned log directories, which get no new partitions.
-//! - A tagged field that Kafka does not have lists the log directories whose disk is full.
+//! - A tagged field that Kafka does not have lists the log directories whose disk is full. Another, in the response, asks
+//!   the broker to report its disk usage.
 
 use std::ops::RangeInclusive;
 
+use bytes::Bytes;
 use controller::BrokerHeartbeat;
 use model::{BrokerEpoch, BrokerId, Offset};
 use network::connection::Reply;
-use node::context::RequestContext;
+use node::context::ServiceContext;
 use protocol::Decoder;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
+use crate::Membership;
+use crate::disk_usage::USAGE_WANTED_TAG;
+
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 
-pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(context: ServiceContext<Membership>, input: Decoder) -> protocol::wire::Result<Reply> {
     context.answer_later(input, heartbeat)
 }
 
-async fn heartbeat(context: RequestContext, request: BrokerHeartbeatRequest) -> BrokerHeartbeatResponse {
+async fn heartbeat(
+    context: ServiceContext<Membership>,
+    request: BrokerHeartbeatRequest,
+) -> BrokerHeartbeatResponse {
     let heartbeat = BrokerHeartbeat {
         id: BrokerId(request.broker_id),
         epoch: BrokerEpoch(request.broker_epoch),
@@ -32,12 +40,18 @@ async fn heartbeat(context: RequestContext, request: BrokerHeartbeatRequest) -> 
         full_log_dirs: metadata::read_full_log_dirs(&request.unknown_tags).unwrap_or_default(),
     };
     match context.node.controller.broker_heartbeat(&heartbeat).await {
-        Ok(answer) => BrokerHeartbeatResponse {
-            is_caught_up: answer.is_caught_up,
-            is_fenced: answer.is_fenced,
-            should_shut_down: answer.should_shut_down,
-            ..BrokerHeartbeatResponse::default()
-        },
+        Ok(answer) => {
+            let mut response = BrokerHeartbeatResponse {
+                is_caught_up: answer.is_caught_up,
+                is_fenced: answer.is_fenced,
+                should_shut_down: answer.should_shut_down,
+                ..BrokerHeartbeatResponse::default()
+            };
+            if context.service.disk_usage.is_wanted(heartbeat.id) {
+                response.unknown_tags.push(USAGE_WANTED_TAG, Bytes::new());
+            }
+            response
+        }
         Err(error) => {
             tracing::debug!(node = request.broker_id, %error, "heartbeat refused");
             BrokerHeartbeatResponse { error_code: error.code.code(), ..BrokerHeartbeatResponse::default() }

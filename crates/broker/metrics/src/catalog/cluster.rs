@@ -110,4 +110,18 @@ metrics! {
     MOVING_HERE = Gauge "ottla_replicas_moving_here" [];
     /// Replicas that are moving away from this broker.
     MOVING_AWAY = Gauge "ottla_replicas_moving_away" [];
+    /// Brokers in maintenance. Reported by the active controller; 0 elsewhere.
+    BROKERS_IN_MAINTENANCE = Gauge "ottla_brokers_in_maintenance" [];
+    /// Nodes whose decommission has not finished. Reported by the active controller; 0 elsewhere.
+    DECOMMISSIONS_RUNNING = Gauge "ottla_decommissions_running" [];
+    /// Decommissions that cannot finish without an operator. Reported by the active controller; 0 elsewhere.
+    DECOMMISSIONS_STUCK = Gauge "ottla_decommissions_stuck" [];
+    /// Replicas that are still on decommissioning brokers. Reported by the active controller; 0 elsewhere.
+    DECOMMISSION_REPLICAS = Gauge "ottla_decommission_replicas_remaining" [];
+    /// Replicas that are still on brokers that self-balancing counts as gone. Reported by the active controller; 0 elsewhere.
+    REBUILD_REPLICAS = Gauge "ottla_rebuild_replicas_remaining" [];
+    /// Moves that the controller has planned and not started yet. Reported by the active controller; 0 elsewhere.
+    BALANCE_MOVES_PENDING = Gauge "ottla_balance_moves_pending" [];
+    /// Moves that this node has started as the active controller, for a decommission or for self-balancing.
+    BALANCE_MOVES_STARTED = Counter "ottla_balance_moves_started_total" [];
 }

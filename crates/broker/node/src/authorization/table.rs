@@ -69,6 +69,14 @@ pub const DIAGNOSTICS_PERMISSIONS: &[Permission] = &[
     permission(Operation::Describe, ResourceType::Topic, Hidden),
 ];
 
+/// The permissions of Ottla's private Balancing API, which has no [`ApiKey`]. The operation selects among them.
+pub const BALANCING_PERMISSIONS: &[Permission] = &[
+    permission(Operation::Alter, ResourceType::Cluster, Refused).when("for a change"),
+    permission(Operation::Describe, ResourceType::Cluster, Refused).when("for progress and a dry run"),
+    permission(Operation::ClusterAction, ResourceType::Cluster, Refused)
+        .when("for a broker's report of its disk usage"),
+];
+
 macro_rules! table {
     ($($($api:ident)|+ => [$($operation:ident $type:ident $on_denial:ident $($condition:literal)?),*];)*) => {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if

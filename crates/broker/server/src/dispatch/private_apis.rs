@@ -8,6 +8,7 @@ use network::connection::Reply;
 use network::memory::{Kind, Reservation};
 use network::response::Response;
 use node::caller::Caller;
+use protocol::balancing::BalancingRequest;
 use protocol::diagnostics::DiagnosticsRequest;
 use protocol::header::encode_response_of;
 use protocol::schema_registry::SchemaRegistryRequest;
@@ -46,6 +47,18 @@ impl ClientService {
         let options = JobOptions { lane: Lane::Light, needs_response_memory: true };
         let tenant = Arc::clone(&self.tenant);
         Ok(Reply::Exclusive(Box::pin(async move { tenant.run(options, job).await.flatten() })))
+    }
+
+    /// # Errors
+    /// The frame is not a request of the supported version.
+    pub(super) fn call_balancing(&self, frame: Bytes) -> Result<Reply, String> {
+        let (request, caller, correlation_id) = self.decode::<BalancingRequest>(frame)?;
+        let (balancing, is_forwarded) = (Arc::clone(&self.broker.services.balancing), self.is_forwarded);
+        let memory = self.tenant.account().reservation(Kind::Responses);
+        Ok(Reply::Exclusive(Box::pin(async move {
+            let response = balancing.serve(request, caller, is_forwarded).await;
+            encode::<BalancingRequest>(&response, correlation_id, memory)
+        })))
     }
 
     /// Returns the request, its caller and its correlation id. A private API has only one version.

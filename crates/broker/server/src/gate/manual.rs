@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use node::authorization::OnDenial::{Hidden, Other, PerResource, Refused};
-use node::authorization::{DIAGNOSTICS_PERMISSIONS, Permission, SCHEMA_REGISTRY_PERMISSIONS, permissions};
+use node::authorization::{
+    BALANCING_PERMISSIONS, DIAGNOSTICS_PERMISSIONS, Permission, SCHEMA_REGISTRY_PERMISSIONS, permissions,
+};
 use protocol::ApiKey;
 
 use crate::start::test_node::is_served;
@@ -22,6 +24,7 @@ fn table() -> String {
     }
     rows.push((vec!["Schema registry calls"], SCHEMA_REGISTRY_PERMISSIONS));
     rows.push((vec!["Diagnostics"], DIAGNOSTICS_PERMISSIONS));
+    rows.push((vec!["Maintenance, decommission and self-balancing"], BALANCING_PERMISSIONS));
     let mut table =
         "| API | refused without | error at the resource without | resource not shown without |\n\
                          |---|---|---|---|\n"

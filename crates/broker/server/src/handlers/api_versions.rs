@@ -90,6 +90,7 @@ fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsRespon
             .announce(request, &mut response);
     }
     protocol::diagnostics::announce_support(request, &mut response);
+    protocol::balancing::announce_support(request, &mut response);
     response
 }
 

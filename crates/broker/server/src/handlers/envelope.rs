@@ -13,6 +13,7 @@ use bytes::Bytes;
 use model::ErrorCode;
 use network::connection::Reply;
 use node::controller_channel::{Caller, METADATA_OFFSET_TAG};
+use protocol::balancing::BALANCING_API_KEY;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use protocol::records::data::default_principal_data::DefaultPrincipalData;
 use protocol::{ApiKey, Decoder, Message as _, RequestPrefix};
@@ -39,9 +40,9 @@ async fn open(context: Context, request: EnvelopeRequest) -> EnvelopeResponse {
     };
     let prefix = RequestPrefix::peek(&request.request_data);
     let api_key = prefix.and_then(|prefix| ApiKey::from_code(prefix.api_key));
-    let (Some(host), Some(true)) =
-        (address(&request.client_host_address), api_key.map(|key| context.service.is_forwarded(key)))
-    else {
+    let is_forwarded = api_key.is_some_and(|key| context.service.is_forwarded(key))
+        || prefix.is_some_and(|prefix| prefix.api_key == BALANCING_API_KEY);
+    let Some(host) = address(&request.client_host_address).filter(|_| is_forwarded) else {
         return refused(ErrorCode::InvalidRequest);
     };
     let caller = Caller { host, principal: Some(Arc::new(principal)) };

@@ -32,7 +32,8 @@ pub(super) fn reasons(node: Option<&Node>, shows_paths: bool) -> Vec<String> {
     }
     let is_fenced =
         || node.live.applied_image().broker(node.node_id).is_none_or(|registered| registered.fenced);
-    if node.is_broker() && is_fenced() {
+    // A decommissioned broker is ready, because an orchestrator would otherwise wait for it instead of removing it.
+    if node.is_registered() && is_fenced() {
         reasons.push("the broker is fenced".to_owned());
     }
     for dir in node.log_manager.dirs().iter().filter(|dir| dir.is_offline()) {

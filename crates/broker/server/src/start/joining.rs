@@ -24,7 +24,7 @@ use crate::dispatch::InProcess;
 use crate::services::Services;
 
 /// Registers the broker once there is an active controller, and assembles the node. A controller-only node
-/// does not register.
+/// does not register, nor does a decommissioned broker.
 pub(super) async fn join(
     components: NodeComponents,
     listeners: &[BoundSocket],
@@ -33,17 +33,17 @@ pub(super) async fn join(
     let node_id = BrokerId(config.node_id());
     let channel =
         Arc::new(ControllerChannel::new(node_id, Arc::clone(&controller), live.peers.controllers.clone()));
-    let broker_epoch = if config.has_role(BROKER) {
-        let registration = registration(&config, listeners, &log_manager);
-        register(&config, &controller, &channel, registration).await.map_err(StartError::Registration)?
-    } else {
-        BrokerEpoch(-1)
+    let registration = config.has_role(BROKER).then(|| registration(&config, listeners, &log_manager));
+    let broker_epoch = match &registration {
+        Some(own) => register(&config, &controller, &channel, own).await.map_err(StartError::Registration)?,
+        None => None,
     };
     run_blocking(|| log_manager.clear_restored());
     controller.go_live();
     let node = Arc::new(Node {
         node_id,
-        broker_epoch,
+        registration,
+        registered_epoch: broker_epoch.map_or(-1, |epoch| epoch.0).into(),
         settings: Settings::of(&config),
         config,
         authorization: components.authorization,

@@ -37,7 +37,7 @@ pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker, m
         drain(broker, connections).await;
     }
     broker.services.all.iter().for_each(|service| service.close());
-    let (log_manager, broker_epoch) = (Arc::clone(&broker.node.log_manager), broker.node.broker_epoch.0);
+    let (log_manager, broker_epoch) = (Arc::clone(&broker.node.log_manager), broker.node.broker_epoch().0);
     if let Err(error) = file_work::begin(move || log_manager.close(broker_epoch)).await {
         tracing::error!(%error, "failed to close the logs cleanly");
     }

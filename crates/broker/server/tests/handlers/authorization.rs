@@ -8,6 +8,7 @@ macro_rules! new {
     }};
 }
 
+mod balancing;
 mod case;
 mod cases;
 mod fixture;

@@ -1,0 +1,123 @@
+//! Decides what the planner may do with each broker, and whether self-balancing must wait. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use balancer::BrokerState;
+use metadata::MetadataImage;
+use model::{BrokerEpoch, BrokerId};
+use timebase::Monotonic;
+
+use super::partitions;
+
+/// Nothing is rebuilt while more than one broker, and at least one in this many, is down. That is more likely the outage of a zone or
+/// of the network than the loss of their disks, and the copies would overload the brokers that are left.
+const OUTAGE_ONE_IN: usize = 3;
+
+/// The `ottla.balance.*` settings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Settings {
+    pub(super) is_enabled: bool,
+    /// `None` is never.
+    pub(super) rebuild_after_ms: Option<i64>,
+    pub(super) bytes_per_second: i64,
+}
+
+/// When this controller first saw each fenced broker as fenced. Standby controllers keep track too, so the time continues after a
+/// failover. A restart resets it, which only delays a rebuild.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Downtimes(BTreeMap<BrokerId, (BrokerEpoch, Monotonic)>);
+
+impl Downtimes {
+    pub(super) fn update(&mut self, image: &MetadataImage, now: Monotonic) {
+        self.0.retain(|id, (epoch, _)| {
+            image.broker(*id).is_some_and(|broker| broker.fenced && broker.epoch == *epoch)
+        });
+        for broker in image.brokers().filter(|broker| broker.fenced) {
+            self.0.entry(broker.id).or_insert((broker.epoch, now));
+        }
+    }
+
+    pub(super) fn down_for_ms(&self, id: BrokerId, now: Monotonic) -> Option<i64> {
+        self.0.get(&id).map(|(_, since)| now.ms_since(*since))
+    }
+
+    /// Returns the brokers that have been down for at least `ms`.
+    pub(super) fn at_least(&self, ms: i64, now: Monotonic) -> BTreeSet<BrokerId> {
+        self.0.iter().filter(|(_, (_, since))| now.ms_since(*since) >= ms).map(|(id, _)| *id).collect()
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Situation {
+    /// Every broker that is registered or has replicas.
+    pub(super) states: BTreeMap<BrokerId, BrokerState>,
+    /// Why only decommissioning and gone brokers may be emptied now.
+    pub(super) waiting_for: Option<String>,
+}
+
+impl Situation {
+    /// `leaving` count as decommissioning, in addition to the brokers that are.
+    pub(super) fn of(
+        image: &MetadataImage,
+        settings: Settings,
+        downtimes: &Downtimes,
+        now: Monotonic,
+        leaving: &BTreeSet<BrokerId>,
+    ) -> Self {
+        let (mut with_replicas, mut manual_moves) = (BTreeSet::<BrokerId>::new(), 0);
+        for (_, _, partition) in partitions(image) {
+            with_replicas.extend(&partition.replicas);
+            manual_moves += usize::from(partition.is_moving() && !partition.is_moved_by_controller());
+        }
+        let ids = image.brokers().map(|broker| broker.id).chain(with_replicas.iter().copied());
+        let state =
+            |id| if leaving.contains(&id) { BrokerState::Decommissioning } else { state_of(image, id) };
+        let mut states: BTreeMap<BrokerId, BrokerState> = ids.map(|id| (id, state(id))).collect();
+
+        let is_missed =
+            |id: &BrokerId| states.get(id) == Some(&BrokerState::Down) && !image.is_in_maintenance(*id);
+        let down: Vec<BrokerId> = with_replicas.iter().copied().filter(is_missed).collect();
+        let is_outage = down.len() > 1 && down.len() * OUTAGE_ONE_IN >= states.len();
+        if let Some(limit_ms) = settings.rebuild_after_ms.filter(|_| settings.is_enabled && !is_outage) {
+            // An operator who unregisters a broker does not expect it back.
+            let is_gone = |id: &&BrokerId| {
+                image
+                    .broker(**id)
+                    .is_none_or(|broker| broker.fenced && downtimes.down_for_ms(**id, now) >= Some(limit_ms))
+            };
+            states.extend(down.iter().filter(is_gone).map(|id| (*id, BrokerState::Gone)));
+        }
+
+        let is_away =
+            |id: &&BrokerId| matches!(states.get(*id), Some(BrokerState::Down | BrokerState::Maintenance));
+        let waiting_for = if is_outage {
+            Some(format!(
+                "{} of {} brokers are down, too many to rebuild their replicas",
+                down.len(),
+                states.len()
+            ))
+        } else if manual_moves > 0 {
+            Some(format!("{manual_moves} manual reassignment(s) are running"))
+        } else {
+            with_replicas.iter().find(is_away).map(|id| {
+                format!(
+                    "broker {id} is {}",
+                    if image.is_in_maintenance(*id) { "in maintenance" } else { "down" }
+                )
+            })
+        };
+        Self { states, waiting_for }
+    }
+}
+
+fn state_of(image: &MetadataImage, id: BrokerId) -> BrokerState {
+    match image.broker(id).filter(|broker| broker.is_active()) {
+        _ if image.is_leaving(id) => BrokerState::Decommissioning,
+        None => BrokerState::Down,
+        Some(_) if image.is_in_maintenance(id) => BrokerState::Maintenance,
+        Some(broker) if broker.is_fully_cordoned() || !broker.full_log_dirs.is_empty() => {
+            BrokerState::Cordoned
+        }
+        Some(_) => BrokerState::Active,
+    }
+}
