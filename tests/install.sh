@@ -13,6 +13,7 @@ mode=${1:-}
 case $mode in '' | --install | --missing) ;; *) echo "usage: tests/install.sh [--install | --missing]" >&2; exit 2 ;; esac
 
 cargo_tools=(cargo-deny=0.19.0 cargo-nextest=0.9.132)
+helm=kubernetes-helm=4.2.0
 # For the two copies of librdkafka, which take five times as long to compile with its default flags.
 unoptimized='-O0 -g0'
 
@@ -70,6 +71,17 @@ install_cargo_tools() {
   fi
   echo "${cargo_tools[*]}" > "$cache/tools/versions"
 }
+
+install_helm() {
+  [ "$(cat "$cache/helm/versions" 2> /dev/null)" != $helm ] || return 0
+  command -v micromamba > /dev/null || { echo "Missing: micromamba, which installs Helm"; return 0; }
+  echo "installing $helm"
+  rm -rf "$cache/helm"
+  micromamba create -q -y -p "$cache/helm" --override-channels -c conda-forge $helm
+  echo $helm > "$cache/helm/versions"
+}
+# One after the other, because they share micromamba's package cache.
+install_tools() { install_cargo_tools; install_helm; }
 
 install_python_packages() { # LIST DIRECTORY
   ! cmp -s "$1" "$2/requirements.txt" || return 0
@@ -142,7 +154,7 @@ export OTTLA_CACHE=$cache
 unset RUSTC_WORKSPACE_WRAPPER
 running=()
 start() { "$@" & running+=($!); }
-start install_cargo_tools
+start install_tools
 ! has python || start install_python_packages "$here/clients/requirements.txt" "$cache/venv"
 ! has python || start install_python_packages "$here/clients/moto/requirements.txt" "$cache/moto"
 ! has node || start install_node_clients

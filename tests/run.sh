@@ -3,12 +3,12 @@
 #
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
-# Steps: format clippy tier1 lints deny docs manual kafka packages containers tier2. All of them run unless some are named.
+# Steps: format clippy tier1 lints deny docs manual kafka packages chart containers tier2. All of them run unless some are named.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-all_steps=(format clippy tier1 lints deny docs manual kafka packages containers tier2)
+all_steps=(format clippy tier1 lints deny docs manual kafka packages chart containers tier2)
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; } # WORD LIST...
 chosen=() excluded=() install=()
@@ -59,6 +59,12 @@ step_manual() {
 }
 step_kafka() { needs java; OTTLA_BINARY=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla tests/kafka-tests/run.sh quick; }
 step_packages() { needs python; tests/packaging/packages.sh; }
+step_chart() {
+  local cache=${OTTLA_CACHE:-$HOME/.cache/ottla}
+  needs python
+  [ -x "$cache/helm/bin/helm" ] || { echo "SKIPPED: needs micromamba, which installs Helm"; exit $SKIPPED; }
+  OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} HELM=$cache/helm/bin/helm "$cache/venv/bin/python" -B tests/packaging/chart.py
+}
 step_containers() { needs docker kcat python; tests/packaging/docker.sh; }
 
 # Runs the tests that are marked `#[ignore = "tier 2: ..."]`.
@@ -100,7 +106,7 @@ run() {
 
 can_mount() { mkdir "$logs/mount" && mount -t tmpfs none "$logs/mount" 2> /dev/null && umount "$logs/mount"; }
 
-if is_chosen lints deny manual kafka packages containers tier2; then
+if is_chosen lints deny manual kafka packages chart containers tier2; then
   echo "== install"
   tests/install.sh "${install[@]}"
 fi
@@ -110,10 +116,10 @@ can_mount || missing+=(root)
 run format
 run clippy
 run tier1
-! is_chosen manual kafka packages containers tier2 || cargo test --locked --no-run --quiet
+! is_chosen manual kafka packages chart containers tier2 || cargo test --locked --no-run --quiet
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
 # `tier2` starts, which needs Cargo's lock on the build directory.
-(renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run deny) > "$logs/static" 2>&1 &
+(renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run chart; run deny) > "$logs/static" 2>&1 &
 static=$!
 run manual
 run kafka

@@ -1,0 +1,170 @@
+"""Lints the Helm chart, renders its main variants, and checks the result with the binary. Needs no Kubernetes.
+
+    bash tests/run.sh chart
+
+tests/kubernetes runs the chart's pods.
+"""
+
+import json
+import os
+import subprocess
+import tempfile
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+ROOT = Path(__file__).resolve().parents[2]
+CHART = ROOT / "docker/helm/ottla"
+BINARY = Path(os.environ.get("OTTLA_BIN", ROOT / "target/debug/ottla")).resolve()
+HELM = os.environ.get("HELM", "helm")
+
+Values = dict[str, Any]
+# Rendered objects by `KIND/NAME`.
+Objects = dict[str, Any]
+
+SECURED: Values = {
+    "controllers": {"dedicated": True},
+    "listeners": {
+        "internal": {"tls": True, "authentication": "scram"},
+        "external": {"enabled": True, "annotations": {"example.com/host": "kafka-{id}.example.com"}},
+    },
+    "tls": {"secretName": "certificate"},
+    "users": [{"name": "alice", "secretName": "alice"}],
+    "authorization": {"enabled": True, "superUsers": ["User:admin"]},
+    "rack": {"enabled": True},
+    "console": {"remote": True},
+    "tieredStorage": {"url": "s3://bucket/prefix?region=eu-central-1", "secretName": "aws"},
+    "metrics": {"serviceMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}},
+    "scaleDown": {"throttle": "50MB"},
+}
+NODE_PORTS: Values = {
+    "listeners": {
+        "internal": {"tls": True, "authentication": "mtls"},
+        "external": {"enabled": True, "type": "NodePort", "firstNodePort": 31000, "authentication": "mtls"},
+    },
+    "tls": {"secretName": "certificate", "externalSecretName": "public", "interNode": {"secretName": "nodes"}},
+    "console": {"enabled": False},
+    "config": {
+        "log.retention.ms": 604800000,
+        "log.cleaner.min.cleanable.ratio": 0.25,
+        "log.cleanup.policy": ["compact", "delete"],
+        "ssl.principal.mapping.rules": r"RULE:^CN=(\w+)$/$1/,DEFAULT",
+        "min.insync.replicas": 3,
+    },
+}
+SINGLE: Values = {"brokers": {"replicas": 1}, "tls": {"interNode": {"enabled": False}}, "registry": {"enabled": False}}
+
+# Invalid values, and a part of the message.
+REJECTED = [
+    ("replicas=5", "replicas"),
+    ("brokers.replicas=0", "minimum"),
+    ("controllers.replicas=2", "controllers/replicas"),
+    ("listeners.external.enabled=true", "set tls.secretName"),
+    ("listeners.internal.authentication=mtls", "needs listeners.internal.tls=true"),
+    ("authorization.enabled=true,tls.interNode.enabled=false", "needs tls.interNode.enabled"),
+    ("authorization.superUsers={User:admin}", "set authorization.enabled=true"),
+    (r"config.log\.dirs=/data", "see brokers.storage"),
+    ("config.log.retention.hours=1", "escape its dots"),
+    (r"config.min\.insync\.replicas=4", "brokers.replicas is only 3"),
+    ("fullnameOverride=Kafka", "set fullnameOverride"),
+]
+
+
+def run(*command: str | Path, stdin: str = "", succeeds: bool = True) -> str:
+    # Without a home directory, neither program finds a configuration that names a cluster.
+    environment = {"PATH": os.environ["PATH"], "HOME": "/nonexistent"}
+    result = subprocess.run(command, input=stdin, env=environment, capture_output=True, text=True, check=False)
+    assert (result.returncode == 0) == succeeds, f"{command}\n{result.stdout}{result.stderr}"
+    return result.stdout if succeeds else result.stderr
+
+
+def render(values: Values, *options: str) -> Objects:
+    text = run(HELM, "template", "ottla", CHART, "--namespace=shop", "--values=-", *options, stdin=json.dumps(values))
+    return {f"{each['kind']}/{each['metadata']['name']}": each for each in yaml.load_all(text, yaml.CSafeLoader) if each}
+
+
+def pod_templates(objects: Objects, *kinds: str) -> list[Any]:
+    return [each["spec"]["template"] for each in objects.values() if each["kind"] in kinds]
+
+
+def write_secrets(directory: Path) -> None:
+    """Lays out the TLS Secrets as a pod sees them in /etc/tls."""
+    run(BINARY, "tls", "dev-certs", directory)
+    key, marker, certificate = (directory / "node.pem").read_text().partition("-----BEGIN CERTIFICATE")
+    files = {"tls.key": key, "tls.crt": marker + certificate, "ca.crt": (directory / "ca.pem").read_text()}
+    for secret in ("inter-node", "internal", "external"):
+        (directory / secret).mkdir()
+        for name, text in files.items():
+            (directory / secret / name).write_text(text)
+
+
+def check_variant(objects: Objects, directory: Path) -> None:
+    """Checks that the binary accepts each configuration and command line, and that each pod mounts what it needs."""
+    config_map = objects["ConfigMap/ottla"]["data"]
+    for template in pod_templates(objects, "StatefulSet"):
+        (container,) = template["spec"]["containers"]
+        text = config_map[template["metadata"]["labels"]["app.kubernetes.io/component"] + ".properties"]
+        mounts = {mount["mountPath"] for mount in container["volumeMounts"]}
+        assert {line.split("=")[1] for line in text.splitlines() if "keystore.location" in line} <= mounts
+        (directory / "server.properties").write_text(text.replace("/etc/tls", str(directory)))
+        # The node would look up the controllers' names.
+        servers = "controller.quorum.bootstrap.servers=127.0.0.1:1"
+        run(BINARY, "config", "check", "--config", directory / "server.properties", "--override", servers)
+        run(BINARY, *container["lifecycle"]["preStop"]["exec"]["command"][1:], "--help")
+    for template in pod_templates(objects, "StatefulSet", "Job"):
+        (container,) = template["spec"]["containers"]
+        # An unknown option before --help is an error.
+        run(BINARY, *container["args"], "--help")
+        assert template["spec"]["securityContext"]["runAsNonRoot"] and container["securityContext"]["readOnlyRootFilesystem"]
+
+
+def check_defaults(objects: Objects) -> None:
+    assert objects == render({}), "rendering must be repeatable"
+    assert not any(name.startswith(("Secret/", "ClusterRole/")) for name in objects)
+    assert not objects["StatefulSet/ottla"]["spec"]["template"]["spec"]["automountServiceAccountToken"]
+    lines = objects["ConfigMap/ottla"]["data"]["broker.properties"].splitlines()
+    assert {"default.replication.factor=3", "min.insync.replicas=2", "listener.name.controller.ssl.client.auth=required"} <= set(lines)
+
+
+def check_restarts(default: Objects, secured: Objects) -> None:
+    """Checks that a change of the configuration restarts the pods, and a change of their number does not."""
+    before = pod_templates(default, "StatefulSet")
+    assert pod_templates(render({}, "--set=brokers.replicas=1"), "StatefulSet") == before
+    assert pod_templates(render({"config": {"num.partitions": 6}}), "StatefulSet") != before
+    grown = render(SECURED, "--set=brokers.replicas=6,controllers.replicas=5")
+    assert pod_templates(grown, "StatefulSet") == pod_templates(secured, "StatefulSet")
+    assert len(grown["ConfigMap/ottla"]["data"]["hosts"].split()) == 11
+    assert grown["Role/ottla"]["rules"][0]["resourceNames"][-1] == "ottla-external-5"
+
+
+def check_details(secured: Objects, node_ports: Objects) -> None:
+    assert secured["PrometheusRule/ottla"]["spec"] == yaml.safe_load((CHART / "files/alerts.yml").read_text())
+    assert secured["Service/ottla-external-2"]["metadata"]["annotations"] == {"example.com/host": "kafka-2.example.com"}
+    ports = [node_ports[f"Service/ottla-external-{each}"]["spec"]["ports"][0]["nodePort"] for each in ("bootstrap", 0, 2)]
+    assert ports == [31000, 31001, 31003]
+    lines = node_ports["ConfigMap/ottla"]["data"]["broker.properties"].splitlines()
+    assert {"log.retention.ms=604800000", r"ssl.principal.mapping.rules=RULE:^CN=(\\w+)$/$1/,DEFAULT"} <= set(lines)
+    assert "min.insync.replicas=2" not in lines
+    assert not any("secrets" in rule["resources"] for rule in node_ports["Role/ottla-hook"]["rules"])
+
+
+def main() -> None:
+    run(HELM, "lint", "--strict", CHART)
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    assert chart["version"] == chart["appVersion"] == run(BINARY, "version").split()[1], "update Chart.yaml"
+    default, secured, node_ports, single = (render(values) for values in ({}, SECURED, NODE_PORTS, SINGLE))
+    with tempfile.TemporaryDirectory() as directory:
+        write_secrets(Path(directory))
+        for objects in (default, secured, node_ports, single):
+            check_variant(objects, Path(directory))
+    check_defaults(default)
+    check_restarts(default, secured)
+    check_details(secured, node_ports)
+    for setting, message in REJECTED:
+        error = run(HELM, "template", CHART, f"--set={setting}", succeeds=False)
+        assert message in error, f"{setting}: {error}"
+
+
+if __name__ == "__main__":
+    main()
