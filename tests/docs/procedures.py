@@ -233,10 +233,10 @@ def maintenance(s: Session) -> None:
     s.run(block(REPLACE_DISK, "add-controller"), confirm=True)
     s.run(block(REPLACE_DISK, "cluster health"), "healthy: 3 brokers")
 
-    s.run(block("upgrade.md#rolling-restart", "--safe-to-stop"), "^safe to stop", host="host-2", replace=with_probes(2))
+    s.run(block("scaling.md#rolling-restart", "--safe-to-stop"), "^safe to stop", host="host-2", replace=with_probes(2))
     nodes[2].stop()
     nodes[2] = start_node(s, 2)
-    s.run(block("upgrade.md#rolling-restart", "--caught-up"), "^caught up", host="host-2", replace=with_probes(2))
+    s.run(block("scaling.md#rolling-restart", "--caught-up"), "^caught up", host="host-2", replace=with_probes(2))
 
     features = s.run("ottla feature list -o csv").lower().splitlines()
     level = next(row["highest"] for row in csv.DictReader(features) if "metadata.version" in row.values())
@@ -244,12 +244,13 @@ def maintenance(s: Session) -> None:
 
     configure_node(s, 4, roles="broker")
     added = start_node(s, 4).expect(READY)
-    s.run(block("replacement.md#add-a-broker"), confirm=True)
+    s.run(block("scaling.md#add-brokers"), confirm=True)
     s.run("ottla partition list orders", r"^orders-\d +\d +[\d,]*4")
-    remove = "replacement.md#drain-and-remove-a-broker"
-    s.run(block(remove, "broker drain"), replace={" 3": " 4"}, confirm=True)
+    s.run(block("scaling.md#maintenance"), "leads no partition", "no longer in maintenance")
+    s.run(block("scaling.md#throttles"), confirm=True)
+    s.run(block("scaling.md#remove-brokers"), "4 is decommissioned", replace={" 4 5": " 4"}, confirm=True)
     added.stop()
-    s.run(block(remove, "broker forget"), replace={" 3": " 4"}, confirm=True)
+    s.run(block("scaling.md#self-balancing"), "would move")
     s.run("ottla cluster health --wait 2m; ottla consume orders", "healthy: 3 brokers", "^hello$")
 
 
