@@ -48,6 +48,7 @@ fn brokers_enter_maintenance_are_throttled_and_leave() {
     kafkas_throttle_settings_are_used_and_restored(&cluster);
     cluster.restart(2);
 
+    an_impossible_decommission_is_refused(&cluster);
     a_stuck_decommission_is_reported_and_cancelled(&cluster);
     a_decommission_finishes_and_can_be_repeated(&cluster);
     assert_eq!(ottla(&cluster, "consume t").stdout(), "kept\n");
@@ -143,15 +144,21 @@ fn kafkas_throttle_settings_are_used_and_restored(cluster: &Cluster) {
     }
 }
 
-fn a_stuck_decommission_is_reported_and_cancelled(cluster: &Cluster) {
+fn an_impossible_decommission_is_refused(cluster: &Cluster) {
     cluster.client().create_topic(assigned_topic("everywhere", &[&[1, 2, 3]]));
     ottla(cluster, "cluster health --wait 1m").succeeds();
     assert_fails(ottla(cluster, "broker decommission 3"), 2, "pass --yes");
     assert_fails(ottla(cluster, "broker decommission 3 --dry-run"), 1, "everywhere-0: every other broker");
     assert_fails(ottla(cluster, "broker decommission 4 --dry-run"), 1, "static quorum");
     assert_fails(ottla(cluster, "broker decommission 3 9 --yes"), 1, "BROKER_ID_NOT_REGISTERED");
+    assert_fails(ottla(cluster, "broker decommission 3 --yes"), 1, "cannot be decommissioned");
     assert_eq!(items(cluster, "broker list")[2]["mode"], "normal");
+    cluster.client().delete_topic("everywhere");
+}
 
+fn a_stuck_decommission_is_reported_and_cancelled(cluster: &Cluster) {
+    // Only broker 2 could take the replica of t-2.
+    ottla(cluster, "broker maintenance 2").succeeds();
     assert_eq!(item(cluster, "broker decommission 3 --yes --throttle 5MB")["mode"], "decommissioning");
     assert_eq!(item(cluster, "broker decommission 3")["throttle_bytes_per_second"], 5_000_000);
     until("the health check warns", || {
@@ -163,17 +170,17 @@ fn a_stuck_decommission_is_reported_and_cancelled(cluster: &Cluster) {
     let planned = items(cluster, "partition balance --dry-run");
     let is_on_3 = |moved: &Value| moved["to"].as_array().is_some_and(|to| to.contains(&json!(3)));
     let mut placed = planned.as_array().unwrap().iter().filter(|moved| is_on_3(moved));
-    assert!(placed.all(|moved| moved["partition"] == "everywhere-0"), "{planned}");
+    assert!(placed.all(|moved| moved["partition"] == "t-2"), "{planned}");
 
     for expected in [true, false] {
         assert_eq!(item(cluster, "broker decommission 3 --cancel")["cancelled"], expected);
     }
+    ottla(cluster, "broker maintenance 2 --end").succeeds();
     let report = item(cluster, "cluster balance --dry-run");
     assert!(report["brokers"] == json!([]) && report["planned_count"].is_number(), "{report}");
 }
 
 fn a_decommission_finishes_and_can_be_repeated(cluster: &Cluster) {
-    ottla(cluster, "partition move everywhere --to 3,1 --yes --wait").succeeds();
     for _ in 0..2 {
         assert_eq!(item(cluster, "broker decommission 3 --yes --wait 100s")["mode"], "decommissioned");
     }

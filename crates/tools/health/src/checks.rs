@@ -76,9 +76,19 @@ checks! {
             "Connections from {{ $labels.instance }} keep reaching the wrong node"
         );
     DECOMMISSION_STUCK = "KafkaDecommissionStuck", Warning, Brokers,
-        "Remove the cause that `ottla cluster balance` gives; the controller then continues. To keep the broker, run `ottla broker decommission ID --cancel`.";
+        "Remove the cause that `ottla cluster balance` gives; the controller then continues. To keep the broker, run `ottla broker decommission ID --cancel`.",
+        alert(
+            "sum by (kafka_cluster) (ottla_decommissions_stuck) > 0",
+            "15m",
+            "{{ $value }} decommissions in cluster {{ $labels.kafka_cluster }} cannot finish"
+        );
     MAINTENANCE_FORGOTTEN = "KafkaMaintenanceForgotten", Warning, Brokers,
-        "If the work on the broker is finished, run `ottla broker maintenance ID --end`.";
+        "If the work on the broker is finished, run `ottla broker maintenance ID --end`.",
+        alert(
+            "sum by (kafka_cluster) (max_over_time(ottla_brokers_in_maintenance[5m])) > 0",
+            "24h",
+            "Cluster {{ $labels.kafka_cluster }} has had a broker in maintenance for a day"
+        );
     LOOPBACK_ADDRESS = "KafkaLoopbackAddress", Warning, Brokers,
         "Set the broker's advertised.listeners to an address that its clients can reach.";
     CLOCK_SKEW = "KafkaClockSkew", Warning, Brokers,

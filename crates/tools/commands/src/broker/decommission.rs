@@ -138,10 +138,10 @@ async fn preview(
                 "remove it from controller.quorum.voters first, or run `ottla feature upgrade kraft.version=1`",
             ));
         }
-        if !is_voter {
+        let replicas = placement.replicas_on(id);
+        if !is_voter && replicas == 0 {
             modes::check_registered(session, metadata, id).await?;
         }
-        let replicas = placement.replicas_on(id);
         let vote = if is_voter { " and lose its vote" } else { "" };
         outcome.done(
             &format!("broker {id} would give up {}{vote}", plural(replicas, "replica")),

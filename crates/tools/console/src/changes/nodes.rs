@@ -89,7 +89,9 @@ pub(super) async fn preview(user: &User, id: &str, action: Action) -> Result<Pag
     }
     let report = report(user).await?;
     let plan = Plan::of(&report, id);
-    let is_registered = described(user).await?.brokers.iter().any(|broker| broker.broker_id == id.0);
+    let registered: BTreeSet<i32> =
+        described(user).await?.brokers.iter().map(|broker| broker.broker_id).collect();
+    let is_registered = registered.contains(&id.0);
     preview.block((!is_registered && plan.mode.is_none()).then(|| format!("There is no broker {id}.")));
     preview.block(action.obstacle(id, plan.mode.as_deref()));
     let topology = Topology::of_all(user).await?;
@@ -102,10 +104,7 @@ pub(super) async fn preview(user: &User, id: &str, action: Action) -> Result<Pag
     if action == Action::StartMaintenance {
         preview.warnings.extend(kept_leaderships(id, &hosted));
     } else if action == Action::Decommission {
-        let is_available = |other: &&BrokerId| **other != id && balancing::node(&report, **other).is_none();
-        let available: BTreeSet<i32> =
-            topology.brokers.iter().filter(is_available).map(|other| other.0).collect();
-        preview.warnings.extend(immovable_replicas(&available, &hosted));
+        preview.block(too_few_brokers(remaining_brokers(&registered, &report, id), &hosted));
         preview.confirm = Some(format!("broker {id}"));
         body["bytes"] = bytes_on(user, &topology, id, &mut preview.missing).await.into();
         body["throttle"] = limit(report.throttle_bytes_per_second).into();
@@ -172,15 +171,21 @@ fn kept_leaderships(id: BrokerId, hosted: &[&Partition]) -> Option<String> {
     })
 }
 
-/// Warns of partitions that have a replica on each of the `available` brokers already.
-fn immovable_replicas(available: &BTreeSet<i32>, hosted: &[&Partition]) -> Option<String> {
-    let is_everywhere = |partition: &&&Partition| available.iter().all(|id| partition.replicas.contains(id));
-    let count = hosted.iter().filter(is_everywhere).count();
-    (count > 0).then(|| {
-        format!(
-            "No other broker can take {}. The decommission waits until you add a broker or lower the replication factor.",
-            plural(count, "replica")
-        )
+/// Counts the brokers that would be left without `id` and the others that are leaving.
+fn remaining_brokers(registered: &BTreeSet<i32>, report: &BalancingResponse, id: BrokerId) -> usize {
+    let is_leaving = |other: BrokerId| {
+        other == id
+            || balancing::node(report, other).is_some_and(|node| &*node.state == state::DECOMMISSIONING)
+    };
+    registered.iter().filter(|other| !is_leaving(BrokerId(**other))).count()
+}
+
+/// A moving partition lists its old and new replicas together, so only in-sync replicas count. The controller checks the rest.
+fn too_few_brokers(remaining: usize, hosted: &[&Partition]) -> Option<String> {
+    let needed = hosted.iter().map(|partition| partition.isr.len()).max().unwrap_or(0).max(1);
+    (remaining < needed).then(|| {
+        let remaining = plural(remaining, "broker");
+        format!("{remaining} would remain, and the cluster needs {needed}. Add a broker, or lower the replication factor.")
     })
 }
 
@@ -198,7 +203,11 @@ mod tests {
         let hosted = [&partition(&[1, 2], &[1, 2]), &partition(&[1, 2, 3], &[1])];
         assert!(kept_leaderships(BrokerId(1), &hosted).unwrap().contains("1 partition"));
         assert_eq!(kept_leaderships(BrokerId(1), &hosted[..1]), None);
-        assert!(immovable_replicas(&BTreeSet::from([2, 3]), &hosted).unwrap().contains("1 replica"));
-        assert_eq!(immovable_replicas(&BTreeSet::from([2, 3, 4]), &hosted), None);
+        assert!(
+            too_few_brokers(1, &hosted)
+                .unwrap()
+                .starts_with("1 broker would remain, and the cluster needs 2")
+        );
+        assert_eq!(too_few_brokers(2, &hosted), None);
     }
 }
