@@ -6,9 +6,10 @@ use model::BrokerId;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broker {
     pub id: BrokerId,
-    /// A broker without a rack shares a rack with no other broker.
+    /// A broker without a rack could be in any: it adds no rack to a partition, and violates none.
     pub rack: Option<String>,
-    /// Bytes that its replicas may occupy in total: their present size plus the free disk space.
+    /// Bytes that its replicas may occupy in total: their present size plus the free disk space. A broker's
+    /// share of the replicas is proportional to this; if it is unknown, the median of the others is used.
     pub capacity_bytes: Option<u64>,
     pub state: BrokerState,
 }
@@ -40,7 +41,8 @@ pub struct Partition {
     pub replicas: Vec<BrokerId>,
     /// The in-sync replicas. Empty if the partition has no leader.
     pub in_sync: Vec<BrokerId>,
-    /// Size of one replica on disk. If no partition has a size, brokers are balanced by replica count alone.
+    /// Size of one replica on disk. If it is unknown, the mean of the others is used. If no partition has a size,
+    /// brokers are balanced by replica count alone, whatever their capacity.
     pub size_bytes: Option<u64>,
     /// The target replicas of a running reassignment, whoever started it. The planner leaves such a partition
     /// alone, and counts it where it is going.
@@ -56,7 +58,7 @@ pub struct Options {
     pub balance_replicas: bool,
     /// Whether to even out preferred leadership.
     pub balance_leaders: bool,
-    /// How far a broker may be from its share before balancing starts. Balancing then continues to half of this.
+    /// How far two brokers' loads may differ before balancing starts. Balancing then continues to half of this.
     /// With 0, counts end within one of each other where possible.
     pub tolerance_percent: u8,
     /// [`Plan::is_balancing`](crate::Plan::is_balancing) of the previous plan, or false if there was none. It makes
@@ -64,6 +66,9 @@ pub struct Options {
     pub was_balancing: bool,
     /// No move fills a broker beyond this share of its capacity.
     pub disk_percent_max: u8,
+    /// Whether a replica leaves a decommissioning broker even if that costs the partition a rack, because no other
+    /// rack has a broker for it. Otherwise the replica is stuck.
+    pub may_reduce_racks: bool,
 }
 
 impl Options {
@@ -79,5 +84,6 @@ impl Options {
         tolerance_percent: 10,
         was_balancing: false,
         disk_percent_max: 85,
+        may_reduce_racks: false,
     };
 }

@@ -28,7 +28,7 @@ pub struct Move {
     pub bytes: u64,
 }
 
-/// Why a partition is reassigned, the most urgent reason first.
+/// Why a partition is reassigned, the most urgent reason first. `Disk` and `ReplicaCount` are equally urgent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
     /// A replica is on a gone broker.

@@ -1,0 +1,165 @@
+//! Evens out bytes and replica counts.
+//!
+//! The most loaded broker gives one replica to the broker that is furthest below it and can take one. Working from
+//! the extremes inwards means that brokers rarely both give and receive, so few bytes move.
+
+mod candidates;
+mod rule;
+
+use std::collections::BTreeMap;
+
+use crate::cluster::{Cluster, scramble};
+use crate::input::Options;
+use crate::output::Reason;
+use candidates::Candidates;
+use rule::{Rule, gap};
+
+/// Bounds the planning time. Late passes find few moves, and the next plan finds the rest.
+const PASSES_MAX: usize = 12;
+/// Number of pseudo-random replicas that compete with those of the ideal size, so that topics are spread.
+const SAMPLES: usize = 6;
+
+/// Plans the moves, and returns whether there are any.
+pub(crate) fn balance(cluster: &mut Cluster, options: &Options) -> bool {
+    let start = Rule::to_start(options.tolerance_percent);
+    if !options.was_balancing && Pass::new(cluster, start).next_step(cluster).is_none() {
+        return false;
+    }
+    let mut steps = 0;
+    // A step can enable one that the pass has already ruled out, so passes are repeated.
+    for _ in 0..PASSES_MAX {
+        let steps_before = steps;
+        let mut pass = Pass::new(cluster, Rule::to_continue(options.tolerance_percent));
+        while let Some(Step { partition, from, to }) = pass.next_step(cluster) {
+            let (bytes, count) = gap(&cluster.brokers[from], &cluster.brokers[to], 0.0);
+            let is_for_bytes = cluster.partitions[partition].size * bytes > count;
+            cluster.replace(
+                partition,
+                from,
+                to,
+                if is_for_bytes { Reason::Disk } else { Reason::ReplicaCount },
+            );
+            steps += 1;
+        }
+        if steps == steps_before {
+            break;
+        }
+    }
+    steps > 0
+}
+
+struct Step {
+    partition: usize,
+    from: usize,
+    to: usize,
+}
+
+/// A search in which a pair of brokers is dropped as soon as it has no move.
+struct Pass {
+    rule: Rule,
+    sources: Vec<Source>,
+    /// Number of samples drawn, which seeds the next one.
+    draws: usize,
+}
+
+/// A broker that may have replicas to give.
+struct Source {
+    broker: usize,
+    /// Size and partition of the replicas that could move when the pass began, the smallest first.
+    replicas: Vec<(f64, usize)>,
+    /// The brokers that may still take one.
+    targets: Vec<usize>,
+    /// By target, the positions in `replicas` that it may still take.
+    candidates: BTreeMap<usize, Candidates>,
+}
+
+impl Pass {
+    fn new(cluster: &Cluster, rule: Rule) -> Self {
+        let mut by_broker = vec![Vec::new(); cluster.brokers.len()];
+        for (partition, placement) in cluster.partitions.iter().enumerate().filter(|(_, it)| it.is_healthy())
+        {
+            for broker in &placement.replicas {
+                by_broker[*broker].push((placement.size, partition));
+            }
+        }
+        let active: Vec<usize> = (0..by_broker.len()).filter(|it| cluster.brokers[*it].is_active()).collect();
+        let source = |&broker: &usize| {
+            let mut replicas = std::mem::take(&mut by_broker[broker]);
+            replicas.sort_by(|a, b| a.0.total_cmp(&b.0));
+            Source { broker, replicas, targets: active.clone(), candidates: BTreeMap::new() }
+        };
+        Self { rule, sources: active.iter().map(source).collect(), draws: 0 }
+    }
+
+    fn next_step(&mut self, cluster: &Cluster) -> Option<Step> {
+        loop {
+            let loads = self.sources.iter().map(|it| cluster.brokers[it.broker].load());
+            let (at, _) = greatest(loads.map(|(bytes, count)| bytes * bytes + count * count).enumerate())?;
+            if let Some(step) = self.sources[at].next_step(cluster, self.rule, &mut self.draws) {
+                return Some(step);
+            }
+            self.sources.remove(at);
+        }
+    }
+}
+
+impl Source {
+    fn next_step(&mut self, cluster: &Cluster, rule: Rule, draws: &mut usize) -> Option<Step> {
+        let from = self.broker;
+        loop {
+            let excess =
+                self.targets.iter().map(|to| rule.excess(&cluster.brokers[from], &cluster.brokers[*to]));
+            let (at, _) = greatest(excess.enumerate()).filter(|(_, excess)| *excess > 0.0)?;
+            let to = self.targets[at];
+            if let Some(partition) = self.choose(cluster, rule, to, draws) {
+                return Some(Step { partition, from, to });
+            }
+            self.targets.remove(at);
+            self.candidates.remove(&to);
+        }
+    }
+
+    /// Returns the partition that is best moved to `to`, if any is worth moving.
+    fn choose(&mut self, cluster: &Cluster, rule: Rule, to: usize, draws: &mut usize) -> Option<usize> {
+        let (from, replicas) = (self.broker, &self.replicas);
+        let sizes = rule.sizes(&cluster.brokers[from], &cluster.brokers[to])?;
+        let start_of = |size: f64| replicas.partition_point(|it| it.0 < size);
+        let end_of = |size: f64| replicas.partition_point(|it| it.0 <= size);
+        let fits = |at: usize| {
+            let partition = replicas[at].1;
+            let brokers = &cluster.partitions[partition].replicas;
+            brokers.contains(&from)
+                && !brokers.contains(&to)
+                && cluster.crowding(partition, from, to) <= cluster.crowding(partition, from, from)
+        };
+        let candidates = self.candidates.entry(to).or_insert_with(|| Candidates::all(replicas.len()));
+        let (start, ideal) = (start_of(sizes.min), start_of(sizes.ideal));
+        let below = candidates.last(start..ideal, fits);
+        let above = candidates.first(ideal..end_of(sizes.max), fits);
+        // A sample may not copy more than the disks call for, unless the nearest sizes do too.
+        let end = end_of(sizes.levelling.min(sizes.max).max(replicas[below.or(above)?].0));
+        let samples = (0..SAMPLES).filter_map(|_| {
+            *draws += 1;
+            candidates.first(start + scramble(*draws) % (end - start)..end, fits)
+        });
+        let partitions = below.into_iter().chain(above).chain(samples).map(|at| replicas[at].1);
+        greatest(partitions.map(|it| (it, merit(cluster, &Step { partition: it, from, to }))))
+            .map(|(it, _)| it)
+    }
+}
+
+/// Rates a step by how well its size suits the two brokers' difference (up to 1), and by how much it evens out the
+/// partition's topic (-1 to 1).
+fn merit(cluster: &Cluster, &Step { partition, from, to }: &Step) -> f64 {
+    let size = cluster.partitions[partition].size;
+    let (bytes, count) = gap(&cluster.brokers[from], &cluster.brokers[to], 0.0);
+    let cosine = (size * bytes + count) / ((size * size + 1.0) * (bytes * bytes + count * count)).sqrt();
+    let (here, there) = (cluster.topic_load(partition, from), cluster.topic_load(partition, to));
+    let left = here - cluster.brokers[from].scale;
+    cosine + (left - there) / (here + there)
+}
+
+/// Returns the first item with the greatest value.
+fn greatest(items: impl Iterator<Item = (usize, f64)>) -> Option<(usize, f64)> {
+    items.reduce(|best, item| if item.1 > best.1 { item } else { best })
+}

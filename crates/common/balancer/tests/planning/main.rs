@@ -1,0 +1,9 @@
+//! Tests of the planner through its public API.
+
+#![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
+
+mod examples;
+mod fixture;
+mod properties;
+mod quality;
+mod speed;
