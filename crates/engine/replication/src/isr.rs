@@ -34,7 +34,7 @@ pub struct Follower {
     is_joining: bool,
     /// The high watermark at the follower's last fetch, if there was one.
     last_high_watermark: Option<Offset>,
-    /// The follower's last fetch began at or above the high watermark of the one before.
+    /// The follower's last fetch began at or above the high watermark of the one before, with no restart in between.
     is_near: bool,
 }
 
@@ -113,6 +113,7 @@ impl Follower {
 
     fn note(&mut self, fetch: FollowerFetch, leader: LeaderView) {
         let offered = self.last_high_watermark.replace(leader.high_watermark);
+        let offered = offered.filter(|_| fetch.broker_epoch == self.broker_epoch);
         self.is_near = offered.is_some_and(|offered| fetch.log_end_offset >= offered);
         self.log_end_offset = fetch.log_end_offset;
         self.durable_end = fetch.durable_end;
