@@ -62,6 +62,11 @@ impl BrokerLoad {
         self.state == BrokerState::Active
     }
 
+    /// Returns whether balancing and rack repair may take replicas from it.
+    pub(crate) fn may_give(&self) -> bool {
+        matches!(self.state, BrokerState::Active | BrokerState::Full)
+    }
+
     /// Returns the size and the count of its replicas, relative to its capacity.
     pub(crate) fn load(&self) -> (f64, f64) {
         (self.size * self.scale, self.count * self.scale)

@@ -20,6 +20,8 @@ pub struct Broker {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BrokerState {
     Active,
+    /// Has a full disk: receives no replicas, and gives some away if it has more than its share.
+    Full,
     /// Keeps its replicas and receives no more.
     Cordoned,
     /// Keeps its replicas, and is expected to become active again.
@@ -66,8 +68,8 @@ pub struct Options {
     pub was_balancing: bool,
     /// No move fills a broker beyond this share of its capacity.
     pub disk_percent_max: u8,
-    /// Whether a replica leaves a decommissioning broker even if that costs the partition a rack, because no other
-    /// rack has a broker for it. Otherwise the replica is stuck.
+    /// Whether a replica leaves a decommissioning broker even if that costs the partition a rack, because no
+    /// other broker can take it now. Otherwise the replica is stuck.
     pub may_reduce_racks: bool,
 }
 

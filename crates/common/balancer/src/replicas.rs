@@ -83,12 +83,13 @@ impl Pass {
             }
         }
         let active: Vec<usize> = (0..by_broker.len()).filter(|it| cluster.brokers[*it].is_active()).collect();
-        let source = |&broker: &usize| {
+        let source = |broker: usize| {
             let mut replicas = std::mem::take(&mut by_broker[broker]);
             replicas.sort_by(|a, b| a.0.total_cmp(&b.0));
             Source { broker, replicas, targets: active.clone(), candidates: BTreeMap::new() }
         };
-        Self { rule, sources: active.iter().map(source).collect(), draws: 0 }
+        let sources = (0..cluster.brokers.len()).filter(|it| cluster.brokers[*it].may_give());
+        Self { rule, sources: sources.map(source).collect(), draws: 0 }
     }
 
     fn next_step(&mut self, cluster: &Cluster) -> Option<Step> {

@@ -55,7 +55,7 @@ fn evacuation_target(
         return target(cluster, partition, from, ANY_RACK);
     }
     match target(cluster, partition, from, OWN_RACK) {
-        Err(Obstacle::Rack) if options.may_reduce_racks => target(cluster, partition, from, ANY_RACK),
+        Err(_) if options.may_reduce_racks => target(cluster, partition, from, ANY_RACK),
         result => result,
     }
 }
@@ -67,7 +67,7 @@ fn repair_racks(cluster: &mut Cluster, partition: usize) -> Option<Stuck> {
         let placement = &cluster.partitions[partition];
         let load = |broker: &usize| weighted_load(cluster, partition, *broker);
         let from = (placement.replicas.iter().copied())
-            .filter(|it| matches!(cluster.brokers[*it].state, BrokerState::Active | BrokerState::Cordoned))
+            .filter(|it| cluster.brokers[*it].may_give())
             .filter(|it| cluster.crowding(partition, *it, *it) > UNKNOWN_RACK)
             .max_by(|a, b| load(a).total_cmp(&load(b)).then(a.cmp(b)))?;
         match target(cluster, partition, from, OWN_RACK) {
@@ -94,7 +94,8 @@ fn target(cluster: &Cluster, partition: usize, from: usize, crowding_max: usize)
     let (mut is_full, mut is_unavailable, mut is_crowded) = (false, false, false);
     for (to, broker) in cluster.brokers.iter().enumerate() {
         let may_return = matches!(broker.state, BrokerState::Down | BrokerState::Maintenance);
-        if !(broker.is_active() || may_return) || placement.replicas.contains(&to) {
+        let is_in_service = matches!(broker.state, BrokerState::Active | BrokerState::Full);
+        if !(is_in_service || may_return) || placement.replicas.contains(&to) {
             continue;
         }
         let crowding = cluster.crowding(partition, from, to);
@@ -102,7 +103,7 @@ fn target(cluster: &Cluster, partition: usize, from: usize, crowding_max: usize)
             is_crowded = true;
         } else if may_return {
             is_unavailable = true;
-        } else if broker.room(0.0) < placement.size {
+        } else if broker.state == BrokerState::Full || broker.room(0.0) < placement.size {
             is_full = true;
         } else {
             let is_better = |load| best.is_none_or(|(cost, _)| (crowding, load) < cost);

@@ -44,6 +44,16 @@ fn a_difference_within_the_tolerance_is_evened_out_only_while_balancing() {
 }
 
 #[test]
+fn a_full_broker_gives_replicas_away_and_a_cordoned_one_keeps_them() {
+    for (state, counts) in [(BrokerState::Full, [2, 2]), (BrokerState::Cordoned, [4, 0])] {
+        let mut cluster = Fixture::new("--").with(4, &[0], Some(GIB));
+        cluster.set_state(0, state);
+        cluster.run(&Options::BALANCE);
+        assert_eq!(cluster.counts(), counts);
+    }
+}
+
+#[test]
 fn a_nearly_empty_cluster_ignores_sizes() {
     let cluster = Fixture::new("--").with(10, &[0], Some(1 << 20)).with(10, &[1], Some(0));
     assert_eq!(cluster.plan(&Options::BALANCE), Plan::default());
@@ -93,6 +103,7 @@ fn a_stuck_replica_names_its_obstacle() {
     assert_eq!(stuck("ab-", |_| {}), [Obstacle::Rack]);
     assert_eq!(stuck("abab", |it| it.set_state(2, BrokerState::Down)), [Obstacle::BrokerUnavailable]);
     assert_eq!(stuck("abab", |it| it.brokers[2].capacity_bytes = Some(GIB)), [Obstacle::DiskFull]);
+    assert_eq!(stuck("aba", |it| it.set_state(2, BrokerState::Full)), [Obstacle::DiskFull]);
     assert_eq!(stuck("aba", |it| it.partitions[0].in_sync.clear()), [Obstacle::Offline]);
 }
 
@@ -102,7 +113,7 @@ fn a_rack_is_given_up_only_on_request_and_as_a_last_resort() {
     let mut cluster = Fixture::new("abba").with(1, &[0, 1], None).with(5, &[3], None);
     cluster.set_state(0, BrokerState::Decommissioning);
     assert_eq!(targets(&cluster.plan(&options)), [[3, 1]]);
-    cluster.set_state(3, BrokerState::Cordoned);
+    cluster.set_state(3, BrokerState::Down);
     assert_eq!(targets(&cluster.plan(&options)), [[2, 1]]);
 }
 

@@ -151,8 +151,13 @@ impl Fixture {
         require(options.may_reduce_racks || self.racks(new) >= self.racks(old), "keeps the racks");
         require(added.iter().all(|id| state(id) == BrokerState::Active), "adds only active brokers");
         require(new[0] == old[0] || state(&new[0]) == BrokerState::Active, "prefers only active brokers");
-        let is_away = |id: &&BrokerId| matches!(state(id), BrokerState::Down | BrokerState::Maintenance);
-        require(old.iter().filter(is_away).all(|id| new.contains(id)), "leaves replicas on absent brokers");
+        let keeps = |id: &&BrokerId| {
+            matches!(state(id), BrokerState::Down | BrokerState::Maintenance | BrokerState::Cordoned)
+        };
+        require(
+            old.iter().filter(keeps).all(|id| new.contains(id)),
+            "leaves replicas on absent and cordoned brokers",
+        );
         require(
             planned.reason <= Reason::Decommission || before.in_sync.len() == old.len(),
             "is in sync, or urgent",

@@ -61,11 +61,12 @@ fn random_cluster(seed: u64) -> Fixture {
 
 /// Gives some brokers another state, and makes some partitions lag or move.
 fn disturb(cluster: &mut Fixture) {
-    use BrokerState::{Cordoned, Decommissioning, Down, Gone, Maintenance};
+    use BrokerState::{Cordoned, Decommissioning, Down, Full, Gone, Maintenance};
     for broker in 0..cluster.brokers.len() {
         if cluster.random.random_bool(0.3) {
-            let state =
-                [Cordoned, Maintenance, Down, Gone, Decommissioning].choose(&mut cluster.random).unwrap();
+            let state = [Full, Cordoned, Maintenance, Down, Gone, Decommissioning]
+                .choose(&mut cluster.random)
+                .unwrap();
             cluster.set_state(broker, *state);
         }
     }

@@ -41,7 +41,7 @@ fn growth_evens_out_the_brokers_and_copies_little_more_than_the_lower_bound() {
             let cost = copied * 100 / lower_bound(&before, &cluster.bytes());
             let even = [cluster.bytes(), cluster.counts(), cluster.leaders()].map(|it| evenness(&it));
             assert!(
-                cost <= 115 && even.iter().all(|it| *it >= 90),
+                cost <= 105 && even.iter().all(|it| *it >= 90),
                 "{racks}: {cost} % of the bound, {even:?}"
             );
         }
