@@ -42,7 +42,8 @@ pub(super) fn handle(context: &RequestContext, request: DescribeClusterRequest) 
     if context.on_controller {
         return controllers(context);
     }
-    let image = context.node.image();
+    // The same image as for Metadata, so that a broker that is shown as fenced is no longer named as a leader.
+    let image = context.node.live.applied_image();
     let is_wanted = |fenced: bool| !fenced || request.include_fenced_brokers;
     let brokers = image.brokers().filter(|broker| is_wanted(broker.fenced)).filter_map(|broker| {
         let address = endpoints::address(broker, &context.listener_name)?;
