@@ -42,7 +42,7 @@ finish() {
   # The end of the PID namespace kills every process in it, and with them go their mounts and networks.
   [ -z "$sandbox" ] || { kill -KILL "$sandbox" && wait "$sandbox"; } 2> /dev/null || true
   for _ in $(seq 100); do
-    mapfile -t cgroups < <(compgen -G "/sys/fs/cgroup$cgroup"; compgen -G "/sys/fs/cgroup/*$cgroup")
+    mapfile -t cgroups < <(compgen -G "/sys/fs/cgroup$cgroup" || compgen -G "/sys/fs/cgroup/*$cgroup")
     [ ${#cgroups[@]} != 0 ] || break
     find "${cgroups[@]}" -depth -type d -delete 2> /dev/null || sleep 0.1
   done
