@@ -19,7 +19,7 @@ use super::common::{Common, Session};
 use super::modes;
 use super::throttle::ThrottleArg;
 use super::topic;
-use super::ui::{Column, Failure, Outcome, col};
+use super::ui::{Column, Failure, Outcome, col, print_stderr};
 use super::words::{parse_partitions, plural};
 pub(crate) use mover::Mover;
 use plan::Assignment;
@@ -194,7 +194,14 @@ async fn relocate(session: &Session, args: &MoveArgs) -> Result<Outcome, Failure
 
 async fn balance(session: &Session, args: &BalanceArgs) -> Result<Outcome, Failure> {
     let mover = Mover::new(session, args.rate, args.wait).await?;
-    let plan = placement::load(session).await?.balance();
+    let current = placement::load(session).await?;
+    let (plan, unsettled) = (current.balance(), current.unsettled());
+    if unsettled > 0 {
+        print_stderr(&format!(
+            "warning: skipping {}: moving, or not fully in sync",
+            plural(unsettled, "partition")
+        ));
+    }
     let is_confirmed = !plan.is_empty()
         && session.confirm_destructive(&format!("Move {}?", plural(plan.len(), "partition")))?;
     mover.carry_out(&plan, is_confirmed).await

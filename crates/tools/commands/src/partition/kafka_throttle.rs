@@ -48,7 +48,7 @@ impl KafkaThrottle {
                 match current.get(*key) {
                     None => {}
                     Some(theirs) if resource.kind == ResourceKind::Broker || theirs == &["*"] => {
-                        items.clear()
+                        items.clear();
                     }
                     Some(theirs) => *items = without(items, theirs),
                 }

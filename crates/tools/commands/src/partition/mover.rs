@@ -145,7 +145,7 @@ impl<'a> Mover<'a> {
                 rate(default)
             )),
             None => {
-                print_stderr("copying without a throttle; this cluster needs --throttle RATE --wait for one")
+                print_stderr("copying without a throttle; this cluster needs --throttle RATE --wait for one");
             }
         }
     }

@@ -49,6 +49,14 @@ impl Placement {
             .collect()
     }
 
+    /// Counts the partitions that [`Self::balance`] leaves alone: those that are moving or not fully in sync.
+    pub(crate) fn unsettled(&self) -> usize {
+        let is_unsettled = |partition: &&Partition| {
+            partition.moving_to.is_some() || partition.in_sync.len() < partition.replicas.len()
+        };
+        self.partitions.iter().filter(is_unsettled).count()
+    }
+
     /// Returns the moves that bring the brokers' replica and leader counts within one of each other, where possible.
     pub(crate) fn balance(&self) -> Vec<Assignment> {
         let options = Options { repair_racks: false, tolerance_percent: 0, ..Options::BALANCE };
@@ -57,7 +65,6 @@ impl Placement {
 
     /// Returns the moves that take all replicas off a broker, and a failure for each replica that no other broker can take.
     pub(crate) fn drain(&self, id: BrokerId) -> (Vec<Assignment>, Vec<Failure>) {
-        let mut brokers = self.brokers_without(&[id]);
         let mut partitions = self.partitions.clone();
         for partition in &mut partitions {
             // A running move that would end on the broker is redirected.
@@ -70,17 +77,8 @@ impl Placement {
                 partition.in_sync.clone_from(&partition.replicas);
             }
         }
-        let mut plan = balancer::plan(&brokers, &partitions, &Options::EVACUATE);
-        if !plan.stuck.is_empty() {
-            // What cannot move without sharing a rack moves anyway.
-            for planned in &plan.moves {
-                partitions[planned.partition].moving_to = Some(planned.replicas.clone());
-            }
-            brokers.iter_mut().for_each(|broker| broker.rack = None);
-            let rest = balancer::plan(&brokers, &partitions, &Options::EVACUATE);
-            plan.moves.extend(rest.moves);
-            plan.stuck = rest.stuck;
-        }
+        let options = Options { may_reduce_racks: true, ..Options::EVACUATE };
+        let plan = balancer::plan(&self.brokers_without(&[id]), &partitions, &options);
         (self.assignments(plan.moves), plan.stuck.iter().map(|stuck| self.failure(stuck)).collect())
     }
 
@@ -120,6 +118,8 @@ impl Placement {
                 format!("{topic}-{index}: every other broker already has a replica"),
             )
             .with_hint("add a broker, or reduce the topic's replication factor"),
+            Obstacle::Rack => Failure::new("NO_BROKER", format!("{topic}-{index}: {}", stuck.obstacle))
+                .with_hint("to give up the rack, first run `ottla broker drain ID --wait`"),
             obstacle => Failure::new("NO_BROKER", format!("{topic}-{index}: {obstacle}")),
         }
     }
@@ -218,6 +218,14 @@ mod tests {
         assert_eq!(leader_counts(&placement), [1, 1, 1]);
         assert_eq!(cluster(2, 0, &[&[1]]).balance(), []);
         assert_eq!(cluster(0, 0, &[]).balance(), []);
+    }
+
+    #[test]
+    fn balance_skips_and_counts_under_replicated_partitions() {
+        let mut placement = cluster(3, 0, &[&[1, 2][..]].repeat(3));
+        assert_eq!(placement.unsettled(), 0);
+        placement.partitions.iter_mut().for_each(|partition| partition.in_sync.truncate(1));
+        assert_eq!((placement.balance(), placement.unsettled()), (Vec::new(), 3));
     }
 
     #[test]

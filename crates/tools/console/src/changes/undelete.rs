@@ -7,11 +7,11 @@ use model::ErrorCode;
 use protocol::deleted_topics::DeletedTopic;
 use serde_json::{Value, json};
 
-use super::controller::from_controller;
 use super::permission::Permission;
 use super::preview::{Preview, applied};
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
+use crate::controller::from_controller;
 use crate::user::User;
 
 const ACTION: &str = "restore the topic";
