@@ -76,6 +76,19 @@ impl Throttle {
         self.configured.store(bytes_per_second, Ordering::Relaxed);
     }
 
+    /// Charges `bytes` at the configured rate. Tiered storage's quotas have no other.
+    pub fn record(&self, bytes: usize) {
+        if let Some(rate) = self.rate(true, None) {
+            self.charge(rate, bytes);
+        }
+    }
+
+    /// Returns how long transfers at the configured rate must pause.
+    #[must_use]
+    pub fn wait(&self) -> Option<Duration> {
+        self.pause(self.rate(true, None)?)
+    }
+
     /// Returns the rate of an out-of-sync replica, or `None` if it has no limit.
     pub(crate) fn rate(&self, is_listed: bool, of_move: Option<i64>) -> Option<Rate> {
         let configured = if is_listed { self.configured.load(Ordering::Relaxed) } else { i64::MAX };
