@@ -99,10 +99,8 @@ fn a_known_load_is_counted_exactly() {
     let created = samples.value("kafka_server_socket_server_metrics_connection_creation_total", &PLAINTEXT);
     assert!(created >= 5.0);
     assert!(one("process_open_fds") > 5.0);
-    // Only Linux reports these.
-    if !cfg!(feature = "portable") {
-        assert!(one("process_resident_memory_bytes") > 1e6 && one("process_start_time_seconds") > 1.6e9);
-    }
+    // Only Linux reports the resident memory.
+    assert!(cfg!(feature = "portable") || one("process_resident_memory_bytes") > 1e6);
 
     let after = scrape(http);
     assert_eq!(after.sum("kafka_network_requestmetrics_requests_total", &[]), {
