@@ -131,7 +131,7 @@ fn found_if_new(args: &StartArgs, pod: &Pod, config: &Config, waiter: &mut Waite
                 .to_owned());
         }
         Decision::Join => {
-            tracing::info!("this pod's volume is empty, but others have data; joining their cluster")
+            tracing::info!("this pod's volume is empty, but others have data; joining their cluster");
         }
     }
     Ok(())
