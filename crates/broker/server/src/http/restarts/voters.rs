@@ -24,7 +24,7 @@ pub(super) fn caught_up(vote: Vote, verdict: &mut Verdict) {
     match vote {
         Vote::Pending => verdict.reasons.push(Remark::new("this controller is not a voter yet")),
         Vote::Observer => {
-            verdict.warnings.push(Remark::new("this controller is an observer and does not vote"))
+            verdict.warnings.push(Remark::new("this controller is an observer and does not vote"));
         }
         Vote::Held | Vote::NotNeeded => {}
     }
