@@ -19,6 +19,7 @@ pub(crate) const OWN_RACK: usize = 0;
 /// [`Cluster::crowding`] of a replica on a broker without a rack. Any higher value is a shared rack.
 pub(crate) const UNKNOWN_RACK: usize = 1;
 
+#[derive(Clone)]
 pub(crate) struct Cluster {
     /// In the order of their IDs.
     pub(crate) brokers: Vec<BrokerLoad>,
@@ -30,6 +31,7 @@ pub(crate) struct Cluster {
 }
 
 /// A broker after the running and the planned moves. Sizes are in the unit of [`Placement::size`].
+#[derive(Clone)]
 pub(crate) struct BrokerLoad {
     pub(crate) id: BrokerId,
     pub(crate) state: BrokerState,
@@ -44,6 +46,7 @@ pub(crate) struct BrokerLoad {
 }
 
 /// A partition. Its brokers are positions in [`Cluster::brokers`].
+#[derive(Clone)]
 pub(crate) struct Placement {
     topic: usize,
     /// Size of one replica, in a unit that is comparable with a count of replicas.
@@ -134,6 +137,13 @@ impl Cluster {
             0 => OWN_RACK,
             neighbours => UNKNOWN_RACK + neighbours,
         }
+    }
+
+    /// Returns half the change in the sum of squared loads if `broker` gains `replicas` (1 or -1) of the partition.
+    pub(crate) fn cost(&self, partition: usize, broker: usize, replicas: f64) -> f64 {
+        let (size, broker) = (self.partitions[partition].size, &self.brokers[broker]);
+        let (bytes, count) = broker.load();
+        replicas * (size * bytes + count) + (size * size + 1.0) * broker.scale / 2.0
     }
 
     /// Returns how many replicas of the partition's topic are on `broker`, relative to its capacity.

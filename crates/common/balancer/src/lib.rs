@@ -13,7 +13,7 @@
 //! | No partition loses a rack | Each replacement is checked. A replica on a gone broker is in no rack. |
 //! | Any subset of a plan is safe | A partition has one move, and no move uses disk space that another one frees. |
 //! | A restart moves no data | Brokers are compared in pairs, so an absent broker does not affect the others. |
-//! | Balancing ends | Each replacement lowers the sum of the brokers' squared loads (`replicas::rule`). |
+//! | Balancing ends | Each move lowers the sum of the brokers' squared loads (`replicas::rule`), so every prefix of a plan does (`replicas::sequence`). |
 //! | Balancing does not oscillate | It starts only for a move that is worthwhile by a margin, and continues without the margin. |
 //!
 //! `docs/decisions/0013-one-planner.md` has the alternatives and the limits.

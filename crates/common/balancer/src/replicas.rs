@@ -5,6 +5,7 @@
 
 mod candidates;
 mod rule;
+mod sequence;
 
 use std::collections::BTreeMap;
 
@@ -25,27 +26,31 @@ pub(crate) fn balance(cluster: &mut Cluster, options: &Options) -> bool {
     if !options.was_balancing && Pass::new(cluster, start).next_step(cluster).is_none() {
         return false;
     }
-    let mut steps = 0;
+    let mut goal = cluster.clone();
+    let steps = search(&mut goal, Rule::to_continue(options.tolerance_percent));
+    sequence::apply(cluster, &goal, &steps);
+    !steps.is_empty()
+}
+
+/// Makes and returns every step that the rule allows.
+fn search(cluster: &mut Cluster, rule: Rule) -> Vec<(Step, Reason)> {
+    let mut steps = Vec::new();
     // A step can enable one that the pass has already ruled out, so passes are repeated.
     for _ in 0..PASSES_MAX {
-        let steps_before = steps;
-        let mut pass = Pass::new(cluster, Rule::to_continue(options.tolerance_percent));
-        while let Some(Step { partition, from, to }) = pass.next_step(cluster) {
-            let (bytes, count) = gap(&cluster.brokers[from], &cluster.brokers[to], 0.0);
-            let is_for_bytes = cluster.partitions[partition].size * bytes > count;
-            cluster.replace(
-                partition,
-                from,
-                to,
-                if is_for_bytes { Reason::Disk } else { Reason::ReplicaCount },
-            );
-            steps += 1;
+        let steps_before = steps.len();
+        let mut pass = Pass::new(cluster, rule);
+        while let Some(step) = pass.next_step(cluster) {
+            let (bytes, count) = gap(&cluster.brokers[step.from], &cluster.brokers[step.to], 0.0);
+            let is_for_bytes = cluster.partitions[step.partition].size * bytes > count;
+            let reason = if is_for_bytes { Reason::Disk } else { Reason::ReplicaCount };
+            cluster.replace(step.partition, step.from, step.to, reason);
+            steps.push((step, reason));
         }
-        if steps == steps_before {
+        if steps.len() == steps_before {
             break;
         }
     }
-    steps > 0
+    steps
 }
 
 struct Step {

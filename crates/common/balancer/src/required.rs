@@ -65,7 +65,7 @@ fn repair_racks(cluster: &mut Cluster, partition: usize) -> Option<Stuck> {
     // Each round adds a rack to the partition, so this ends.
     while cluster.partitions[partition].is_healthy() {
         let placement = &cluster.partitions[partition];
-        let load = |broker: &usize| weighted_load(cluster, partition, *broker);
+        let load = |broker: &usize| cluster.cost(partition, *broker, 1.0);
         let from = (placement.replicas.iter().copied())
             .filter(|it| cluster.brokers[*it].may_give())
             .filter(|it| cluster.crowding(partition, *it, *it) > UNKNOWN_RACK)
@@ -107,7 +107,7 @@ fn target(cluster: &Cluster, partition: usize, from: usize, crowding_max: usize)
             is_full = true;
         } else {
             let is_better = |load| best.is_none_or(|(cost, _)| (crowding, load) < cost);
-            let load = weighted_load(cluster, partition, to);
+            let load = cluster.cost(partition, to, 1.0);
             // The first test saves most lookups of the topic.
             if is_better(load) {
                 let weight = TOPIC_WEIGHT * (placement.size * placement.size + 1.0);
@@ -125,11 +125,4 @@ fn target(cluster: &Cluster, partition: usize, from: usize, crowding_max: usize)
         None if is_crowded => Err(Obstacle::Rack),
         None => Err(Obstacle::NoBroker),
     }
-}
-
-/// Returns half of what a replica of the partition on `broker` would add to the sum of squared loads.
-fn weighted_load(cluster: &Cluster, partition: usize, broker: usize) -> f64 {
-    let (size, broker) = (cluster.partitions[partition].size, &cluster.brokers[broker]);
-    let (bytes, count) = broker.load();
-    size * bytes + count + (size * size + 1.0) * broker.scale / 2.0
 }

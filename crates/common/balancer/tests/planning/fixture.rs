@@ -182,8 +182,16 @@ impl Fixture {
     }
 
     /// Plans and carries out the moves that `batch` keeps, until a plan is empty. Returns the bytes copied.
-    pub(crate) fn converge(&mut self, mut batch: impl FnMut(&mut Vec<Move>)) -> u64 {
-        let (mut options, mut bytes) = (Options::BALANCE, 0);
+    pub(crate) fn converge(&mut self, batch: impl FnMut(&mut Vec<Move>)) -> u64 {
+        self.converge_from(Options::BALANCE, batch)
+    }
+
+    pub(crate) fn converge_from(
+        &mut self,
+        mut options: Options,
+        mut batch: impl FnMut(&mut Vec<Move>),
+    ) -> u64 {
+        let mut bytes = 0;
         for _ in 0..self.counts().iter().sum::<u64>() * 3 + 10 {
             let mut plan = self.plan(&options);
             if plan.moves.is_empty() {

@@ -10,7 +10,8 @@ use rand::{RngExt, SeedableRng};
 use crate::fixture::{EXACT, Fixture, GIB};
 
 fn for_random_clusters(test: impl Fn(Fixture)) {
-    for seed in 0..std::env::var("SEEDS").map_or(150, |it| it.parse().unwrap()) {
+    // In cluster 1304, merged moves cycle in small batches unless they are reordered.
+    for seed in (0..std::env::var("SEEDS").map_or(150, |it| it.parse().unwrap())).chain([1304]) {
         let run = std::panic::AssertUnwindSafe(|| test(random_cluster(seed)));
         assert!(std::panic::catch_unwind(run).is_ok(), "seed {seed}");
     }
@@ -144,7 +145,9 @@ fn after_convergence_each_partition_is_in_as_many_racks_as_possible() {
 #[test]
 fn after_convergence_small_size_changes_move_nothing() {
     for_random_clusters(|mut cluster| {
-        cluster.converge(|moves| moves.truncate(10));
+        // A cluster that was never balanced may be just below the threshold.
+        cluster
+            .converge_from(Options { was_balancing: true, ..Options::BALANCE }, |moves| moves.truncate(10));
         // A repair that waits for disk space rightly starts as soon as it fits.
         let options =
             Options { repair_racks: cluster.plan(&Options::BALANCE).stuck.is_empty(), ..Options::BALANCE };
