@@ -13,9 +13,11 @@ pub(crate) fn decide(
     broker_epoch: BrokerEpoch,
 ) -> Decision<Result<i64, ApiError>> {
     let refused = |code: ErrorCode| Decision { records: Vec::new(), answer: Err(code.into()) };
-    let Some(broker) = image.broker(broker_id) else { return refused(ErrorCode::BrokerIdNotRegistered) };
-    if broker.epoch != broker_epoch {
-        return refused(ErrorCode::StaleBrokerEpoch);
+    match image.broker(broker_id) {
+        Some(broker) if broker.epoch != broker_epoch => return refused(ErrorCode::StaleBrokerEpoch),
+        // A producer may still ask a decommissioned broker for its id, as its bootstrap server.
+        None if !image.is_leaving(broker_id) => return refused(ErrorCode::BrokerIdNotRegistered),
+        _ => {}
     }
     let first = image.next_producer_id();
     let Some(next_producer_id) = first.checked_add(PRODUCER_ID_BLOCK_SIZE) else {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use metadata::{MetadataImage, MoveReason, MoveTerms, NodeState};
-use model::{ApiError, BrokerId, ErrorCode, Uuid};
+use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Uuid};
 
 use super::{NOW, World, assigned, broker, topic};
 use crate::commands::change_node_state::NodeChange::{CancelDecommission, EndMaintenance, StartMaintenance};
@@ -12,7 +12,7 @@ use crate::commands::create_topics::NewTopic;
 use crate::commands::move_replicas::{self, PlannedMove};
 use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::commands::register_broker::BrokerRegistration;
-use crate::commands::{balance_leaders, finish_decommission, unregister_broker};
+use crate::commands::{allocate_producer_ids, balance_leaders, finish_decommission, unregister_broker};
 use crate::test_rules::TestRules;
 use crate::voters::Voter;
 
@@ -186,6 +186,9 @@ fn a_broker_is_removed_only_when_it_is_empty_and_stays_out_until_that_is_cancell
 
     assert_eq!(world.register(&broker(1, 50, None)).unwrap_err().code, ErrorCode::BrokerIdNotRegistered);
     assert!(change_node_state::check_new_voter(&world.image, &voter(1, 1)).is_err());
+    let allocates =
+        |id| allocate_producer_ids::decide(&world.image, BrokerId(id), BrokerEpoch(-1)).answer.is_ok();
+    assert_eq!([1, 2, 9].map(allocates), [true, false, false]);
     world.change(CancelDecommission, &[1]);
     world.register(&broker(1, 50, None)).unwrap();
     change_node_state::check_new_voter(&world.image, &voter(1, 1)).unwrap();
