@@ -122,7 +122,7 @@ fn a_gone_broker_is_rebuilt_elsewhere_and_gets_replicas_when_it_returns() {
     let mut cluster = Cluster::start_with_separate_roles(3, 1, &[HEARTBEATS, "ottla.audit=log"]);
     write_records(&cluster);
     let set = |cluster: &Cluster, key, value| {
-        cluster.client().set_configs(ConfigResource::Broker, "", &[(key, value)])
+        cluster.client().set_configs(ConfigResource::Broker, "", &[(key, value)]);
     };
     set(&cluster, "ottla.balance.rebuild.after.ms", "0");
     set(&cluster, "ottla.balance.enable", "true");

@@ -118,9 +118,11 @@ impl Balancing {
             // The thread owns the permit, because it continues if the caller is cancelled.
             let _permit = permit;
             let situation = Situation::of(&image, settings, &status.downtimes, clock::monotonic(), &leaving);
+            let sizes = Arc::new(Sizes::of(&reports));
+            let situation = situation.require_reports(&sizes);
             let balances = settings.is_enabled && situation.waiting_for.is_none();
             let goals = Goals { balances, was_balancing: status.was_balancing };
-            Plan::of(image, &situation, Arc::new(Sizes::of(&reports)), goals)
+            Plan::of(image, &situation, sizes, goals)
         });
         planned.await
     }

@@ -104,6 +104,12 @@ impl Plan {
         let has_urgent = self.moves.iter().any(|planned| is_urgent(planned.reason))
             || running.iter().any(|(_, _, partition)| is_urgent(partition.move_terms.reason));
 
+        // Preferred leaders are planned for the final placement, which changes with every batch until the copying is done.
+        let is_copying =
+            !running.is_empty() || self.moves.iter().any(|planned| planned.reason != MoveReason::Leader);
+        let is_due =
+            |reason| is_urgent(reason) == has_urgent && (reason != MoveReason::Leader || !is_copying);
+
         let mut incoming = Incoming::default();
         for (topic, index, partition) in running {
             if is_urgent(partition.move_terms.reason) == has_urgent {
@@ -111,7 +117,7 @@ impl Plan {
             }
         }
         let mut batch = Vec::new();
-        for planned in self.moves.iter().filter(|planned| is_urgent(planned.reason) == has_urgent) {
+        for planned in self.moves.iter().filter(|planned| is_due(planned.reason)) {
             let adding: Vec<BrokerId> =
                 planned.to.iter().copied().filter(|id| !planned.from.contains(id)).collect();
             if batch.len() < BATCH_MAX && incoming.has_room(&adding) {

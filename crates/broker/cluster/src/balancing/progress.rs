@@ -40,6 +40,7 @@ impl Progress<'_> {
         let Self { image, settings, status, now, .. } = *self;
         let situation = Situation::of(image, settings, &status.downtimes, now.monotonic, &BTreeSet::new());
         let sizes = dry_run.map_or(&status.sizes, |plan| &plan.sizes);
+        let situation = situation.require_reports(sizes);
         let mut running = partitions(image).filter(|(_, _, partition)| partition.is_moving());
         let listed = running.by_ref().take(LISTED_MOVES_MAX).map(|(topic, index, partition)| {
             let (from, to) = (partition.original_replicas(), partition.target_replicas());

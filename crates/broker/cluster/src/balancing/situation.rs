@@ -8,6 +8,7 @@ use model::{BrokerEpoch, BrokerId};
 use timebase::Monotonic;
 
 use super::partitions;
+use crate::disk_usage::Sizes;
 
 /// Nothing is rebuilt while more than one broker, and at least one in this many, is down. That is more likely the outage of a zone or
 /// of the network than the loss of their disks, and the copies would overload the brokers that are left.
@@ -108,6 +109,16 @@ impl Situation {
         };
         Self { states, waiting_for }
     }
+
+    /// Makes balancing wait for a broker that has not reported its disk usage. A plan from guessed sizes would be undone later.
+    pub(super) fn require_reports(mut self, sizes: &Sizes) -> Self {
+        let mut balanced =
+            self.states.iter().filter(|(_, state)| matches!(state, BrokerState::Active | BrokerState::Full));
+        if let Some((id, _)) = balanced.find(|(id, _)| !sizes.capacities.contains_key(*id)) {
+            self.waiting_for.get_or_insert_with(|| format!("broker {id} has not reported its disk usage"));
+        }
+        self
+    }
 }
 
 fn state_of(image: &MetadataImage, id: BrokerId) -> BrokerState {
@@ -115,9 +126,9 @@ fn state_of(image: &MetadataImage, id: BrokerId) -> BrokerState {
         _ if image.is_leaving(id) => BrokerState::Decommissioning,
         None => BrokerState::Down,
         Some(_) if image.is_in_maintenance(id) => BrokerState::Maintenance,
-        Some(broker) if broker.is_fully_cordoned() || !broker.full_log_dirs.is_empty() => {
-            BrokerState::Cordoned
-        }
+        Some(broker) if broker.is_fully_cordoned() => BrokerState::Cordoned,
+        Some(broker) if !broker.full_log_dirs.is_empty() => BrokerState::Full,
+
         Some(_) => BrokerState::Active,
     }
 }

@@ -150,6 +150,29 @@ fn balancing_waits_only_for_manual_moves() {
 }
 
 #[test]
+fn balancing_waits_for_the_disk_usage_of_every_active_broker() {
+    let cluster = Cluster::new(2, &[&[1]]);
+    let waiting_for = |reported: &[i32]| {
+        let capacities = reported.iter().map(|id| (BrokerId(*id), 1)).collect();
+        cluster.situation(ON, 0).require_reports(&Sizes { capacities, ..Sizes::default() }).waiting_for
+    };
+    assert_eq!(waiting_for(&[1]).as_deref(), Some("broker 2 has not reported its disk usage"));
+    assert_eq!(waiting_for(&[1, 2]), None);
+}
+
+#[test]
+fn preferred_leaders_change_only_when_nothing_is_copied() {
+    let mut cluster =
+        Cluster::new(2, &[&[1][..], &[2], &[1, 2], &[1, 2], &[1, 2], &[1, 2], &[1, 2], &[1, 2]]);
+    let changes_leaders = |cluster: &Cluster| {
+        cluster.plan(0).next_batch().iter().any(|planned| planned.reason == MoveReason::Leader)
+    };
+    assert!(changes_leaders(&cluster));
+    cluster.start_move(0, (1, 2), MoveReason::Disk);
+    assert!(!changes_leaders(&cluster));
+}
+
+#[test]
 fn a_batch_is_bounded_by_the_moves_and_bytes_that_a_broker_receives() {
     let mut cluster = Cluster::new(2, &[&[1][..]; 100]);
     cluster.set_state(1, &LEAVING);
