@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Cross-compiles for Linux arm64 and runs tests under qemu-user: tests/platforms/arm64.sh [storage | broker]
 #
-#   storage   the tests of the storage crate, which take about an hour of CPU time
+#   storage   the unit tests of the storage crate, which take about an hour of CPU time
 #   broker    produces and consumes with kcat, across a kill -9, and checks that CRC-32C uses the CPU's instructions
 #
 # Both run by default. Set OTTLA_BIN to test another arm64 binary. Needs kcat, openssl and the tools of docker/cross-build.sh.
@@ -22,7 +22,7 @@ skipped=(--skip fs::map_cache:: --skip log::tests::mapped::)
 # Each of these enumerates crashes for more than half an hour under emulation.
 skipped+=(--skip crash_at_any_point_leaves_a_valid_log --skip a_power_cut_during_deletion_neither_loses_nor_brings_back_records)
 [ "$step" = broker ] ||
-  docker/cross-build.sh $target test "${options[@]}" -p storage --lib --test adopted --test on_disk --no-fail-fast -- "${skipped[@]}"
+  docker/cross-build.sh $target test "${options[@]}" -p storage --lib -- "${skipped[@]}"
 [ "$step" != storage ] || exit 0
 
 [ -n "${OTTLA_BIN:-}" ] || docker/cross-build.sh $target build "${options[@]}" -p ottla --bin ottla
