@@ -131,6 +131,23 @@ install_kafka() {
   "$here/kafka/setup.sh" > /dev/null
   "$here/kafka/setup.sh" 4.3.1 > /dev/null # The newest version for which Connect's connectors are published.
   "$here/kafka-tests/setup.sh"
+  # Here, because two Maven processes must not fill the local repository at once.
+  install_junit_libraries
+}
+
+install_junit_libraries() {
+  local name to extension=$here/../docker/packaging/java
+  for name in java checkstyle; do
+    to=$cache/embedded/$name
+    ! cmp -s "$here/embedded/$name/pom.xml" "$to/pom.xml" || continue
+    rm -rf "$to"
+    MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -q -B -f "$here/embedded/$name/pom.xml" dependency:copy-dependencies -DoutputDirectory="$to"
+    cp "$here/embedded/$name/pom.xml" "$to"
+  done
+  # One build downloads Maven's plugins, so that the test needs no network.
+  ! cmp -s "$extension/pom.xml" "$cache/embedded/pom.xml" || return 0
+  "$extension/build.sh" "$cache/embedded" > /dev/null
+  cp "$extension/pom.xml" "$cache/embedded"
 }
 
 find_missing

@@ -11,6 +11,7 @@ mapfile -t scripts < <(find docker tests -name '*.py')
 "$bin/ruff" check --quiet --no-cache "${scripts[@]}"
 "$bin/mypy" --ignore-missing-imports --explicit-package-bases --no-error-summary --cache-dir=/dev/null "${scripts[@]}"
 tests/lint-web.sh
+tests/embedded/run.sh lint
 cd tests/clients/members/go
 unformatted=$(gofmt -l .)
 [ -z "$unformatted" ] || { echo "gofmt would change: $unformatted" >&2; exit 1; }

@@ -6,6 +6,7 @@
 mod clients;
 mod cluster;
 mod compare;
+mod embedded;
 mod layering;
 mod registry;
 

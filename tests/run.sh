@@ -50,7 +50,7 @@ step_clippy() {
   ! grep -q '^warning' "$logs/build" || { echo "the build has warnings" >&2; exit 1; }
 }
 step_tier1() { cargo test --locked --no-fail-fast; }
-step_lints() { needs go node python shellcheck; tests/lint.sh; }
+step_lints() { needs go java node python rdkafka shellcheck; tests/lint.sh; }
 step_deny() { cargo fetch --locked; "$tools/cargo-deny" --frozen --log-level error check licenses bans sources; }
 step_docs() { env -u RUSTC_WORKSPACE_WRAPPER RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --quiet; }
 step_manual() {

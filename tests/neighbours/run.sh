@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Runs Flink, Spark, Spring Boot and Debezium against Ottla; see README.md.
 #
-#   run.sh [flink|spark|spring|debezium]     default: all four, one after the other
+#   run.sh [flink|spark|spring|debezium|embedded]     default: all, one after the other
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 cache=${OTTLA_CACHE:-$HOME/.cache/ottla}/neighbours
-names=(flink spark spring debezium)
+names=(flink spark spring debezium embedded)
 
 die() { echo "$*" >&2; exit 2; }
 
@@ -65,6 +65,13 @@ run_debezium() {
   mkdir -p "$jars/plugins/debezium"
   cp -u "$jars"/{debezium,postgresql,protobuf,sketches,jackson}-*.jar "$jars/plugins/debezium"
   drive debezium "$kafka" "$jars/plugins" "$postgres"
+}
+
+run_embedded() {
+  install_jars embedded
+  "$root/docker/packaging/java/build.sh" "$jars" > /dev/null
+  compile embedded/RoundTrip.java
+  drive embedded "$jars/classes:$jars/*"
 }
 
 [ $# = 0 ] || [[ " ${names[*]} " = *" $1 "* ]] || die "unknown test '$1'; choose one of: ${names[*]}"
