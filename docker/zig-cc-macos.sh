@@ -10,4 +10,4 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-exec "$ZIG" cc -target aarch64-macos "${arguments[@]}"
+exec "$ZIG" cc -target aarch64-macos -mcpu=apple_m1 "${arguments[@]}"
