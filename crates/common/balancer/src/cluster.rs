@@ -35,7 +35,7 @@ pub(crate) struct Cluster {
 pub(crate) struct BrokerLoad {
     pub(crate) id: BrokerId,
     pub(crate) state: BrokerState,
-    rack: Option<usize>,
+    pub(crate) rack: Option<usize>,
     /// Load that one unit adds: the median capacity divided by this broker's.
     pub(crate) scale: f64,
     size: f64,

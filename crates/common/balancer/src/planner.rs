@@ -7,7 +7,7 @@ use crate::{leaders, replicas, required};
 
 /// Returns the moves that bring the cluster to the goals in `options`. The same input gives the same plan.
 ///
-/// A large cluster can take a second, so do not call this on a thread that serves requests.
+/// A large cluster can take two seconds, so do not call this on a thread that serves requests.
 pub fn plan(brokers: &[Broker], partitions: &[Partition], options: &Options) -> Plan {
     let mut cluster = Cluster::new(brokers, partitions, options);
     let stuck = required::plan(&mut cluster, options);

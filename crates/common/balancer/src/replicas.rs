@@ -70,12 +70,37 @@ struct Pass {
 /// A broker that may have replicas to give.
 struct Source {
     broker: usize,
-    /// Size and partition of the replicas that could move when the pass began, the smallest first.
-    replicas: Vec<(f64, usize)>,
+    /// The replicas that could move when the pass began, the smallest first.
+    replicas: Vec<Replica>,
     /// The brokers that may still take one.
     targets: Vec<usize>,
     /// By target, the positions in `replicas` that it may still take.
     candidates: BTreeMap<usize, Candidates>,
+}
+
+/// Most replicas do not fit most targets. This rules them out without the cache miss of reading their partition.
+#[derive(Clone)]
+struct Replica {
+    size: f64,
+    partition: usize,
+    /// The [`rack_bit`]s of the racks that it may not move to.
+    closed_racks: u64,
+    has_moved: bool,
+}
+
+impl Replica {
+    fn new(cluster: &Cluster, partition: usize, broker: usize) -> Self {
+        let placement = &cluster.partitions[partition];
+        let own = cluster.crowding(partition, broker, broker);
+        let closed = placement.replicas.iter().filter(|it| cluster.crowding(partition, broker, **it) > own);
+        let closed_racks = closed.fold(0, |bits, it| bits | rack_bit(cluster, *it));
+        Self { size: placement.size, partition, closed_racks, has_moved: false }
+    }
+}
+
+/// Returns the bit of a broker's rack. Only the first 64 racks have one.
+fn rack_bit(cluster: &Cluster, broker: usize) -> u64 {
+    cluster.brokers[broker].rack.filter(|rack| *rack < 64).map_or(0, |rack| 1 << rack)
 }
 
 impl Pass {
@@ -84,13 +109,13 @@ impl Pass {
         for (partition, placement) in cluster.partitions.iter().enumerate().filter(|(_, it)| it.is_healthy())
         {
             for broker in &placement.replicas {
-                by_broker[*broker].push((placement.size, partition));
+                by_broker[*broker].push(Replica::new(cluster, partition, *broker));
             }
         }
         let active: Vec<usize> = (0..by_broker.len()).filter(|it| cluster.brokers[*it].is_active()).collect();
         let source = |broker: usize| {
             let mut replicas = std::mem::take(&mut by_broker[broker]);
-            replicas.sort_by(|a, b| a.0.total_cmp(&b.0));
+            replicas.sort_by(|a, b| a.size.total_cmp(&b.size));
             Source { broker, replicas, targets: active.clone(), candidates: BTreeMap::new() }
         };
         let sources = (0..cluster.brokers.len()).filter(|it| cluster.brokers[*it].may_give());
@@ -117,25 +142,29 @@ impl Source {
                 self.targets.iter().map(|to| rule.excess(&cluster.brokers[from], &cluster.brokers[*to]));
             let (at, _) = greatest(excess.enumerate()).filter(|(_, excess)| *excess > 0.0)?;
             let to = self.targets[at];
-            if let Some(partition) = self.choose(cluster, rule, to, draws) {
-                return Some(Step { partition, from, to });
+            if let Some(chosen) = self.choose(cluster, rule, to, draws) {
+                self.replicas[chosen].has_moved = true;
+                return Some(Step { partition: self.replicas[chosen].partition, from, to });
             }
             self.targets.remove(at);
             self.candidates.remove(&to);
         }
     }
 
-    /// Returns the partition that is best moved to `to`, if any is worth moving.
+    /// Returns the position of the replica that is best moved to `to`, if any is worth moving.
     fn choose(&mut self, cluster: &Cluster, rule: Rule, to: usize, draws: &mut usize) -> Option<usize> {
         let (from, replicas) = (self.broker, &self.replicas);
         let sizes = rule.sizes(&cluster.brokers[from], &cluster.brokers[to])?;
-        let start_of = |size: f64| replicas.partition_point(|it| it.0 < size);
-        let end_of = |size: f64| replicas.partition_point(|it| it.0 <= size);
+        let start_of = |size: f64| replicas.partition_point(|it| it.size < size);
+        let end_of = |size: f64| replicas.partition_point(|it| it.size <= size);
+        let rack = rack_bit(cluster, to);
         let fits = |at: usize| {
-            let partition = replicas[at].1;
+            let Replica { partition, closed_racks, has_moved, .. } = replicas[at];
+            if has_moved || closed_racks & rack != 0 {
+                return false;
+            }
             let brokers = &cluster.partitions[partition].replicas;
-            brokers.contains(&from)
-                && !brokers.contains(&to)
+            !brokers.contains(&to)
                 && cluster.crowding(partition, from, to) <= cluster.crowding(partition, from, from)
         };
         let candidates = self.candidates.entry(to).or_insert_with(|| Candidates::all(replicas.len()));
@@ -143,14 +172,13 @@ impl Source {
         let below = candidates.last(start..ideal, fits);
         let above = candidates.first(ideal..end_of(sizes.max), fits);
         // A sample may not copy more than the disks call for, unless the nearest sizes do too.
-        let end = end_of(sizes.levelling.min(sizes.max).max(replicas[below.or(above)?].0));
+        let end = end_of(sizes.levelling.min(sizes.max).max(replicas[below.or(above)?].size));
         let samples = (0..SAMPLES).filter_map(|_| {
             *draws += 1;
             candidates.first(start + scramble(*draws) % (end - start)..end, fits)
         });
-        let partitions = below.into_iter().chain(above).chain(samples).map(|at| replicas[at].1);
-        greatest(partitions.map(|it| (it, merit(cluster, &Step { partition: it, from, to }))))
-            .map(|(it, _)| it)
+        let rate = |at: usize| (at, merit(cluster, &Step { partition: replicas[at].partition, from, to }));
+        greatest(below.into_iter().chain(above).chain(samples).map(rate)).map(|(at, _)| at)
     }
 }
 
