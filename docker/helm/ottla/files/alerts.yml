@@ -37,7 +37,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} registered brokers are down"
-          action: "Start the broker. If it is gone for good, run `ottla broker drain ID --wait` and `ottla broker forget ID`."
+          action: "Start the broker. If it is gone for good, run `ottla broker decommission ID`."
       - alert: KafkaNotScraped
         expr: "up{job=~\"kafka.*\"} == 0"
         for: 3m
@@ -52,6 +52,20 @@ groups:
         annotations:
           summary: "Connections from {{ $labels.instance }} keep reaching the wrong node"
           action: "Correct the DNS record or the broker's advertised.listeners."
+      - alert: KafkaDecommissionStuck
+        expr: "sum by (kafka_cluster) (ottla_decommissions_stuck) > 0"
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} decommissions in cluster {{ $labels.kafka_cluster }} cannot finish"
+          action: "Remove the cause that `ottla cluster balance` gives; the controller then continues. To keep the broker, run `ottla broker decommission ID --cancel`."
+      - alert: KafkaMaintenanceForgotten
+        expr: "sum by (kafka_cluster) (max_over_time(ottla_brokers_in_maintenance[5m])) > 0"
+        for: 24h
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.kafka_cluster }} has had a broker in maintenance for a day"
+          action: "If the work on the broker is finished, run `ottla broker maintenance ID --end`."
       - alert: KafkaClockSkew
         expr: "increase(ottla_clock_steps_total[10m]) > 0"
         for: 0m
@@ -218,7 +232,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The threads of {{ $labels.instance }} are over 90 % busy"
-          action: "Add brokers, and run `ottla partition balance`."
+          action: "Add brokers, and run `ottla partition balance` unless ottla.balance.enable is on."
       - alert: KafkaFilesRunOut
         expr: "process_open_fds{job=~\"kafka.*\"} / process_max_fds > 0.85"
         for: 10m
