@@ -1,11 +1,15 @@
 //! The wheel, the JUnit extension and the recipes of `docs/embedded.md`. The work is done by `embedded/run.sh`.
 
+use std::process::Command;
+
 use tests::broker_process::binary;
-use tests::tool::Tool;
+use tests::tool::Finished;
 
 fn run(language: &str) {
-    let script = Tool::new(tests::dir().join("embedded/run.sh")).arg(language);
-    script.env("OTTLA_BIN", binary().to_str().unwrap()).succeeds();
+    // Not a `Tool`, whose time limit is too short for several compilers and JVMs on a busy machine.
+    let mut script = Command::new(tests::dir().join("embedded/run.sh"));
+    let finished = Finished::from(script.arg(language).env("OTTLA_BIN", binary()).output().unwrap());
+    assert!(finished.code == Some(0), "{finished}");
 }
 
 #[test]

@@ -26,9 +26,10 @@ test_python() {
   echo "$cache"/venv/lib/python*/site-packages > "$(echo venv/lib/python*/site-packages)/clients.pth"
   licences=$(echo venv/lib/python*/site-packages/ottla-*.dist-info/licenses)
   "$root/tests/packaging/notices.sh" "$licences"
-  cp "$here"/python/*.py "$root/docker/packaging/python/build_wheel.py" .
+  cp "$here"/python/*.py .
+  ln -s "$root/docker/packaging/python/build_wheel.py" .
   PYTHONPATH=$root python3 -B -c 'from tests.docs.pages import find_block; print(find_block("embedded.md#python", "def test").text)' > test_manual.py
-  PATH=$work/venv/bin:$PATH python -m pytest -q test_*.py
+  PATH=$work/venv/bin:$PATH python -B -m pytest -q test_*.py
 }
 
 test_java() {
