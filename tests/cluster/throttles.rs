@@ -40,6 +40,7 @@ fn each_kind_of_throttle_slows_a_move_and_lets_it_finish() {
     let settings = [
         "replica.fetch.wait.max.ms=600000",
         "replica.lag.time.max.ms=600000",
+        "replica.socket.timeout.ms=600000",
         "replica.fetch.max.bytes=60000",
     ];
     let cluster = Cluster::start_with_separate_roles(2, 1, &settings);
