@@ -1,7 +1,7 @@
 //! Routine maintenance in a random order, under load. After every step no acknowledged record is lost, full redundancy is back, and
 //! the health checks are silent; during the step they must report the problem.
 //!
-//! By default each operation runs once. A seed decides the order and the nodes:
+//! By default each operation runs once, except those in `ON_DEMAND`. A seed decides the order and the nodes:
 //!
 //! ```text
 //! OTTLA_OPERATIONS_SEED=7 OTTLA_OPERATIONS_STEPS=300 cargo test --test all -- cluster::operations --ignored --nocapture
@@ -22,6 +22,8 @@ use deployment::Deployment;
 use steps::{OPERATIONS, Operation};
 
 const DEFAULT_SEED: u64 = 0x5eed;
+/// Run only with `OTTLA_OPERATIONS_STEPS` or `OTTLA_OPERATIONS_ONLY`, to keep the default run short. Other tests cover them without load.
+const ON_DEMAND: [Operation; 2] = [Operation::AddAndDrainBroker, Operation::GrowAndRebuild];
 
 #[test]
 #[ignore = "tier 2: needs faketime, kcat, python, root"]
@@ -29,14 +31,17 @@ const DEFAULT_SEED: u64 = 0x5eed;
 fn routine_operations_lose_no_records_and_health_checks_are_accurate() {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let seed = number("OTTLA_OPERATIONS_SEED").unwrap_or(DEFAULT_SEED);
-    let steps = number("OTTLA_OPERATIONS_STEPS").unwrap_or(OPERATIONS.len() as u64);
-    println!("OTTLA_OPERATIONS_SEED={seed} OTTLA_OPERATIONS_STEPS={steps}");
+    let steps = number("OTTLA_OPERATIONS_STEPS");
     let mut rng = TestRng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
     let only = std::env::var("OTTLA_OPERATIONS_ONLY").ok();
-    let is_chosen =
-        |operation: &Operation| only.as_ref().is_none_or(|only| only.contains(&format!("{operation:?}")));
+    let is_chosen = |operation: &Operation| match &only {
+        Some(only) => only.contains(&format!("{operation:?}")),
+        None => steps.is_some() || !ON_DEMAND.contains(operation),
+    };
     let chosen: Vec<Operation> = OPERATIONS.into_iter().filter(is_chosen).collect();
     assert!(!chosen.is_empty(), "OTTLA_OPERATIONS_ONLY must name some of {OPERATIONS:?}");
+    let steps = steps.unwrap_or(chosen.len() as u64);
+    println!("{steps} steps with OTTLA_OPERATIONS_SEED={seed}");
     let mut deployment = Deployment::start();
     let mut remaining: Vec<Operation> = Vec::new();
     for step in 1..=steps {

@@ -11,7 +11,7 @@ use tests::wait;
 use super::deployment::Deployment;
 use super::scaling;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Operation {
     ReplaceDisk,
     SwapAddresses,
