@@ -18,6 +18,11 @@ fn pages_load_and_report_missing_data_while_a_broker_is_down() {
     let mut cluster =
         Cluster::start(3, &[&listener, "default.replication.factor=3", "min.insync.replicas=2"]);
     let console = Console::at(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+    wait::until("a voter of the static quorum cannot be decommissioned", || {
+        console.post("/brokers/3/decommission/preview", &json!({}))["obstacle"]
+            .to_string()
+            .contains("static quorum")
+    });
     console.post("/topics", &json!({ "name": "orders", "partitions": 3 }));
     for number in 0..6 {
         console.post(
@@ -32,8 +37,6 @@ fn pages_load_and_report_missing_data_while_a_broker_is_down() {
     };
     wait::until("all is well", || !complains(&console.get("/")));
     moves::partitions_move_as_previewed(&cluster, &console);
-    let static_voter = console.post("/brokers/3/decommission/preview", &json!({}));
-    assert!(static_voter["obstacle"].to_string().contains("static quorum"), "{static_voter}");
     cluster.kill(3);
     for page in PAGES
         .iter()

@@ -57,7 +57,7 @@ fn other_tools_command_lines_become_ours() {
             "consume --from=@1700000000000 --to=2026-07-01T12:00 -- t",
         ),
         ("-P -t t -p 314159 -K: -H a:b", "produce --partition=314159 --header=a=b -K: -- t"),
-        ("cluster maintenance disable 3", "broker maintenance --end -- 3"),
+        ("cluster maintenance disable 3", "broker maintenance --end 3"),
         ("-L", "cluster info --"),
         ("-L -t t", "topic describe -- t"),
         ("topic alter-config t --set a=1 -s b=2", "config set -- topic:t a=1 b=2"),

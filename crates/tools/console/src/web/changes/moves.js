@@ -43,15 +43,14 @@ export const moves = {
  * @param {{ keep: object, reload: () => void }} route
  */
 function controllerWork(controller, route) {
-  return [
+  return el('div', null,
     el('p', { class: 'quiet' }, `Self-balancing is ${controller.is_self_balancing ? 'on' : 'off'} (`, el('code', null, 'ottla.balance.enable'), ').',
       controller.waiting_for && [' Waiting: ', text(controller.waiting_for)]),
     controller.modes.length > 0 && table(route.keep, 'modes', [
       { label: 'Broker', cell: (mode) => mode.broker },
       { label: 'Mode', cell: modeCell },
       { label: 'Action', writes: true, cell: (mode) => modeButtons(mode.broker, mode, route) },
-    ], controller.modes),
-  ];
+    ], controller.modes));
 }
 
 /** @param {{ bytes: number | null, copied: number | null, down: number[] }} move */

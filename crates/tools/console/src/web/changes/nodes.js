@@ -88,5 +88,5 @@ export function modeButtons(id, mode, route) {
     describe: (preview) => el('p', null, action.describe(preview)),
     done: route.reload,
   });
-  return el('div', { class: 'buttons' }, actions.map((action) => el('button', { type: 'button', class: action === decommission ? 'risky' : null, onclick: () => open(action) }, action.button)));
+  return el('div', { class: 'buttons modes' }, actions.map((action) => el('button', { type: 'button', class: action === decommission ? 'risky' : null, onclick: () => open(action) }, action.button)));
 }
