@@ -4,10 +4,7 @@
 //! and older releases ignore the field and see an unthrottled manual reassignment.
 
 use bytes::{BufMut as _, BytesMut};
-use model::BrokerId;
 use protocol::UnknownTags;
-
-use super::topic::PartitionImage;
 
 /// Tag in PartitionRecord and PartitionChangeRecord: the reason in one byte, then the throttle in eight.
 const TAG: u32 = 20_002;
@@ -82,39 +79,5 @@ impl MoveTerms {
         let reason = MoveReason::ALL.into_iter().find(|reason| *reason as u8 == *code);
         let bytes_per_second = i64::from_be_bytes(*rest.first_chunk()?);
         Some(Self { reason: reason.unwrap_or(MoveReason::Manual), bytes_per_second })
-    }
-}
-
-impl PartitionImage {
-    /// Returns whether a reassignment is running.
-    #[must_use]
-    pub fn is_moving(&self) -> bool {
-        !self.adding.is_empty() || !self.removing.is_empty()
-    }
-
-    /// Returns whether the controller started the running reassignment by itself.
-    #[must_use]
-    pub fn is_moved_by_controller(&self) -> bool {
-        self.is_moving() && self.move_terms.reason != MoveReason::Manual
-    }
-
-    /// Returns the replicas without those that a running reassignment adds.
-    #[must_use]
-    pub fn original_replicas(&self) -> Vec<BrokerId> {
-        self.replicas.iter().copied().filter(|id| !self.adding.contains(id)).collect()
-    }
-
-    /// Returns the replicas without those that a running reassignment removes.
-    #[must_use]
-    pub fn target_replicas(&self) -> Vec<BrokerId> {
-        self.replicas.iter().copied().filter(|id| !self.removing.contains(id)).collect()
-    }
-
-    /// Returns the rate limit for copying to `replica`, in bytes per second. Only a replica that a throttled reassignment adds has
-    /// one, until it is in sync, so other replicas always catch up at full speed.
-    #[must_use]
-    pub fn move_throttle(&self, replica: BrokerId) -> Option<i64> {
-        let rate = self.move_terms.bytes_per_second;
-        (rate != i64::MAX && self.adding.contains(&replica) && !self.isr.contains(&replica)).then_some(rate)
     }
 }

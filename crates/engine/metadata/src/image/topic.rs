@@ -6,7 +6,7 @@ use model::{BrokerId, LeaderEpoch, Uuid};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::records::metadata::partition_record::PartitionRecord;
 
-use super::move_terms::MoveTerms;
+use super::move_terms::{MoveReason, MoveTerms};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicImage {
@@ -79,6 +79,38 @@ pub(super) const NO_LEADER: i32 = -1;
 const NO_LEADER_CHANGE: i32 = -2;
 
 impl PartitionImage {
+    /// Returns whether a reassignment is running.
+    #[must_use]
+    pub fn is_moving(&self) -> bool {
+        !self.adding.is_empty() || !self.removing.is_empty()
+    }
+
+    /// Returns whether the controller started the running reassignment by itself.
+    #[must_use]
+    pub fn is_moved_by_controller(&self) -> bool {
+        self.is_moving() && self.move_terms.reason != MoveReason::Manual
+    }
+
+    /// Returns the replicas without those that a running reassignment adds.
+    #[must_use]
+    pub fn original_replicas(&self) -> Vec<BrokerId> {
+        self.replicas.iter().copied().filter(|id| !self.adding.contains(id)).collect()
+    }
+
+    /// Returns the replicas without those that a running reassignment removes.
+    #[must_use]
+    pub fn target_replicas(&self) -> Vec<BrokerId> {
+        self.replicas.iter().copied().filter(|id| !self.removing.contains(id)).collect()
+    }
+
+    /// Returns the rate limit for copying to `replica`, in bytes per second. Only a replica that a throttled reassignment adds has
+    /// one, until it is in sync, so other replicas always catch up at full speed.
+    #[must_use]
+    pub fn move_throttle(&self, replica: BrokerId) -> Option<i64> {
+        let rate = self.move_terms.bytes_per_second;
+        (rate != i64::MAX && self.adding.contains(&replica) && !self.isr.contains(&replica)).then_some(rate)
+    }
+
     pub(crate) fn from_record(record: &PartitionRecord) -> Self {
         Self {
             replicas: brokers(&record.replicas),
