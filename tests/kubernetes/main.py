@@ -32,7 +32,7 @@ def main(work: Path, cgroup: str, scenarios: list[str]) -> None:
         release = Release(objects, kubelet, name.replace("_", "-"), work / name)
         try:
             importlib.import_module(f"tests.kubernetes.scenarios.{name}").run(release)
-            release.remove()
+            release.uninstall()
         except Exception:
             (logs / "objects.txt").write_text(attempt("kubectl", "describe", "all,pvc,pdb,configmaps", "-n", release.namespace).stdout)
             say(f"FAILED: {name}")

@@ -2,6 +2,8 @@
 
 import json
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from tests.kubernetes.cluster import addresses
@@ -22,6 +24,8 @@ CHART = ROOT / "docker/helm/ottla"
 NAME = "ottla"
 # A second tag of the same image, to upgrade to.
 NEXT_TAG = "next"
+# Shorter than the default, because every scenario ends by stopping all pods, which waits this long.
+SAFE_TO_STOP = "--set=shutdown.safeToStopSeconds=20"
 
 
 class Release:
@@ -35,7 +39,7 @@ class Release:
     def install(self, values: Json | None = None) -> None:
         say(f"  helm install {json.dumps(values or {})}")
         (self.directory / "values.json").write_text(json.dumps(values or {}))
-        self._succeed(self.helm("install", NAME, CHART, f"--values={self.directory}/values.json"))
+        self._succeed(self.helm("install", NAME, CHART, f"--values={self.directory}/values.json", SAFE_TO_STOP))
 
     def upgrade(self, *settings: str) -> None:
         self._succeed(self._upgrade(*settings))
@@ -52,14 +56,19 @@ class Release:
         self._succeed(self.helm("rollback", NAME))
 
     def uninstall(self) -> None:
+        """Fails if a container has crashed or was killed at any time."""
         say("  helm uninstall")
-        self._succeed(self.helm("uninstall", NAME))
-        until("the nodes are gone", lambda: not self.nodes())
+        with self.stopping_all_pods():
+            self._succeed(self.helm("uninstall", NAME))
 
-    def remove(self) -> None:
-        """Uninstalls, and fails if a container has crashed or was killed at any time."""
-        self.uninstall()
+    @contextmanager
+    def stopping_all_pods(self) -> Iterator[None]:
+        """Waits for the pods to go. It is never safe to stop the last ones, so their preStop hooks may time out."""
         incidents = self.take_incidents()
+        assert not incidents, incidents
+        yield
+        until("the nodes are gone", lambda: not self.nodes())
+        incidents = [incident for incident in self.take_incidents() if "the preStop hook failed" not in incident]
         assert not incidents, incidents
 
     def helm(self, *arguments: str | Path) -> subprocess.CompletedProcess[str]:

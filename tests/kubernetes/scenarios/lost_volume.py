@@ -47,8 +47,8 @@ def lose_volume_while_stopped(release: Release) -> None:
     say("  ottla-0 starts with an empty volume, while the other pods cannot start")
     other_zones = f"--selector={ZONE_LABEL}!={release.node_of('ottla-0')['metadata']['labels'][ZONE_LABEL]}"
     old = release.pod("ottla-0")
-    release.kubectl("scale", "statefulset/ottla", "--replicas=0")
-    until("the pods are gone", lambda: not release.nodes())
+    with release.stopping_all_pods():
+        release.kubectl("scale", "statefulset/ottla", "--replicas=0")
     release.kubectl("delete", "pvc", "data-ottla-0")
     release.kubectl("cordon", other_zones)
     logged = len(old.log.read_text())
