@@ -23,7 +23,7 @@ use steps::{OPERATIONS, Operation};
 
 const DEFAULT_SEED: u64 = 0x5eed;
 /// Run only with `OTTLA_OPERATIONS_STEPS` or `OTTLA_OPERATIONS_ONLY`, to keep the default run short. Other tests cover them without load.
-const ON_DEMAND: [Operation; 2] = [Operation::AddAndDrainBroker, Operation::GrowAndRebuild];
+const ON_DEMAND: [Operation; 1] = [Operation::GrowAndRebuild];
 
 #[test]
 #[ignore = "tier 2: needs faketime, kcat, python, root"]
