@@ -110,7 +110,7 @@ impl Throttle {
         *paid = ((*paid).max(earliest) + rate.cost(bytes)).min(now + WINDOW);
     }
 
-    /// Undoes [`Self::charge`] for bytes that were not sent after all.
+    /// Takes back the charge for bytes that were not sent after all.
     pub fn refund(&self, rate: Rate, bytes: usize) {
         if let Some(paid) = self.paid_at.lock().get_mut(&rate) {
             *paid = paid.checked_sub(rate.cost(bytes)).unwrap_or(*paid);
