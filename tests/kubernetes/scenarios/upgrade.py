@@ -37,5 +37,7 @@ def roll(release: Release, load: Load, change: Callable[[], None]) -> None:
 
 
 def message_max_bytes(load: Load) -> str:
+    # The client forgets a broker that was missing from its last metadata.
+    load.metadata()
     (description,) = load.admin.describe_configs([ConfigResource(ConfigResource.Type.BROKER, "0")]).values()
     return description.result()["message.max.bytes"].value
