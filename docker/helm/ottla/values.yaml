@@ -126,7 +126,8 @@ rack:
 
 console:
   enabled: true
-  # false: reachable only with kubectl port-forward. true: also through the Service, on port 9645.
+  # false: reachable only with kubectl port-forward. true: also on port 9645 of each pod's DNS name.
+  # The console refuses the Service's host name, so a reverse proxy must send a pod's name or address as the Host header.
   remote: false
   readOnly: false
   # Addresses or CIDR ranges of reverse proxies.

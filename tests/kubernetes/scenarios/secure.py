@@ -103,7 +103,8 @@ def check_registry_and_console(release: Release, authority: Authority) -> None:
     status, text = browser.fetch(f"{host}:8081/subjects/orders-value/versions", {"schema": '"string"'}, basic)
     assert status == 200, text
 
-    console = f"{host}:9645/api"
+    # The console accepts only advertised host names, and so not that of the Service.
+    console = f"https://ottla-0.ottla-nodes.{release.domain}:9645/api"
     assert browser.fetch(f"{console}/topics")[0] == 401
     status, text = browser.fetch(f"{console}/login", {"user": "admin", "password": PASSWORD})
     assert status == 200, text
