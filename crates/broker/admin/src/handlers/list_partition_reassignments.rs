@@ -44,7 +44,7 @@ fn ongoing(topic: &TopicImage, is_requested: impl Fn(i32) -> bool) -> Option<Ong
     let partitions: Vec<_> = (0..)
         .zip(&topic.partitions)
         .filter(|(index, _)| is_requested(*index))
-        .filter(|(_, partition)| !partition.adding.is_empty() || !partition.removing.is_empty())
+        .filter(|(_, partition)| partition.is_moving())
         .map(|(index, partition)| describe(index, partition))
         .collect();
     let name = Str::from(&*topic.name);

@@ -197,7 +197,7 @@ impl Sums {
         }
         self.leaders += 1;
         self.under_replicated += usize::from(partition.isr.len() < partition.replicas.len());
-        self.reassigning += usize::from(!partition.adding.is_empty() || !partition.removing.is_empty());
+        self.reassigning += usize::from(partition.is_moving());
         let min_isr = min_isr.min(partition.replicas.len());
         self.under_min_isr += usize::from(partition.isr.len() < min_isr);
         self.at_min_isr += usize::from(partition.isr.len() == min_isr);
