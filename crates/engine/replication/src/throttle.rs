@@ -35,7 +35,7 @@ pub struct ReplicationThrottles {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Rate(i64);
 
-/// What the leader's throttle did to a follower's read.
+/// The effect of the leader's throttle on a follower's read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Throttled {
     /// The records were charged at this rate.

@@ -77,7 +77,7 @@ fn health_answer(snapshot: &Snapshot, failures: &[Finding]) -> Outcome {
     let brokers = snapshot.metadata.brokers.len();
     let verdict = if failures.is_empty() { "healthy" } else { "not healthy" };
     let problems = health::by_cause(snapshot, failures);
-    // These leave the cluster healthy, but whoever restarts or resizes it should know.
+    // These checks only warn: they do not make the cluster unhealthy.
     let names = [checks::DECOMMISSION_STUCK.name, checks::MAINTENANCE_FORGOTTEN.name];
     let mut warnings = health::evaluate(snapshot);
     warnings.retain(|finding| names.contains(&&*finding.check));

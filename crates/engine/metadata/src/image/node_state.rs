@@ -21,7 +21,7 @@ const RESOURCE_NAME: &str = "ottla.node.states";
 pub enum NodeState {
     /// The broker leads a partition only if no other replica can.
     Maintenance { since: Millis },
-    /// As in maintenance. The broker also gets no new replicas, and the controller moves its replicas away.
+    /// The broker leads only if no other replica can, and gets no new replicas. The controller moves its replicas away.
     Decommissioning {
         since: Millis,
         replicas_at_start: usize,

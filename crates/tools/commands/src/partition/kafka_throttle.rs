@@ -19,7 +19,7 @@ const LEADER_RATE: &str = "leader.replication.throttled.rate";
 const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
 const LEADER_REPLICAS: &str = "leader.replication.throttled.replicas";
 const FOLLOWER_REPLICAS: &str = "follower.replication.throttled.replicas";
-/// The source of a value that nobody has set.
+/// `DEFAULT_CONFIG` in DescribeConfigs: the value has not been set.
 const DEFAULT_SOURCE: i8 = 5;
 
 /// The items of each key's value, by resource. A rate is a value with one item.
