@@ -34,7 +34,7 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longest wait for this node to apply a change that it forwarded to another node.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Number of cached connections to current or former controller addresses.
-const CLIENTS_MAX: usize = 48;
+const CLIENTS_MAX: usize = 80;
 /// Tagged field of an Envelope response: the metadata offset that the controller had applied.
 pub const METADATA_OFFSET_TAG: u32 = 20_000;
 
@@ -59,6 +59,10 @@ enum Purpose {
     Heartbeats,
     Broker,
     Clients,
+    /// Dry runs and changes of the Balancing API, which may wait for brokers and for the planner.
+    Balancing,
+    /// Progress reports of the Balancing API.
+    Progress,
 }
 
 impl Purpose {
@@ -199,7 +203,17 @@ impl ControllerChannel {
     /// its size prefix. Returns `Failed` if there is no such controller or it did not respond; it may still
     /// have executed the request.
     pub async fn forward(&self, frame: &Bytes, client_address: IpAddr, principal: &Principal) -> Forwarded {
-        let Ok(client) = self.client(Purpose::of::<EnvelopeRequest>()) else { return Forwarded::Failed };
+        self.forward_on(Purpose::Clients, frame, client_address, principal).await
+    }
+
+    async fn forward_on(
+        &self,
+        purpose: Purpose,
+        frame: &Bytes,
+        client_address: IpAddr,
+        principal: &Principal,
+    ) -> Forwarded {
+        let Ok(client) = self.client(purpose) else { return Forwarded::Failed };
         let request = EnvelopeRequest {
             request_data: frame.clone(),
             request_principal: principal_data(principal),
