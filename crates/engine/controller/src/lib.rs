@@ -43,7 +43,7 @@ pub use commands::create_topics::{CreatedTopic, NewTopic};
 pub use commands::delete_acls::DeletedAcls;
 pub use commands::elect_leaders::ElectionType;
 pub use commands::move_replicas::PlannedMove;
-pub use commands::raise_internal_topics::InternalTopic;
+pub use commands::raise_internal_topics::{InternalTopic, without_leaving_additions};
 pub use commands::reassign_partitions::{Reassignment, requested_throttle};
 pub use commands::register_broker::BrokerRegistration;
 pub use commands::restored_broker::restored_incarnation_id;
@@ -60,6 +60,7 @@ pub use fencing::BrokerHeartbeat;
 pub use join_marker::{JOIN_MARKER, write_join_marker};
 pub use limits::ENTRIES_MAX;
 pub use measured::{ControllerStats, RecentDurations};
+pub use placement::accepts_replicas;
 pub use published::ImagePublisher;
 pub use quorum::{
     BoxFuture, NoTransport, QuorumConnection, QuorumOptions, QuorumOrigin, QuorumTransport, QuorumUnreachable,

@@ -76,7 +76,8 @@ impl Ring {
 }
 
 /// Returns whether new replicas may be placed on the broker.
-pub(crate) fn accepts_replicas(image: &MetadataImage, broker: &BrokerImage) -> bool {
+#[must_use]
+pub fn accepts_replicas(image: &MetadataImage, broker: &BrokerImage) -> bool {
     !broker.is_fully_cordoned() && !image.is_decommissioning(broker.id)
 }
 

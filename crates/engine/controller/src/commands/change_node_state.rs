@@ -196,6 +196,21 @@ pub(crate) fn forget_decommission(image: &MetadataImage, id: BrokerId) -> Decisi
     Decision { records: is_removed.then(|| node_state_record(id, None)).into_iter().collect(), answer: () }
 }
 
+/// Drops the states that no longer describe their nodes, and returns those nodes. An older controller leaves them behind, and so does a
+/// failover right after a voter was added. They would otherwise apply again, to a broker that is in normal service.
+pub(crate) fn drop_obsolete(image: &MetadataImage, voters: &[Voter]) -> Decision<Vec<BrokerId>> {
+    let is_obsolete = |(id, state): &(BrokerId, &NodeState)| match state {
+        NodeState::Maintenance { .. } => image.broker(*id).is_none(),
+        NodeState::Decommissioning { .. } => false,
+        NodeState::Decommissioned { directories, .. } => {
+            let is_new = |voter: &Voter| voter.id == *id && !directories.contains(&voter.directory_id);
+            image.broker(*id).is_some() || voters.iter().any(is_new)
+        }
+    };
+    let ids: Vec<BrokerId> = image.node_states().filter(is_obsolete).map(|(id, _)| id).collect();
+    Decision { records: ids.iter().map(|id| node_state_record(*id, None)).collect(), answer: ids }
+}
+
 pub(super) fn decommissioned_message(id: BrokerId) -> String {
     format!(
         "Node {id} is decommissioned. To let it join again, run `ottla broker decommission {id} --cancel`."

@@ -53,6 +53,44 @@ pub(crate) fn decide(
     Decision { records, answer }
 }
 
+/// Stops adding replicas on brokers that are leaving or unregistered. Such a broker may never catch up, and the unfinished move would
+/// block both its decommission and the choice of another broker. Returns the number of changed partitions.
+pub(crate) fn drop_leaving_additions(
+    image: &MetadataImage,
+    rules: &dyn ConfigRules,
+    wanted: &[InternalTopic],
+) -> Decision<usize> {
+    let is_leaving = |id| image.is_leaving(id) || image.broker(id).is_none();
+    let mut records = Vec::new();
+    for topic in wanted.iter().filter_map(|internal| image.topic(internal.name)) {
+        // In a partition without a leader, a new replica may be the only one that has all records.
+        for (index, partition) in (0..).zip(&topic.partitions).filter(|(_, it)| it.leader.is_some()) {
+            let Some(replicas) = without_leaving_additions(partition, is_leaving) else { continue };
+            let adding = partition.adding.iter().copied().filter(|id| replicas.contains(id)).collect();
+            let topic_rules = rules.topic_rules(image, &topic.name);
+            let change = PartitionChange::of(image, topic_rules, (topic.id, index), partition);
+            records.extend(change.replicas(replicas, adding, Vec::new()).build());
+        }
+    }
+    let answer = records.len();
+    // The other new replicas may be in sync already, which completes the move.
+    records.extend(raise_min_isr(image, wanted, &records));
+    Decision { records, answer }
+}
+
+/// Returns the replicas that remain when the controller stops adding those on leaving brokers to a partition of an internal topic, or
+/// `None` if it is adding none there.
+pub fn without_leaving_additions(
+    partition: &PartitionImage,
+    is_leaving: impl Fn(BrokerId) -> bool,
+) -> Option<Vec<BrokerId>> {
+    let is_dropped =
+        |id: &BrokerId| partition.adding.contains(id) && !partition.isr.contains(id) && is_leaving(*id);
+    let is_growing = !partition.is_placed_by_operator && partition.removing.is_empty();
+    (is_growing && partition.adding.iter().any(is_dropped))
+        .then(|| partition.replicas.iter().copied().filter(|id| !is_dropped(id)).collect())
+}
+
 /// Returns the records that raise `min.insync.replicas` of the topics whose last added replicas join the ISR with `changes`.
 ///
 /// Raising it any earlier would block writes while the new replicas catch up. A value other than the previous replication factor

@@ -1,15 +1,16 @@
 //! Background tasks of the active controller: it fences brokers that miss their heartbeats, moves leadership
 //! back to preferred leaders, runs unclean elections for topics that have enabled them, purges deleted
-//! topics, and removes expired delegation tokens.
+//! topics, and removes expired delegation tokens and obsolete node states.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use metadata::MetadataImage;
 use model::{ApiError, BrokerId, ErrorCode};
 
 use super::{Controller, UNDELETE_STEP_DELAY_MS};
 use crate::commands::{
-    balance_leaders, elect_uncleanly, fence_brokers, raise_internal_topics, undelete_topic,
+    balance_leaders, change_node_state, elect_uncleanly, fence_brokers, raise_internal_topics, undelete_topic,
 };
 
 /// Intervals and settings of the background tasks.
@@ -53,6 +54,7 @@ impl Controller {
             }
             self.fence_expired_brokers().await;
             self.purge_deleted_topics().await;
+            self.drop_obsolete_node_states().await;
             if balance.advance_and_check(interval) {
                 self.balance_leaders().await;
             }
@@ -65,6 +67,13 @@ impl Controller {
             }
             if internal.advance_and_check(interval) {
                 let (wanted, random) = (&options.internal_topics, self.options.random);
+                let dropped = self.urgent_command(|image| {
+                    raise_internal_topics::drop_leaving_additions(image, self.rules(), wanted)
+                });
+                report(
+                    "stopped adding replicas of internal topics to brokers that are leaving",
+                    dropped.await,
+                );
                 let raised = self.urgent_command(|image| {
                     raise_internal_topics::decide(image, self.rules(), wanted, random)
                 });
@@ -90,6 +99,19 @@ impl Controller {
             {
                 tracing::warn!(%error, "failed to purge deleted topics; their files remain on disk");
             }
+        }
+    }
+
+    async fn drop_obsolete_node_states(&self) {
+        let decide = |image: &MetadataImage| change_node_state::drop_obsolete(image, &self.voters());
+        let image = self.image();
+        if image.node_states().next().is_none() || decide(&image).answer.is_empty() {
+            return;
+        }
+        match self.urgent_command(decide).await {
+            Ok(ids) => tracing::info!(nodes = ?ids, "dropped an obsolete maintenance or decommission"),
+            Err(error) if error.code == ErrorCode::NotController => {}
+            Err(error) => tracing::warn!(%error, "failed to drop an obsolete maintenance or decommission"),
         }
     }
 

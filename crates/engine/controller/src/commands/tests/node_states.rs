@@ -2,17 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use metadata::{MetadataImage, MoveReason, MoveTerms, NodeState};
+use metadata::{ConfigResource, MetadataImage, MoveReason, MoveTerms, NodeState, node_state_record};
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Uuid};
 
+use super::brokers::internal;
 use super::{NOW, World, assigned, broker, topic};
+use crate::commands::alter_configs::MIN_INSYNC_REPLICAS;
 use crate::commands::change_node_state::NodeChange::{CancelDecommission, EndMaintenance, StartMaintenance};
 use crate::commands::change_node_state::{self, NodeChange};
 use crate::commands::create_topics::NewTopic;
 use crate::commands::move_replicas::{self, PlannedMove};
 use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::commands::register_broker::BrokerRegistration;
-use crate::commands::{allocate_producer_ids, balance_leaders, finish_decommission, unregister_broker};
+use crate::commands::{
+    allocate_producer_ids, balance_leaders, finish_decommission, raise_internal_topics, unregister_broker,
+};
 use crate::test_rules::TestRules;
 use crate::voters::Voter;
 
@@ -286,4 +290,50 @@ fn a_manual_move_replaces_the_controllers_and_is_left_alone() {
     assert_eq!(world.supervise(&[3], DEFAULT_RATE), 0);
     world.change(CancelDecommission, &[2]);
     assert_eq!((world.shown().as_str(), world.throttle(3)), ("1,3,2 +3 -2 isr 1,2 leader 1", Some(5)));
+}
+
+#[test]
+fn states_that_an_older_controller_left_behind_are_dropped() {
+    let mut world = world(&[1, 2]);
+    let removed = |id| NodeState::Decommissioned { since: NOW, directories: vec![voter(id, 1).directory_id] };
+    world.change(StartMaintenance, &[1]);
+    world.change(DECOMMISSION, &[2]);
+    // Broker 3 has registered again, broker 6 was unregistered, voter 7 has a new disk, and voter 8 has yet to be removed.
+    let maintenance = NodeState::Maintenance { since: NOW };
+    for (id, state) in [(3, removed(3)), (6, maintenance), (7, removed(17)), (8, removed(8)), (9, removed(9))]
+    {
+        world.apply(&[node_state_record(BrokerId(id), Some(&state))]);
+    }
+    let dropped = world.run(|image| change_node_state::drop_obsolete(image, &[voter(7, 1), voter(8, 1)]));
+    assert_eq!(dropped, [3, 6, 7].map(BrokerId));
+    assert!(world.image.node_states().map(|(id, _)| id.0).eq([1, 2, 8, 9]));
+}
+
+#[test]
+fn an_internal_topic_stops_growing_onto_a_broker_that_leaves() {
+    let mut world = World::with_brokers(&[None; 3]);
+    let configs = vec![(MIN_INSYNC_REPLICAS.to_owned(), Some("1".to_owned()))];
+    world.create(NewTopic { configs, ..assigned(&[(0, &[1])]) }).unwrap();
+    let wanted = [internal("t")];
+    let raise = |world: &mut World| {
+        world.run(|image| raise_internal_topics::decide(image, &TestRules, &wanted, || 0));
+    };
+    let drop_leaving = |world: &mut World| {
+        world.run(|image| raise_internal_topics::drop_leaving_additions(image, &TestRules, &wanted))
+    };
+    raise(&mut world);
+    world.joins(&[1, 2]);
+    world.silent(&[3]);
+    assert_eq!(drop_leaving(&mut world), 0, "the broker may only be restarting");
+    world.change(DECOMMISSION, &[3]);
+    assert_eq!((drop_leaving(&mut world), world.shown().as_str()), (1, "1,2 + - isr 1,2 leader 1"));
+    assert_eq!(world.image.configs(&ConfigResource::topic("t")).unwrap().get(MIN_INSYNC_REPLICAS), Some("2"));
+    assert_eq!(world.finish(&[]), [BrokerId(3)]);
+
+    world.register(&broker(4, 4, None)).unwrap();
+    raise(&mut world);
+    assert_eq!(world.shown(), "1,2,4 +4 - isr 1,2 leader 1");
+    world.move_manually(&[2, 1, 4], None).unwrap();
+    world.change(DECOMMISSION, &[4]);
+    assert_eq!(drop_leaving(&mut world), 0, "the move is now an operator's");
 }

@@ -1,11 +1,13 @@
 //! Tests the export of a stopped controller to Apache Kafka.
 
-use metadata::MetadataRecord;
+use std::collections::BTreeSet;
+
+use metadata::{MetadataRecord, MoveReason, MoveTerms};
 use model::control::ControlRecordType;
 use model::{Batches, Records};
 
 use super::*;
-use crate::{ExportError, MetadataExport, SnapshotId};
+use crate::{ExportError, MetadataExport, NodeChange, PlannedMove, SnapshotId};
 
 const LOG: &str = "/d/__cluster_metadata-0";
 
@@ -42,14 +44,9 @@ fn checkpoint(dir: &str, id: SnapshotId) -> String {
     format!("{dir}/{:020}-{:010}.checkpoint", id.end_offset.0, id.epoch.0)
 }
 
-#[tokio::test]
-async fn export_writes_a_full_snapshot_and_an_unused_term() {
-    let (fs, image) = stopped().await;
-    let export = read(&fs).unwrap().unwrap();
-    assert_eq!(export.id().end_offset, Offset(image.offset().0 + 1));
-    let kept = export.put_in_place(Path::new("/d")).unwrap();
-    assert!(fs.exists(&kept.join("quorum-state")));
-    let snapshot = bytes(&fs, &checkpoint(LOG, export.id()));
+/// Returns the control records and the metadata records of the exported snapshot.
+fn exported(fs: &SimFs, id: SnapshotId) -> (Vec<ControlRecordType>, Vec<MetadataRecord>) {
+    let snapshot = bytes(fs, &checkpoint(LOG, id));
     let (mut control, mut records) = (Vec::new(), Vec::new());
     for batch in Batches::new(&snapshot) {
         let (header, batch) = batch.unwrap();
@@ -62,6 +59,17 @@ async fn export_writes_a_full_snapshot_and_an_unused_term() {
             }
         }
     }
+    (control, records)
+}
+
+#[tokio::test]
+async fn export_writes_a_full_snapshot_and_an_unused_term() {
+    let (fs, image) = stopped().await;
+    let export = read(&fs).unwrap().unwrap();
+    assert_eq!(export.id().end_offset, Offset(image.offset().0 + 1));
+    let kept = export.put_in_place(Path::new("/d")).unwrap();
+    assert!(fs.exists(&kept.join("quorum-state")));
+    let (control, records) = exported(&fs, export.id());
     // Static voters are not in the snapshot.
     assert_eq!(control, [ControlRecordType::SnapshotHeader, ControlRecordType::SnapshotFooter]);
     let mut again = MetadataImage::new("c");
@@ -130,4 +138,37 @@ async fn export_is_refused_while_a_topic_is_being_restored() {
     controller.shutdown().await;
     let refused = read(&fs).unwrap_err();
     assert!(refused.to_string().starts_with("deleted topic kept is being restored"), "{refused}");
+}
+
+#[tokio::test]
+async fn export_drops_node_states_and_keeps_moves_as_plain_reassignments() {
+    let fs = SimFs::new();
+    let (controller, ..) = start_on(Arc::new(fs.clone()), Path::new("/d")).await;
+    let created = controller.create_topics(vec![NewTopic::with_defaults("a".into())], false).await;
+    let (topic_id, from, to) = (created[0].as_ref().unwrap().id, BrokerId(1), BrokerId(2));
+    let second = BrokerRegistration {
+        id: to,
+        incarnation_id: Uuid([2; 16]),
+        endpoints: Vec::new(),
+        features: metadata::supported_features(FeatureLevels::Final),
+        rack: None,
+        log_dirs: vec![Uuid([2; 16])],
+        previous_epoch: None,
+        is_fenced: false,
+    };
+    controller.register_broker(second).await.unwrap();
+    controller.change_nodes(NodeChange::StartMaintenance, &BTreeSet::from([from]), false).await.unwrap();
+    let planned =
+        PlannedMove { topic_id, partition: 0, from: vec![from], to: vec![to], reason: MoveReason::Disk };
+    assert_eq!(controller.start_moves(&[planned], 1000).await, Ok(1));
+    controller.shutdown().await;
+
+    let export = read(&fs).unwrap().unwrap();
+    export.put_in_place(Path::new("/d")).unwrap();
+    let mut image = MetadataImage::new("c");
+    image.apply(&exported(&fs, export.id()).1, Offset(0)).unwrap();
+    assert!(image.configs(&metadata::NodeState::resource()).is_none());
+    let partition = &image.topic("a").unwrap().partitions[0];
+    assert_eq!((&*partition.adding, &*partition.removing), (&[to][..], &[from][..]));
+    assert_eq!(partition.move_terms, MoveTerms::default());
 }
