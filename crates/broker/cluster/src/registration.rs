@@ -16,7 +16,9 @@ const DECOMMISSIONED: ErrorCode = ErrorCode::BrokerIdNotRegistered;
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Between attempts while the previous broker with this id still has a session. The controller logs each refusal.
 const DUPLICATE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
-/// A round is said to wait after so long.
+/// Time that a registration gets to appear in this node's metadata, once that has reached the broker epoch.
+const APPEAR_TIMEOUT: Duration = Duration::from_secs(1);
+/// Interval between warnings that the registration is still waiting.
 const WARN_AFTER: Duration = Duration::from_secs(5);
 
 /// Registers, and returns when the metadata of this node has caught up with the registration. An error says why the
@@ -24,6 +26,29 @@ const WARN_AFTER: Duration = Duration::from_secs(5);
 ///
 /// Returns `None` if the broker is decommissioned, once the metadata of this node says so too.
 pub async fn register(
+    config: &Config,
+    controller: &Controller,
+    channel: &ControllerChannel,
+    registration: &BrokerRegistration,
+) -> Result<Option<BrokerEpoch>, String> {
+    loop {
+        let Some(epoch) = request_epoch(config, controller, channel, registration).await? else {
+            return Ok(None);
+        };
+        controller.applied(Offset(epoch.0)).await;
+        let deadline = Instant::now() + APPEAR_TIMEOUT;
+        while Instant::now() < deadline {
+            if controller.image().broker(registration.id).is_some_and(|broker| broker.epoch == epoch) {
+                return Ok(Some(epoch));
+            }
+            tokio::time::sleep(RETRY_INTERVAL / 10).await;
+        }
+        // A decommission may have removed the registration before this node saw it. If it still exists, asking again changes nothing.
+    }
+}
+
+/// Returns the epoch that the controller has assigned, or `None` if the broker is decommissioned.
+async fn request_epoch(
     config: &Config,
     controller: &Controller,
     channel: &ControllerChannel,
@@ -80,10 +105,6 @@ pub async fn register(
         }
         tokio::time::sleep(pause).await;
     };
-    controller.applied(Offset(epoch.0)).await;
-    while controller.image().broker(id).is_none_or(|broker| broker.epoch != epoch) {
-        tokio::time::sleep(RETRY_INTERVAL / 10).await;
-    }
     Ok(Some(epoch))
 }
 
