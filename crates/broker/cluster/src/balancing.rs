@@ -11,6 +11,7 @@
 
 mod collector;
 mod driver;
+mod feasibility;
 mod planning;
 mod progress;
 mod requests;
@@ -18,7 +19,7 @@ mod situation;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
@@ -46,6 +47,8 @@ pub struct Balancing {
     disk_usage: Arc<DiskUsage>,
     /// Wakes the idle driver.
     metadata_changed: Notify,
+    /// Wakes the task that removes the votes of decommissioned nodes.
+    votes_to_remove: Notify,
     status: Mutex<Status>,
     /// Allows one plan at a time, because a plan of a large cluster takes seconds of CPU time.
     planning: Arc<Semaphore>,
@@ -77,6 +80,7 @@ impl Balancing {
             node: Arc::clone(node),
             disk_usage: Arc::clone(&membership.disk_usage),
             metadata_changed: Notify::new(),
+            votes_to_remove: Notify::new(),
             status: Mutex::default(),
             planning: Arc::new(Semaphore::new(1)),
             changing: Arc::new(Semaphore::new(1)),
@@ -105,19 +109,14 @@ impl Balancing {
             .describe(dry_run)
     }
 
-    /// Plans from the newest image and the brokers' `reports`. `leaving` count as decommissioning already.
-    async fn plan(
-        &self,
-        settings: Settings,
-        leaving: BTreeSet<BrokerId>,
-        reports: Vec<(BrokerId, Bytes)>,
-    ) -> Plan {
+    /// Plans from the newest image and the brokers' `reports`.
+    async fn plan(&self, settings: Settings, reports: Vec<(BrokerId, Bytes)>) -> Plan {
         let permit = Arc::clone(&self.planning).acquire_owned().await;
         let (image, status) = (self.node.controller.image(), self.status.lock().clone());
         let planned = file_work::run(move || {
             // The thread owns the permit, because it continues if the caller is cancelled.
             let _permit = permit;
-            let situation = Situation::of(&image, settings, &status.downtimes, clock::monotonic(), &leaving);
+            let situation = Situation::of(&image, settings, &status.downtimes, clock::monotonic());
             let sizes = Arc::new(Sizes::of(&reports));
             let situation = situation.require_reports(&sizes);
             let balances = settings.is_enabled && situation.waiting_for.is_none();

@@ -74,7 +74,9 @@ impl DiskUsage {
                 .values()
                 .any(|report| report.is_pending && report.requested_at.elapsed() < timeout)
         };
-        while is_waiting() {
+        // Other callers may keep renewing the request to a broker that never reports.
+        let deadline = Instant::now() + timeout;
+        while is_waiting() && Instant::now() < deadline {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         self.reports.lock().iter().map(|(id, report)| (*id, report.content.clone())).collect()
@@ -91,6 +93,11 @@ impl DiskUsage {
                 reports.insert(broker.id, Report { requested_at: Instant::now(), is_pending: true, content });
             }
         }
+    }
+
+    /// Returns the number of brokers whose usage is known.
+    pub(crate) fn reported_count(&self) -> usize {
+        self.reports.lock().values().filter(|report| !report.content.is_empty()).count()
     }
 
     pub(crate) fn is_wanted(&self, id: BrokerId) -> bool {

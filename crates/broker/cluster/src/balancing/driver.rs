@@ -33,7 +33,6 @@ const STALL_MS_MIN: i64 = 10 * 60 * 1000;
 struct Driver {
     /// What the last successful round saw, and when it started.
     last_round: Option<(Inputs, Instant)>,
-    votes_failed_at: Option<Instant>,
     stalls: Stalls,
 }
 
@@ -45,14 +44,21 @@ struct Inputs {
     lost: BTreeSet<BrokerId>,
     /// Brokers that have been down for `ottla.balance.rebuild.after.ms`.
     overdue: BTreeSet<BrokerId>,
+    /// Number of brokers that have reported their disk usage. Balancing waits for a report that arrives late.
+    reported: usize,
 }
 
 pub(super) async fn run(service: Arc<Balancing>) {
+    // Removing a vote may wait for a voter that is down, and must not hold up the moves.
+    futures_util::future::join(move_replicas(&service), remove_votes(&service)).await;
+}
+
+async fn move_replicas(service: &Balancing) {
     let mut driver: Option<Driver> = None;
     loop {
         let image = service.node.controller.image();
         let settings = service.settings(&image);
-        let has_work = settings.is_enabled || has_work(&service, &image);
+        let has_work = settings.is_enabled || has_work(service, &image);
         let is_driving = has_work && service.node.controller.is_active();
         if !is_driving && driver.take().is_some() {
             service.disk_usage.clear();
@@ -69,8 +75,8 @@ pub(super) async fn run(service: Arc<Balancing>) {
         let mut pause = TICK;
         if is_driving {
             let driver = driver.get_or_insert_default();
-            pause = pause.max(driver.tick(&service, image.offset(), settings).await);
-            driver.remove_votes(&service).await;
+            pause = pause.max(driver.tick(service, image.offset(), settings).await);
+            service.votes_to_remove.notify_one();
         }
         tokio::time::sleep(pause).await;
     }
@@ -87,11 +93,12 @@ impl Driver {
     /// Runs a round if one is due, and returns how long to pause at least.
     async fn tick(&mut self, service: &Balancing, offset: Offset, settings: Settings) -> Duration {
         let inputs = {
+            let reported = service.disk_usage.reported_count();
             let (status, now) = (service.status.lock(), clock::monotonic());
             let rebuild_after_ms =
                 settings.rebuild_after_ms.filter(|_| settings.is_enabled).unwrap_or(i64::MAX);
             let lost = status.downtimes.at_least(TARGET_DOWN_MS_MAX.min(rebuild_after_ms), now);
-            Inputs { offset, lost, overdue: status.downtimes.at_least(rebuild_after_ms, now) }
+            Inputs { offset, lost, overdue: status.downtimes.at_least(rebuild_after_ms, now), reported }
         };
         if self
             .last_round
@@ -136,13 +143,15 @@ impl Driver {
         if !settings.is_enabled
             && !partitions(&image).any(|(_, _, partition)| must_evacuate(&image, partition))
         {
+            // A decommission that is cancelled and started again has not stalled in between.
+            self.stalls = Stalls::default();
             let mut status = service.status.lock();
             (status.pending_moves, status.stuck_replicas) = (0, BTreeMap::new());
             return Ok(Duration::ZERO);
         }
         let reports = service.disk_usage.collect(MEASURE_INTERVAL).await;
         let began = Instant::now();
-        let plan = service.plan(settings, BTreeSet::new(), reports).await;
+        let plan = service.plan(settings, reports).await;
         let (batch, planning_time) = (plan.next_batch(), began.elapsed());
         let started = controller.start_moves(&batch, settings.bytes_per_second).await?;
         let pending = plan.moves.len().saturating_sub(started);
@@ -171,12 +180,12 @@ impl Driver {
         (status.pending_moves, status.stuck_replicas) = (pending_moves, stuck);
         status.was_balancing = plan.is_balancing;
     }
+}
 
-    /// Removes the votes of decommissioned nodes. This node's own comes last: it resigns, and its successor removes it.
-    async fn remove_votes(&mut self, service: &Balancing) {
-        if self.votes_failed_at.is_some_and(|at| at.elapsed() < VOTE_RETRY_INTERVAL) {
-            return;
-        }
+/// Removes the votes of decommissioned nodes. This node's own comes last: it resigns, and its successor removes it.
+async fn remove_votes(service: &Balancing) {
+    loop {
+        service.votes_to_remove.notified().await;
         let controller = &service.node.controller;
         let mut voters = controller.decommissioned_voters();
         voters.sort_by_key(|voter| voter.id == service.node.node_id);
@@ -191,8 +200,11 @@ impl Driver {
                 }
             }
         }
-        self.votes_failed_at = (!stuck.is_empty()).then(Instant::now);
+        let has_failed = !stuck.is_empty();
         service.status.lock().stuck_votes = stuck;
+        if has_failed {
+            tokio::time::sleep(VOTE_RETRY_INTERVAL).await;
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Describes the nodes that are out of service, and the running and planned moves. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use balancer::BrokerState;
 use controller::{PlannedMove, Voter};
@@ -38,7 +38,7 @@ impl Progress<'_> {
     /// Takes time in proportion to the number of partitions. `dry_run` is the plan to include.
     pub(super) fn describe(&self, dry_run: Option<&Plan>) -> BalancingResponse {
         let Self { image, settings, status, now, .. } = *self;
-        let situation = Situation::of(image, settings, &status.downtimes, now.monotonic, &BTreeSet::new());
+        let situation = Situation::of(image, settings, &status.downtimes, now.monotonic);
         let sizes = dry_run.map_or(&status.sizes, |plan| &plan.sizes);
         let situation = situation.require_reports(sizes);
         let mut running = partitions(image).filter(|(_, _, partition)| partition.is_moving());

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use balancer::Obstacle;
 use controller::{NodeChange, requested_throttle};
 use futures_util::future::join_all;
 use model::{ApiError, BrokerId, ErrorCode};
@@ -15,12 +14,12 @@ use node::caller::{Caller, CallerAccess};
 use node::clock;
 use node::context::denial;
 use node::controller_channel::Requester;
-use protocol::balancing::{self, BalancingRequest, BalancingResponse, NO_THROTTLE, VERSION, operation};
+use protocol::balancing::{self, BalancingRequest, BalancingResponse, NO_THROTTLE, operation};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
-use super::Balancing;
 use super::situation::Settings;
+use super::{Balancing, feasibility};
 use crate::disk_usage::REPORT_TAG;
 
 /// The name of the API in the audit log and in logged denials.
@@ -68,7 +67,7 @@ impl Balancing {
             host: caller.address,
             client_id: (&*caller.client_id).into(),
         };
-        let sent = self.node.controller_channel.send_for(&requester, FORWARD_TIMEOUT, VERSION, request).await;
+        let sent = self.node.controller_channel.send_balancing(&requester, FORWARD_TIMEOUT, request).await;
         sent.map_err(|error| match self.node.controller.leader() {
             Some((active, _)) if error.code == ErrorCode::InvalidRequest => older_release(active),
             _ => error,
@@ -91,7 +90,7 @@ impl Balancing {
                 require(Operation::Describe)?;
                 let reports = self.disk_usage.collect(DRY_RUN_SIZES_AGE_MAX).await;
                 let settings = Settings { is_enabled: true, ..self.settings(&self.node.controller.image()) };
-                dry_run = Some(self.plan(settings, BTreeSet::new(), reports).await);
+                dry_run = Some(self.plan(settings, reports).await);
             }
             operation::REPORT_DISK_USAGE => {
                 require(Operation::ClusterAction)?;
@@ -149,17 +148,8 @@ impl Balancing {
             return Ok(());
         }
         self.check_voters().await?;
-        let plan =
-            self.plan(Settings { is_enabled: false, ..self.settings(&image) }, new.clone(), Vec::new()).await;
-        // The other obstacles may pass by themselves, and are reported as long as they last.
-        let is_final = |(id, obstacle): &(BrokerId, Obstacle)| {
-            new.contains(id) && matches!(obstacle, Obstacle::NoBroker | Obstacle::Rack)
-        };
-        let Some(((id, obstacle), replicas)) = plan.stuck.iter().find(|(key, _)| is_final(key)) else {
-            return Ok(());
-        };
-        let message = format!("Broker {id} cannot be decommissioned: {}.", replicas.describe(*obstacle));
-        Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message))
+        let image = self.node.controller.image();
+        file_work::run(move || feasibility::check(&image, &new)).await
     }
 
     /// Fails if another voter runs a release that would ignore node states as the active controller. One that is down passes, so that

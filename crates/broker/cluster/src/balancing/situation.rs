@@ -57,13 +57,11 @@ pub(super) struct Situation {
 }
 
 impl Situation {
-    /// `leaving` count as decommissioning, in addition to the brokers that are.
     pub(super) fn of(
         image: &MetadataImage,
         settings: Settings,
         downtimes: &Downtimes,
         now: Monotonic,
-        leaving: &BTreeSet<BrokerId>,
     ) -> Self {
         let (mut with_replicas, mut manual_moves) = (BTreeSet::<BrokerId>::new(), 0);
         for (_, _, partition) in partitions(image) {
@@ -71,9 +69,7 @@ impl Situation {
             manual_moves += usize::from(partition.is_moving() && !partition.is_moved_by_controller());
         }
         let ids = image.brokers().map(|broker| broker.id).chain(with_replicas.iter().copied());
-        let state =
-            |id| if leaving.contains(&id) { BrokerState::Decommissioning } else { state_of(image, id) };
-        let mut states: BTreeMap<BrokerId, BrokerState> = ids.map(|id| (id, state(id))).collect();
+        let mut states: BTreeMap<BrokerId, BrokerState> = ids.map(|id| (id, state_of(image, id))).collect();
 
         let is_missed =
             |id: &BrokerId| states.get(id) == Some(&BrokerState::Down) && !image.is_in_maintenance(*id);
@@ -128,7 +124,6 @@ fn state_of(image: &MetadataImage, id: BrokerId) -> BrokerState {
         Some(_) if image.is_in_maintenance(id) => BrokerState::Maintenance,
         Some(broker) if broker.is_fully_cordoned() => BrokerState::Cordoned,
         Some(broker) if !broker.full_log_dirs.is_empty() => BrokerState::Full,
-
         Some(_) => BrokerState::Active,
     }
 }

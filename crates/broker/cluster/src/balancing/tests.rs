@@ -1,4 +1,3 @@
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use balancer::BrokerState::{self, Active, Decommissioning, Down, Gone};
@@ -11,11 +10,11 @@ use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
 use protocol::records::metadata::topic_record::TopicRecord;
 use timebase::{Monotonic, Now};
 
-use super::Status;
 use super::driver::Stalls;
 use super::planning::{Goals, Plan};
 use super::progress::Progress;
 use super::situation::{Downtimes, Settings, Situation};
+use super::{Status, feasibility};
 use crate::disk_usage::Sizes;
 
 const TOPIC: Uuid = Uuid([7; 16]);
@@ -84,7 +83,7 @@ impl Cluster {
     }
 
     fn situation(&self, settings: Settings, at_ms: i64) -> Situation {
-        Situation::of(&self.image, settings, &self.downtimes, Monotonic(at_ms), &BTreeSet::new())
+        Situation::of(&self.image, settings, &self.downtimes, Monotonic(at_ms))
     }
 
     fn states(&self, settings: Settings, at_ms: i64) -> Vec<BrokerState> {
@@ -93,6 +92,12 @@ impl Cluster {
 
     fn waiting_for(&self, at_ms: i64) -> String {
         self.situation(ON, at_ms).waiting_for.unwrap_or_default()
+    }
+
+    /// Returns why the decommission of these brokers is refused, or nothing.
+    fn refusal(&self, ids: &[i32]) -> String {
+        let checked = feasibility::check(&self.image, &ids.iter().copied().map(BrokerId).collect());
+        checked.err().and_then(|error| error.message).unwrap_or_default()
     }
 
     fn plan(&self, size_bytes: u64) -> Plan {
@@ -232,4 +237,68 @@ fn a_decommission_is_reported_as_running_until_the_vote_is_removed() {
         kraft_version: 1,
     };
     assert_eq!(describe(&[voter]).nodes[2].state, state::DECOMMISSIONING);
+}
+
+#[test]
+fn a_decommission_is_checked_together_with_the_running_ones() {
+    let mut cluster = Cluster::new(4, &[&[3, 4, 1]]);
+    assert_eq!([2, 3].map(|id| cluster.refusal(&[id])), ["", ""]);
+    cluster.set_state(4, &LEAVING);
+    // Broker 3 would take the only free broker, and broker 2 is that broker.
+    for id in [3, 2] {
+        let refusal = cluster.refusal(&[id]);
+        assert!(refusal.starts_with("The running decommission of broker 4 could not finish: 1 replica(s)"));
+        assert!(refusal.contains("such as t-0: every active broker already has a replica"), "{refusal}");
+    }
+}
+
+#[test]
+fn a_replica_that_is_stranded_anyway_refuses_no_other_decommission() {
+    let mut cluster = Cluster::new(3, &[&[1, 2, 3]]);
+    cluster.set_state(3, &LEAVING);
+    assert_eq!(cluster.refusal(&[9]), "", "a dedicated controller");
+    assert_ne!(cluster.refusal(&[1]), "");
+}
+
+#[test]
+fn a_temporary_obstacle_neither_causes_nor_hides_a_refusal() {
+    let mut cluster = Cluster::new(4, &[&[1, 2, 3]]);
+    let is_refused = |cluster: &Cluster| [&[1][..], &[1, 2]].map(|ids| !cluster.refusal(ids).is_empty());
+    cluster.set_state(4, &MAINTENANCE);
+    assert_eq!(is_refused(&cluster), [false, true], "the free broker is in maintenance");
+    cluster.register(4, true, 0);
+    assert_eq!(is_refused(&cluster), [false, true], "the free broker is down");
+    cluster.apply(&[PartitionChangeRecord {
+        topic_id: TOPIC,
+        partition_id: 0,
+        leader: -1,
+        ..Default::default()
+    }
+    .into()]);
+    assert_eq!(is_refused(&cluster), [false, true], "the partition is offline");
+
+    let mut cluster = Cluster::new(2, &[&[1]]);
+    cluster.start_move(0, (1, 2), MoveReason::Manual);
+    assert_eq!(is_refused(&cluster), [false, true], "the partition is moving");
+}
+
+#[test]
+fn an_unregistered_broker_is_no_target_for_a_decommission() {
+    let cluster = Cluster::new(2, &[&[1, 2], &[9, 2]]);
+    assert!(cluster.refusal(&[1]).starts_with("Broker 1 cannot be decommissioned: 1 replica(s)"));
+}
+
+#[test]
+fn a_replica_that_is_being_added_to_an_internal_topic_need_not_move() {
+    let mut cluster = Cluster::new(2, &[&[1]]);
+    let (replicas, adding_replicas) = (Some(vec![1, 2]), Some(vec![2]));
+    let grows = PartitionChangeRecord {
+        topic_id: TOPIC,
+        partition_id: 0,
+        replicas,
+        adding_replicas,
+        ..Default::default()
+    };
+    cluster.apply(&[grows.into()]);
+    assert_eq!(cluster.refusal(&[2]), "");
 }
