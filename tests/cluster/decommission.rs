@@ -11,6 +11,9 @@ use tests::cluster::Cluster;
 use tests::reader::Reader;
 use tests::wait;
 
+use crate::operations::metrics::http::get;
+use crate::operations::metrics::samples::Samples;
+
 const TOPIC: &str = "moved";
 const PARTITIONS: [&[i32]; 6] = [&[1, 2], &[2, 3], &[3, 1], &[1, 3], &[2, 1], &[3, 2]];
 const HEARTBEATS: &str = "broker.heartbeat.interval.ms=200";
@@ -48,6 +51,16 @@ fn settled_replicas(cluster: &Cluster, by: i32, id: i32) -> Option<usize> {
             .iter()
             .all(|partition| partition.replica_nodes.len() == 2 && partition.isr_nodes.len() == 2);
     is_settled.then(|| partitions.iter().filter(|partition| partition.replica_nodes.contains(&id)).count())
+}
+
+/// Waits until each metric has its value, summed over the running nodes.
+fn await_metrics(cluster: &Cluster, expected: &[(&str, i64)]) {
+    wait::until("the metrics show the progress", || {
+        let scrape = |id| Samples::parse(&get(cluster.metrics_address(id), "/metrics").body);
+        let nodes: Vec<Samples> = cluster.ids().filter(|id| cluster.is_running(*id)).map(scrape).collect();
+        let total = |name| nodes.iter().map(|samples| samples.sum(name, &[]) as i64).sum::<i64>();
+        expected.iter().all(|(name, value)| total(name) == *value)
+    });
 }
 
 fn write_records(cluster: &Cluster) {
@@ -153,5 +166,39 @@ fn a_gone_broker_is_rebuilt_elsewhere_and_gets_replicas_when_it_returns() {
     wait::until("it has its share", || {
         settled_replicas(&cluster, 1, 3).is_some_and(|replicas| replicas >= 3)
     });
+    check_records(&cluster);
+}
+
+#[test]
+fn the_next_controller_finishes_the_decommission_of_a_dead_voter() {
+    let mut cluster = Cluster::start_standalone(3, &[HEARTBEATS, "controller.quorum.auto.join.enable=true"]);
+    cluster.start_all(&[2, 3]);
+    wait::until("all nodes vote", || voters(&cluster, 1) == [1, 2, 3]);
+    write_records(&cluster);
+    let leaving = cluster.active_controller();
+    let (held, staying) = (leaving % 3 + 1, (leaving + 1) % 3 + 1);
+    let progress = |maintenance, running, replicas| {
+        [
+            ("ottla_brokers_in_maintenance", maintenance),
+            ("ottla_decommissions_running", running),
+            ("ottla_decommissions_stuck", running),
+            ("ottla_decommission_replicas_remaining", replicas),
+            ("ottla_balance_moves_pending", 0),
+        ]
+    };
+
+    // Half of the replicas can only go to the broker in maintenance.
+    change(&cluster, staying, START_MAINTENANCE, held);
+    change(&cluster, staying, START_DECOMMISSION, leaving);
+    await_metrics(&cluster, &progress(1, 1, 2));
+    wait::until("all replicas are in sync", || settled_replicas(&cluster, staying, leaving) == Some(2));
+    cluster.kill(leaving);
+    await_metrics(&cluster, &progress(1, 1, 2));
+
+    change(&cluster, staying, END_MAINTENANCE, held);
+    await_node(&cluster, staying, leaving, "the node is removed", |node| node.state == state::DECOMMISSIONED);
+    assert!(!voters(&cluster, staying).contains(&leaving));
+    await_metrics(&cluster, &progress(0, 0, 0));
+    wait::until("all replicas are restored", || settled_replicas(&cluster, staying, leaving) == Some(0));
     check_records(&cluster);
 }
