@@ -267,7 +267,9 @@ impl<'a> PartitionChange<'a> {
         if !self.keeps_eligible {
             return;
         }
-        let minimum = self.rules.min_insync_replicas.min(self.replicas.len());
+        // This must match `PartitionImage::effective_min_isr`, which the leader uses.
+        let original = self.replicas.len().saturating_sub(self.adding.len());
+        let minimum = self.rules.min_insync_replicas.min(original).max(1);
         if self.election == Election::Unclean || self.isr.len() >= minimum {
             self.elr.clear();
             return;

@@ -35,7 +35,7 @@ use storage::validate::ValidBatch;
 use timebase::Monotonic;
 
 use crate::counters::PartitionCounters;
-use crate::leader::{Effect, Effects, Event, Leader, LeaderConfig};
+use crate::leader::{Effect, Effects, Event, Leader};
 use crate::throttle::{ReplicationThrottles, TopicThrottles};
 pub use error::PartitionError;
 pub use following::LeaderOffsets;
@@ -338,12 +338,10 @@ impl Partition {
         if let Ok(mut log) = open.log.lock() {
             log.update_config(LogConfig::clone(config));
         }
-        let LeaderConfig { flush_messages, min_insync_replicas, .. } = self.leader_config(config);
-        if let Role::Follower { flush_messages: of_follower, .. } = &mut open.role {
-            *of_follower = flush_messages;
+        if let Role::Follower { flush_messages, .. } = &mut open.role {
+            *flush_messages = config.flush_messages;
         }
-        let effects = open.step(Event::ConfigChanged { flush_messages, min_insync_replicas });
-        self.apply_effects(&mut state, effects);
+        self.update_leader_config(&mut state);
     }
 
     /// Applies changed throttles of the topic.

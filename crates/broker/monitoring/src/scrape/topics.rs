@@ -166,8 +166,8 @@ fn collect_led(
     families.set(catalog::PARTITION_ISR, labels, in_sync);
     families.set(catalog::PARTITION_UNDER_REPLICATED, labels, in_sync < replicas);
     families.set(catalog::IS_UNDER_REPLICATED, labels, in_sync < replicas);
-    families.set(catalog::IS_UNDER_MIN_ISR, labels, in_sync < min_isr.min(replicas));
-    families.set(catalog::IS_AT_MIN_ISR, labels, in_sync == min_isr.min(replicas));
+    families.set(catalog::IS_UNDER_MIN_ISR, labels, in_sync < partition.effective_min_isr(min_isr));
+    families.set(catalog::IS_AT_MIN_ISR, labels, in_sync == partition.effective_min_isr(min_isr));
     families.set(catalog::REPLICAS_COUNT, labels, replicas);
 }
 
@@ -198,7 +198,7 @@ impl Sums {
         self.leaders += 1;
         self.under_replicated += usize::from(partition.isr.len() < partition.replicas.len());
         self.reassigning += usize::from(partition.is_moving());
-        let min_isr = min_isr.min(partition.replicas.len());
+        let min_isr = partition.effective_min_isr(min_isr);
         self.under_min_isr += usize::from(partition.isr.len() < min_isr);
         self.at_min_isr += usize::from(partition.isr.len() == min_isr);
     }

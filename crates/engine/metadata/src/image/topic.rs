@@ -91,6 +91,13 @@ impl PartitionImage {
         self.is_moving() && self.move_terms.reason != MoveReason::Manual
     }
 
+    /// Returns the minimum ISR for a configured `min.insync.replicas`: at most the number of replicas. Replicas that a reassignment
+    /// adds do not count, so starting a move never blocks writes.
+    #[must_use]
+    pub fn effective_min_isr(&self, configured: usize) -> usize {
+        configured.min(self.replicas.len().saturating_sub(self.adding.len())).max(1)
+    }
+
     /// Returns the replicas without those that a running reassignment adds.
     #[must_use]
     pub fn original_replicas(&self) -> Vec<BrokerId> {

@@ -73,7 +73,7 @@ impl Partition {
         }
         let host = &self.host;
         if let Some(mut open) = state.open.take() {
-            let known = (open.high_watermark(), self.leader_config(&state.config));
+            let known = (open.high_watermark(), self.leader_config(&state));
             // If the log was deleted meanwhile, its next use reports that.
             if let Ok(role) = role(host.node_id, image, &open.log, known, now) {
                 open.role = role;
@@ -91,15 +91,26 @@ impl Partition {
     fn replicas_changed(&self, state: &mut State, now: Monotonic) {
         let image = Arc::clone(&state.image);
         let replicas = (image.replicas.as_slice(), image.isr.as_slice(), image.partition_epoch);
+        // The end of a reassignment can raise the minimum ISR.
+        self.update_leader_config(state);
         let Some(OpenPartition { role: Role::Leader(leader), .. }) = &mut state.open else { return };
         let effects = leader.replicas_changed(self.host.node_id, replicas, now);
         self.apply_effects(state, effects);
     }
 
-    pub(super) fn leader_config(&self, config: &LogConfig) -> LeaderConfig {
+    /// Passes the current configuration to the leader state, if there is one.
+    pub(super) fn update_leader_config(&self, state: &mut State) {
+        let LeaderConfig { flush_messages, min_insync_replicas, .. } = self.leader_config(state);
+        let Some(open) = &mut state.open else { return };
+        let effects = open.step(Event::ConfigChanged { flush_messages, min_insync_replicas });
+        self.apply_effects(state, effects);
+    }
+
+    pub(super) fn leader_config(&self, state: &State) -> LeaderConfig {
+        let configured = usize::try_from(state.config.min_insync_replicas).unwrap_or(1);
         LeaderConfig {
-            flush_messages: config.flush_messages,
-            min_insync_replicas: usize::try_from(config.min_insync_replicas).unwrap_or(1).max(1),
+            flush_messages: state.config.flush_messages,
+            min_insync_replicas: state.image.effective_min_isr(configured),
             lag_time_max_ms: self.host.lag_time_max_ms,
         }
     }
@@ -121,7 +132,7 @@ impl Partition {
             return Err(PartitionError::Offline);
         }
         let config = LogConfig::clone(&state.config);
-        let leader_config = self.leader_config(&config);
+        let leader_config = self.leader_config(state);
         let log_manager = &self.host.log_manager;
         let opened =
             run_blocking_read(|| Ok(log_manager.get_or_create(&self.id, self.topic_id, config, now)));

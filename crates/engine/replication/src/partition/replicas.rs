@@ -60,7 +60,7 @@ impl Partition {
         now: Millis,
     ) -> Result<PartitionRead, PartitionError> {
         let mut state = self.leading(request.current_leader_epoch, now)?;
-        let min_isr = self.leader_config(&state.config).min_insync_replicas;
+        let min_isr = usize::try_from(state.config.min_insync_replicas).unwrap_or(1);
         let is_excluded = !state.image.isr.contains(&replica.id)
             && self.host.brokers.directory_bars_from_isr(&state.image, replica.id, min_isr);
         let is_listed = state.throttles.leader.contains(self.id.partition, self.host.node_id);

@@ -35,8 +35,9 @@ pub(super) fn is_under_replicated(snapshot: &Snapshot, topic: &Topic, partition:
 /// Returns whether the partition has a leader that refuses writes with `acks=all`.
 pub(super) fn refuses_writes(snapshot: &Snapshot, topic: &Topic, partition: &Partition) -> bool {
     let min_isr = snapshot.min_isr.get(&*topic.name).copied().unwrap_or_default();
-    // A broker caps min.insync.replicas at the number of replicas.
-    partition.leader.is_some() && partition.isr.len() < min_isr.min(partition.replicas.len())
+    // A broker caps min.insync.replicas at the replication factor.
+    let min_isr = min_isr.min(replication_factor(snapshot, topic, partition));
+    partition.leader.is_some() && partition.isr.len() < min_isr
 }
 
 pub(super) fn availability(snapshot: &Snapshot) -> Vec<Finding> {

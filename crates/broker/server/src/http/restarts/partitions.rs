@@ -76,9 +76,7 @@ pub(super) fn safe_to_stop(
             if partition.leader.is_none() || !partition.isr.contains(&me) {
                 continue;
             }
-            // The leader caps the minimum in the same way.
-            let minimum =
-                (*configured.get_or_insert_with(|| min_isr(topic))).min(partition.replicas.len()).max(1);
+            let minimum = partition.effective_min_isr(*configured.get_or_insert_with(|| min_isr(topic)));
             let remaining = partition.isr.iter().filter(|id| **id != me).filter(is_active).count();
             if remaining < minimum.min(other_replicas(partition, me)) {
                 endangered.add(topic, index);
@@ -170,6 +168,7 @@ mod tests {
         assert_eq!(check(&[1, 2, STOPPING], &[1, 2, STOPPING], &[], 2), FAILS);
         assert_eq!(check(&[1], &[1], &[], 2), WARNS, "one replica");
         assert_eq!(check(&[1, 2], &[1], &[2], 1), WARNS, "one replica that is being moved");
+        assert_eq!(check(&[2, 1, 3], &[2, 1], &[1, 3], 2), PASSES, "new replicas do not raise the minimum");
         assert_eq!(check(&[1, 2, 3], &[1, 2, 3], &[], 3), WARNS, "the minimum is the replica count");
         assert_eq!(check(&[1, 2, 3], &[1, 2], &[], 3), FAILS, "and another replica lags");
         assert_eq!(check(&[1, 2, 3, 4], &[1, 2], &[4], 2), FAILS, "a reassignment is no excuse");

@@ -7,6 +7,8 @@ use super::{World, assigned};
 use crate::commands::elect_leaders::{self, ElectionType};
 use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::commands::unregister_broker;
+use crate::config_rules::ConfigRules;
+use crate::partition_change::PartitionChange;
 use crate::test_rules::TestRules;
 use model::{ApiError, BrokerId, ErrorCode};
 
@@ -107,4 +109,22 @@ fn unregistered_broker_leaves_its_partitions() {
     assert!(world.image.broker(BrokerId(1)).is_none());
     let again = world.run(|image| unregister_broker::decide(image, &TestRules, BrokerId(1)));
     assert_eq!(again.unwrap_err().code, ErrorCode::BrokerIdNotRegistered);
+}
+
+#[test]
+fn new_replica_is_not_eligible_while_the_leader_can_commit_without_it() {
+    let mut world = World::with_elr("min2", &[1]);
+    let change = |world: &mut World, edit: fn(PartitionChange<'_>) -> PartitionChange<'_>| {
+        let (topic, rules) =
+            (world.image.topic("min2").unwrap(), TestRules.topic_rules(&world.image, "min2"));
+        let record =
+            edit(PartitionChange::of(&world.image, rules, (topic.id, 0), &topic.partitions[0])).build();
+        world.apply(&[record.unwrap()]);
+    };
+    change(&mut world, |change| {
+        change.replicas([1, 2, 3].map(BrokerId).into(), [2, 3].map(BrokerId).into(), Vec::new())
+    });
+    change(&mut world, |change| change.isr(vec![BrokerId(1), BrokerId(2)]));
+    world.silent(&[2]);
+    assert_eq!(world.state(), "1/0 isr 1 elr  last ");
 }
