@@ -25,8 +25,8 @@ const PARTITIONS: i32 = 24;
 /// Length of a phase in which the cluster does not change.
 const STEADY_SECONDS: usize = 10;
 
-/// The partition and key of a record. librdkafka does not learn the offset of every record that it retries.
-type Record = [u64; 2];
+/// The partition, offset and key of a record.
+type Record = [u64; 3];
 
 /// A client that runs throughout the test.
 struct Load {
@@ -46,8 +46,8 @@ struct Output {
 impl Output {
     fn add(&mut self, line: String) {
         match line.split(' ').map_while(|word| word.parse().ok()).collect::<Vec<u64>>()[..] {
-            [partition, key, latency_us] => {
-                self.records.push([partition, key]);
+            [partition, offset, key, latency_us] => {
+                self.records.push([partition, offset, key]);
                 self.latencies_us.push(latency_us);
             }
             _ => self.errors.push(line),
@@ -153,7 +153,7 @@ fn shrink(cluster: &mut Cluster) {
 /// Asserts that the log has the preloaded and the acknowledged records, and no others.
 fn verify_log(bootstrap: &str, preloaded: usize, acknowledged: &HashSet<Record>) {
     let read =
-        ["-C", "-q", "-e", "-t", TOPIC, "-o", "beginning", "-f", "%p %k 0\\n", "-X", "check.crcs=true"];
+        ["-C", "-q", "-e", "-t", TOPIC, "-o", "beginning", "-f", "%p %o %k 0\\n", "-X", "check.crcs=true"];
     let mut log = Output::default();
     Tool::new("kcat")
         .args(["-b", bootstrap])
@@ -163,8 +163,7 @@ fn verify_log(bootstrap: &str, preloaded: usize, acknowledged: &HashSet<Record>)
         .for_each(|line| log.add(line.to_owned()));
     // A line without a key does not parse.
     assert_eq!((log.errors.len(), log.records.len()), (preloaded, acknowledged.len()));
-    let stored: HashSet<Record> = log.records.into_iter().collect();
-    assert!(stored == *acknowledged, "the log has other records than were acknowledged");
+    assert!(log.records.iter().all(|record| acknowledged.contains(record)), "a record is at another offset");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 """Produces at a fixed rate, or consumes in a group, until its input ends. Prints one line for each record and each error.
 
-timed.py produce BOOTSTRAP TOPIC RECORDS_PER_SECOND     "PARTITION KEY MICROSECONDS" for each acknowledgement
-timed.py consume BOOTSTRAP TOPIC                        "PARTITION KEY 0" for each record with a key
+timed.py produce BOOTSTRAP TOPIC RECORDS_PER_SECOND     "PARTITION OFFSET KEY MICROSECONDS" for each acknowledgement
+timed.py consume BOOTSTRAP TOPIC                        "PARTITION OFFSET KEY 0" for each record with a key
 
 An error that an application would have to handle is printed as "error TEXT".
 """
@@ -30,7 +30,7 @@ def report(error: KafkaError | None, message: Message) -> None:
     if error is not None:
         print("error", error)
     elif key := message.key():
-        print(message.partition(), int(key), round((message.latency() or 0) * 1e6))
+        print(message.partition(), message.offset(), int(key), round((message.latency() or 0) * 1e6))
 
 
 def committed(error: KafkaError | None, _partitions: list[TopicPartition]) -> None:

@@ -20,11 +20,9 @@ pub(super) struct Ledger {
 struct Producer {
     topic: &'static str,
     child: Child,
-    acknowledged: Arc<Mutex<Vec<Acknowledgement>>>,
+    /// Offset and sequence number of each acknowledged record.
+    acknowledged: Arc<Mutex<Vec<(u64, u64)>>>,
 }
-
-/// The offset and sequence number of a record. librdkafka knows no offset if only the success of a later batch confirmed the record.
-type Acknowledgement = (Option<u64>, u64);
 
 impl Ledger {
     pub(super) fn open(bootstrap: &str) -> Self {
@@ -63,13 +61,11 @@ impl Producer {
         let tool = Tool::python_member("ledger.py").args([bootstrap, topic]).env("LEDGER_PAUSE_MS", "25");
         let mut child = tool.spawn_with_input();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let acknowledged: Arc<Mutex<Vec<Acknowledgement>>> = Arc::default();
+        let acknowledged: Arc<Mutex<Vec<(u64, u64)>>> = Arc::default();
         let shared = Arc::clone(&acknowledged);
         std::thread::spawn(move || {
             for line in lines.map_while(Result::ok) {
-                let (offset, number) = line.split_once(' ').unwrap();
-                let offset: Option<u64> = (offset != "None").then(|| offset.parse().unwrap());
-                shared.lock().unwrap().push((offset, number.parse().unwrap()));
+                shared.lock().unwrap().push(offset_and_number(&line));
             }
         });
         Self { topic, child, acknowledged }
@@ -98,12 +94,9 @@ impl Producer {
             "{}: a duplicate or a reordered record",
             self.topic
         );
-        let offsets: HashMap<u64, u64> = log.into_iter().map(|(offset, number)| (number, offset)).collect();
-        let is_stored = |offset: Option<u64>, number: u64| {
-            offsets.get(&number).is_some_and(|stored| offset.is_none_or(|offset| offset == *stored))
-        };
+        let log: HashMap<u64, u64> = log.into_iter().collect();
         let lost: Vec<_> =
-            acknowledged.iter().filter(|(offset, number)| !is_stored(*offset, *number)).collect();
+            acknowledged.iter().filter(|(offset, number)| log.get(offset) != Some(number)).collect();
         assert!(
             lost.is_empty(),
             "{}: {} acknowledged records lost, first {:?}",

@@ -113,7 +113,7 @@ impl TopicWriter {
         partition.counters.messages_in.add(records);
         partition.counters.bytes_in.add(batch.len() as u64);
         let end = (appended.leader_epoch, Offset(appended.last_offset.0 + 1));
-        let committed = partition.wait_until_committed(end, Instant::now() + APPEND_TIMEOUT).await;
+        let committed = partition.wait_while_leading(end, Instant::now() + APPEND_TIMEOUT).await;
         committed.map_err(|error| error.error_code().into())
     }
 

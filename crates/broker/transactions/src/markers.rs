@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use model::{EndTxnMarker, ErrorCode, Offset, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker};
+use model::{
+    EndTxnMarker, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicPartition,
+    TransactionMarker,
+};
 use node::clock;
 use node::topics::CONSUMER_OFFSETS;
 use replication::{Partition, PartitionError};
@@ -24,8 +27,8 @@ pub struct TransactionEnd {
 #[derive(Debug)]
 pub struct AppendedMarker {
     partition: Arc<Partition>,
-    /// Offset after the marker.
-    end: Offset,
+    /// The leader epoch in which the marker was appended, and the offset after it.
+    end: (LeaderEpoch, Offset),
 }
 
 impl AppendedMarker {
@@ -34,7 +37,7 @@ impl AppendedMarker {
     /// # Errors
     /// The deadline passed, or this broker lost leadership.
     pub async fn committed(self, deadline: Instant) -> Result<(), ErrorCode> {
-        let waited = self.partition.wait_for_high_watermark(self.end, deadline).await;
+        let waited = self.partition.wait_while_leading(self.end, deadline).await;
         waited.map_err(|error| error.error_code())
     }
 }
@@ -55,16 +58,19 @@ impl Transactions {
         let topic = self.node.replicas.topic(&id.topic);
         let partition = topic.and_then(|topic| topic.partition(id.partition));
         let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let append = || {
+        let mut leader_epoch = LeaderEpoch::NONE;
+        let mut append = || {
             let TransactionEnd { producer, marker, transaction_version } = end;
             let appended = partition.append_marker(producer, marker, transaction_version, clock::now());
-            appended.map_err(|error| {
+            let (epoch, end) = appended.map_err(|error| {
                 if let PartitionError::Append(error) = &error {
                     let (producer_id, epoch) = producer;
                     tracing::info!(topic = %id.topic, partition = id.partition, %producer_id, %epoch, %error, "rejected a transaction marker");
                 }
                 error.error_code()
-            })
+            })?;
+            leader_epoch = epoch;
+            Ok(end)
         };
         let end = if &*id.topic == CONSUMER_OFFSETS {
             let is_commit = end.marker.marker == TransactionMarker::Commit;
@@ -73,7 +79,7 @@ impl Transactions {
         } else {
             append()?
         };
-        Ok(AppendedMarker { partition, end })
+        Ok(AppendedMarker { partition, end: (leader_epoch, end) })
     }
 }
 

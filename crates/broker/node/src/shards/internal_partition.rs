@@ -54,7 +54,9 @@ impl PartitionWriter for InternalPartition {
     ) -> Pin<Box<dyn Future<Output = Result<(), WriteError>> + Send + '_>> {
         let deadline = Instant::now() + Duration::from_millis(timeout_ms);
         Box::pin(async move {
-            let waited = self.partition.wait_while_leading(end, deadline).await;
+            // The shard stays loaded for as long as this broker leads.
+            let (_, leader_epoch) = self.partition.leader();
+            let waited = self.partition.wait_while_leading((leader_epoch, end), deadline).await;
             waited.map_err(|error| WriteError(error.error_code()))
         })
     }

@@ -144,7 +144,7 @@ async fn wait(
 ) -> Option<Response> {
     let _wait = context.node.metrics.waiting.begin(Operation::Produce);
     for Pending { topic, index, partition, end } in pending {
-        let waited = partition.wait_until_committed(end, deadline).await;
+        let waited = partition.wait_while_leading(end, deadline).await;
         partition.counters.time_produce(context.stamp.received.elapsed());
         let slot =
             response.responses.get_mut(topic).and_then(|topic| topic.partition_responses.get_mut(index));

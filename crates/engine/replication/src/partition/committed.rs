@@ -37,14 +37,16 @@ impl Partition {
         self.wait_until_committed((leader_epoch, end), deadline).await
     }
 
-    /// Like [`Self::wait_for_high_watermark`], but keeps waiting if this broker also leads the next epoch,
-    /// since no other broker can have written in between. For coordinators, whose shard also stays loaded in
-    /// that case.
+    /// Like [`Self::wait_until_committed`], but keeps waiting if this broker also leads the next epoch, as it does when a
+    /// reassignment removes a follower. No other broker can have written in between.
     ///
     /// # Errors
-    /// Same as [`Self::wait_for_high_watermark`].
-    pub async fn wait_while_leading(&self, end: Offset, deadline: Instant) -> Result<(), PartitionError> {
-        let (_, mut epoch) = self.leader();
+    /// Same as [`Self::wait_until_committed`].
+    pub async fn wait_while_leading(
+        &self,
+        (mut epoch, end): (LeaderEpoch, Offset),
+        deadline: Instant,
+    ) -> Result<(), PartitionError> {
         loop {
             let waited = self.wait_until_committed((epoch, end), deadline).await;
             match waited {
@@ -110,3 +112,6 @@ impl Partition {
         self.lock().open.as_ref().is_some_and(|open| open.high_watermark() >= end)
     }
 }
+
+#[cfg(test)]
+mod tests;

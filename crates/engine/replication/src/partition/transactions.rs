@@ -7,9 +7,8 @@ use super::{Partition, PartitionError};
 
 impl Partition {
     /// Appends the marker that ends a producer's transaction, with that transaction's `transaction_version`.
-    /// It is written even if the producer has no records here, to fence its epoch. Returns the offset after
-    /// the marker. Once the high watermark reaches it (see [`Self::wait_for_high_watermark`]), the marker
-    /// cannot be lost.
+    /// It is written even if the producer has no records here, to fence its epoch. Returns the leader epoch
+    /// and the offset after the marker, for [`Self::wait_while_leading`].
     ///
     /// # Errors
     /// This broker is not the leader, the producer epoch or coordinator epoch is stale, or the disk fails.
@@ -19,13 +18,13 @@ impl Partition {
         marker: EndTxnMarker,
         transaction_version: i16,
         now: Millis,
-    ) -> Result<Offset, PartitionError> {
+    ) -> Result<(LeaderEpoch, Offset), PartitionError> {
         let batch = marker.batch(now.0, producer.0, producer.1);
         let appended = self.append_with(&batch, true, now, |log, leader_epoch| {
             let info = log.append_marker(producer, (marker, transaction_version), leader_epoch, now)?;
             Ok((info, batch.len() as u64))
         });
-        appended.map(|(info, _)| Offset(info.last_offset.0 + 1))
+        appended.map(|(info, _)| (info.leader_epoch, Offset(info.last_offset.0 + 1)))
     }
 
     /// Starts verifying a transactional batch before it is appended. If the coordinator must be asked,

@@ -132,7 +132,7 @@ impl World {
                 let leader_epoch = info.leader_epoch;
                 let committed = Box::pin(async move {
                     let deadline = Instant::now() + std::time::Duration::from_secs(3_600);
-                    partition.wait_until_committed((leader_epoch, end), deadline).await
+                    partition.wait_while_leading((leader_epoch, end), deadline).await
                 });
                 process.waiting.push(Waiting { committed, to, base_offset: info.base_offset });
             }

@@ -252,9 +252,10 @@ impl World {
         match partition.append_marker(markers.producer, marker, markers.client_version.level(), clock()) {
             Ok(end) => {
                 let deadline = Duration::from_secs(3_600);
-                let committed = Box::pin(async move {
-                    partition.wait_for_high_watermark(end, Instant::now() + deadline).await
-                });
+                let committed =
+                    Box::pin(
+                        async move { partition.wait_while_leading(end, Instant::now() + deadline).await },
+                    );
                 process.appended_markers.push(AppendedMarker {
                     committed,
                     to: from,
@@ -336,7 +337,7 @@ impl PartitionWriter for Writer {
     ) -> Pin<Box<dyn Future<Output = Result<(), WriteError>> + Send + '_>> {
         let deadline = Instant::now() + Duration::from_millis(timeout_ms);
         Box::pin(async move {
-            let waited = self.0.wait_while_leading(end, deadline).await;
+            let waited = self.0.wait_while_leading((self.0.leader().1, end), deadline).await;
             waited.map_err(|error| WriteError(error.error_code()))
         })
     }
