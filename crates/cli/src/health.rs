@@ -82,6 +82,16 @@ impl Check {
         }
     }
 
+    /// Returns whether `body` is a node's positive answer. Another server may answer any path with 200.
+    fn is_confirmed_by(self, body: &str) -> bool {
+        let field = match self {
+            Self::Ready => return true,
+            Self::CaughtUp => "caught_up",
+            Self::SafeToStop => "safe_to_stop",
+        };
+        serde_json::from_str::<serde_json::Value>(body).is_ok_and(|body| body[field] == true)
+    }
+
     fn result(self) -> &'static str {
         match self {
             Self::Ready => "healthy",
@@ -199,6 +209,9 @@ fn probe_http(url: &str, address: &WebAddress, check: Check, timeout: Duration) 
     })?;
     let body = String::from_utf8_lossy(&response.body).trim().replace('\n', " ");
     match response.code() {
+        "200" if !check.is_confirmed_by(&body) => Err(Failure::Final(format!(
+            "{url}: the response is not the result of this check; use the address of ottla.metrics.listener"
+        ))),
         "200" if check != Check::Ready && body.contains("\"warnings\"") => {
             Ok(format!("{}: {url}: {body}", check.result()))
         }
@@ -297,4 +310,12 @@ fn connect(address: &str, timeout: Duration) -> io::Result<TcpStream> {
         }
     }
     Err(failed)
+}
+
+#[test]
+fn only_a_result_of_the_requested_check_passes_it() {
+    assert!(Check::SafeToStop.is_confirmed_by(r#"{"reasons":[],"safe_to_stop":true}"#));
+    for body in ["<html></html>", "", "[]", r#"{"caught_up":true}"#, r#"{"safe_to_stop":false}"#] {
+        assert!(!Check::SafeToStop.is_confirmed_by(body), "{body}");
+    }
 }
