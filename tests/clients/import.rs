@@ -40,7 +40,7 @@ fn a_kafka_cluster_is_copied_with_its_offsets() {
         }
     }
     let offsets = Tool::ottla(&target, &["consume", "compacted", "-f", "%o "]).stdout();
-    assert!(!offsets.starts_with("0 1 2 3 4 5 6 "), "compaction has left gaps: {offsets}");
+    assert!(offsets.starts_with("0 5 6 "), "compaction has left gaps: {offsets}");
 
     for what in [&["share", "describe", "jobs"], &["config", "get", "group:jobs"]] {
         assert_eq!(Tool::ottla(&target, what).stdout(), Tool::ottla(&source, what).stdout(), "{what:?}");
@@ -162,17 +162,23 @@ fn share(source: &str) {
     });
 }
 
-/// Fills a topic and waits until compaction has left gaps.
+/// Fills a topic and waits until compaction has removed all that it can. Otherwise the two clusters could go on to compact it differently.
 fn compact(source: &str) {
     let settings = ["cleanup.policy=compact", "segment.ms=500", "min.cleanable.dirty.ratio=0.01"];
     let settings = settings.iter().flat_map(|setting| ["--set", setting]);
     Tool::ottla(source, &["topic", "create", "compacted", "-n", "1"]).args(settings).succeeds();
+    let produce = |lines: &str| {
+        Tool::ottla(source, &["produce", "compacted", "-K", ":"]).stdin(lines).succeeds();
+    };
+    // Compaction shortens the first batch and removes the second.
+    for lines in ["kept:1\na:1\nb:1\n", "a:2\nb:2\n", "a:3\nb:3\n"] {
+        produce(lines);
+    }
     let mut round = 0;
     wait::until("the topic is compacted", || {
+        // Only an append rolls a segment.
         round += 1;
-        Tool::ottla(source, &["produce", "compacted", "-K", ":"])
-            .stdin(format!("a:{round}\nb:{round}\n"))
-            .succeeds();
-        !Tool::ottla(source, &["consume", "compacted", "-f", "%o "]).stdout().starts_with("0 1 ")
+        produce(&format!("unique-{round}:1\n"));
+        Tool::ottla(source, &["consume", "compacted", "-f", "%o "]).stdout().starts_with("0 5 6 ")
     });
 }
