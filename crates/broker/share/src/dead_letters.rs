@@ -14,7 +14,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use config::keys::{self, topic};
-use controller::NewTopic;
+use controller::{NewTopic, accepts_replicas};
 use coordinator::share_partition::DeadLetter;
 use metadata::{ConfigResourceKind, MetadataImage, TopicImage};
 use model::{ApiError, Offset, TopicPartition};
@@ -153,7 +153,7 @@ impl DeadLetters {
         let wanted = factor(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR)
             .max(factor(keys::DEFAULT_REPLICATION_FACTOR));
         // Fenced brokers count: a restart at the wrong moment must not leave the topic with fewer replicas for good.
-        let brokers = image.brokers().filter(|broker| !broker.is_fully_cordoned()).count();
+        let brokers = image.brokers().filter(|broker| accepts_replicas(image, broker)).count();
         let replication_factor = wanted.min(i16::try_from(brokers.max(1)).unwrap_or(i16::MAX));
         NewTopic { replication_factor, configs, ..NewTopic::with_defaults(name.into()) }
     }
