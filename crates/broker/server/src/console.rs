@@ -165,6 +165,7 @@ fn options(
     let mut names: Vec<String> =
         bound_listeners.iter().map(|bound_listener| bound_listener.host.to_string()).collect();
     names.extend(config.console_listener().map(|(host, _)| host));
+    names.extend(config.get_list(keys::OTTLA_CONSOLE_HOST_NAMES));
     Options {
         // With TLS, use the advertised name, which the certificate is issued for.
         bootstrap: match bound_listener {
@@ -302,6 +303,12 @@ mod tests {
         assert_eq!(options.bootstrap, ("127.0.0.1".to_owned(), 9092));
         assert_eq!((&*options.advertised, options.requires_authentication()), ("kafka-1:9092", false));
         assert!(options.names.contains(&"kafka-1".to_owned()));
+    }
+
+    #[test]
+    fn configured_host_names_add_to_the_advertised_ones() {
+        let names = options_of(&[("ottla.console.host.names", "kafka, kafka.shop.svc")]).names;
+        assert_eq!(names, ["kafka-1", "localhost", "kafka", "kafka.shop.svc"]);
     }
 
     #[test]

@@ -27,6 +27,9 @@ config_keys! {
     /// Lets other machines use the console, or in a container, browsers behind a published port. Without a SASL
     /// listener, anyone who can connect then has the permissions of an unauthenticated client.
     OTTLA_CONSOLE_ALLOW_REMOTE = "ottla.console.allow.remote", boolean().default("false").medium();
+    /// Further host names under which browsers may open the console, such as that of a load balancer or a
+    /// Kubernetes Service. It always accepts localhost, IP addresses and the hosts in advertised.listeners.
+    OTTLA_CONSOLE_HOST_NAMES = "ottla.console.host.names", list().default("").low();
     /// Makes the console refuse every change, whatever its user's permissions.
     OTTLA_CONSOLE_READ_ONLY = "ottla.console.read.only", boolean().default("false").medium();
     /// The broker listener that the console connects to, and whose users log in to it. This node must be able to
