@@ -3,16 +3,20 @@
 //! | Command | Runs |
 //! |---|---|
 //! | `start` | As each node's pod |
-//! | `create-certificate`, `resize` | In a hook, before Helm installs or changes anything |
+//! | `pre-stop` | In a node's pod, before it receives SIGTERM |
+//! | `check-config`, `create-certificate`, `resize` | In a hook, before Helm installs or changes anything |
 //! | `set-users` | In a hook, afterwards |
 
 mod api;
 mod certificate;
 mod founding;
 mod pod;
+mod pre_stop;
 mod resize;
+mod settings;
 mod start;
 mod users;
+mod volume;
 mod waiter;
 
 use std::process::ExitCode;
@@ -26,6 +30,10 @@ use super::EXIT_FAILED;
 pub(super) enum KubernetesVerb {
     /// Start the node of a StatefulSet's pod
     Start(start::StartArgs),
+    /// Wait until the node is safe to stop, or the release is uninstalled
+    PreStop(pre_stop::PreStopArgs),
+    /// Check the values of configuration keys
+    CheckConfig(settings::SettingsArgs),
     /// Create a Secret with a certificate for the nodes, unless it exists
     CreateCertificate(certificate::CertificateArgs),
     /// Prepare the cluster for a new number of pods in a StatefulSet
@@ -38,6 +46,8 @@ pub(super) fn run(verb: &KubernetesVerb) -> ExitCode {
     logging::init_logging();
     let done = match verb {
         KubernetesVerb::Start(args) => start::run(args),
+        KubernetesVerb::PreStop(args) => pre_stop::run(args).map(|()| ExitCode::SUCCESS),
+        KubernetesVerb::CheckConfig(args) => Ok(settings::run(args)),
         KubernetesVerb::CreateCertificate(args) => certificate::run(args).map(|()| ExitCode::SUCCESS),
         KubernetesVerb::Resize(args) => resize::run(args).map(|()| ExitCode::SUCCESS),
         KubernetesVerb::SetUsers(args) => users::run(args).map(|()| ExitCode::SUCCESS),

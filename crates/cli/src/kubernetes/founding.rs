@@ -5,7 +5,7 @@
 //! joining a cluster, so those answers stay true until the cluster is founded. All other pods only ever join.
 
 use std::io::{self, Write as _};
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -51,18 +51,43 @@ pub(super) fn serve(listener: TcpListener, host: String, dirs: Vec<PathBuf>) -> 
     std::thread::Builder::new().name("founding".to_owned()).spawn(answer_all).map(drop)
 }
 
-/// Asks all other pods at once.
+/// A pod to ask.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Peer {
+    /// A pod that the chart lists.
+    Listed(String, u16),
+    /// An address of the headless Service.
+    InDns(SocketAddr),
+    /// Pods that cannot be enumerated, and the reason.
+    Unknown(String),
+}
+
+/// Returns the pods that must all be empty. The chart's list has the pods that are not running, and DNS has those that the list
+/// lacks, as after `kubectl scale`.
+pub(super) fn peers(hosts: &str, in_dns: io::Result<Vec<SocketAddr>>, own: &str, port: u16) -> Vec<Peer> {
+    let others = hosts.split_whitespace().filter(|host| *host != own);
+    let mut peers: Vec<Peer> = others.map(|host| Peer::Listed(host.to_owned(), port)).collect();
+    if !hosts.split_whitespace().any(|host| host == own) {
+        peers.push(Peer::Unknown("the list of pods is incomplete".to_owned()));
+    }
+    match in_dns {
+        Ok(addresses) => peers.extend(addresses.into_iter().map(Peer::InDns)),
+        Err(error) => peers.push(Peer::Unknown(format!("the headless Service: {error}"))),
+    }
+    peers
+}
+
+/// Asks all `peers` at once. Their names are in `domain`.
 ///
 /// # Errors
 /// No pod is known to have data, but some did not answer.
-pub(super) async fn decide(others: &[(String, u16)]) -> Result<Decision, String> {
-    let mut questions = JoinSet::new();
-    for (host, port) in others.iter().cloned() {
-        questions
-            .spawn(async move { has_data(&host, port).await.map_err(|error| format!("{host}: {error}")) });
+pub(super) async fn decide(peers: Vec<Peer>, domain: &str) -> Result<Decision, String> {
+    let mut requests = JoinSet::new();
+    for peer in peers {
+        requests.spawn(has_data(peer, domain.to_owned()));
     }
     let mut silent = Vec::new();
-    while let Some(answered) = questions.join_next().await {
+    while let Some(answered) = requests.join_next().await {
         match answered.map_err(|error| error.to_string())? {
             Ok(true) => return Ok(Decision::Join),
             Ok(false) => {}
@@ -73,14 +98,29 @@ pub(super) async fn decide(others: &[(String, u16)]) -> Result<Decision, String>
     if silent.is_empty() { Ok(Decision::Found) } else { Err(silent.join("; ")) }
 }
 
-async fn has_data(host: &str, port: u16) -> io::Result<bool> {
+async fn has_data(peer: Peer, domain: String) -> Result<bool, String> {
+    let (host, port) = match &peer {
+        Peer::Listed(host, port) => (host.clone(), *port),
+        Peer::InDns(address) => (address.ip().to_string(), address.port()),
+        Peer::Unknown(reason) => return Err(reason.clone()),
+    };
+    let line = read_answer(&host, port).await.map_err(|error| format!("{host}: {error}"))?;
+    let name = line.split(' ').next().unwrap_or_default();
+    let is_expected = match peer {
+        Peer::InDns(_) => name.split_once('.').is_some_and(|(_, rest)| rest == domain),
+        _ => name == host,
+    };
+    let is_empty = [true, false].into_iter().find(|is_empty| is_expected && line == answer(name, *is_empty));
+    is_empty.map(|is_empty| !is_empty).ok_or_else(|| format!("{host}: the address leads to another pod"))
+}
+
+async fn read_answer(host: &str, port: u16) -> io::Result<String> {
     let mut line = String::new();
-    let ask = async {
+    let read = async {
         TcpStream::connect((host, port)).await?.take(ANSWER_BYTES_MAX).read_to_string(&mut line).await
     };
-    tokio::time::timeout(TIMEOUT, ask).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
-    let is_empty = [true, false].into_iter().find(|is_empty| line == answer(host, *is_empty));
-    is_empty.map(|is_empty| !is_empty).ok_or_else(|| io::Error::other("the name leads to another pod"))
+    tokio::time::timeout(TIMEOUT, read).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+    Ok(line)
 }
 
 #[cfg(test)]
@@ -90,22 +130,53 @@ mod tests {
     use super::*;
 
     const HOST: &str = "127.0.0.1";
+    const DOMAIN: &str = "nodes.shop";
 
-    fn pod(name: &str, dir: &Path) -> (String, u16) {
+    fn listen(name: &str, dir: &Path) -> SocketAddr {
         let listener = TcpListener::bind((HOST, 0)).unwrap();
-        let port = listener.local_addr().unwrap().port();
+        let address = listener.local_addr().unwrap();
         serve(listener, name.to_owned(), vec![dir.to_owned()]).unwrap();
-        (HOST.to_owned(), port)
+        address
+    }
+
+    fn listed(address: SocketAddr) -> Peer {
+        Peer::Listed(HOST.to_owned(), address.port())
+    }
+
+    /// Repeats a decision that a slow machine has made time out, as a pod does.
+    async fn decided(peers: &[Peer]) -> Result<Decision, String> {
+        loop {
+            let decision = decide(peers.to_vec(), DOMAIN).await;
+            if !decision.as_ref().is_err_and(|reason| reason.contains("timed out")) {
+                return decision;
+            }
+        }
     }
 
     #[tokio::test]
     async fn a_cluster_is_founded_only_while_every_pod_is_empty() {
         let dir = tempfile::tempdir().unwrap();
-        let pods = [pod(HOST, &dir.path().join("missing")), pod(HOST, dir.path())];
-        assert_eq!(decide(&[]).await, Ok(Decision::Found));
-        assert_eq!(decide(&pods).await, Ok(Decision::Found));
+        let pods = [listen(HOST, &dir.path().join("missing")), listen(HOST, dir.path())].map(listed);
+        assert_eq!(decided(&pods).await, Ok(Decision::Found));
         std::fs::write(dir.path().join("meta.properties"), "").unwrap();
-        assert_eq!(decide(&pods).await, Ok(Decision::Join));
+        assert_eq!(decided(&pods).await, Ok(Decision::Join));
+    }
+
+    #[tokio::test]
+    async fn a_pod_that_is_only_in_dns_counts() {
+        let dir = tempfile::tempdir().unwrap();
+        let pods =
+            peers("a-0.nodes.shop", Ok(vec![listen("a-1.nodes.shop", dir.path())]), "a-0.nodes.shop", 1);
+        assert_eq!(decided(&pods).await, Ok(Decision::Found));
+        std::fs::write(dir.path().join("meta.properties"), "").unwrap();
+        assert_eq!(decided(&pods).await, Ok(Decision::Join));
+    }
+
+    #[tokio::test]
+    async fn an_incomplete_list_or_a_failed_lookup_prevents_founding() {
+        assert_eq!(decided(&peers("a-0\n", Ok(Vec::new()), "a-0", 1)).await, Ok(Decision::Found));
+        assert!(decided(&peers("", Ok(Vec::new()), "a-0", 1)).await.is_err());
+        assert!(decided(&peers("a-0\n", Err(io::Error::other("no DNS")), "a-0", 1)).await.is_err());
     }
 
     #[tokio::test]
@@ -115,10 +186,11 @@ mod tests {
         // A bound socket that does not listen refuses connections.
         let closed = tokio::net::TcpSocket::new_v4().unwrap();
         closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
-        let down = (HOST.to_owned(), closed.local_addr().unwrap().port());
-        for silent in [down, pod("another-pod", empty.path())] {
-            assert!(decide(&[pod(HOST, empty.path()), silent.clone()]).await.is_err());
-            assert_eq!(decide(&[silent, pod(HOST, member.path())]).await, Ok(Decision::Join));
+        let (down, foreign) = (closed.local_addr().unwrap(), listen("a-1.nodes.other", empty.path()));
+        let unknown = Peer::Unknown("no DNS".to_owned());
+        for silent in [listed(down), listed(foreign), Peer::InDns(down), Peer::InDns(foreign), unknown] {
+            assert!(decided(&[listed(listen(HOST, empty.path())), silent.clone()]).await.is_err());
+            assert_eq!(decided(&[silent, listed(listen(HOST, member.path()))]).await, Ok(Decision::Join));
         }
     }
 

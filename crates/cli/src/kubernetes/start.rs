@@ -9,9 +9,9 @@ use config::{Config, Sources};
 use super::api::Api;
 use super::founding::{self, Decision};
 use super::pod::{self, Pod};
+use super::volume;
 use super::waiter::Waiter;
-use crate::storage::format::{directories, format};
-use crate::storage::format_options::FormatOptions;
+use crate::storage::format::directories;
 use crate::{environment, report, serve};
 
 const BACKLOG: i32 = 16;
@@ -75,9 +75,8 @@ pub(super) fn run(args: &StartArgs) -> Result<ExitCode, String> {
         Ok(config) => config,
         Err(errors) => return Ok(report(&errors)),
     };
-    if pod::controller_hosts(&config).first() == Some(&pod.host) && founding::is_empty(&directories(&config))
-    {
-        found_if_new(args, &pod, &config, &mut waiter)?;
+    if pod::controller_hosts(&config).first() == Some(&pod.host) {
+        volume::prepare(found_or_join(args, &pod, &config, &mut waiter)?, &config, &sources)?;
     }
     waiter.finish();
     Ok(serve::run_with(config))
@@ -108,31 +107,23 @@ fn look_up_placement(args: &StartArgs, pod: &mut Pod, waiter: &mut Waiter) -> Re
     Ok(())
 }
 
-/// Formats the first controller's empty volume as a new cluster, unless another pod has data. An unformatted node joins by itself.
-fn found_if_new(args: &StartArgs, pod: &Pod, config: &Config, waiter: &mut Waiter) -> Result<(), String> {
+/// Decides for the first controller. All other pods list that controller as a bootstrap server, and so only ever join.
+fn found_or_join(
+    args: &StartArgs,
+    pod: &Pod,
+    config: &Config,
+    waiter: &mut Waiter,
+) -> Result<Decision, String> {
+    if !founding::is_empty(&directories(config)) {
+        return Ok(Decision::Join);
+    }
     let ask_others = async || {
-        // Read each time, because the number of pods may be corrected while this one waits.
+        // Read each time, because the list may be corrected while this pod waits.
         let hosts = std::fs::read_to_string(&args.hosts);
         let hosts = hosts.map_err(|error| format!("{}: {error}", args.hosts.display()))?;
-        let others = hosts.split_whitespace().filter(|host| *host != pod.host);
-        let others: Vec<_> = others.map(|host| (host.to_owned(), args.founding_port)).collect();
-        founding::decide(&others).await
+        let in_dns = tokio::net::lookup_host((format!("{}.", args.domain), args.founding_port)).await;
+        let in_dns = in_dns.map(Iterator::collect);
+        founding::decide(founding::peers(&hosts, in_dns, &pod.host, args.founding_port), &args.domain).await
     };
-    match waiter.wait_for("the other pods to say whether a cluster exists", ask_others)? {
-        Decision::Found => {
-            tracing::info!("no pod has data; founding a new cluster");
-            let lines = format(config, &FormatOptions { standalone: true, ..FormatOptions::default() })?;
-            lines.iter().for_each(|line| tracing::info!("{line}"));
-        }
-        // A controller that lists no other would found a cluster by itself.
-        Decision::Join if pod::controller_hosts(config).len() == 1 => {
-            return Err("the volume of the only controller is empty, but other pods have data: restore it \
-                        from a backup, or delete all volumes to start a new cluster"
-                .to_owned());
-        }
-        Decision::Join => {
-            tracing::info!("this pod's volume is empty, but others have data; joining their cluster");
-        }
-    }
-    Ok(())
+    waiter.wait_for("the other pods to say whether a cluster exists", ask_others)
 }
