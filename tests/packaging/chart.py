@@ -33,7 +33,7 @@ SECURED: Values = {
     "users": [{"name": "alice", "secretName": "alice"}],
     "authorization": {"enabled": True, "superUsers": ["User:admin"]},
     "rack": {"enabled": True},
-    "console": {"remote": True},
+    "console": {"remote": True, "hostNames": ["kafka.example.com"]},
     "tieredStorage": {"url": "s3://bucket/prefix?region=eu-central-1", "secretName": "aws"},
     "metrics": {"serviceMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}},
     "scaleDown": {"throttle": "50MB"},
@@ -51,6 +51,7 @@ NODE_PORTS: Values = {
         "log.cleanup.policy": ["compact", "delete"],
         "ssl.principal.mapping.rules": r"RULE:^CN=(\w+)$/$1/,DEFAULT",
         "min.insync.replicas": 3,
+        "broker.rack": "${env:PATH}",
     },
 }
 SINGLE: Values = {"brokers": {"replicas": 1}, "tls": {"interNode": {"enabled": False}}, "registry": {"enabled": False}}
@@ -68,6 +69,18 @@ REJECTED = [
     ("config.log.retention.hours=1", "escape its dots"),
     (r"config.min\.insync\.replicas=4", "brokers.replicas is only 3"),
     ("fullnameOverride=Kafka", "set fullnameOverride"),
+    ("brokers.replicas=null", "replicas"),
+    ("tls.interNode.enabled=null", "enabled"),
+    ("shutdown.graceSeconds=null", "graceSeconds"),
+    ("brokers.storage.size=0Gi", "storage/size"),
+    ("scaleDown.throttle=50M", "scaleDown/throttle"),
+    ("console.hostNames={kafka.example.com}", "needs console.remote=true"),
+    ("console.remote=true,console.hostNames={kafka.example.com:443}", "console/hostNames"),
+    (r"commonLabels.app\.kubernetes\.io/name=kafka", "commonLabels must not set"),
+    ("extraEnv[0].name=KAFKA_CONTROLLER_QUORUM_VOTERS", "extraEnv must not set"),
+    (r"rack.enabled=true,config.broker\.rack=a", "see rack"),
+    ("listeners.external.enabled=true,tls.secretName=a,listeners.external.firstNodePort=31000", "type=NodePort"),
+    ("listeners.external.enabled=true,tls.secretName=a,listeners.external.type=NodePort,listeners.external.firstNodePort=65533", "too high"),
 ]
 
 
@@ -117,6 +130,7 @@ def check_variant(objects: Objects, directory: Path) -> None:
         # An unknown option before --help is an error.
         run(BINARY, *container["args"], "--help")
         assert template["spec"]["securityContext"]["runAsNonRoot"] and container["securityContext"]["readOnlyRootFilesystem"]
+    assert all(each["spec"]["backoffLimit"] == 0 for each in objects.values() if each["kind"] == "Job"), "a hook must run only once"
 
 
 def check_defaults(objects: Objects) -> None:
@@ -147,6 +161,18 @@ def check_details(secured: Objects, node_ports: Objects) -> None:
     assert {"log.retention.ms=604800000", r"ssl.principal.mapping.rules=RULE:^CN=(\\w+)$/$1/,DEFAULT"} <= set(lines)
     assert "min.insync.replicas=2" not in lines
     assert not any("secrets" in rule["resources"] for rule in node_ports["Role/ottla-hook"]["rules"])
+    names = "ottla,ottla.shop,ottla.shop.svc,ottla.shop.svc.cluster.local,kafka.example.com"
+    assert f"ottla.console.host.names={names}" in secured["ConfigMap/ottla"]["data"]["broker.properties"].splitlines()
+
+
+def check_config_hook(node_ports: Objects) -> None:
+    def arguments(objects: Objects) -> list[str]:
+        (container,) = objects["Job/ottla-check-config"]["spec"]["template"]["spec"]["containers"]
+        return [word.replace("$$", "$") for word in container["args"]]
+
+    assert "log.retention.ms=604800000" in arguments(node_ports)
+    run(BINARY, *arguments(node_ports))
+    assert "log.retention.hours" in run(BINARY, *arguments(render({"config": {"log.retention.hours": "3d"}})), succeeds=False)
 
 
 def main() -> None:
@@ -161,6 +187,7 @@ def main() -> None:
     check_defaults(default)
     check_restarts(default, secured)
     check_details(secured, node_ports)
+    check_config_hook(node_ports)
     for setting, message in REJECTED:
         error = run(HELM, "template", CHART, f"--set={setting}", succeeds=False)
         assert message in error, f"{setting}: {error}"

@@ -61,7 +61,7 @@ controllers:
   priorityClassName: ""
 
 # Further Kafka configuration keys for all nodes, such as log.retention.hours: 72. A change restarts the pods one by one.
-# With three or more brokers, the chart sets default.replication.factor=3 and min.insync.replicas=2.
+# A hook checks their values first. With three or more brokers, the chart sets default.replication.factor=3 and min.insync.replicas=2.
 config: {}
 
 listeners:
@@ -126,9 +126,10 @@ rack:
 
 console:
   enabled: true
-  # false: reachable only with kubectl port-forward. true: also on port 9645 of each pod's DNS name.
-  # The console refuses the Service's host name, so a reverse proxy must send a pod's name or address as the Host header.
+  # false: reachable only with kubectl port-forward. true: also on port 9645 of the Service and of each pod.
   remote: false
+  # Further host names under which browsers open a remote console, such as that of an Ingress.
+  hostNames: []
   readOnly: false
   # Addresses or CIDR ranges of reverse proxies.
   trustedProxies: []

@@ -66,6 +66,12 @@ inter.broker.listener.name=REPLICATION
 {{- if and $isBroker $values.console.enabled }}
 ottla.console.listener={{ ternary "" "localhost" $values.console.remote }}:9645
 ottla.console.allow.remote={{ $values.console.remote }}
+{{- if $values.console.remote }}
+{{- $name := include "ottla.name" $root }}
+{{- $service := printf "%s.%s" $name $root.Release.Namespace }}
+{{- $names := list $name $service (print $service ".svc") (print $service ".svc." $values.clusterDomain) }}
+ottla.console.host.names={{ concat $names (default list $values.console.hostNames) | join "," }}
+{{- end }}
 ottla.console.read.only={{ $values.console.readOnly }}
 ottla.console.broker.listener.name=INTERNAL
 ottla.console.trusted.proxies={{ join "," $values.console.trustedProxies }}
@@ -104,11 +110,16 @@ controller.quorum.bootstrap.servers={{ include "ottla.hosts" $controllers }}
 {{- end }}
 {{- end }}
 
-{{/* Formats a value for a properties file. Helm reads every number as a float, and would print a million as 1e+06. */}}
-{{- define "ottla.propertyValue" -}}
+{{/* Formats a value as text. Helm reads every number as a float, and would print a million as 1e+06. */}}
+{{- define "ottla.plainValue" -}}
 {{- if and (kindIs "float64" .) (eq (floor .) .) -}}
 {{ int64 . }}
 {{- else -}}
-{{ ternary (join "," .) (toString .) (kindIs "slice" .) | replace "\\" "\\\\" | replace "\r" "\\r" | replace "\n" "\\n" }}
+{{ ternary (join "," .) (toString .) (kindIs "slice" .) }}
 {{- end -}}
+{{- end }}
+
+{{/* Formats a value for a properties file. */}}
+{{- define "ottla.propertyValue" -}}
+{{ include "ottla.plainValue" . | replace "\\" "\\\\" | replace "\r" "\\r" | replace "\n" "\\n" }}
 {{- end }}

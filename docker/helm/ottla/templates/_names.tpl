@@ -73,6 +73,28 @@ sets:
 {{- end -}}
 {{- end }}
 
+{{/* The names of all pods, each followed by a space. */}}
+{{- define "ottla.pods" -}}
+{{- range $set := (include "ottla.sets" . | fromYaml).sets -}}
+{{- range until (int (index $.Values $set.key).replicas) -}}
+{{ printf "%s%s-%d " (include "ottla.name" $) $set.suffix . }}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+The names of the pods whose volumes exist, each followed by a space. They may hold a cluster even if the values no longer
+include them. Empty without access to Kubernetes, as in `helm template`.
+*/}}
+{{- define "ottla.podsWithVolumes" -}}
+{{- $pattern := printf "^data-%s(-controller)?-[0-9]+$" (include "ottla.name" .) -}}
+{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items -}}
+{{- if and (regexMatch $pattern .metadata.name) .spec.volumeName (not .metadata.deletionTimestamp) -}}
+{{ print (trimPrefix "data-" .metadata.name) " " }}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{/* The security.protocol of a listener in the values. */}}
 {{- define "ottla.protocol" -}}
 {{ if eq .authentication "scram" }}SASL_{{ end }}{{ ternary "SSL" "PLAINTEXT" .tls }}

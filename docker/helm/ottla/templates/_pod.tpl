@@ -30,7 +30,7 @@ securityContext:
 {{- end }}
 
 {{/*
-A hook's Job. Takes `root`, `suffix`, `hook`, `weight`, `args`, `deadline`, and optionally `account` and `users`.
+A hook's Job. Takes `root`, `suffix`, `hook`, `weight`, `args`, `deadline`, and optionally `account`, `token` and `users`.
 Hooks that run before a change see the previous ConfigMap, or none.
 */}}
 {{- define "ottla.job" -}}
@@ -44,8 +44,10 @@ metadata:
     helm.sh/hook-weight: {{ quote .weight }}
     {{- /* A failed Job stays, for its log. */}}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
 spec:
-  backoffLimit: 1
+  {{- /* A second attempt would repeat a refusal, or wait for a decommission beyond the timeout. */}}
+  backoffLimit: 0
   activeDeadlineSeconds: {{ .deadline }}
   template:
     metadata:
@@ -60,7 +62,7 @@ spec:
     spec:
       restartPolicy: Never
       serviceAccountName: {{ .account | default (include "ottla.name" .root) }}
-      automountServiceAccountToken: {{ not (empty .account) }}
+      automountServiceAccountToken: {{ not (empty .token) }}
       {{- include "ottla.podBasics" .root | nindent 6 }}
       {{- range $key, $value := pick $values.brokers "nodeSelector" "tolerations" }}
       {{- if $value }}{{ dict $key $value | toYaml | nindent 6 }}{{ end }}

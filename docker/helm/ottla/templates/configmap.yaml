@@ -11,8 +11,8 @@ data:
   {{- end }}
   {{- /* A cluster is founded only if none of these pods has data. */}}
   hosts: |
-    {{- range $sets }}
-    {{- include "ottla.hosts" (list $ .suffix (index $.Values .key).replicas "") | replace "," "\n" | nindent 4 }}
+    {{- range print (include "ottla.pods" .) (include "ottla.podsWithVolumes" .) | splitList " " | compact | uniq }}
+    {{ . }}.{{ include "ottla.domain" $ }}
     {{- end }}
   {{- /* The connection profile of the hooks, and of commands in `kubectl exec`. */}}
   profile.properties: |

@@ -41,6 +41,20 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $account }}}
 subjects:
   - {kind: ServiceAccount, name: {{ $account }}, namespace: {{ quote .Release.Namespace }}}
 
+{{- /* Only a node can resolve a reference such as ${env:NAME}. Kubernetes turns $$ into $. */}}
+{{- $settings := list }}
+{{- range $key, $value := .Values.config }}
+{{- $text := include "ottla.plainValue" $value }}
+{{- if not (or (kindIs "invalid" $value) (contains "${" $text)) }}
+{{- $settings = append $settings (print $key "=" (replace "$" "$$" $text)) }}
+{{- end }}
+{{- end }}
+{{- with $settings }}
+---
+{{ include "ottla.job" (dict "root" $ "suffix" "-check-config" "hook" "pre-install,pre-upgrade"
+  "weight" 1 "account" $account "args" (concat (list "kubernetes" "check-config") .) "deadline" 600) }}
+{{- end }}
+
 {{- range $index, $set := $sets }}
 {{- $seconds := int $.Values.scaleDown.timeoutSeconds }}
 {{- $args := list "kubernetes" "resize" $namespace
@@ -52,7 +66,7 @@ subjects:
 {{- with $.Values.scaleDown.throttle }}{{ $args = append $args (print "--throttle=" .) }}{{ end }}
 ---
 {{ include "ottla.job" (dict "root" $ "suffix" (print "-resize-" .key) "hook" "pre-upgrade,pre-rollback"
-  "weight" (add1 $index) "account" $account "args" $args "deadline" (add $seconds 600)) }}
+  "weight" (add 2 $index) "account" $account "token" true "args" $args "deadline" (add $seconds 600)) }}
 {{- end }}
 
 {{- if $createsSecret }}
@@ -61,7 +75,7 @@ subjects:
   (print "--domain=" (include "ottla.domain" .)) }}
 ---
 {{ include "ottla.job" (dict "root" . "suffix" "-create-certificate" "hook" "pre-install,pre-upgrade,pre-rollback"
-  "weight" 3 "account" $account "args" $args "deadline" 600) }}
+  "weight" 4 "account" $account "token" true "args" $args "deadline" 600) }}
 {{- end }}
 
 {{- with .Values.users }}

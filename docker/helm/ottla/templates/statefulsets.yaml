@@ -135,10 +135,11 @@ spec:
               exec:
                 command:
                   - /usr/local/bin/ottla
-                  - health
-                  - --safe-to-stop
+                  - kubernetes
+                  - pre-stop
+                  - --domain={{ include "ottla.domain" $ }}
                   - --wait={{ int $.Values.shutdown.safeToStopSeconds }}s
-                  - --url=http://localhost:9644
+                  - --port=9644
           resources:
             {{- toYaml $set.resources | nindent 12 }}
           volumeMounts:

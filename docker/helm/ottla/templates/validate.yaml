@@ -39,6 +39,34 @@
   {{- end }}
 {{- end }}
 
+{{- with $values.listeners.external }}
+  {{- if and .enabled .firstNodePort (ne .type "NodePort") }}
+    {{- fail "listeners.external.firstNodePort needs listeners.external.type=NodePort" }}
+  {{- end }}
+  {{- if and .enabled (gt (add .firstNodePort $values.brokers.replicas) 65535) }}
+    {{- fail "listeners.external.firstNodePort is too high: broker N needs that port + 1 + N" }}
+  {{- end }}
+{{- end }}
+
+{{- if and $values.console.hostNames (not $values.console.remote) }}
+  {{- fail "console.hostNames needs console.remote=true" }}
+{{- end }}
+
+{{- range $key := list "name" "instance" "component" "version" "managed-by" }}
+  {{- if hasKey (default dict $values.commonLabels) (print "app.kubernetes.io/" $key) }}
+    {{- fail (printf "commonLabels must not set app.kubernetes.io/%s, which the chart manages" $key) }}
+  {{- end }}
+{{- end }}
+
+{{- if .Release.IsInstall }}
+  {{- $old := include "ottla.podsWithVolumes" . | splitList " " | compact }}
+  {{- $isUsed := false }}
+  {{- range include "ottla.pods" . | splitList " " }}{{ $isUsed = or $isUsed (has . $old) }}{{ end }}
+  {{- if and $old (not $isUsed) }}
+    {{- fail (printf "these values would start a second cluster beside the volumes of an earlier installation (data-%s): install with its number of replicas and its controllers, or delete those claims" (join ", data-" $old)) }}
+  {{- end }}
+{{- end }}
+
 {{- if and $values.tieredStorage.secretName (not $values.tieredStorage.url) }}
   {{- fail "tieredStorage.secretName is set, but tieredStorage.url is empty" }}
 {{- end }}
@@ -51,7 +79,16 @@
   "listeners" "listeners" "advertised.listeners" "listeners" "listener.security.protocol.map" "listeners"
   "inter.broker.listener.name" "tls.interNode" "security.inter.broker.protocol" "tls.interNode"
   "authorizer.class.name" "authorization" "super.users" "authorization.superUsers"
-  "ottla.metrics.listener" "metrics" "ottla.console.listener" "console" "ottla.registry.listener" "registry" }}
+  "ottla.metrics.listener" "metrics" "ottla.console.listener" "console" "ottla.registry.listener" "registry"
+  "ottla.console.host.names" "console.hostNames" }}
+{{- if $values.rack.enabled }}{{ $_ := set $managed "broker.rack" "rack" }}{{ end }}
+{{- /* A node's environment overrides its file. */}}
+{{- range $values.extraEnv }}
+  {{- $key := .name | trimPrefix "KAFKA_" | trimPrefix "CFG_" | lower | replace "_" "." }}
+  {{- if and (hasPrefix "KAFKA_" .name) (hasKey $managed $key) }}
+    {{- fail (printf "extraEnv must not set %s, which the chart manages: see %s in its values" .name (get $managed $key)) }}
+  {{- end }}
+{{- end }}
 {{- range $key, $value := $values.config }}
   {{- with get $managed $key }}
     {{- fail (printf "config must not set %s, which the chart manages: see %s in its values" $key .) }}
