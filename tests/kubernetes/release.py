@@ -2,8 +2,6 @@
 
 import json
 import subprocess
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 from tests.kubernetes.cluster import addresses
@@ -24,8 +22,8 @@ CHART = ROOT / "docker/helm/ottla"
 NAME = "ottla"
 # A second tag of the same image, to upgrade to.
 NEXT_TAG = "next"
-# Shorter than the default, because every scenario ends by stopping all pods, which waits this long.
-SAFE_TO_STOP = "--set=shutdown.safeToStopSeconds=20"
+# For scenarios that scale to 0, which waits this long. It exceeds the DNS cache's time, which an uninstallation may wait.
+SHORT_STOP: Json = {"shutdown": {"safeToStopSeconds": 50}}
 
 
 class Release:
@@ -39,40 +37,41 @@ class Release:
     def install(self, values: Json | None = None) -> None:
         say(f"  helm install {json.dumps(values or {})}")
         (self.directory / "values.json").write_text(json.dumps(values or {}))
-        self._succeed(self.helm("install", NAME, CHART, f"--values={self.directory}/values.json", SAFE_TO_STOP))
+        self._succeed(self.helm("install", NAME, CHART, f"--values={self.directory}/values.json"))
 
     def upgrade(self, *settings: str) -> None:
         self._succeed(self._upgrade(*settings))
 
-    def refused_upgrade(self, *settings: str) -> str:
-        """Expects a hook to fail an upgrade, and returns the hook's log."""
+    def refused_upgrade(self, *settings: str, hook: str = "resize") -> str:
+        """Expects a hook to fail an upgrade at its only attempt, and returns the hook's log."""
         assert self._upgrade(*settings).returncode != 0, "the upgrade was not refused"
         incidents = self.take_incidents()
-        assert incidents and all(incident.startswith(f"{NAME}-resize") for incident in incidents), incidents
-        return self.pod(f"{NAME}-resize").log.read_text()
+        assert len(incidents) == 1 and incidents[0].startswith(f"{NAME}-{hook}"), incidents
+        return self.pod(f"{NAME}-{hook}").log.read_text()
 
     def rollback(self) -> None:
         say("  helm rollback")
         self._succeed(self.helm("rollback", NAME))
 
     def uninstall(self) -> None:
-        """Fails if a container has crashed or was killed at any time."""
+        """Fails if a container has crashed or was killed, or a preStop hook has timed out, at any time."""
         say("  helm uninstall")
-        with self.stopping_all_pods():
-            self._succeed(self.helm("uninstall", NAME))
-
-    @contextmanager
-    def stopping_all_pods(self) -> Iterator[None]:
-        """Waits for the pods to go. It is never safe to stop the last ones, so their preStop hooks may time out."""
+        self._succeed(self.helm("uninstall", NAME))
+        until("the nodes are gone", lambda: not self.nodes())
         incidents = self.take_incidents()
         assert not incidents, incidents
-        yield
+
+    def scale_to_zero(self) -> None:
+        """It is never safe to stop the last pods, so their preStop hooks may time out."""
+        incidents = self.take_incidents()
+        assert not incidents, incidents
+        self.kubectl("scale", f"statefulset/{NAME}", "--replicas=0")
         until("the nodes are gone", lambda: not self.nodes())
         incidents = [incident for incident in self.take_incidents() if "the preStop hook failed" not in incident]
         assert not incidents, incidents
 
-    def helm(self, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
-        return attempt("helm", *arguments, "--namespace", self.namespace, "--wait", f"--timeout={TIMEOUT_SECONDS}s")
+    def helm(self, verb: str, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
+        return attempt("helm", verb, "--namespace", self.namespace, "--wait", f"--timeout={TIMEOUT_SECONDS}s", *arguments)
 
     def kubectl(self, *arguments: str) -> str:
         return run("kubectl", "--namespace", self.namespace, *arguments)

@@ -50,7 +50,7 @@ class Container:
 
     def _create(self, pod: Json, variables: dict[str, str], mounts: list[str]) -> str:
         security = pod["spec"]["securityContext"] | self.spec["securityContext"]
-        limits = self.spec["resources"].get("limits", {})
+        limits = self.spec.get("resources", {}).get("limits", {})
         image_user, image_group = self._docker.inspect_image(self.spec["image"])["Config"]["User"].split(":")
         memory = int(quantity(limits.get("memory", "0")))
         host_config = self._docker.create_host_config(

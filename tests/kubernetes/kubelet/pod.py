@@ -16,8 +16,12 @@ from tests.kubernetes.support import Json, say
 
 # The kubelet allows this much time after SIGTERM, even if the grace period is used up.
 GRACE_SECONDS_MIN = 2
-# Shorter than the kubelet's back-off, which grows from 10 seconds to 5 minutes.
-RESTART_DELAY_SECONDS = 5
+# The kubelet restarts a container at once the first time. After that, the delay doubles up to a limit.
+BACK_OFF_SECONDS_MIN = 10
+BACK_OFF_SECONDS_MAX = 300
+# A run of this length resets the delay.
+BACK_OFF_RESET_SECONDS = 600
+MISSING_OBJECT_RETRY_SECONDS = 5
 
 
 class Pod:
@@ -50,13 +54,18 @@ class Pod:
 
     def _run_with_restarts(self, spec: Json, always: bool) -> bool:
         """Returns whether the last run succeeded."""
+        delay = 0
         while container := self._start(spec):
+            started = time.monotonic()
             self._supervise(container)
+            if time.monotonic() - started >= BACK_OFF_RESET_SECONDS:
+                delay = 0
             code = container.exit_code
             self._note(f"{spec['name']} exited with {code}", incident=code != 0 or (always and not self._deleted.is_set()))
             self._status.exited(spec["name"], code)
-            if self._pod["spec"]["restartPolicy"] == "Never" or (code == 0 and not always) or self._deleted.wait(RESTART_DELAY_SECONDS):
+            if self._pod["spec"]["restartPolicy"] == "Never" or (code == 0 and not always) or self._deleted.wait(delay):
                 return code == 0
+            delay = min(max(2 * delay, BACK_OFF_SECONDS_MIN), BACK_OFF_SECONDS_MAX)
         return False
 
     def _start(self, spec: Json) -> Container | None:
@@ -67,7 +76,7 @@ class Pod:
                 variables = environment(self._objects, self._pod, spec)
             except Missing as missing:
                 self._note(f"waiting for {missing}")
-                self._deleted.wait(RESTART_DELAY_SECONDS)
+                self._deleted.wait(MISSING_OBJECT_RETRY_SECONDS)
                 continue
             self.container = Container(self._pod, spec, variables, self._volumes.mounts(spec), self.log)
             self._status.started(spec["name"])

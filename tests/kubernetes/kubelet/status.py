@@ -52,12 +52,14 @@ class Status:
         status = {
             "phase": self._phase,
             "startTime": self._start_time,
-            "podIP": self._pod["status"]["podIP"],
             "hostIP": self._pod["status"]["hostIP"],
             "conditions": list(self._conditions.values()),
             "initContainerStatuses": [container for container in self._containers.values() if container is not self._main],
             "containerStatuses": [self._main],
         }
+        # The kubelet reports the address after it has started the first container, so the pod runs before it is in DNS.
+        if any("waiting" not in container["state"] for container in self._containers.values()):
+            status["podIP"] = self._pod["status"]["podIP"]
         try:
             # The uid keeps the patch from reaching a newer pod of the same name.
             self._api.try_call("PATCH", path_of("pods", self._pod) + "/status", {"metadata": {"uid": self._pod["metadata"]["uid"]}, "status": status})

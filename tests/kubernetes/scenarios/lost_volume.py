@@ -4,12 +4,12 @@ import signal
 
 from tests.kubernetes.cluster.control_plane import ZONE_LABEL
 from tests.kubernetes.load import Load
-from tests.kubernetes.release import Release
+from tests.kubernetes.release import SHORT_STOP, Release
 from tests.kubernetes.support import say, until
 
 
 def run(release: Release) -> None:
-    release.install()
+    release.install(SHORT_STOP)
     release.wait_for_nodes(3)
     load = Load(release.bootstrap)
     cluster_id = load.metadata().cluster_id
@@ -47,8 +47,7 @@ def lose_volume_while_stopped(release: Release) -> None:
     say("  ottla-0 starts with an empty volume, while the other pods cannot start")
     other_zones = f"--selector={ZONE_LABEL}!={release.node_of('ottla-0')['metadata']['labels'][ZONE_LABEL]}"
     old = release.pod("ottla-0")
-    with release.stopping_all_pods():
-        release.kubectl("scale", "statefulset/ottla", "--replicas=0")
+    release.scale_to_zero()
     release.kubectl("delete", "pvc", "data-ottla-0")
     release.kubectl("cordon", other_zones)
     logged = len(old.log.read_text())

@@ -103,8 +103,9 @@ def check_registry_and_console(release: Release, authority: Authority) -> None:
     status, text = browser.fetch(f"{host}:8081/subjects/orders-value/versions", {"schema": '"string"'}, basic)
     assert status == 200, text
 
-    # The console accepts only advertised host names, and so not that of the Service.
-    console = f"https://ottla-0.ottla-nodes.{release.domain}:9645/api"
+    for name, expected in {"ottla": 401, f"ottla.{release.namespace}.svc": 401, "other.example.com": 421}.items():
+        assert browser.fetch(f"{host}:9645/api/topics", headers={"Host": f"{name}:9645"})[0] == expected, name
+    console = f"{host}:9645/api"
     assert browser.fetch(f"{console}/topics")[0] == 401
     status, text = browser.fetch(f"{console}/login", {"user": "admin", "password": PASSWORD})
     assert status == 200, text

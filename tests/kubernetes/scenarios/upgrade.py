@@ -17,6 +17,7 @@ def run(release: Release) -> None:
     release.upgrade()
     assert release.uids() == before, "an upgrade that changes nothing restarted a pod"
     assert "cannot be changed" in release.refused_upgrade("controllers.dedicated=true")
+    assert "log.retention.hours" in release.refused_upgrade(r"config.log\.retention\.hours=3d", hook="check-config")
     assert release.uids() == before
 
     roll(release, load, lambda: release.upgrade(f"image.tag={NEXT_TAG}"))
