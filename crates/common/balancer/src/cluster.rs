@@ -13,6 +13,8 @@ use crate::output::Reason;
 const BYTES_WEIGHT: f64 = 2.0;
 /// With less data per broker than this, bytes matter less and less, so a nearly empty cluster is balanced by count.
 const BROKER_BYTES_MIN: f64 = (1u64 << 30) as f64;
+/// Bounds the table of replicas by topic and broker to 16 MiB. Beyond that, several topics share a row, and are spread as one.
+const TOPIC_COUNTS_MAX: usize = 1 << 22;
 
 /// [`Cluster::crowding`] of a replica that adds a rack to its partition.
 pub(crate) const OWN_RACK: usize = 0;
@@ -25,8 +27,8 @@ pub(crate) struct Cluster {
     pub(crate) brokers: Vec<BrokerLoad>,
     /// In the order of the input.
     pub(crate) partitions: Vec<Placement>,
-    /// Number of replicas by topic and broker.
-    topics: Vec<BTreeMap<usize, u32>>,
+    /// Number of replicas, with a row for each topic and a column for each broker.
+    topic_counts: Vec<u32>,
     changes: usize,
 }
 
@@ -48,7 +50,8 @@ pub(crate) struct BrokerLoad {
 /// A partition. Its brokers are positions in [`Cluster::brokers`].
 #[derive(Clone)]
 pub(crate) struct Placement {
-    topic: usize,
+    /// Start of its topic's row in [`Cluster::topic_counts`].
+    pub(crate) topic_row: usize,
     /// Size of one replica, in a unit that is comparable with a count of replicas.
     pub(crate) size: f64,
     pub(crate) original: Vec<usize>,
@@ -98,17 +101,24 @@ impl Cluster {
         }
         let sizes = Sizes::new(partitions, by_id.len());
         let brokers = empty_brokers(&by_id, &sizes, options);
-        let mut cluster = Self { brokers, partitions: Vec::new(), topics: Vec::new(), changes: 0 };
+        let columns = brokers.len();
+        let rows_max = (TOPIC_COUNTS_MAX / columns.max(1)).max(1);
+        let mut cluster = Self {
+            brokers,
+            partitions: Vec::with_capacity(partitions.len()),
+            topic_counts: Vec::new(),
+            changes: 0,
+        };
         let mut topics = BTreeMap::new();
         for partition in partitions {
-            let topic = number(&mut topics, partition.topic);
-            cluster.topics.resize_with(topics.len(), BTreeMap::new);
-            cluster.add_partition(partition, topic, sizes.of(partition));
+            let row = number(&mut topics, partition.topic) % rows_max;
+            cluster.topic_counts.resize(topics.len().min(rows_max) * columns, 0);
+            cluster.add_partition(partition, row * columns, sizes.of(partition));
         }
         cluster
     }
 
-    fn add_partition(&mut self, partition: &Partition, topic: usize, size: f64) {
+    fn add_partition(&mut self, partition: &Partition, topic_row: usize, size: f64) {
         let positions = |ids: &[BrokerId]| -> Vec<usize> {
             ids.iter().filter_map(|id| self.brokers.binary_search_by_key(id, |it| it.id).ok()).collect()
         };
@@ -122,10 +132,18 @@ impl Cluster {
         for broker in &replicas {
             self.brokers[*broker].size += size;
             self.brokers[*broker].count += 1.0;
-            *self.topics[topic].entry(*broker).or_default() += 1;
+            self.topic_counts[topic_row + broker] += 1;
         }
         let is_moving = partition.moving_to.is_some();
-        self.partitions.push(Placement { topic, size, original, replicas, in_sync, is_moving, change: None });
+        self.partitions.push(Placement {
+            topic_row,
+            size,
+            original,
+            replicas,
+            in_sync,
+            is_moving,
+            change: None,
+        });
     }
 
     /// Rates the rack of `to` as the location of the replica that is now on `from`. Lower is better.
@@ -139,6 +157,12 @@ impl Cluster {
         }
     }
 
+    /// Returns whether `broker` can hold a replica of the partition within its disk limit, or holds one already.
+    pub(crate) fn has_room(&self, partition: usize, broker: usize) -> bool {
+        let placement = &self.partitions[partition];
+        placement.size <= self.brokers[broker].room(0.0) || placement.original.contains(&broker)
+    }
+
     /// Returns half the change in the sum of squared loads if `broker` gains `replicas` (1 or -1) of the partition.
     pub(crate) fn cost(&self, partition: usize, broker: usize, replicas: f64) -> f64 {
         let (size, broker) = (self.partitions[partition].size, &self.brokers[broker]);
@@ -146,10 +170,9 @@ impl Cluster {
         replicas * (size * bytes + count) + (size * size + 1.0) * broker.scale / 2.0
     }
 
-    /// Returns how many replicas of the partition's topic are on `broker`, relative to its capacity.
-    pub(crate) fn topic_load(&self, partition: usize, broker: usize) -> f64 {
-        let count = self.topics[self.partitions[partition].topic].get(&broker);
-        f64::from(count.copied().unwrap_or(0)) * self.brokers[broker].scale
+    /// Returns how many replicas of a topic are on `broker`, relative to its capacity.
+    pub(crate) fn topic_load(&self, topic_row: usize, broker: usize) -> f64 {
+        f64::from(self.topic_counts[topic_row + broker]) * self.brokers[broker].scale
     }
 
     /// Replaces the replica on `from` with one on `to`.
@@ -168,7 +191,7 @@ impl Cluster {
         for (broker, change) in [(from, -1), (to, 1)] {
             self.brokers[broker].size += placement.size * f64::from(change);
             self.brokers[broker].count += f64::from(change);
-            let count = self.topics[placement.topic].entry(broker).or_default();
+            let count = &mut self.topic_counts[placement.topic_row + broker];
             *count = count.saturating_add_signed(change);
         }
         self.record_change(partition, reason);

@@ -76,26 +76,27 @@ struct Source {
     targets: Vec<usize>,
     /// By target, the positions in `replicas` that it may still take.
     candidates: BTreeMap<usize, Candidates>,
+    /// By [`rack_bit`], the positions in `replicas` that may move to the rack. A target's candidates start as these.
+    open_by_rack: BTreeMap<u64, Candidates>,
 }
 
-/// Most replicas do not fit most targets. This rules them out without the cache miss of reading their partition.
+/// Most replicas do not fit most targets. This rules them out, and rates the others, without the cache miss of reading their partition.
 #[derive(Clone)]
 struct Replica {
     size: f64,
     partition: usize,
+    topic_row: usize,
     /// The [`rack_bit`]s of the racks that it may not move to.
     closed_racks: u64,
     has_moved: bool,
 }
 
-impl Replica {
-    fn new(cluster: &Cluster, partition: usize, broker: usize) -> Self {
-        let placement = &cluster.partitions[partition];
-        let own = cluster.crowding(partition, broker, broker);
-        let closed = placement.replicas.iter().filter(|it| cluster.crowding(partition, broker, **it) > own);
-        let closed_racks = closed.fold(0, |bits, it| bits | rack_bit(cluster, *it));
-        Self { size: placement.size, partition, closed_racks, has_moved: false }
-    }
+/// Returns the [`rack_bit`]s of the racks in which the replica on `broker` would be more crowded than it is.
+fn closed_racks(cluster: &Cluster, partition: usize, broker: usize) -> u64 {
+    let own = cluster.crowding(partition, broker, broker);
+    let replicas = cluster.partitions[partition].replicas.iter();
+    let closed = replicas.filter(|it| cluster.crowding(partition, broker, **it) > own);
+    closed.fold(0, |bits, it| bits | rack_bit(cluster, *it))
 }
 
 /// Returns the bit of a broker's rack. Only the first 64 racks have one.
@@ -108,15 +109,36 @@ impl Pass {
         let mut by_broker = vec![Vec::new(); cluster.brokers.len()];
         for (partition, placement) in cluster.partitions.iter().enumerate().filter(|(_, it)| it.is_healthy())
         {
-            for broker in &placement.replicas {
-                by_broker[*broker].push(Replica::new(cluster, partition, *broker));
+            let racks = placement.replicas.iter().fold(0, |bits, it| bits | rack_bit(cluster, *it));
+            // The usual cases: no racks, or one for each replica.
+            let is_simple = racks == 0 || racks.count_ones() as usize == placement.replicas.len();
+            for &broker in &placement.replicas {
+                let closed_racks = if is_simple {
+                    racks & !rack_bit(cluster, broker)
+                } else {
+                    closed_racks(cluster, partition, broker)
+                };
+                let (size, topic_row) = (placement.size, placement.topic_row);
+                by_broker[broker].push(Replica {
+                    size,
+                    partition,
+                    topic_row,
+                    closed_racks,
+                    has_moved: false,
+                });
             }
         }
         let active: Vec<usize> = (0..by_broker.len()).filter(|it| cluster.brokers[*it].is_active()).collect();
         let source = |broker: usize| {
             let mut replicas = std::mem::take(&mut by_broker[broker]);
             replicas.sort_by(|a, b| a.size.total_cmp(&b.size));
-            Source { broker, replicas, targets: active.clone(), candidates: BTreeMap::new() }
+            Source {
+                broker,
+                replicas,
+                targets: active.clone(),
+                candidates: BTreeMap::new(),
+                open_by_rack: BTreeMap::new(),
+            }
         };
         let sources = (0..cluster.brokers.len()).filter(|it| cluster.brokers[*it].may_give());
         Self { rule, sources: sources.map(source).collect(), draws: 0 }
@@ -159,15 +181,18 @@ impl Source {
         let end_of = |size: f64| replicas.partition_point(|it| it.size <= size);
         let rack = rack_bit(cluster, to);
         let fits = |at: usize| {
-            let Replica { partition, closed_racks, has_moved, .. } = replicas[at];
-            if has_moved || closed_racks & rack != 0 {
+            let Replica { partition, has_moved, .. } = replicas[at];
+            if has_moved {
                 return false;
             }
             let brokers = &cluster.partitions[partition].replicas;
             !brokers.contains(&to)
                 && cluster.crowding(partition, from, to) <= cluster.crowding(partition, from, from)
         };
-        let candidates = self.candidates.entry(to).or_insert_with(|| Candidates::all(replicas.len()));
+        let candidates = self.candidates.entry(to).or_insert_with(|| {
+            let open = || Candidates::among(replicas, |it| it.closed_racks & rack == 0);
+            self.open_by_rack.entry(rack).or_insert_with(open).clone()
+        });
         let (start, ideal) = (start_of(sizes.min), start_of(sizes.ideal));
         let below = candidates.last(start..ideal, fits);
         let above = candidates.first(ideal..end_of(sizes.max), fits);
@@ -177,18 +202,17 @@ impl Source {
             *draws += 1;
             candidates.first(start + scramble(*draws) % (end - start)..end, fits)
         });
-        let rate = |at: usize| (at, merit(cluster, &Step { partition: replicas[at].partition, from, to }));
+        let rate = |at: usize| (at, merit(cluster, &replicas[at], from, to));
         greatest(below.into_iter().chain(above).chain(samples).map(rate)).map(|(at, _)| at)
     }
 }
 
 /// Rates a step by how well its size suits the two brokers' difference (up to 1), and by how much it evens out the
 /// partition's topic (-1 to 1).
-fn merit(cluster: &Cluster, &Step { partition, from, to }: &Step) -> f64 {
-    let size = cluster.partitions[partition].size;
+fn merit(cluster: &Cluster, &Replica { size, topic_row, .. }: &Replica, from: usize, to: usize) -> f64 {
     let (bytes, count) = gap(&cluster.brokers[from], &cluster.brokers[to], 0.0);
     let cosine = (size * bytes + count) / ((size * size + 1.0) * (bytes * bytes + count * count)).sqrt();
-    let (here, there) = (cluster.topic_load(partition, from), cluster.topic_load(partition, to));
+    let (here, there) = (cluster.topic_load(topic_row, from), cluster.topic_load(topic_row, to));
     let left = here - cluster.brokers[from].scale;
     cosine + (left - there) / (here + there)
 }

@@ -111,7 +111,7 @@ fn target(cluster: &Cluster, partition: usize, from: usize, crowding_max: usize)
             // The first test saves most lookups of the topic.
             if is_better(load) {
                 let weight = TOPIC_WEIGHT * (placement.size * placement.size + 1.0);
-                let load = load + weight * cluster.topic_load(partition, to);
+                let load = load + weight * cluster.topic_load(placement.topic_row, to);
                 if is_better(load) {
                     best = Some(((crowding, load), to));
                 }
