@@ -112,6 +112,11 @@ impl Fixture {
     /// Plans, and checks that every subset of the plan is safe.
     pub(crate) fn plan(&self, options: &Options) -> Plan {
         let plan = balancer::plan(&self.brokers, &self.partitions, options);
+        self.check_plan(&plan, options);
+        plan
+    }
+
+    pub(crate) fn check_plan(&self, plan: &Plan, options: &Options) {
         let distinct: BTreeSet<usize> = plan.moves.iter().map(|it| it.partition).collect();
         assert_eq!(distinct.len(), plan.moves.len(), "one move per partition");
         let rank = |it: &Move| if it.reason == Reason::ReplicaCount { Reason::Disk } else { it.reason };
@@ -123,7 +128,12 @@ impl Fixture {
                     self.partitions[planned.partition].size_bytes.unwrap_or(0);
             }
         }
-        let present = self.bytes();
+        let mut present = self.bytes();
+        for partition in &self.partitions {
+            for id in partition.moving_to.iter().flatten().filter(|id| !partition.replicas.contains(id)) {
+                present[id.0 as usize] += partition.size_bytes.unwrap_or(0);
+            }
+        }
         for (id, bytes) in incoming {
             let limit = self
                 .broker(id)
@@ -131,7 +141,6 @@ impl Fixture {
                 .map_or(u64::MAX, |it| it * u64::from(options.disk_percent_max) / 100 + 1);
             assert!(present[id.0 as usize] + bytes <= limit, "broker {id} is overfilled");
         }
-        plan
     }
 
     /// Checks one move, and returns the brokers that it adds.
@@ -148,7 +157,10 @@ impl Fixture {
             new.len() == old.len() && new.iter().collect::<BTreeSet<_>>().len() == old.len(),
             "keeps the factor",
         );
-        require(options.may_reduce_racks || self.racks(new) >= self.racks(old), "keeps the racks");
+        let drained = old.iter().filter(|id| state(id) == BrokerState::Decommissioning && !new.contains(id));
+        let racks_spared = if options.may_reduce_racks { drained.count() } else { 0 };
+        require(self.racks(new) + racks_spared >= self.racks(old), "keeps the racks");
+        require(planned.reason != Reason::Rack || self.racks(new) > self.racks(old), "repairs a rack");
         require(added.iter().all(|id| state(id) == BrokerState::Active), "adds only active brokers");
         require(new[0] == old[0] || state(&new[0]) == BrokerState::Active, "prefers only active brokers");
         let keeps = |id: &&BrokerId| {
@@ -161,6 +173,13 @@ impl Fixture {
         require(
             planned.reason <= Reason::Decommission || before.in_sync.len() == old.len(),
             "is in sync, or urgent",
+        );
+        let is_leaving =
+            |id: &BrokerId| matches!(state(id), BrokerState::Gone | BrokerState::Decommissioning);
+        require(
+            old.iter().all(|id| new.contains(id) || is_leaving(id))
+                || old.iter().all(|id| before.in_sync.contains(id) || !new.contains(id) && is_leaving(id)),
+            "moves other replicas only if all that stay are in sync",
         );
         require(added.is_empty() == (planned.reason == Reason::Leader), "has the right reason");
         require(planned.bytes == before.size_bytes.unwrap_or(0) * added.len() as u64, "has the right size");

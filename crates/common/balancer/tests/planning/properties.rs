@@ -2,6 +2,8 @@
 //!
 //! `SEEDS=100000` tries more clusters. A failing test prints its seed.
 
+use std::collections::BTreeSet;
+
 use balancer::{BrokerState, Options, Reason};
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -86,8 +88,25 @@ fn plans_are_safe_and_independent_of_the_order_of_the_brokers() {
         disturb(&mut cluster);
         let mut reversed = cluster.brokers.clone();
         reversed.reverse();
-        for options in [Options::BALANCE, Options::EVACUATE, EXACT] {
+        let drain = Options { may_reduce_racks: true, ..Options::EVACUATE };
+        for options in [Options::BALANCE, Options::EVACUATE, EXACT, drain] {
             assert_eq!(cluster.plan(&options), balancer::plan(&reversed, &cluster.partitions, &options));
+        }
+    });
+}
+
+#[test]
+fn no_disk_is_overfilled_when_required_moves_and_balancing_compete_for_space() {
+    for_random_clusters(|mut cluster| {
+        let leaving = cluster.random.random_range(0..cluster.brokers.len());
+        cluster.set_state(leaving, BrokerState::Decommissioning);
+        let bytes = cluster.bytes();
+        let mean = bytes.iter().sum::<u64>() / bytes.len() as u64;
+        for _ in 0..3 {
+            for (broker, used) in cluster.brokers.iter_mut().zip(&bytes) {
+                broker.capacity_bytes = Some((used + cluster.random.random_range(0..=mean)) * 100 / 85);
+            }
+            cluster.plan(&EXACT);
         }
     });
 }
@@ -124,6 +143,47 @@ fn planning_converges_whichever_moves_are_carried_out() {
             moves.shuffle(&mut random);
             moves.truncate(moves.len().div_ceil(3));
         });
+    });
+}
+
+#[test]
+fn balancing_in_batches_never_returns_to_an_earlier_placement() {
+    for_random_clusters(|mut cluster| {
+        let batch = cluster.random.random_range(2..10);
+        let (mut options, mut earlier) = (Options::BALANCE, BTreeSet::new());
+        loop {
+            let placement: Vec<_> = cluster.partitions.iter().map(|it| it.replicas.clone()).collect();
+            assert!(earlier.insert(placement), "a cycle after {} batches", earlier.len());
+            let plan = cluster.plan(&options);
+            if plan.moves.is_empty() {
+                break;
+            }
+            options.was_balancing = plan.is_balancing;
+            plan.moves.iter().take(batch).for_each(|it| cluster.apply(it));
+        }
+    });
+}
+
+#[test]
+fn without_racks_equal_partitions_end_even_with_the_fewest_copies() {
+    for_random_clusters(|mut cluster| {
+        cluster.brokers.iter_mut().for_each(|it| (it.rack, it.capacity_bytes) = (None, None));
+        cluster.partitions.iter_mut().for_each(|it| it.size_bytes = Some(GIB));
+        let before = cluster.counts();
+        let copies = cluster.converge_from(EXACT, |_| {}) / GIB;
+        let after = cluster.counts();
+        assert!(after.iter().max().unwrap() - after.iter().min().unwrap() <= 1, "{after:?}");
+        let gained: u64 = before.iter().zip(&after).map(|(old, new)| new.saturating_sub(*old)).sum();
+        assert_eq!(copies, gained, "{before:?} to {after:?}");
+    });
+}
+
+#[test]
+fn convergence_copies_fewer_bytes_than_the_cluster_holds() {
+    for_random_clusters(|mut cluster| {
+        let total: u64 = cluster.bytes().iter().sum();
+        let copied = cluster.converge(|moves| moves.truncate(10));
+        assert!(copied <= total, "{copied} of {total}");
     });
 }
 

@@ -1,4 +1,4 @@
-//! Planning time for 200,000 replicas.
+//! Planning time for 200,000 replicas. `SCENARIO=rack` runs only the scenarios with that word in their name.
 
 use std::time::{Duration, Instant};
 
@@ -23,55 +23,67 @@ fn large(racks: &str, old: usize, size: fn(&mut Fixture) -> Option<u64>) -> Fixt
     cluster
 }
 
-fn scenarios() -> Vec<(&'static str, Fixture)> {
-    let skewed = |cluster: &mut Fixture| Some(cluster.skewed_size());
-    let racks = &"abc".repeat(34)[..100];
-    let changed = |change: &dyn Fn(&mut Fixture, usize)| {
-        let mut cluster = large(racks, 100, skewed);
-        (0..100).for_each(|broker| change(&mut cluster, broker));
-        cluster
-    };
-    let leaving = |state, step: usize| {
-        changed(&|it, broker| {
-            if broker % step == 0 {
-                it.set_state(broker, state);
-            }
-        })
-    };
-    let mean = large(racks, 100, skewed).bytes().iter().sum::<u64>() / 100;
-    let huge = |it: &mut Fixture| {
-        Some(it.skewed_size() << if it.partitions.len().is_multiple_of(2000) { 12 } else { 0 })
-    };
-    let mut one_leader = large(racks, 100, skewed);
-    one_leader.partitions.iter_mut().for_each(|it| it.replicas.sort());
-    vec![
-        ("random placement", large(racks, 100, skewed)),
-        ("half the brokers new", large(racks, 50, skewed)),
-        ("half the brokers new, no sizes", large(racks, 50, |_| None)),
-        ("97 brokers new", large(racks, 3, skewed)),
-        ("3 of 6 brokers new, no racks or sizes", large("------", 3, |_| None)),
-        ("a rack gone", leaving(BrokerState::Gone, 3)),
-        ("half the brokers decommissioning", leaving(BrokerState::Decommissioning, 2)),
-        ("a new rack", large(&("ab".repeat(35) + &"c".repeat(30)), 70, skewed)),
-        (
-            "unequal racks, 40 brokers new",
-            large(&("abc".repeat(15) + &"ab".repeat(10) + &"a".repeat(35)), 60, skewed),
-        ),
-        (
-            "unequal, nearly full disks",
-            changed(&|it, at| it.brokers[at].capacity_bytes = Some(mean * (10 + at as u64 % 7) / 10)),
-        ),
-        ("a few huge partitions", large(racks, 90, huge)),
-        ("skewed leadership", one_leader),
-    ]
+fn skewed(cluster: &mut Fixture) -> Option<u64> {
+    Some(cluster.skewed_size())
 }
+
+/// Returns 100 brokers in three racks, of which the first `old` have replicas.
+fn in_three_racks(old: usize, size: fn(&mut Fixture) -> Option<u64>) -> Fixture {
+    large(&"abc".repeat(34)[..100], old, size)
+}
+
+fn leaving(state: BrokerState, step: usize) -> Fixture {
+    let mut cluster = in_three_racks(100, skewed);
+    (0..100).step_by(step).for_each(|broker| cluster.set_state(broker, state));
+    cluster
+}
+
+fn nearly_full() -> Fixture {
+    let mut cluster = in_three_racks(100, skewed);
+    let mean = cluster.bytes().iter().sum::<u64>() / 100;
+    for (at, broker) in (0..).zip(&mut cluster.brokers) {
+        broker.capacity_bytes = Some(mean * (10 + at % 7) / 10);
+    }
+    cluster
+}
+
+fn sometimes_huge(cluster: &mut Fixture) -> Option<u64> {
+    Some(cluster.skewed_size() << if cluster.partitions.len().is_multiple_of(2000) { 12 } else { 0 })
+}
+
+fn skewed_leadership() -> Fixture {
+    let mut cluster = in_three_racks(100, skewed);
+    cluster.partitions.iter_mut().for_each(|it| it.replicas.sort());
+    cluster
+}
+
+type Scenario = (&'static str, fn() -> Fixture);
+
+const SCENARIOS: &[Scenario] = &[
+    ("random placement", || in_three_racks(100, skewed)),
+    ("half the brokers new", || in_three_racks(50, skewed)),
+    ("half the brokers new, no sizes", || in_three_racks(50, |_| None)),
+    ("97 brokers new", || in_three_racks(3, skewed)),
+    ("3 of 6 brokers new, no racks or sizes", || large("------", 3, |_| None)),
+    ("a rack gone", || leaving(BrokerState::Gone, 3)),
+    ("half the brokers decommissioning", || leaving(BrokerState::Decommissioning, 2)),
+    ("a new rack", || large(&("ab".repeat(35) + &"c".repeat(30)), 70, skewed)),
+    ("unequal racks, 40 brokers new", || {
+        large(&("abc".repeat(15) + &"ab".repeat(10) + &"a".repeat(35)), 60, skewed)
+    }),
+    ("unequal, nearly full disks", nearly_full),
+    ("a few huge partitions", || in_three_racks(90, sometimes_huge)),
+    ("skewed leadership", skewed_leadership),
+];
 
 #[test]
 #[ignore = "a benchmark: needs a release build"]
 #[allow(clippy::disallowed_methods, reason = "measures real time")]
 fn large_clusters_are_planned_within_two_seconds() {
+    let wanted = std::env::var("SCENARIO").unwrap_or_default();
     let mut slowest = Duration::ZERO;
-    for (name, cluster) in scenarios() {
+    for (name, build) in SCENARIOS.iter().filter(|(name, _)| name.contains(&wanted)) {
+        let cluster = build();
         for options in [Options::BALANCE, EXACT] {
             let start = Instant::now();
             let plan = balancer::plan(&cluster.brokers, &cluster.partitions, &options);
@@ -81,7 +93,7 @@ fn large_clusters_are_planned_within_two_seconds() {
                 options.tolerance_percent,
                 plan.moves.len()
             );
-            assert_eq!(plan, cluster.plan(&options));
+            cluster.check_plan(&plan, &options);
             slowest = slowest.max(time);
         }
     }
