@@ -46,6 +46,8 @@ fn brokers_enter_maintenance_are_throttled_and_leave() {
     cluster.stop(2);
     moves_carry_their_throttle(&cluster);
     kafkas_throttle_settings_are_used_and_restored(&cluster);
+    a_wait_ignores_other_moves_of_the_topic(&cluster);
+    deleting_the_topic_ends_a_throttled_wait_without_an_error(&cluster);
     cluster.restart(2);
 
     an_impossible_decommission_is_refused(&cluster);
@@ -59,6 +61,8 @@ fn maintenance_moves_leadership_away_and_back(cluster: &Cluster) {
     let preview = item(cluster, "broker maintenance 3 --dry-run");
     assert_eq!((&preview["leaderships"], &preview["kept"]), (&json!(1), &json!(1)));
     assert_eq!(items(cluster, "broker list")[2]["mode"], "normal");
+    let mistyped = ottla(cluster, "broker drain 9").run();
+    assert!(mistyped.stderr.contains("warning: broker 9 is not in the cluster"), "{mistyped}");
     assert_fails(ottla(cluster, "broker maintenance 9"), 1, "not registered");
     assert_fails(ottla(cluster, "broker maintenance 9 --dry-run"), 1, "not registered");
 
@@ -142,6 +146,24 @@ fn kafkas_throttle_settings_are_used_and_restored(cluster: &Cluster) {
         await_throttles(&before);
         ottla(cluster, "partition move solo --cancel --yes").succeeds();
     }
+}
+
+fn a_wait_ignores_other_moves_of_the_topic(cluster: &Cluster) {
+    cluster.client().create_topic(assigned_topic("pair", &[&[1], &[3]]));
+    until("broker 1 knows the topic", || ottla(cluster, "partition list pair").run().code == Some(0));
+    ottla(cluster, "partition move pair:0 --to 2 --yes").succeeds();
+    ottla(cluster, "partition move pair:1 --to 1 --yes --wait").succeeds();
+    assert_eq!(item(cluster, "cluster balance")["move_count"], 1);
+    ottla(cluster, "partition move pair:0 --cancel --yes").succeeds();
+}
+
+fn deleting_the_topic_ends_a_throttled_wait_without_an_error(cluster: &Cluster) {
+    let line = "partition move pair:0 --to 2 --yes --throttle 1000 --wait";
+    let mover = Tool::ottla(&like_apache_kafka(cluster), &[]).args(line.split(' ')).spawn();
+    until("the move has started", || item(cluster, "cluster balance")["move_count"] == 1);
+    cluster.client().delete_topic("pair");
+    let finished = Finished::from(mover.wait_with_output().unwrap());
+    assert!(finished.code == Some(0) && finished.stderr.contains("removed the throttle"), "{finished}");
 }
 
 fn an_impossible_decommission_is_refused(cluster: &Cluster) {

@@ -134,7 +134,8 @@ pub(crate) async fn wait(
     }
 }
 
-fn is_transient(error: &ClientError) -> bool {
+/// Returns whether a restart of a broker or an election of the controller explains the error.
+pub(crate) fn is_transient(error: &ClientError) -> bool {
     error.is_broker_absent()
         || matches!(error.code(), Some(ErrorCode::NotController | ErrorCode::RequestTimedOut))
 }

@@ -9,6 +9,7 @@ use std::collections::HashSet;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use client::admin::PartitionAnswers;
 use client::admin::partitions::{self, ReassignOptions};
 use client::{ClientError, Topics};
 use model::{BrokerId, ErrorCode};
@@ -22,7 +23,7 @@ use super::topic;
 use super::ui::{Column, Failure, Outcome, col, print_stderr};
 use super::words::{parse_partitions, plural};
 pub(crate) use mover::Mover;
-use plan::Assignment;
+pub(crate) use plan::{Assignment, Placement};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum PartitionVerb {
@@ -172,24 +173,32 @@ async fn relocate(session: &Session, args: &MoveArgs) -> Result<Outcome, Failure
         }
         return Ok(outcome);
     }
-    let answers = if args.cancel {
+    if args.cancel {
         let wanted: Vec<_> = wanted.into_iter().map(|(topic, index)| (topic, index, None)).collect();
-        partitions::reassign_with(&session.cluster, &wanted, ReassignOptions::default()).await?
-    } else {
-        let assignment = |(topic, index)| Assignment { topic, index, replicas: args.to.clone() };
-        mover.reassign(&wanted.into_iter().map(assignment).collect::<Vec<_>>(), true).await?
-    };
+        let answers =
+            partitions::reassign_with(&session.cluster, &wanted, ReassignOptions::default()).await?;
+        return Ok(report_moves(answers, None));
+    }
+    let assignment = |(topic, index)| Assignment { topic, index, replicas: args.to.clone() };
+    let moves: Vec<Assignment> = wanted.into_iter().map(assignment).collect();
+    let work = async { Ok(report_moves(mover.reassign(&moves, true).await?, Some(&args.to))) };
+    mover.throttled(&moves, work).await
+}
+
+/// Reports the moves to `target` or, without one, their cancellation.
+fn report_moves(answers: PartitionAnswers<()>, target: Option<&[i32]>) -> Outcome {
+    let mut outcome = Outcome::default();
+    let verb = if target.is_some() { "moves" } else { "stays" };
     for ((topic, index), begun) in answers {
         match begun {
             Ok(()) => {
-                let (partition, verb) =
-                    (format!("{topic}-{index}"), if args.cancel { "stays" } else { "moves" });
+                let partition = format!("{topic}-{index}");
                 outcome.done(&format!("{partition} {verb}"), json!({ "partition": partition, "to": target }));
             }
             Err(error) => outcome.fail(error),
         }
     }
-    Ok(outcome)
+    outcome
 }
 
 async fn balance(session: &Session, args: &BalanceArgs) -> Result<Outcome, Failure> {
@@ -204,7 +213,7 @@ async fn balance(session: &Session, args: &BalanceArgs) -> Result<Outcome, Failu
     }
     let is_confirmed = !plan.is_empty()
         && session.confirm_destructive(&format!("Move {}?", plural(plan.len(), "partition")))?;
-    mover.carry_out(&plan, is_confirmed).await
+    mover.throttled(&plan, mover.carry_out(&plan, is_confirmed)).await
 }
 
 const MOVES: &[Column] = &[

@@ -2,21 +2,26 @@
 //!
 //! A drain cordons all log directories of the broker (KIP-1066), so that the controller places no new replicas on it.
 
+use std::time::Duration;
+
 use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::quorum;
 use client::{ClientError, Topics};
 use model::BrokerId;
 use serde_json::json;
+use tokio::time::Instant;
 
 use crate::common::Session;
-use crate::partition::{Mover, placement};
+use crate::partition::{Assignment, Mover, Placement, placement};
 use crate::throttle::ThrottleArg;
 use crate::ui::{Failure, Outcome, print_stderr};
 use crate::words::plural;
 
 const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+const HAS_REPLICAS: &str = "BROKER_HAS_REPLICAS";
 /// Number of partitions that a refusal names.
 const EXAMPLES_MAX: usize = 3;
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) async fn drain(
     session: &Session,
@@ -25,8 +30,18 @@ pub(super) async fn drain(
     waits: bool,
 ) -> Result<Outcome, Failure> {
     let mover = Mover::new(session, rate, waits).await?;
+    let broker = BrokerId(id);
+    let plan = |current: &Placement| {
+        let (mut moved, stuck) = current.drain(broker);
+        if rate.throttle.is_some() {
+            // Requesting the moves of an earlier drain again gives them this throttle.
+            moved.extend(current.moves_off(broker));
+        }
+        (moved, stuck)
+    };
     let mut current = placement::load(session).await?;
-    let (mut moved, mut stuck) = current.drain(BrokerId(id));
+    let (mut moved, mut stuck) = plan(&current);
+    warn_before_drain(&current, broker, &moved);
     let is_confirmed = if moved.is_empty() {
         !session.common.dry_run
     } else {
@@ -36,14 +51,59 @@ pub(super) async fn drain(
         cordon(session, id).await?;
         // Topics may have been created before the cordon took effect.
         current = placement::load(session).await?;
-        (moved, stuck) = current.drain(BrokerId(id));
+        (moved, stuck) = plan(&current);
     }
-    let outcome = mover.carry_out(&moved, is_confirmed).await?;
-    if is_confirmed {
-        // An earlier drain may have started moves that are not in this plan.
-        mover.wait(current.topics_on(BrokerId(id))).await?;
+    let work = async {
+        if is_confirmed {
+            mover.cancel_before_reversal(current.reversals(&moved)).await?;
+        }
+        let mut outcome =
+            stuck.into_iter().fold(mover.carry_out(&moved, is_confirmed).await?, Outcome::failed);
+        if is_confirmed && waits {
+            // An earlier drain may have started moves that are not in this plan.
+            mover.wait(|_, moving| moving.removing_replicas.contains(&id)).await?;
+            if outcome.failures_mut().is_empty()
+                && let Err(failure) = await_empty(session, broker).await
+            {
+                outcome.fail(failure);
+            }
+        }
+        Ok(outcome)
+    };
+    mover.throttled(&moved, work).await
+}
+
+fn warn_before_drain(current: &Placement, id: BrokerId, moved: &[Assignment]) {
+    // Not an error: Apache Kafka before version 4.0 does not list a stopped broker.
+    if !current.has_broker(id) && current.replicas_on(id) == 0 {
+        print_stderr(&format!(
+            "warning: broker {id} is not in the cluster; `ottla broker list` shows the brokers"
+        ));
     }
-    Ok(stuck.into_iter().fold(outcome, Outcome::failed))
+    let losses = current.rack_losses(moved);
+    if losses > 0 {
+        print_stderr(&format!(
+            "warning: {} will be in fewer racks, because no broker in another rack is available",
+            plural(losses, "partition")
+        ));
+    }
+}
+
+/// Confirms that the broker is empty, which it is not if a move was cancelled. The metadata may lag behind the controller.
+async fn await_empty(session: &Session, id: BrokerId) -> Result<(), Failure> {
+    let started = Instant::now();
+    loop {
+        match check_has_no_replicas(session, id).await {
+            Err(_) if started.elapsed() < session.cluster.options().request_timeout => {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+            Err(failure) if failure.code == HAS_REPLICAS => {
+                return Err(failure
+                    .with_hint("a move was cancelled, or a replica was added meanwhile: repeat the drain"));
+            }
+            result => return result,
+        }
+    }
 }
 
 /// Cordons a running broker. A failure only prints a warning: the replicas can be moved without the cordon, which older clusters
@@ -119,7 +179,7 @@ async fn check_has_no_replicas(session: &Session, id: BrokerId) -> Result<(), Fa
     let count = plural(names.len(), "replica");
     names.truncate(EXAMPLES_MAX);
     let message = format!("broker {id} still has {count}, including {}", names.join(", "));
-    Err(Failure::new("BROKER_HAS_REPLICAS", message).with_hint(
+    Err(Failure::new(HAS_REPLICAS, message).with_hint(
         "move them first with `ottla broker drain ID --wait`, or pass --force to leave them offline",
     ))
 }

@@ -4,15 +4,19 @@
 //! the removal takes out exactly what was added.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::time::Duration;
 
 use client::admin::configs::{self, Change, Details, KeyChange, Resource, ResourceKind};
 use client::{ClientError, Metadata, Topics};
-use model::BrokerId;
+use model::{BrokerId, ErrorCode};
+use tokio::time::Instant;
 
 use super::plan::Assignment;
 use crate::common::Session;
+use crate::interrupt::Interrupts;
+use crate::modes::is_transient;
 use crate::throttle::rate;
-use crate::ui::{Failure, print_stderr};
+use crate::ui::{Failure, escape, print_stderr};
 use crate::words::plural;
 
 const LEADER_RATE: &str = "leader.replication.throttled.rate";
@@ -21,12 +25,14 @@ const LEADER_REPLICAS: &str = "leader.replication.throttled.replicas";
 const FOLLOWER_REPLICAS: &str = "follower.replication.throttled.replicas";
 /// `DEFAULT_CONFIG` in DescribeConfigs: the value has not been set.
 const DEFAULT_SOURCE: i8 = 5;
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
 /// The items of each key's value, by resource. A rate is a value with one item.
 type Settings = BTreeMap<Resource, BTreeMap<&'static str, Vec<String>>>;
 
 pub(super) struct KafkaThrottle {
     rate: i64,
+    /// The settings to add, and afterwards those that may be in place.
     added: Settings,
     /// Brokers that keep a rate of their own.
     kept: Vec<String>,
@@ -60,17 +66,20 @@ impl KafkaThrottle {
     }
 
     /// Adds the settings. After a failure, some of them may be in place.
-    pub(super) async fn add(&self, session: &Session) -> Result<(), Failure> {
+    pub(super) async fn add(&mut self, session: &Session) -> Result<(), Failure> {
         let changes = self.added.iter().map(|(resource, keys)| {
             let change = if resource.kind == ResourceKind::Broker { Change::Set } else { Change::Append };
             let keys = keys.iter().map(|(key, items)| ((*key).to_owned(), change, Some(items.join(","))));
             (resource.clone(), keys.collect())
         });
         let changes: Vec<(Resource, Vec<KeyChange>)> = changes.collect();
-        configs::alter(&session.cluster, &changes, false)
-            .await
-            .into_iter()
-            .try_for_each(|(_, answer)| answer)?;
+        let answers = configs::alter(&session.cluster, &changes, false).await;
+        for (resource, answer) in &answers {
+            if answer.as_ref().is_err_and(has_changed_nothing) {
+                self.added.remove(resource);
+            }
+        }
+        answers.into_iter().try_for_each(|(_, answer)| answer)?;
         if !self.kept.is_empty() {
             print_stderr(&format!(
                 "warning: the throttled rate that is set on broker {} stays in effect",
@@ -87,40 +96,102 @@ impl KafkaThrottle {
         Ok(())
     }
 
-    /// Removes what [`Self::add`] has added, and leaves what others have changed since.
-    pub(super) async fn remove(&self, session: &Session) -> Result<(), Failure> {
-        let (mut changes, mut errors) = (Vec::new(), Vec::new());
-        for (resource, current) in read(session, &self.added).await {
-            match (current, self.added.get(&resource)) {
-                (Ok(current), Some(added)) => changes.push((resource, removals(added, &current))),
-                (Ok(_), None) => {}
-                (Err(error), _) => errors.push((resource, error)),
-            }
-        }
-        changes.retain(|(_, keys)| !keys.is_empty());
-        let answers = configs::alter(&session.cluster, &changes, false).await;
-        errors.extend(answers.into_iter().filter_map(|(resource, answer)| Some((resource, answer.err()?))));
-        let Some((_, error)) = errors.first() else {
-            if !session.common.quiet && !self.added.is_empty() {
-                print_stderr(&format!("removed the throttle from {}", self.summary()));
-            }
+    /// Removes what [`Self::add`] has added, and leaves what others have changed since. A second signal cuts this short.
+    pub(super) async fn remove(
+        mut self,
+        session: &Session,
+        interrupts: &mut Interrupts,
+    ) -> Result<(), Failure> {
+        if self.added.is_empty() {
             return Ok(());
+        }
+        let summary = self.summary();
+        let cause = match interrupts.until_repeated(Box::pin(self.remove_with_retries(session))).await {
+            Some(Ok(())) => {
+                if !session.common.quiet {
+                    print_stderr(&format!("removed the throttle from {summary}"));
+                }
+                return Ok(());
+            }
+            Some(Err(error)) => error.to_string(),
+            None => "interrupted".to_owned(),
         };
-        let name = |(resource, _): &(Resource, ClientError)| match resource.kind {
+        let name = |resource: &Resource| match resource.kind {
             ResourceKind::Broker => format!("broker:{}", resource.name),
             _ => format!("topic:{}", resource.name),
         };
-        let names: Vec<String> = errors.iter().map(name).collect();
-        let message = format!("failed to remove the throttle from {}: {error}", names.join(", "));
+        let names: Vec<String> = self.added.keys().map(name).collect();
+        let message = format!("failed to remove the throttle from {}: {cause}", names.join(", "));
         Err(Failure::new("THROTTLE_NOT_REMOVED", message).with_hint(
             "remove their leader. and follower.replication.throttled.* keys with `ottla config unset`",
         ))
+    }
+
+    /// Retries for the duration of `--timeout`, in which a broker may return or a controller be elected.
+    async fn remove_with_retries(&mut self, session: &Session) -> Result<(), ClientError> {
+        let (started, mut has_warned) = (Instant::now(), session.common.quiet);
+        loop {
+            // A rate has no effect without the topics' lists. They go first, so that an unresponsive broker does not delay them.
+            let mut errors = self.remove_from(session, ResourceKind::Topic).await;
+            errors.extend(self.remove_from(session, ResourceKind::Broker).await);
+            let has_time = started.elapsed() < session.cluster.options().request_timeout;
+            let Some(error) = errors.iter().find(|error| has_time && is_transient(error)) else {
+                return errors.into_iter().next().map_or(Ok(()), Err);
+            };
+            if !std::mem::replace(&mut has_warned, true) {
+                print_stderr(&format!(
+                    "warning: retrying to remove the throttle: {}",
+                    escape(&error.to_string())
+                ));
+            }
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Removes the settings from the resources of one kind. Those that fail stay in `added`.
+    async fn remove_from(&mut self, session: &Session, kind: ResourceKind) -> Vec<ClientError> {
+        let mut settings = self.added.clone();
+        settings.retain(|resource, _| resource.kind == kind);
+        let (mut changes, mut answers) = (Vec::new(), Vec::new());
+        for (resource, current) in read(session, &settings).await {
+            let Some(added) = settings.get(&resource) else { continue };
+            match current.map(|current| removals(added, &current)) {
+                Ok(keys) if !keys.is_empty() => changes.push((resource, keys)),
+                answer => answers.push((resource, answer.map(drop))),
+            }
+        }
+        answers.extend(configs::alter(&session.cluster, &changes, false).await);
+        let mut errors = Vec::new();
+        for (resource, answer) in answers {
+            match answer {
+                // The settings of a deleted topic are gone with it.
+                Err(error) if error.code() != Some(ErrorCode::UnknownTopicOrPartition) => errors.push(error),
+                _ => drop(self.added.remove(&resource)),
+            }
+        }
+        errors
     }
 
     fn summary(&self) -> String {
         let brokers = self.added.keys().filter(|resource| resource.kind == ResourceKind::Broker).count();
         format!("{} and {}", plural(brokers, "broker"), plural(self.added.len() - brokers, "topic"))
     }
+}
+
+/// Returns whether a request that failed with `error` was certainly not applied.
+fn has_changed_nothing(error: &ClientError) -> bool {
+    matches!(error, ClientError::Unreachable { .. })
+        || matches!(
+            error.code(),
+            Some(
+                ErrorCode::ClusterAuthorizationFailed
+                    | ErrorCode::TopicAuthorizationFailed
+                    | ErrorCode::PolicyViolation
+                    | ErrorCode::InvalidConfig
+                    | ErrorCode::InvalidRequest
+                    | ErrorCode::UnsupportedVersion
+            )
+        )
 }
 
 /// Returns the settings that limit the copying of `moves` to `rate`. A broker that is down cannot be configured.

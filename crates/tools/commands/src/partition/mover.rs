@@ -4,9 +4,12 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use client::admin::PartitionAnswers;
-use client::admin::balancing::Throttle;
+use client::admin::balancing::{Throttle, limit};
 use client::admin::partitions::{self, ReassignOptions};
+use model::ErrorCode;
+use protocol::messages::list_partition_reassignments::OngoingPartitionReassignment;
 use serde_json::json;
+use tokio::time::Instant;
 
 use super::kafka_throttle::KafkaThrottle;
 use super::plan::Assignment;
@@ -14,10 +17,12 @@ use crate::common::Session;
 use crate::interrupt::Interrupts;
 use crate::modes;
 use crate::throttle::{ThrottleArg, rate};
-use crate::ui::{Failure, Outcome, print_stderr};
+use crate::ui::{Failure, Outcome, escape, print_stderr};
 use crate::words::plural;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How long a wait continues while no controller responds.
+const OUTAGE_MAX: Duration = Duration::from_secs(300);
 
 pub(crate) struct Mover<'a> {
     session: &'a Session,
@@ -47,6 +52,43 @@ impl<'a> Mover<'a> {
         Ok(mover)
     }
 
+    /// Runs `work`, which starts `moves` and waits for them, with Kafka's throttle settings if the cluster needs them.
+    ///
+    /// Nothing may wait after this: the signal handlers stay installed, so Ctrl-C would no longer end the process.
+    pub(crate) async fn throttled(
+        &self,
+        moves: &[Assignment],
+        work: impl Future<Output = Result<Outcome, Failure>>,
+    ) -> Result<Outcome, Failure> {
+        let work = Box::pin(work);
+        let Some(rate) = self.kafka_rate().filter(|_| !moves.is_empty() && !self.session.common.dry_run)
+        else {
+            return work.await;
+        };
+        let mut settings = KafkaThrottle::plan(self.session, moves, rate).await?;
+        let mut interrupts = Interrupts::new();
+        let added = settings.add(self.session).await;
+        let may_have_started = added.is_ok();
+        let result = match added {
+            Ok(()) => interrupts.until_signal(work).await.and_then(|done| done),
+            Err(failure) => Err(failure),
+        };
+        match (settings.remove(self.session, &mut interrupts).await, result) {
+            (Ok(()), Ok(outcome)) => Ok(outcome),
+            (Ok(()), Err(failure)) => {
+                if may_have_started {
+                    print_stderr("warning: moves that are still running continue without the throttle");
+                }
+                Err(failure)
+            }
+            (Err(removal), Ok(outcome)) => Ok(outcome.failed(removal)),
+            (Err(removal), Err(failure)) => {
+                removal.print_stderr();
+                Err(failure)
+            }
+        }
+    }
+
     /// Starts the planned moves, or only lists them if `is_confirmed` is false. With `--wait`, it also elects the preferred leaders.
     pub(crate) async fn carry_out(
         &self,
@@ -59,9 +101,7 @@ impl<'a> Mover<'a> {
             return Ok(outcome);
         }
         // A plan keeps every replication factor. If the controller sees one change, the plan was made from stale metadata.
-        // Other controllers may lack the check.
-        let may_resize = self.default_rate.is_none();
-        let begun = if is_confirmed { self.reassign(plan, may_resize).await? } else { Vec::new() };
+        let begun = if is_confirmed { self.reassign(plan, false).await? } else { Vec::new() };
         let mut begun: HashMap<_, _> = begun.into_iter().collect();
         let verb = if is_confirmed { "moves" } else { "would move" };
         for placed in plan {
@@ -80,33 +120,14 @@ impl<'a> Mover<'a> {
         Ok(outcome)
     }
 
-    /// Starts the moves and, with `--wait`, waits for their topics.
-    pub(super) async fn reassign(
-        &self,
-        moves: &[Assignment],
-        may_resize: bool,
-    ) -> Result<PartitionAnswers<()>, Failure> {
-        let Some(rate) = self.kafka_rate() else { return self.start_and_wait(moves, may_resize).await };
-        let settings = KafkaThrottle::plan(self.session, moves, rate).await?;
-        let mut interrupts = Interrupts::new();
-        let result = match settings.add(self.session).await {
-            Ok(()) => {
-                interrupts.until_signal(self.start_and_wait(moves, may_resize)).await.and_then(|moved| moved)
-            }
-            Err(failure) => Err(failure),
-        };
-        match (settings.remove(self.session).await, result) {
-            (Ok(()), Ok(answers)) => Ok(answers),
-            (Ok(()), Err(failure)) => {
-                print_stderr("warning: moves that are still running continue without the throttle");
-                Err(failure)
-            }
-            (Err(removal), Ok(_)) => Err(removal),
-            (Err(removal), Err(failure)) => {
-                removal.print_stderr();
-                Err(failure)
-            }
+    /// Cancels running moves that are about to be reversed. Apache Kafka would keep waiting for the replica that the first move adds,
+    /// although the second one removes it. If a cancellation is refused, the second move is still requested.
+    pub(crate) async fn cancel_before_reversal(&self, reversals: Vec<(String, i32)>) -> Result<(), Failure> {
+        if self.default_rate.is_none() {
+            let wanted: Vec<_> = reversals.into_iter().map(|(topic, index)| (topic, index, None)).collect();
+            partitions::reassign_with(&self.session.cluster, &wanted, ReassignOptions::default()).await?;
         }
+        Ok(())
     }
 
     /// Returns the rate to enforce with Kafka's throttle settings.
@@ -117,56 +138,81 @@ impl<'a> Mover<'a> {
         }
     }
 
-    async fn start_and_wait(
+    /// Starts the moves and, with `--wait`, waits for those that have started.
+    pub(super) async fn reassign(
         &self,
         moves: &[Assignment],
         may_resize: bool,
     ) -> Result<PartitionAnswers<()>, Failure> {
         let wanted: Vec<_> =
             moves.iter().map(|one| (one.topic.clone(), one.index, Some(one.replicas.clone()))).collect();
-        let options =
-            ReassignOptions { allow_replication_factor_change: may_resize, ..ReassignOptions::default() };
         let throttle = if self.default_rate.is_some() { self.throttle } else { Throttle::Unlimited };
-        let answers =
-            partitions::reassign_throttled(&self.session.cluster, &wanted, options, throttle).await?;
-        if !self.session.common.quiet && answers.iter().any(|(_, answer)| answer.is_ok()) {
+        let start = |allow_replication_factor_change| {
+            let options = ReassignOptions { allow_replication_factor_change, ..ReassignOptions::default() };
+            partitions::reassign_throttled(&self.session.cluster, &wanted, options, throttle)
+        };
+        let answers = match start(may_resize).await {
+            // Apache Kafka checks the replication factor only from version 4.1.
+            Err(error) if !may_resize && error.code() == Some(ErrorCode::UnsupportedVersion) => {
+                start(true).await?
+            }
+            answers => answers?,
+        };
+        let started = answers.iter().filter(|(_, answer)| answer.is_ok());
+        let started: HashSet<(&str, i32)> = started.map(|((topic, index), _)| (&**topic, *index)).collect();
+        if !started.is_empty() {
             self.announce_throttle();
+            self.wait(|topic, moving| started.contains(&(topic, moving.partition_index))).await?;
         }
-        self.wait(moves.iter().map(|one| &*one.topic).collect()).await?;
         Ok(answers)
     }
 
     /// Reports a throttle that the user has not chosen.
     fn announce_throttle(&self) {
-        match self.default_rate {
-            _ if self.throttle != Throttle::ClusterDefault => {}
-            Some(default) => print_stderr(&format!(
-                "copying at up to {} per broker; --throttle changes that",
-                rate(default)
-            )),
-            None => {
-                print_stderr("copying without a throttle; this cluster needs --throttle RATE --wait for one");
-            }
+        if self.session.common.quiet || self.throttle != Throttle::ClusterDefault {
+            return;
         }
+        print_stderr(&match self.default_rate {
+            Some(default) if limit(default).is_some() => {
+                format!("copying at up to {} per broker; --throttle changes that", rate(default))
+            }
+            Some(_) => "copying without a throttle; --throttle sets one".to_owned(),
+            None => {
+                "copying without a throttle; this cluster needs --throttle RATE --wait for one".to_owned()
+            }
+        });
     }
 
-    /// With `--wait`, waits until these topics have no reassignment in progress.
-    pub(crate) async fn wait(&self, topics: HashSet<&str>) -> Result<(), Failure> {
-        if !self.waits || topics.is_empty() {
+    /// With `--wait`, waits for the reassignments that `is_ours` selects. It outlasts restarts of brokers and elections of the
+    /// controller, because the end of the wait also ends Kafka's throttle.
+    pub(crate) async fn wait(
+        &self,
+        is_ours: impl Fn(&str, &OngoingPartitionReassignment) -> bool,
+    ) -> Result<(), Failure> {
+        if !self.waits {
             return Ok(());
         }
-        let mut before = usize::MAX;
+        let (mut printed, mut answered_at) = (String::new(), Instant::now());
         loop {
-            let in_progress = partitions::reassignments(&self.session.cluster).await?;
-            let ours = in_progress.iter().filter(|moving| topics.contains(&*moving.name));
-            let left: usize = ours.map(|moving| moving.partitions.len()).sum();
-            if left == 0 {
-                return Ok(());
+            let line = match partitions::reassignments(&self.session.cluster).await {
+                Ok(topics) => {
+                    answered_at = Instant::now();
+                    let all =
+                        topics.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)));
+                    match all.filter(|(topic, moving)| is_ours(&topic.name, moving)).count() {
+                        0 => return Ok(()),
+                        left => format!("{} still moving", plural(left, "partition")),
+                    }
+                }
+                Err(error) if modes::is_transient(&error) && answered_at.elapsed() < OUTAGE_MAX => {
+                    format!("warning: failed to list the moves, retrying: {}", escape(&error.to_string()))
+                }
+                Err(error) => return Err(error.into()),
+            };
+            if line != printed && !self.session.common.quiet {
+                print_stderr(&line);
             }
-            if left != before && !self.session.common.quiet {
-                print_stderr(&format!("{} still moving", plural(left, "partition")));
-            }
-            before = left;
+            printed = line;
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }

@@ -3,7 +3,7 @@
 //! Brokers are balanced by replica count, not by size. A move never reduces the number of racks that a partition is in, unless a
 //! drain has no other broker to use.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use balancer::{Broker, BrokerState, Obstacle, Options, Partition, Stuck};
 use model::BrokerId;
@@ -41,12 +41,56 @@ impl Placement {
         self.partitions.iter().filter(|partition| partition.replicas.contains(&id)).count()
     }
 
-    /// Returns the topics that have a replica on the broker, including those that are already moving away.
-    pub(crate) fn topics_on(&self, id: BrokerId) -> HashSet<&str> {
-        let all = self.names.iter().zip(&self.partitions);
-        all.filter(|(_, partition)| partition.replicas.contains(&id))
-            .map(|((topic, _), _)| &**topic)
-            .collect()
+    pub(crate) fn has_broker(&self, id: BrokerId) -> bool {
+        self.brokers.iter().any(|broker| broker.id == id)
+    }
+
+    /// Returns the running moves that take a replica off the broker.
+    pub(crate) fn moves_off(&self, id: BrokerId) -> Vec<Assignment> {
+        let leaving = |((topic, index), partition): (&(String, i32), &Partition)| {
+            let target = partition.moving_to.as_ref()?;
+            let replicas = target.iter().map(|id| id.0).collect();
+            (partition.replicas.contains(&id) && !target.contains(&id)).then(|| Assignment {
+                topic: topic.clone(),
+                index: *index,
+                replicas,
+            })
+        };
+        self.names.iter().zip(&self.partitions).filter_map(leaving).collect()
+    }
+
+    /// Counts the moves that leave their partition in fewer racks.
+    pub(crate) fn rack_losses(&self, moves: &[Assignment]) -> usize {
+        let rack_of: HashMap<i32, &str> =
+            self.brokers.iter().filter_map(|broker| Some((broker.id.0, broker.rack.as_deref()?))).collect();
+        let loses_rack = |(partition, moved): &(&Partition, &Assignment)| {
+            let old: HashSet<_> = partition.replicas.iter().filter_map(|id| rack_of.get(&id.0)).collect();
+            let new: HashSet<_> = moved.replicas.iter().filter_map(|id| rack_of.get(id)).collect();
+            new.len() < old.len()
+        };
+        self.with_partitions(moves).filter(loses_rack).count()
+    }
+
+    /// Returns the partitions whose running move `moves` redirects to brokers that it already involves.
+    pub(crate) fn reversals(&self, moves: &[Assignment]) -> Vec<(String, i32)> {
+        let is_reversal = |(partition, moved): &(&Partition, &Assignment)| {
+            let Some(running) = &partition.moving_to else { return false };
+            let new = || moved.replicas.iter().copied().map(BrokerId);
+            new().any(|id| !running.contains(&id))
+                && new().all(|id| running.contains(&id) || partition.replicas.contains(&id))
+        };
+        let reversals = self.with_partitions(moves).filter(is_reversal);
+        reversals.map(|(_, moved)| (moved.topic.clone(), moved.index)).collect()
+    }
+
+    /// Pairs each move with its partition.
+    fn with_partitions<'a>(
+        &'a self,
+        moves: &'a [Assignment],
+    ) -> impl Iterator<Item = (&'a Partition, &'a Assignment)> {
+        let names = self.names.iter().map(|(topic, index)| (&**topic, *index));
+        let by_name: HashMap<_, _> = names.zip(&self.partitions).collect();
+        moves.iter().filter_map(move |moved| Some((*by_name.get(&(&*moved.topic, moved.index))?, moved)))
     }
 
     /// Counts the partitions that [`Self::balance`] leaves alone: those that are moving or not fully in sync.
@@ -201,6 +245,7 @@ mod tests {
         let mut placement = cluster(7, 3, &[&[1, 2, 3][..], &[2, 3, 4], &[1, 5, 3]].repeat(6));
         let (drained, stuck) = placement.drain(BrokerId(1));
         assert_eq!((drained.len(), stuck.len()), (12, 0));
+        assert_eq!(placement.rack_losses(&drained), 0);
         let balanced = placement.balance();
         for moved in drained.iter().chain(&balanced) {
             let racks: BTreeSet<i32> = moved.replicas.iter().map(|id| id % 3).collect();
@@ -234,6 +279,7 @@ mod tests {
         placement.brokers[2].state = BrokerState::Down;
         assert_eq!(placement.obstacles_to_decommission(&[BrokerId(1)]).len(), 1);
         let (moves, stuck) = placement.drain(BrokerId(1));
+        assert_eq!(placement.rack_losses(&moves), 1);
         assert_eq!((targets(moves), stuck), (vec![vec![4, 2]], Vec::new()));
     }
 
@@ -248,6 +294,15 @@ mod tests {
     }
 
     #[test]
+    fn only_a_move_back_to_an_old_replica_is_a_reversal() {
+        let mut placement = cluster(3, 0, &[&[1], &[1], &[1], &[1]]);
+        placement.partitions[..3].iter_mut().for_each(|partition| partition.moving_to = Some(ids(&[2])));
+        let to = |(index, id)| Assignment { topic: "t".to_owned(), index, replicas: vec![id] };
+        let moves = [(0, 1), (1, 2), (2, 3), (3, 2)].map(to);
+        assert_eq!(placement.reversals(&moves), [("t".to_owned(), 0)]);
+    }
+
+    #[test]
     fn drain_keeps_the_replication_factor_of_moving_and_offline_partitions() {
         let mut placement = cluster(2, 0, &[&[3], &[2], &[3]]);
         placement.brokers[1].state = BrokerState::Cordoned;
@@ -257,5 +312,6 @@ mod tests {
         let moves = placement.drain(BrokerId(3)).0;
         assert_eq!(moves.iter().map(|moved| moved.index).collect::<Vec<_>>(), [1, 2]);
         assert_eq!(targets(moves), [[1], [1]]);
+        assert_eq!(targets(placement.moves_off(BrokerId(3))), [[2]]);
     }
 }
