@@ -148,7 +148,10 @@ async fn preview(
             json!({ "broker": id.0, "changed": false, "replicas": replicas, "voter": is_voter }),
         );
     }
-    Ok(placement.obstacles_to_decommission(ids).into_iter().fold(outcome, Outcome::failed))
+    // Running decommissions need brokers for their replicas too.
+    let running = report.nodes.iter().map(|node| BrokerId(node.node_id)).filter(|id| is_leaving(report, *id));
+    let leaving: Vec<BrokerId> = ids.iter().copied().chain(running).collect();
+    Ok(placement.obstacles_to_decommission(&leaving).into_iter().fold(outcome, Outcome::failed))
 }
 
 async fn cancel(session: &Session, before: &BalancingResponse, ids: &[BrokerId]) -> Result<Outcome, Failure> {
