@@ -7,6 +7,8 @@
 //! The brokers send their reports, because a dedicated controller may have neither a route nor credentials to broker listeners.
 
 use std::collections::{BTreeMap, HashMap};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -164,11 +166,17 @@ fn measure(node: &Node) -> Bytes {
         replicas.push((partition.topic_id(), partition.id().partition, size));
     }
     let usable = node.log_manager.dirs().iter().filter(|dir| !dir.is_offline() && !dir.is_cordoned());
-    let free = usable
-        .filter_map(|dir| platform::file_system::space(dir.path()).ok())
-        .map(|space| space.available_bytes);
+    let free = free_bytes_by_device(usable.map(|dir| dir.path())).into_values();
     let capacity = free.chain(replicas.iter().map(|(_, _, size)| *size)).fold(0, u64::saturating_add);
     encode(capacity, &replicas)
+}
+
+/// Returns the free space of the file systems that hold `dirs`. Directories on one file system share it.
+fn free_bytes_by_device<'a>(dirs: impl Iterator<Item = &'a Path>) -> BTreeMap<u64, u64> {
+    let measure = |dir: &Path| {
+        Some((dir.metadata().ok()?.dev(), platform::file_system::space(dir).ok()?.available_bytes))
+    };
+    dirs.filter_map(measure).collect()
 }
 
 fn encode(capacity_bytes: u64, replicas: &[(Uuid, i32, u64)]) -> Bytes {
@@ -206,6 +214,13 @@ fn decode_replica(bytes: &[u8]) -> Option<((Uuid, i32), u64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn directories_on_one_file_system_count_its_free_space_once() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+        let dirs = [root.to_owned(), root.join("src"), root.join("missing")];
+        assert_eq!(free_bytes_by_device(dirs.iter().map(AsRef::as_ref)).len(), 1);
+    }
 
     #[test]
     fn the_largest_replica_counts_and_truncated_reports_are_tolerated() {
