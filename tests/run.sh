@@ -52,7 +52,7 @@ step_clippy() {
 step_tier1() { cargo test --locked --no-fail-fast; }
 step_lints() { needs go java node python rdkafka shellcheck; tests/lint.sh; }
 step_deny() { cargo fetch --locked; "$tools/cargo-deny" --frozen --log-level error check licenses bans sources; }
-step_docs() { env -u RUSTC_WORKSPACE_WRAPPER RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --quiet; }
+step_docs() { RUSTDOC=$PWD/tests/rustdoc.sh cargo test --locked --doc --no-fail-fast --quiet; }
 step_manual() {
   needs curl go java openssl python
   OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.docs.check
