@@ -2,7 +2,7 @@
 //! them all.
 
 use testkit::RawBatch;
-use testkit::requests::{EARLIEST, assigned_topic};
+use testkit::requests::{ConfigResource, EARLIEST, assigned_topic};
 use tests::cluster::Cluster;
 use tests::reader::Reader;
 use tests::tiered::{RemoteStore, tiered};
@@ -49,6 +49,10 @@ fn read_all(cluster: &Cluster, end: i64) {
     assert!(values.eq((0..end).map(|offset| (offset, value(offset).into()))));
 }
 
+fn keep_locally(cluster: &Cluster, bytes: &str) {
+    cluster.client().set_configs(ConfigResource::Topic, TOPIC, &[("local.retention.bytes", bytes)]);
+}
+
 /// Returns whether the broker has the first segment locally.
 fn has_first(cluster: &Cluster, id: i32) -> bool {
     cluster.data_dir(id).join(format!("{TOPIC}-0")).join("00000000000000000000.log").exists()
@@ -61,8 +65,11 @@ fn replica_that_missed_offloaded_segments_serves_all_records_alone() {
     let mut cluster = Cluster::start_with_separate_roles(3, 1, &folder.settings(SETTINGS));
     cluster.create_topic(tiered(assigned_topic(TOPIC, &[&[1, 2, 3]]), SEGMENT_BYTES));
     until("all are in sync", || is_in_sync(&cluster, 1, TOPIC, 3));
+    // Broker 3 must not offload its own segments before it stops, however long that takes.
+    keep_locally(&cluster, "-1");
     produce(&cluster, 0, 20);
     cluster.stop(3);
+    keep_locally(&cluster, "1");
     produce(&cluster, 20, 200);
     until("the disks of the others have let go", || !has_first(&cluster, 1) && !has_first(&cluster, 2));
     assert!(has_first(&cluster, 3));
