@@ -109,7 +109,9 @@ def check_registry_and_console(release: Release, authority: Authority) -> None:
     assert browser.fetch(f"{console}/topics")[0] == 401
     status, text = browser.fetch(f"{console}/login", {"user": "admin", "password": PASSWORD})
     assert status == 200, text
-    assert '"missing":[]' in browser.get(f"{console}/log-dirs")
+    # A page waits only three seconds for a broker. Any other reason for a missing broker fails at once.
+    log_dirs = until("the brokers respond in time", lambda: None if "no response within" in (page := browser.get(f"{console}/log-dirs")) else page)
+    assert '"missing":[]' in log_dirs, log_dirs
     assert '"offset":' in browser.get(f"{console}/topics/inside/messages")
 
 
