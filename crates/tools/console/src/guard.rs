@@ -51,8 +51,8 @@ impl Guard {
         if !self.knows(host_name(host)) {
             let message = format!(
                 "host {host:?} is not allowed: open the console as localhost, by IP address, or by a name in \
-                 advertised.listeners. A reverse proxy must send localhost as Host, and the original name in \
-                 X-Forwarded-Host"
+                 advertised.listeners or ottla.console.host.names. A reverse proxy must send such a name as \
+                 Host, and the original name in X-Forwarded-Host"
             );
             return Err(Failure::new(StatusCode::MISDIRECTED_REQUEST, message));
         }
