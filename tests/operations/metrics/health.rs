@@ -86,9 +86,11 @@ fn metrics_port_in_use_fails_startup_only_if_configured_explicitly() {
         ])
         .arg(dir.path())
         .fails();
-    for word in ["ottla.metrics.listener", &address, "in use", "pid"] {
+    for word in ["ottla.metrics.listener", &address, "in use"] {
         assert!(refused.stderr.contains(word), "{refused}");
     }
+    // Only Linux reports the owner of a port.
+    assert!(cfg!(feature = "portable") || refused.stderr.contains("pid"), "{refused}");
     // The broker starts although the default port is taken, by this test or by another process.
     // Another run of this test would release the port at any moment, so wait for it. A developer's own broker keeps it.
     let _holder = (0..200).find_map(|_| {
