@@ -18,6 +18,9 @@ for tool in cargo docker dpkg-deb helm mvn python3; do
   command -v $tool > /dev/null || fail "failed to find $tool in PATH; install it"
 done
 docker info > /dev/null 2>&1 || fail "failed to reach a Docker daemon, which builds the images; start one, or set DOCKER_HOST"
+# The legacy builder cannot make an image for another architecture.
+export DOCKER_BUILDKIT=1
+printf 'FROM scratch\nUSER 1000\n' | docker build --quiet - > /dev/null || fail "failed to build an image with BuildKit; install Docker's buildx plug-in"
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
