@@ -1,5 +1,6 @@
 //! A combined broker and controller that runs in the test's process.
 
+use std::fs::File;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::mpsc;
@@ -7,10 +8,11 @@ use std::thread::JoinHandle;
 
 use config::Config;
 use server::start::{Embedding, StartError, run_embedded};
+use storage::log_manager::LOCK_FILE;
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
-use crate::client::Client;
+use crate::client::{Client, eventually};
 
 type Setting = (&'static str, &'static str);
 
@@ -60,6 +62,9 @@ impl Node {
     pub(crate) fn restart(self) -> Self {
         let Self { running, dir, settings } = self;
         drop(running);
+        // The cleaner and flush threads end by themselves after the stop, and keep the directory locked until then.
+        let lock = dir.path().join(LOCK_FILE);
+        eventually(|| File::open(&lock).expect("the lock file").try_lock().is_ok(), &true);
         Self { running: Running::start(dir.path(), &settings), dir, settings }
     }
 
