@@ -96,7 +96,7 @@ impl KafkaThrottle {
         Ok(())
     }
 
-    /// Removes what [`Self::add`] has added, and leaves what others have changed since. A second signal cuts this short.
+    /// Removes the settings of [`Self::add`], except those that were changed since. A second signal aborts the removal.
     pub(super) async fn remove(
         mut self,
         session: &Session,
