@@ -16,7 +16,7 @@
 use bytes::Bytes;
 use metadata::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, LeaderRecoveryState, MetadataImage, MetadataRecord, MoveTerms,
-    PLACED_BY_OPERATOR_TAG, PartitionImage,
+    PLACED_BY_OPERATOR_TAG, PartitionImage, effective_min_isr,
 };
 use model::{BrokerId, Uuid};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
@@ -267,9 +267,7 @@ impl<'a> PartitionChange<'a> {
         if !self.keeps_eligible {
             return;
         }
-        // This must match `PartitionImage::effective_min_isr`, which the leader uses.
-        let original = self.replicas.len().saturating_sub(self.adding.len());
-        let minimum = self.rules.min_insync_replicas.min(original).max(1);
+        let minimum = effective_min_isr(self.rules.min_insync_replicas, &self.replicas, &self.adding);
         if self.election == Election::Unclean || self.isr.len() >= minimum {
             self.elr.clear();
             return;

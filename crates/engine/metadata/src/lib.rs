@@ -25,7 +25,9 @@ pub use image::move_terms::{MoveReason, MoveTerms};
 pub use image::node_state::{NodeState, node_state_record};
 pub use image::records::{topic_config_records, topic_records};
 pub use image::scram::ScramCredential;
-pub use image::topic::{LeaderRecoveryState, PLACED_BY_OPERATOR_TAG, PartitionImage, TopicImage};
+pub use image::topic::{
+    LeaderRecoveryState, PLACED_BY_OPERATOR_TAG, PartitionImage, TopicImage, effective_min_isr,
+};
 pub use image::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, GROUP_VERSION, METADATA_VERSION, MetadataImage, PRODUCER_ID_BLOCK_SIZE,
     SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION,

@@ -78,6 +78,15 @@ pub(super) const NO_LEADER: i32 = -1;
 /// "The leader did not change" in records.
 const NO_LEADER_CHANGE: i32 = -2;
 
+/// Returns the minimum ISR for a configured `min.insync.replicas`: at most the number of replicas. Replicas that a reassignment
+/// adds do not count, so starting a move never blocks writes.
+///
+/// The leader stops committing below this size, and the controller relies on that to track eligible leader replicas.
+#[must_use]
+pub fn effective_min_isr(configured: usize, replicas: &[BrokerId], adding: &[BrokerId]) -> usize {
+    configured.min(replicas.len().saturating_sub(adding.len())).max(1)
+}
+
 impl PartitionImage {
     /// Returns whether a reassignment is running.
     #[must_use]
@@ -91,11 +100,10 @@ impl PartitionImage {
         self.is_moving() && self.move_terms.reason != MoveReason::Manual
     }
 
-    /// Returns the minimum ISR for a configured `min.insync.replicas`: at most the number of replicas. Replicas that a reassignment
-    /// adds do not count, so starting a move never blocks writes.
+    /// Returns the [`effective_min_isr`] of this partition.
     #[must_use]
     pub fn effective_min_isr(&self, configured: usize) -> usize {
-        configured.min(self.replicas.len().saturating_sub(self.adding.len())).max(1)
+        effective_min_isr(configured, &self.replicas, &self.adding)
     }
 
     /// Returns the replicas without those that a running reassignment adds.
