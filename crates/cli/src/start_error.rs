@@ -6,7 +6,7 @@ use std::path::Path;
 use storage::log_manager::LogManagerError;
 
 use platform::port_holder;
-use server::http::HttpBindError;
+use server::HttpBindError;
 use server::start::StartError;
 
 /// Returns the message for the user, without an `error:` prefix.

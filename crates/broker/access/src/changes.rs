@@ -15,6 +15,7 @@ mod groups;
 mod report;
 mod topics;
 
+use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -65,8 +66,17 @@ macro_rules! audited {
         ///
         /// # Errors
         /// The request cannot be decoded.
-        pub(crate) fn of(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<RequestedChange>> {
+        #[inline]
+        pub fn of(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<RequestedChange>> {
             let Some(trail) = &context.audit else { return Ok(None) };
+            decode_change(trail, context, input)
+        }
+
+        fn decode_change(
+            trail: &Arc<AuditTrail>,
+            context: &RequestContext,
+            input: &Decoder,
+        ) -> protocol::wire::Result<Option<RequestedChange>> {
             match context.api_key {
                 $(ApiKey::$api => RequestedChange::decode::<$request>(trail, context, input),)*
                 _ => Ok(None),
@@ -105,17 +115,24 @@ audited! {
 }
 
 /// The reply to a request, and whether it reached its handler.
-pub(crate) enum Routed {
+#[derive(Debug)]
+pub enum Routed {
     /// The gate refused the whole request.
     Denied(Reply),
     Handled(Reply),
 }
 
 /// A request for a change, before it is handled.
-pub(crate) struct RequestedChange {
+pub struct RequestedChange {
     trail: Arc<AuditTrail>,
     describe: Describe,
     replaces_decisions: bool,
+}
+
+impl fmt::Debug for RequestedChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RequestedChange").finish_non_exhaustive()
+    }
 }
 
 impl RequestedChange {
@@ -141,7 +158,7 @@ impl RequestedChange {
     ///
     /// # Errors
     /// The error of `handle`.
-    pub(crate) fn audit(
+    pub fn audit(
         self,
         context: RequestContext,
         handle: impl FnOnce(RequestContext) -> protocol::wire::Result<Routed> + Send + 'static,

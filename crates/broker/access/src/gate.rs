@@ -2,8 +2,6 @@
 //!
 //! The handler checks the permissions on each topic, group or other resource with [`RequestContext::may`].
 
-#[cfg(test)]
-mod manual;
 mod refusals;
 
 use network::connection::Reply;
@@ -50,8 +48,7 @@ use refusals::{Denied, Refusable};
 macro_rules! gate {
     ($($api:ident => $request:ident;)*) => {
         /// The APIs that are checked here.
-        #[cfg(test)]
-        const APIS: &[ApiKey] = &[$(ApiKey::$api,)*];
+        pub const APIS: &[ApiKey] = &[$(ApiKey::$api,)*];
 
         fn authorize_request(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<Reply>> {
             match context.api_key {
@@ -123,7 +120,8 @@ gate! {
 ///
 /// # Errors
 /// When the request cannot be decoded.
-pub(super) fn refuse(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<Reply>> {
+#[inline]
+pub fn refuse(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<Reply>> {
     if context.skips_authorization_and_audit() {
         return Ok(None);
     }
@@ -166,37 +164,4 @@ fn has_permission(context: &RequestContext, kind: ResourceType, name: &str) -> b
     needed.any(|permission| context.may_quietly(permission.operation, kind, name))
         || may_write()
         || context.may_also(last.operation, kind, name)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-    use crate::start::test_node::is_served;
-
-    /// APIs whose handlers make the check, because only they know whether the permission is needed.
-    const IN_HANDLERS: [ApiKey; 3] =
-        [ApiKey::Produce, ApiKey::FindCoordinator, ApiKey::CreateDelegationToken];
-
-    #[test]
-    fn every_request_level_permission_is_checked() {
-        let is_refused = |api: &ApiKey| {
-            permissions(*api).iter().any(|permission| permission.on_denial == OnDenial::Refused)
-        };
-        let served = ApiKey::ALL.iter().copied().filter(|api| is_served(*api));
-        let needed: BTreeSet<ApiKey> = served.filter(is_refused).collect();
-        let requested: BTreeSet<ApiKey> = APIS.iter().copied().chain(IN_HANDLERS).collect();
-        let forgotten: Vec<_> = needed.difference(&requested).collect();
-        assert!(forgotten.is_empty(), "{forgotten:?}");
-        assert!(APIS.iter().all(is_refused), "the table has such a right for each");
-    }
-
-    #[test]
-    fn cve_2026_41115_consumer_group_describe_requires_describe() {
-        for api in [ApiKey::ConsumerGroupDescribe, ApiKey::DescribeGroups, ApiKey::ShareGroupDescribe] {
-            let operation = node::authorization::operation_on(api, ResourceType::Group);
-            assert_eq!(operation, Some(Operation::Describe), "{}", api.name());
-        }
-    }
 }

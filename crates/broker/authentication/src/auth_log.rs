@@ -23,7 +23,7 @@ const DETAIL_MAX: usize = 512;
 
 /// The authentication log of one listener.
 #[derive(Debug)]
-pub(crate) struct AuthenticationLog {
+pub struct AuthenticationLog {
     listener: Listener,
     /// The name in log lines and audit events.
     name: String,

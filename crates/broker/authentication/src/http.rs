@@ -29,7 +29,7 @@ use verifier::{Scheme, Verifier};
 
 /// The authentication state of one HTTP listener.
 #[derive(Debug)]
-pub(crate) struct HttpAuthenticator {
+pub struct HttpAuthenticator {
     tls: Option<Arc<ServerTls>>,
     verifier: Option<Verifier>,
     auth_log: AuthenticationLog,
@@ -37,7 +37,7 @@ pub(crate) struct HttpAuthenticator {
 
 /// The authentication state of one connection.
 #[derive(Debug)]
-pub(crate) struct HttpSession {
+pub struct HttpSession {
     peer: SocketAddr,
     identity: Identity,
 }
@@ -53,7 +53,7 @@ enum Identity {
 
 /// The reason why a request has no principal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Denial {
+pub enum Denial {
     Unencrypted,
     /// The request has no credentials of an enabled scheme.
     Missing,
@@ -64,7 +64,7 @@ pub(crate) enum Denial {
 
 impl HttpAuthenticator {
     /// `name` stands for the HTTP listener in the log and the audit log.
-    pub(crate) fn new(security: &ListenerSecurity, name: &str) -> Self {
+    pub fn new(security: &ListenerSecurity, name: &str) -> Self {
         Self {
             tls: security.tls.clone(),
             verifier: security.sasl_state.clone().map(Verifier::new),
@@ -73,16 +73,16 @@ impl HttpAuthenticator {
     }
 
     /// Returns whether every request needs an `Authorization` header.
-    pub(crate) fn needs_credentials(&self) -> bool {
+    pub fn needs_credentials(&self) -> bool {
         self.verifier.is_some()
     }
 
-    pub(crate) fn accepts_tokens(&self) -> bool {
+    pub fn accepts_tokens(&self) -> bool {
         self.schemes().any(|scheme| scheme == Scheme::Bearer)
     }
 
     /// Returns the values of `WWW-Authenticate`. There are none if the listener has only Kerberos.
-    pub(crate) fn challenges(&self) -> impl Iterator<Item = &'static str> {
+    pub fn challenges(&self) -> impl Iterator<Item = &'static str> {
         self.schemes().map(Scheme::challenge)
     }
 
@@ -92,7 +92,7 @@ impl HttpAuthenticator {
     }
 
     /// Performs the TLS handshake if the client begins one. Logs the reason and returns `None` if it fails.
-    pub(crate) async fn accept(&self, socket: TcpStream, peer: SocketAddr) -> Option<(Stream, HttpSession)> {
+    pub async fn accept(&self, socket: TcpStream, peer: SocketAddr) -> Option<(Stream, HttpSession)> {
         let stream = match &self.tls {
             Some(tls) => encrypted::handshake(tls, socket, peer, &self.auth_log).await?,
             None => Stream::Plain(socket),
@@ -115,7 +115,7 @@ impl HttpAuthenticator {
 
     /// Returns the principal of a request with this `Authorization` header. A failure is logged, and delayed if the
     /// credentials are wrong.
-    pub(crate) async fn authenticate(
+    pub async fn authenticate(
         &self,
         session: &HttpSession,
         authorization: Option<&[u8]>,
@@ -169,7 +169,7 @@ impl HttpAuthenticator {
 
 impl HttpSession {
     /// Returns whether the connection's principal is known before its first request.
-    pub(crate) fn is_identified(&self) -> bool {
+    pub fn is_identified(&self) -> bool {
         matches!(self.identity, Identity::Fixed(_))
     }
 }

@@ -18,10 +18,9 @@ mod renewal;
 mod serving;
 mod tokens;
 
-pub(crate) use http::{Denial, HttpAuthenticator, HttpSession};
-pub(crate) use serving::{
-    AUTHENTICATION_TIMEOUT, Authenticator, ListenerSecurity, serve, serve_unauthenticated,
-};
+pub use auth_log::AuthenticationLog;
+pub use http::{Denial, HttpAuthenticator, HttpSession};
+pub use serving::{AUTHENTICATION_TIMEOUT, Authenticator, ListenerSecurity, serve, serve_unauthenticated};
 
 use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
@@ -48,12 +47,12 @@ use protocol::{ApiKey, RequestPrefix};
 use security::{Mechanism, Principal};
 use tokio::time::Instant;
 
-use auth_log::{AuthenticationLog, Client};
+use auth_log::Client;
 use exchange::{Failure, Progress, ServerExchange};
 use tokens::Tokens;
 
-pub(crate) const HANDSHAKE_VERSIONS: RangeInclusive<i16> = 0..=1;
-pub(crate) const AUTHENTICATE_VERSIONS: RangeInclusive<i16> = 0..=2;
+pub const HANDSHAKE_VERSIONS: RangeInclusive<i16> = 0..=1;
+pub const AUTHENTICATE_VERSIONS: RangeInclusive<i16> = 0..=2;
 /// Kafka's minimum interval between re-authentications, which keeps clients from using them to load the
 /// broker.
 const REAUTHENTICATION_INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -61,7 +60,7 @@ const REAUTHENTICATION_INTERVAL_MIN: Duration = Duration::from_secs(1);
 const GSSAPI_TOKEN_TAG: u8 = 0x60;
 
 /// A service that receives its client's authenticated principal.
-pub(crate) trait Identified: Service {
+pub trait Identified: Service {
     fn identify(&mut self, principal: &Arc<Principal>);
 
     /// Returns the browser's address if the console made this connection.

@@ -18,7 +18,7 @@ const WARNING_INTERVAL: Duration = Duration::from_hours(24);
 
 impl Authenticator {
     /// Reloads changed certificates for as long as it is polled.
-    pub(crate) async fn reload_certificates(self) {
+    pub async fn reload_certificates(self) {
         let mut last_expiry_warning: Option<Instant> = None;
         loop {
             if last_expiry_warning.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
@@ -40,7 +40,7 @@ impl Authenticator {
 
     /// The same for a node that has not joined the cluster yet, which an expired certificate may be
     /// preventing.
-    pub(crate) async fn reload_before_join(self) {
+    pub async fn reload_before_join(self) {
         tokio::time::sleep(CHECK_INTERVAL).await;
         self.reload_certificates().await;
     }

@@ -23,11 +23,11 @@ use super::tokens::Tokens;
 use super::{Identified, SaslService, SaslState, encrypted};
 
 /// Timeout for the TLS handshake and SASL together, counted from the accept.
-pub(crate) const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(30);
+pub const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sets up authentication for all listeners.
 #[derive(Clone, Debug)]
-pub(crate) struct Authenticator {
+pub struct Authenticator {
     config: Arc<Config>,
     pub(super) live: Arc<LiveConfigs>,
     metrics: Arc<NodeCounters>,
@@ -35,14 +35,14 @@ pub(crate) struct Authenticator {
 
 /// The TLS and SASL setup of one listener.
 #[derive(Clone, Debug)]
-pub(crate) struct ListenerSecurity {
+pub struct ListenerSecurity {
     pub(super) tls: Option<Arc<ServerTls>>,
     pub(super) sasl_state: Option<Arc<SaslState>>,
     pub(super) auth_log: Arc<AuthenticationLog>,
 }
 
 impl Authenticator {
-    pub(crate) fn new(config: Arc<Config>, live: Arc<LiveConfigs>, metrics: Arc<NodeCounters>) -> Self {
+    pub fn new(config: Arc<Config>, live: Arc<LiveConfigs>, metrics: Arc<NodeCounters>) -> Self {
         Self { config, live, metrics }
     }
 
@@ -50,7 +50,7 @@ impl Authenticator {
     ///
     /// # Errors
     /// The listener's settings are invalid, or its certificates are unusable.
-    pub(crate) fn gate(&self, name: &str) -> Result<ListenerSecurity, String> {
+    pub fn gate(&self, name: &str) -> Result<ListenerSecurity, String> {
         let listener = self.config.listeners().into_iter().find(|listener| listener.name == name);
         let listener: Listener = listener.ok_or_else(|| format!("there is no listener {name}"))?;
         let protocol = listener.protocol;
@@ -127,14 +127,14 @@ impl Authenticator {
 
 impl ListenerSecurity {
     /// Returns whether the listener uses neither TLS nor SASL.
-    pub(crate) fn is_open(&self) -> bool {
+    pub fn is_open(&self) -> bool {
         self.tls.is_none() && self.sasl_state.is_none()
     }
 }
 
 /// Like [`connection::serve`], for a listener whose gate is open. Not an `async fn`, which would store the
 /// connection's state twice.
-pub(crate) fn serve_unauthenticated(
+pub fn serve_unauthenticated(
     auth_log: Arc<AuthenticationLog>,
     (socket, peer, slot): (TcpStream, SocketAddr, ConnectionSlot),
     shutdown: CancellationToken,
@@ -149,7 +149,7 @@ pub(crate) fn serve_unauthenticated(
 }
 
 /// Like [`connection::serve`], but authenticates the client first.
-pub(crate) async fn serve(
+pub async fn serve(
     gate: ListenerSecurity,
     (socket, peer, slot): (TcpStream, SocketAddr, ConnectionSlot),
     shutdown: CancellationToken,
@@ -202,7 +202,7 @@ async fn serve_within(
 }
 
 impl ListenerSecurity {
-    pub(crate) fn auth_log(&self) -> Arc<AuthenticationLog> {
+    pub fn auth_log(&self) -> Arc<AuthenticationLog> {
         Arc::clone(&self.auth_log)
     }
 }

@@ -1,14 +1,17 @@
 //! The dispatch table: the handler of each API on each kind of listener.
 
+#[cfg(test)]
+mod manual;
+
 use std::sync::Arc;
 
+use access::changes::{self, Routed};
+use access::gate;
 use network::connection::Reply;
 use node::api::{Api, ApiSpec};
 use node::context::RequestContext;
 use protocol::{ApiKey, Decoder};
 
-use crate::changes::{self, Routed};
-use crate::gate;
 use crate::handlers::{self, ServedApis};
 
 #[derive(Debug)]
@@ -87,4 +90,40 @@ impl ApiTable {
 
 fn row(key: ApiKey) -> usize {
     usize::from(key.code().unsigned_abs())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use node::authorization::{OnDenial, permissions};
+    use security::acl::{Operation, ResourceType};
+
+    use super::*;
+    use crate::start::test_node::is_served;
+
+    /// APIs whose handlers make the check, because only they know whether the permission is needed.
+    const IN_HANDLERS: [ApiKey; 3] =
+        [ApiKey::Produce, ApiKey::FindCoordinator, ApiKey::CreateDelegationToken];
+
+    #[test]
+    fn every_request_level_permission_is_checked() {
+        let is_refused = |api: &ApiKey| {
+            permissions(*api).iter().any(|permission| permission.on_denial == OnDenial::Refused)
+        };
+        let served = ApiKey::ALL.iter().copied().filter(|api| is_served(*api));
+        let needed: BTreeSet<ApiKey> = served.filter(is_refused).collect();
+        let requested: BTreeSet<ApiKey> = gate::APIS.iter().copied().chain(IN_HANDLERS).collect();
+        let forgotten: Vec<_> = needed.difference(&requested).collect();
+        assert!(forgotten.is_empty(), "add {forgotten:?} to `gate!` in the access crate");
+        assert!(gate::APIS.iter().all(is_refused), "a gated API has no request-level permission");
+    }
+
+    #[test]
+    fn cve_2026_41115_consumer_group_describe_requires_describe() {
+        for api in [ApiKey::ConsumerGroupDescribe, ApiKey::DescribeGroups, ApiKey::ShareGroupDescribe] {
+            let operation = node::authorization::operation_on(api, ResourceType::Group);
+            assert_eq!(operation, Some(Operation::Describe), "{}", api.name());
+        }
+    }
 }

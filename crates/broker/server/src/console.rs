@@ -24,10 +24,10 @@ use node::live_configs::LiveConfigs;
 use security::Mechanism;
 use storage::fs::serving::run_blocking;
 use tokio::net::TcpListener;
+use web::accept::{Service, accept_loop};
+use web::bind::{BoundListener, HttpBindError, listen};
 
 use crate::broker::Broker;
-use crate::http::accept::{Service, accept_loop};
-use crate::http::{HttpBindError, listen};
 use access::BrokerAccess;
 
 const REMOTE_REFUSAL: &str = "Ottla's console accepts only connections from inside its container.\n\n\
@@ -44,15 +44,6 @@ pub(crate) struct ConsoleListener {
     /// Host name for the certificate, if the console serves TLS.
     certificate_host: Option<String>,
     refuses_remote: bool,
-}
-
-/// A broker listener with its bound and advertised addresses.
-#[derive(Clone, Debug)]
-pub(crate) struct BoundListener {
-    pub(crate) name: Arc<str>,
-    pub(crate) address: SocketAddr,
-    pub(crate) host: Arc<str>,
-    pub(crate) port: u16,
 }
 
 impl ConsoleListener {

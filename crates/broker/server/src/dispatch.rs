@@ -15,6 +15,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
+use authentication::Identified;
 use bytes::Bytes;
 use config::keys;
 use network::compute::{Lane, Tenant};
@@ -38,7 +39,6 @@ use security::Principal;
 use tokio::time::Instant;
 
 use crate::api_table::ApiTable;
-use crate::authentication::Identified;
 use crate::broker::Broker;
 use crate::forwarding;
 use crate::introduction::Introduction;

@@ -39,11 +39,12 @@ use storage::log_manager::LogManagerError;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
+use web::bind::{BoundListener, HttpBindError};
+use web::endpoints::EndpointListeners;
+use web::status::{HttpServer, load_access};
 
 use crate::banner::ReadyInfo;
-use crate::console::{BoundListener, ConsoleListener};
-use crate::endpoints::EndpointListeners;
-use crate::http::{HttpBindError, HttpServer, load_access};
+use crate::console::ConsoleListener;
 use components::{NodeComponents, open};
 use joining::join;
 use listening::{BoundSocket, accept_brokers, accept_controllers, bind_all};
@@ -147,7 +148,7 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
     let bound_listeners: Vec<BoundListener> = brokers.iter().map(bound_listener).collect();
     ready.endpoints = endpoints.urls(&config, &bound_listeners);
     let security = accept_brokers(&broker, &authenticator, brokers, &connections)?;
-    endpoints.serve(&broker, &security, &bound_listeners, &connections);
+    endpoints.serve(&broker.node, &broker.services.all, &security, &bound_listeners, &connections);
     // The console presents a listener's certificate, and those are loaded by now.
     if let Some(console) = console {
         console.serve(&broker, bound_listeners);

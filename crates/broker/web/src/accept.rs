@@ -37,16 +37,16 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 const HANDSHAKE_RECORD: u8 = 22;
 
 /// The routers that serve a connection.
-#[derive(Clone)]
-pub(crate) struct Service {
+#[derive(Clone, Debug)]
+pub struct Service {
     /// Serves plain HTTP.
-    pub(crate) plain: Router,
+    pub plain: Router,
     /// Serves TLS, if enabled.
-    pub(crate) encrypted: Option<(Arc<ServerTls>, Router)>,
+    pub encrypted: Option<(Arc<ServerTls>, Router)>,
 }
 
 /// Accepts connections for as long as the process runs. `service` is called for each one.
-pub(crate) async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) -> Service) {
+pub async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) -> Service) {
     let occupancy = Occupancy::new(platform::limits::descriptors().unwrap_or(u64::MAX));
     let slots = Arc::new(Semaphore::new(occupancy.connections_max + CLOSING_MAX));
     loop {

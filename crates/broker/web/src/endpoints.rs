@@ -14,25 +14,25 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use authentication::{HttpAuthenticator, ListenerSecurity};
 use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, HttpEndpoint, Listener, TlsConfig};
 use network::limits::Share;
 use network::listener::accept_loop;
 use network::task;
+use node::Node;
 use node::http::Endpoint;
+use node::service::Service;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::authentication::{HttpAuthenticator, ListenerSecurity};
-use crate::broker::Broker;
-use crate::console::BoundListener;
-use crate::http::{HttpBindError, listen};
+use crate::bind::{BoundListener, HttpBindError, listen};
 use browsers::BrowserGuard;
 
 /// The bound listeners, before they serve requests.
 #[derive(Debug, Default)]
-pub(crate) struct EndpointListeners(Vec<EndpointListener>);
+pub struct EndpointListeners(Vec<EndpointListener>);
 
 #[derive(Debug)]
 struct EndpointListener {
@@ -61,7 +61,7 @@ impl EndpointListeners {
     ///
     /// # Errors
     /// An explicitly configured address cannot be bound.
-    pub(crate) async fn open(config: &Config) -> Result<Self, HttpBindError> {
+    pub async fn open(config: &Config) -> Result<Self, HttpBindError> {
         let mut opened = Self::default();
         for settings in HttpEndpoint::ALL.into_iter().filter(|_| config.has_role(BROKER)) {
             let (Some((host, port)), Some(security)) =
@@ -83,31 +83,27 @@ impl EndpointListeners {
     }
 
     /// Returns the URL of every endpoint by its name, or `None` for one that is not served.
-    pub(crate) fn urls(
-        &self,
-        config: &Config,
-        kafka: &[BoundListener],
-    ) -> BTreeMap<&'static str, Option<String>> {
+    pub fn urls(&self, config: &Config, kafka: &[BoundListener]) -> BTreeMap<&'static str, Option<String>> {
         let url = |name| self.0.iter().find(|it| it.settings.name == name).map(|it| it.url(config, kafka));
         HttpEndpoint::ALL.iter().map(|settings| (settings.name, url(settings.name))).collect()
     }
 
     /// Starts accepting connections. `security` has the setup of each Kafka listener by its name.
-    pub(crate) fn serve(
+    pub fn serve(
         self,
-        broker: &Broker,
+        node: &Node,
+        services: &[Arc<dyn Service>],
         security: &BTreeMap<Arc<str>, ListenerSecurity>,
         kafka: &[BoundListener],
         connections: &TaskTracker,
     ) {
         for EndpointListener { settings, socket, host, address, security: listener } in self.0 {
-            let mut endpoints =
-                broker.services.all.iter().filter_map(|service| Arc::clone(service).endpoint());
+            let mut endpoints = services.iter().filter_map(|service| Arc::clone(service).endpoint());
             let endpoint = endpoints.find(|endpoint| endpoint.spec().name == settings.name);
             let (Some(endpoint), Some(security)) = (endpoint, security.get(&*listener.name)) else {
                 continue;
             };
-            let mut hosts = broker.node.config.get_list(settings.hosts_key);
+            let mut hosts = node.config.get_list(settings.hosts_key);
             hosts.extend(kafka.iter().map(|bound| bound.host.to_string()).chain([host]));
             let shared = Arc::new(Shared {
                 settings,
@@ -115,9 +111,9 @@ impl EndpointListeners {
                 endpoint,
                 authenticator: HttpAuthenticator::new(security, settings.name),
                 browsers: BrowserGuard::new(hosts, address.ip().is_loopback()),
-                shutdown: broker.node.shutdown.clone(),
+                shutdown: node.shutdown.clone(),
             });
-            let gate = broker.node.connections.gate(&shared.name, Share::Common);
+            let gate = node.connections.gate(&shared.name, Share::Common);
             let (shutdown, connections) = (shared.shutdown.clone(), connections.clone());
             let accept = accept_loop(socket, gate, move |socket, peer, slot| {
                 task::spawn(connections.track_future(connection::serve(

@@ -26,7 +26,9 @@ const CRATES: &[&str] =
 const PROGRAM_CRATES: &[&str] = &["config", "network", "server"];
 /// A directive for `server` also covers the other crates in `crates/broker`.
 const SERVER_CRATES: &[&str] = &[
+    "access",
     "admin",
+    "authentication",
     "cluster",
     "discovery",
     "groups",
@@ -38,6 +40,7 @@ const SERVER_CRATES: &[&str] = &[
     "share",
     "tiering",
     "transactions",
+    "web",
 ];
 /// Environment variable that, when set to `text`, selects readable lines on stderr even if stdout is not a
 /// terminal.
@@ -191,7 +194,7 @@ mod tests {
         let expanded = by_crate("server=debug");
         for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../broker")).unwrap() {
             let directive = format!("{}=debug", entry.unwrap().file_name().display());
-            assert!(expanded.split(',').any(|it| it == directive), "add it to OF_THE_SERVER: {directive}");
+            assert!(expanded.split(',').any(|it| it == directive), "add it to SERVER_CRATES: {directive}");
         }
     }
 }

@@ -14,7 +14,7 @@ use security::{Mechanism, Principal, Refusal, Refused};
 use tokio::sync::Semaphore;
 
 use super::cache::{Login, LoginCache, Proof};
-use crate::authentication::SaslState;
+use crate::SaslState;
 
 /// Passwords hashed at a time. Anyone can cause this work, so it must not take the compute pool from Kafka clients.
 const HASHING_MAX: usize = 2;

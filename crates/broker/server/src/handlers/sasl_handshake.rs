@@ -9,8 +9,6 @@ use model::ErrorCode;
 use node::context::RequestContext;
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 
-use crate::authentication;
-
 pub(super) const VERSIONS: RangeInclusive<i16> = authentication::HANDSHAKE_VERSIONS;
 
 pub(super) fn handle(_: &RequestContext, _: SaslHandshakeRequest) -> SaslHandshakeResponse {

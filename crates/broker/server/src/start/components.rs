@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use authentication::Authenticator;
 use cluster::observer::{MetadataFetcher, discover};
 use cluster::quorum::{follows_others, is_new, new_cluster_id, quorum_options};
 use config::{CONTROLLER, Config, DynamicBrokerConfigs, keys};
@@ -33,7 +34,6 @@ use super::controller_options::controller_options;
 use super::listening::{BoundSocket, ListenerContext};
 use super::mode::Mode;
 use super::takeover::take_over;
-use crate::authentication::Authenticator;
 
 /// The components that exist before the node is registered.
 #[derive(Clone)]

@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
+use authentication::Identified;
 use bytes::Bytes;
 use controller::Controller;
 use model::{BrokerEpoch, BrokerId};
@@ -19,7 +20,6 @@ use protocol::{ApiKey, RequestPrefix};
 use security::Principal;
 
 use super::controller_access::ControllerAccess;
-use crate::authentication::Identified;
 use crate::broker::Broker;
 use crate::dispatch::ClientService;
 

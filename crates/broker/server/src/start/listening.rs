@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::{Arc, OnceLock};
 
+use authentication::{Authenticator, ListenerSecurity};
 use cluster::quorum::own_host;
 use config::{BROKER, CONTROLLER, Config, Listener, keys};
 use controller::Controller;
@@ -19,7 +20,6 @@ use super::StartError;
 use super::controller_access::ControllerAccess;
 use super::controller_service::ControllerService;
 use super::hostname::hostname;
-use crate::authentication::{self, Authenticator, ListenerSecurity};
 use crate::broker::Broker;
 use crate::dispatch::ClientService;
 

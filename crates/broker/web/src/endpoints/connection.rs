@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use authentication::AUTHENTICATION_TIMEOUT;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use network::limits::{Activity, ConnectionSlot};
@@ -18,8 +19,7 @@ use tokio_util::either::Either;
 
 use super::Shared;
 use super::request::Connection;
-use crate::authentication::AUTHENTICATION_TIMEOUT;
-use crate::http::accept::{HEAD_BYTES_MAX, WriteTimeoutStream, http1_builder};
+use crate::accept::{HEAD_BYTES_MAX, WriteTimeoutStream, http1_builder};
 
 /// Size limit for a request's headers, unless they may hold a token.
 const SMALL_HEAD_BYTES_MAX: usize = 16 << 10;

@@ -10,6 +10,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use authentication::{Denial, HttpSession};
 use bytes::Bytes;
 use hyper::body::{Body as _, Incoming};
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
@@ -25,7 +26,6 @@ use security::Principal;
 use super::body::{self, BodyError, ResponseBody};
 use super::browsers::Rejection;
 use super::{Shared, media};
-use crate::authentication::{Denial, HttpSession};
 
 const METHODS: &str = "GET, HEAD, POST, PUT, DELETE, OPTIONS";
 const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");

@@ -18,7 +18,7 @@ use node::live_configs::LiveConfigs;
 pub(super) struct Encrypted;
 
 #[derive(Debug, Default)]
-pub(crate) struct Access {
+pub struct Access {
     settings: MetricsAccess,
     tls: ArcSwapOption<ServerTls>,
 }

@@ -4,7 +4,7 @@ use std::fmt;
 
 /// A check passes if it has no reasons.
 #[derive(Debug, Default)]
-pub(in crate::http) struct Verdict {
+pub(in crate::status) struct Verdict {
     pub(super) reasons: Vec<Remark>,
     /// Facts that the operator should know, but that waiting would not change.
     pub(super) warnings: Vec<Remark>,
@@ -24,7 +24,7 @@ impl Verdict {
     }
 
     /// Returns the reasons and the warnings.
-    pub(in crate::http) fn render(&self, shows_details: bool) -> (Vec<String>, Vec<String>) {
+    pub(in crate::status) fn render(&self, shows_details: bool) -> (Vec<String>, Vec<String>) {
         let render = |remark: &Remark| match remark.detail.as_ref().filter(|_| shows_details) {
             Some(detail) => format!("{}: {detail}", remark.text),
             None => remark.text.clone(),
