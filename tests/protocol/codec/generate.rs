@@ -7,6 +7,7 @@
 use protocol::schema::FieldSchema;
 
 use super::catalog::Entry;
+use super::hex::Hex;
 use super::random::Random;
 
 /// A random `entry` in `version`.
@@ -214,12 +215,7 @@ fn every_message_round_trips_in_every_version() {
             for _ in 0..100 {
                 let bytes = message(&entry, version, &mut random);
                 let again = (entry.recode)(bytes.clone().into(), version);
-                assert_eq!(
-                    again.as_deref().map(super::hex::encode),
-                    Ok(super::hex::encode(&bytes)),
-                    "{} {version}",
-                    entry.name
-                );
+                assert_eq!(again.as_deref().map(Hex), Ok(Hex(&bytes)), "{} {version}", entry.name);
                 cases += 1;
             }
         }

@@ -1,7 +1,19 @@
 //! Hexadecimal encoding.
 
+use std::fmt;
+
 pub(super) fn encode(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Compares as bytes, and prints as hexadecimal digits. An assertion thus encodes them only if it fails.
+#[derive(PartialEq)]
+pub(super) struct Hex<'a>(pub(super) &'a [u8]);
+
+impl fmt::Debug for Hex<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&encode(self.0))
+    }
 }
 
 /// `None` when the text is not pairs of hexadecimal digits.

@@ -7,7 +7,7 @@ use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
 
 use super::catalog::{Entry, entries};
 use super::generate::message;
-use super::hex;
+use super::hex::Hex;
 use super::random::Random;
 
 const CASES: usize = 100;
@@ -25,9 +25,9 @@ fn the_crate_kafka_protocol_reads_and_writes_the_same_bytes() {
             for _ in 0..CASES {
                 let bytes = Bytes::from(message(entry, version, &mut random));
                 let theirs = recode(entry, version, bytes.clone());
-                assert_eq!(hex::encode(&theirs), hex::encode(&bytes), "{} {version}", entry.name);
+                assert_eq!(Hex(&theirs), Hex(&bytes), "{} {version}", entry.name);
                 let ours = (entry.recode)(theirs.freeze(), version).expect("their bytes are valid");
-                assert_eq!(hex::encode(&ours), hex::encode(&bytes), "{} {version}", entry.name);
+                assert_eq!(Hex(&ours), Hex(&bytes), "{} {version}", entry.name);
                 cases += 1;
             }
             pairs += 1;

@@ -121,7 +121,7 @@ fn check(entry: &Entry, version: i16, bytes: &[u8]) {
     if decoded.is_ok() {
         let once = (entry.recode)(frame, version).unwrap_or_else(|error| panic!("{}: {error}", about()));
         let twice = (entry.recode)(once.clone(), version);
-        assert_eq!(twice.as_deref().map(hex::encode), Ok(hex::encode(&once)), "{}", about());
+        assert_eq!(twice.as_deref().map(hex::Hex), Ok(hex::Hex(&once)), "{}", about());
     }
 }
 
