@@ -15,6 +15,8 @@ use std::time::Duration;
 use tests::subject::{Subject, unique};
 use tests::tool::{Tool, signal};
 
+use super::members::produce;
+
 const PARTITIONS: u32 = 3;
 /// Records produced to each partition per phase.
 const RECORDS: u64 = 200;
@@ -110,13 +112,8 @@ impl Group {
 
     /// Produces `RECORDS` more records to each partition.
     fn produce(&mut self) {
-        let lines: String =
-            (self.produced..self.produced + RECORDS).map(|number| format!("{number}\n")).collect();
-        for partition in 0..PARTITIONS {
-            let partition = partition.to_string();
-            let arguments = ["-P", "-q", "-E", "-t", &self.topic, "-p", &partition, "-X", "acks=all"];
-            Tool::new("kcat").args(["-b", &self.bootstrap()]).args(arguments).stdin(lines.clone()).succeeds();
-        }
+        let numbers = self.produced..self.produced + RECORDS;
+        produce(self.subject.as_ref().unwrap(), &self.topic, PARTITIONS, numbers);
         self.produced += RECORDS;
     }
 
