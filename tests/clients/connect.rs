@@ -5,7 +5,7 @@ use std::process::Child;
 
 use tests::ports::free_ports;
 use tests::subject::{Subject, unique};
-use tests::tool::Tool;
+use tests::tool::{Tool, java_tmpdir};
 use tests::wait::until;
 
 #[test]
@@ -213,7 +213,8 @@ impl Process {
         let file = directory.join(format!("{name}.properties"));
         std::fs::write(&file, settings).unwrap();
         let log = std::fs::File::create(directory.join(format!("{name}.log"))).unwrap();
-        Self { child: Tool::connect_member(name).arg(file).spawn_logging(log) }
+        let program = Tool::connect_member(name).env("KAFKA_OPTS", &java_tmpdir(directory));
+        Self { child: program.arg(file).spawn_logging(log) }
     }
 }
 

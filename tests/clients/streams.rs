@@ -267,7 +267,7 @@ struct Application {
 
 impl Application {
     fn start_with(store: &str, arguments: &[&str], state: &tempfile::TempDir, more: &[&str]) -> Self {
-        let program = Tool::java_member("WordCount.java").arg(store).args(arguments);
+        let program = Tool::java_member_in(state.path(), "WordCount.java").arg(store).args(arguments);
         let mut child = program.arg(state.path()).args(more).spawn();
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
         // Log output of Streams may precede the word on the same line.

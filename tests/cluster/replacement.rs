@@ -126,7 +126,8 @@ fn a_leader_with_a_full_disk_hands_over_until_it_has_space() {
             disk = SmallDisk::mount(dir);
         }
     });
-    let disk = disk.as_ref().expect("mounting a small disk needs root");
+    // Moved, so that it is unmounted before the cluster removes its directory.
+    let disk = disk.expect("mounting a small disk needs root");
     cluster.create_topic(assigned_topic("busy", &[&[1, 2, 3]]));
     cluster.create_topic(assigned_topic("idle", &[&[1, 2, 3]]));
     cluster.client().produce("idle", 0, RawBatch::of(&["a"], 1_000));

@@ -6,11 +6,13 @@
 //! ```
 
 use std::io::{BufRead, BufReader, Write};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
+use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -47,6 +49,7 @@ impl Browser {
             tempfile::Builder::new().prefix("ottla-browser-").tempdir().expect("a temporary directory");
         let mut command = Command::new("sh");
         command.args(["-c", START]).arg(profile.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command.env("TMPDIR", profile.path()).process_group(0);
         let mut child = command.spawn().expect("sh");
         let (line_sender, output) = channel();
         let answers = BufReader::new(child.stdout.take().expect("stdout"));
@@ -195,8 +198,8 @@ impl Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // Its child processes exit with it.
-        drop(self.child.kill());
+        // Kill the whole group: Chromium's child processes would write to the profile while it is removed.
+        let _killed = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
         drop(self.child.wait());
     }
 }

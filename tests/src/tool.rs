@@ -120,6 +120,12 @@ impl Tool {
         Self::member(Path::new("java")).java_source(source)
     }
 
+    /// Like [`Tool::java_member`], with its temporary files in `dir`. See [`java_tmpdir`].
+    #[must_use]
+    pub fn java_member_in(dir: &Path, source: &str) -> Self {
+        Self::member(Path::new("java")).arg(java_tmpdir(dir)).java_source(source)
+    }
+
     /// A Java program that exits by itself.
     #[must_use]
     pub fn java(source: &str) -> Self {
@@ -232,6 +238,13 @@ impl Tool {
         assert!(finished.code != Some(0), "{call} was expected to fail\n{finished}");
         finished
     }
+}
+
+/// Returns the JVM option that puts temporary files in `dir`. Use it for a JVM that the test kills, which
+/// leaves behind the native libraries that it has unpacked (RocksDB, Snappy, LZ4).
+#[must_use]
+pub fn java_tmpdir(dir: &Path) -> String {
+    format!("-Djava.io.tmpdir={}", dir.display())
 }
 
 /// Stops a program started by [`Tool::spawn`] and waits for it. Uses SIGTERM, which the wrapper process

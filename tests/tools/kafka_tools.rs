@@ -48,12 +48,14 @@ fn is_set(name: &str) -> bool {
 #[test]
 #[ignore = "tier 2: needs java"]
 fn kafka_tools_print_the_same_as_against_apache_kafka() {
+    let classes = shell::compile();
+    let start = || Shell::start(classes.path());
     if tests::recorded::is_recording() {
-        report(&in_parallel(Shell::start, record_kafka));
+        report(&in_parallel(start, record_kafka));
     } else if is_set("OTTLA_TOOLS_ORACLE") {
-        report(&in_parallel(Shell::start, check_kafka));
+        report(&in_parallel(start, check_kafka));
     }
-    report(&in_parallel(Shell::start, check_ottla));
+    report(&in_parallel(start, check_ottla));
 }
 
 #[test]
@@ -66,7 +68,10 @@ fn report(failures: &[String]) {
 }
 
 /// Runs `work` on each case file and returns all failures.
-fn in_parallel<R: Runner>(start: fn() -> R, work: fn(&mut dyn Runner, &File) -> Vec<String>) -> Vec<String> {
+fn in_parallel<R: Runner>(
+    start: impl Fn() -> R + Sync,
+    work: fn(&mut dyn Runner, &File) -> Vec<String>,
+) -> Vec<String> {
     let files = Mutex::new(cases::files().into_iter());
     let failures = Mutex::new(Vec::new());
     std::thread::scope(|scope| {

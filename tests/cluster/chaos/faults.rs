@@ -45,9 +45,10 @@ const ON_SMALL_DISK: i32 = 3;
 
 /// A cluster and the fault injectors for its disks.
 pub(super) struct Victims {
-    pub(super) cluster: Cluster,
-    /// The disk of node [`ON_SMALL_DISK`], if one can be mounted on this machine.
+    /// The disk of node [`ON_SMALL_DISK`], if one can be mounted on this machine. Dropped before the cluster,
+    /// which cannot remove a mount point.
     disk: Option<SmallDisk>,
+    pub(super) cluster: Cluster,
     syncs: Option<FailingSyncs>,
     /// Kept alive because nodes read the files on every start.
     _certificates: Option<Certificates>,
@@ -72,7 +73,7 @@ impl Victims {
             Some(certificates) => Cluster::start_secured(3, &SETTINGS, &environment, certificates, prepare),
             None => Cluster::start_subject(3, &SETTINGS, &environment, prepare),
         };
-        Self { cluster, disk, syncs, _certificates: certificates }
+        Self { disk, cluster, syncs, _certificates: certificates }
     }
 
     /// Injects one fault and repairs it. Returns `false` if the fault is not available on this machine.

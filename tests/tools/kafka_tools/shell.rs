@@ -3,10 +3,9 @@
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::sync::OnceLock;
 
 use tempfile::TempDir;
-use tests::tool::kafka_home;
+use tests::tool::{java_tmpdir, kafka_home};
 
 use super::runner::{Answer, Runner};
 
@@ -17,12 +16,14 @@ pub(super) struct Shell {
     process: Child,
     input: ChildStdin,
     output: BufReader<ChildStdout>,
+    _tmpdir: TempDir,
 }
 
 impl Shell {
-    pub(super) fn start() -> Self {
+    /// Starts a JVM with the classes that [`compile`] has produced.
+    pub(super) fn start(classes: &Path) -> Self {
         let home = kafka_home();
-        let classes = classes();
+        let tmpdir = tempfile::tempdir().expect("a temporary directory");
         let mut process = Command::new("java")
             .args([
                 "-Xmx512m",
@@ -31,6 +32,7 @@ impl Shell {
                 "-Xshare:auto",
                 "-Xlog:cds=off",
             ])
+            .arg(java_tmpdir(tmpdir.path()))
             .arg(format!("-XX:SharedArchiveFile={}", home.join("config/tools.jsa").display()))
             .arg(format!("-Dlog4j2.configurationFile={}", home.join("config/log4j2.yaml").display()))
             .args(["--add-opens=java.base/java.lang=ALL-UNNAMED", "-Xlog:class+path=off"])
@@ -45,7 +47,7 @@ impl Shell {
             .expect("java");
         let input = process.stdin.take().expect("stdin");
         let output = BufReader::new(process.stdout.take().expect("stdout"));
-        Self { process, input, output }
+        Self { process, input, output, _tmpdir: tmpdir }
     }
 }
 
@@ -83,22 +85,18 @@ fn main_class(tool: &str) -> String {
     words.skip(1).map(ToOwned::to_owned).next().expect("a class behind kafka-run-class.sh")
 }
 
-/// The folder of our compiled classes.
-fn classes() -> &'static Path {
-    static FOLDER: OnceLock<TempDir> = OnceLock::new();
-    let folder = FOLDER.get_or_init(|| {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        let sources = tests::dir().join("tools/kafka_tools");
-        let output = Command::new("javac")
-            .args(["-Xlint:all", "-Werror", "-cp"])
-            .arg(kafka_home().join("lib/*"))
-            .arg("-d")
-            .arg(folder.path())
-            .args([sources.join("Shell.java"), sources.join("Steps.java")])
-            .output()
-            .expect("javac");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        folder
-    });
-    folder.path()
+/// Compiles `Shell.java` and `Steps.java`, and returns the directory of their classes.
+pub(super) fn compile() -> TempDir {
+    let classes = tempfile::tempdir().expect("a temporary directory");
+    let sources = tests::dir().join("tools/kafka_tools");
+    let output = Command::new("javac")
+        .args(["-Xlint:all", "-Werror", "-cp"])
+        .arg(kafka_home().join("lib/*"))
+        .arg("-d")
+        .arg(classes.path())
+        .args([sources.join("Shell.java"), sources.join("Steps.java")])
+        .output()
+        .expect("javac");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    classes
 }
