@@ -26,7 +26,7 @@ pub enum Error {
     Truncated,
     #[error("invalid length {0}")]
     Length(i64),
-    #[error("a string is not UTF-8")]
+    #[error("a string is not UTF-8, and is too long once its invalid bytes are replaced")]
     Utf8,
     #[error("a field that must not be null is null")]
     Null,
