@@ -13,6 +13,9 @@ use protocol::messages::alter_partition::{
 };
 use replication::{IsrProposal, IsrResponse, Partition};
 
+/// Empty tagged field of a partition in AlterPartition: the leader offers to hand over. A controller that does not know
+/// the field shrinks the ISR.
+pub(crate) const HAND_OVER_TAG: u32 = 20_000;
 /// Timeout for reaching an active controller.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// AlterPartition version.

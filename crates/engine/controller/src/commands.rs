@@ -23,6 +23,7 @@ pub(crate) mod elect_uncleanly;
 pub(crate) mod fence_brokers;
 pub(crate) mod finish_decommission;
 pub(crate) mod full_log_dirs;
+mod hand_over;
 pub(crate) mod log_dirs_offline;
 pub(crate) mod move_replicas;
 pub(crate) mod raise_internal_topics;

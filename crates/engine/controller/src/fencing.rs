@@ -17,6 +17,8 @@ use metadata::{BrokerImage, MetadataImage};
 use model::{BrokerEpoch, BrokerId, Offset, Uuid};
 use timebase::Monotonic;
 
+use crate::handovers::{Candidates, Handovers};
+
 /// The contents of a broker's heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerHeartbeat {
@@ -49,6 +51,7 @@ pub(crate) enum Transition {
 /// The brokers' sessions with this controller while it is active.
 #[derive(Debug)]
 pub(crate) struct Sessions {
+    pub(crate) handovers: Handovers,
     session_timeout_ms: i64,
     brokers: BTreeMap<BrokerId, Session>,
     last_checked_at: Monotonic,
@@ -69,7 +72,9 @@ struct Session {
 impl Sessions {
     /// Starts a session for every registered broker. Called when the controller becomes active.
     pub(crate) fn new(session_timeout_ms: i64, now: Monotonic, image: &MetadataImage) -> Self {
-        let mut sessions = Self { session_timeout_ms, brokers: BTreeMap::new(), last_checked_at: now };
+        let handovers = Handovers::new(session_timeout_ms);
+        let mut sessions =
+            Self { handovers, session_timeout_ms, brokers: BTreeMap::new(), last_checked_at: now };
         for broker in image.brokers().filter(|broker| !broker.fenced) {
             sessions.brokers.insert(broker.id, Session::new(broker.epoch, now));
         }
@@ -104,6 +109,15 @@ impl Sessions {
     /// Whether a broker has sent a heartbeat in its session.
     pub(crate) fn has_heartbeated(&self, id: BrokerId) -> bool {
         self.brokers.get(&id).is_some_and(|session| session.metadata_offset != Offset::NONE)
+    }
+
+    /// Returns the brokers that may take over from a leader that its followers cannot reach.
+    pub(crate) fn candidates(&self, now: Monotonic) -> Candidates {
+        let is_recent =
+            |session: &Session| now.0.saturating_sub(session.last_contact.0) <= self.session_timeout_ms / 2;
+        let alive =
+            self.brokers.iter().filter(|(id, session)| self.has_heartbeated(**id) && is_recent(session));
+        Candidates { alive: alive.map(|(id, _)| *id).collect(), barred: self.handovers.barred(now) }
     }
 
     /// `offset` is the metadata offset at which the broker's leaderships were handed over.

@@ -12,6 +12,7 @@ mod controller;
 mod decision;
 mod export;
 mod fencing;
+mod handovers;
 mod join_marker;
 mod kafka_entry;
 mod limits;

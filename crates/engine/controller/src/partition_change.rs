@@ -7,7 +7,8 @@
 //!              A broker in maintenance or being decommissioned leads only if no other replica with free space can
 //! ISR          fenced, stopping or lagging brokers leave it. Without a leader the last members stay, or become eligible
 //!              leader replicas if the cluster has them enabled (KIP-966)
-//! reassignment completes when all new replicas are in the ISR; the old ones are then removed
+//! reassignment completes when all new replicas are in the ISR; the old ones are then removed. One that lowers the
+//!              replication factor waits for all replicas that stay
 //! restore      a replica that is searching for a restored topic's files cannot lead, and leaves the ISR when another leads
 //! ```
 //!
@@ -45,6 +46,8 @@ pub(crate) struct PartitionChange<'a> {
     topic_id: Uuid,
     index: i32,
     election: Election,
+    /// The replica that leads if it can, in place of the current leader.
+    successor: Option<BrokerId>,
     is_new_leadership: bool,
     /// A broker that shut down uncleanly and may have lost the records it acknowledged last.
     distrusted: Option<BrokerId>,
@@ -78,6 +81,7 @@ impl<'a> PartitionChange<'a> {
             topic_id,
             index,
             election: if rules.unclean_leader_election { Election::Unclean } else { Election::Any },
+            successor: None,
             is_new_leadership: false,
             distrusted: None,
             disqualified: None,
@@ -112,6 +116,13 @@ impl<'a> PartitionChange<'a> {
     #[must_use]
     pub(crate) fn may_start_empty(mut self, brokers: &'a [BrokerId]) -> Self {
         self.may_start_empty = brokers;
+        self
+    }
+
+    /// Elects `id` if it has all committed records, free space, and no reason to avoid leadership.
+    #[must_use]
+    pub(crate) fn successor(mut self, id: BrokerId) -> Self {
+        self.successor = Some(id);
         self
     }
 
@@ -250,6 +261,11 @@ impl<'a> PartitionChange<'a> {
         if !is_moving || staying.is_empty() || !self.adding.iter().all(|id| staying.contains(id)) {
             return;
         }
+        // With fewer new replicas than old ones, the ISR could shrink to one member although more replicas are in sync.
+        let is_reduction = self.adding.len() < self.removing.len();
+        if is_reduction && staying.len() < self.replicas.iter().filter(stays).count() {
+            return;
+        }
         self.replicas.retain(|id| !self.removing.contains(id));
         self.elr.retain(|id| !self.removing.contains(id));
         self.isr = staying;
@@ -268,7 +284,7 @@ impl<'a> PartitionChange<'a> {
             return;
         }
         let minimum = effective_min_isr(self.rules.min_insync_replicas, &self.replicas, &self.adding);
-        if self.election == Election::Unclean || self.isr.len() >= minimum {
+        if self.isr.len() >= minimum {
             self.elr.clear();
             return;
         }
@@ -290,6 +306,8 @@ impl<'a> PartitionChange<'a> {
         }
         if is_unclean {
             self.recovery = LeaderRecoveryState::Recovering;
+            // The new leader's log defines what is committed, so no other replica is known to have all of it.
+            self.elr.clear();
         }
         if leader.is_some() && self.before.leader.is_none() {
             // Replicas that are still searching may find nothing, or run a version that does not search. They
@@ -313,7 +331,9 @@ impl<'a> PartitionChange<'a> {
         let is_willing = |id: &BrokerId| !self.image.avoids_leadership(*id);
         let is_ideal = |id: &BrokerId| has_everything(id) && has_space(id) && is_willing(id);
         let current = self.before.leader.filter(has_everything);
-        let clean = first
+        let clean = self
+            .successor
+            .or(first)
             .filter(is_ideal)
             .or_else(|| current.filter(is_willing))
             .or_else(|| self.replicas.iter().copied().find(is_ideal))

@@ -3,6 +3,8 @@
 //!
 //! - Version 2 (KIP-841): topic ids; INELIGIBLE_REPLICA for brokers that are fenced or shutting down.
 //! - Version 3 (KIP-903): broker epochs, which keep a broker that has since restarted out of the ISR.
+//!
+//! With a private tagged field, a leader that its followers cannot reach offers to hand over (docs/formats.md).
 
 use std::ops::RangeInclusive;
 
@@ -16,6 +18,8 @@ use protocol::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, RequestPartitionData, RequestTopicData,
     ResponsePartitionData, ResponseTopicData,
 };
+
+use crate::isr_updates::HAND_OVER_TAG;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 2..=3;
 
@@ -65,6 +69,7 @@ fn changes(topic: &RequestTopicData) -> Vec<IsrChange> {
             } else {
                 LeaderRecoveryState::Recovered
             },
+            may_hand_over: requested.unknown_tags.get(HAND_OVER_TAG).is_some(),
         }
     };
     topic.partitions.iter().map(change).collect()

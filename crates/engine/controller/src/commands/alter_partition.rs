@@ -3,14 +3,19 @@
 //! The request's leader epoch and partition epoch are compared with the current ones; a stale request gets an
 //! error and changes nothing. A broker cannot join the ISR if it is fenced, is shutting down, or has
 //! restarted since it fetched (KIP-903), because it may have lost data.
+//!
+//! A leader that its followers cannot reach may offer to hand over its leadership instead: see `hand_over.rs`.
 
 use std::collections::BTreeSet;
 
 use metadata::{LeaderRecoveryState, MetadataImage, MetadataRecord, PartitionImage};
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Uuid};
+use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 
+use super::hand_over::{self, Handover};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
+use crate::handovers::Candidates;
 use crate::partition_change::PartitionChange;
 
 /// An ISR change requested by a partition's leader.
@@ -23,6 +28,8 @@ pub struct IsrChange {
     /// The new ISR with broker epochs; −1 means unknown.
     pub isr: Vec<(BrokerId, BrokerEpoch)>,
     pub recovery: LeaderRecoveryState,
+    /// The removed members cannot reach the leader, and one of them may lead instead.
+    pub may_hand_over: bool,
 }
 
 /// The partition's state after the change.
@@ -43,6 +50,7 @@ pub(crate) fn decide(
     rules: &dyn ConfigRules,
     (id, epoch): (BrokerId, BrokerEpoch),
     changes: &[IsrChange],
+    candidates: &Candidates,
 ) -> Decision<Answer> {
     if image.broker(id).is_none_or(|broker| broker.epoch != epoch) {
         return Decision { records: Vec::new(), answer: Err(ErrorCode::StaleBrokerEpoch.into()) };
@@ -50,15 +58,17 @@ pub(crate) fn decide(
     let mut records = Vec::new();
     let answer = changes.iter().map(|change| {
         let partition = check(image, id, change)?;
-        check_directories(image, rules, change, partition)?;
-        let record = alter(image, rules, change, partition);
+        let is_admitted =
+            check_brokers(image, change).and_then(|()| check_directories(image, rules, change, partition));
+        is_admitted.inspect_err(|_| records.extend(invalidate_expansion(change, partition)))?;
+        let record = alter(image, rules, (change, partition), candidates)?;
         let mut after = partition.clone();
         if let Some(MetadataRecord::PartitionChange(record)) = &record {
             after.apply_change(record);
         }
         records.extend(record);
         if after.leader_epoch != partition.leader_epoch {
-            // The change completed a reassignment, and the leader is not among the target replicas.
+            // The leader has handed over, or the change completed a reassignment that removes replicas.
             return Err(ErrorCode::NewLeaderElected.into());
         }
         Ok(IsrChanged {
@@ -73,17 +83,33 @@ pub(crate) fn decide(
     Decision { records, answer }
 }
 
+/// Returns a record that only raises the partition epoch, if the refused change adds a member. The leader stops waiting for
+/// that replica, so a delayed duplicate of the request must not succeed once the replica is eligible again.
+fn invalidate_expansion(change: &IsrChange, partition: &PartitionImage) -> Option<MetadataRecord> {
+    let record = PartitionChangeRecord {
+        topic_id: change.topic_id,
+        partition_id: change.partition,
+        ..PartitionChangeRecord::default()
+    };
+    change.isr.iter().any(|(id, _)| !partition.isr.contains(id)).then(|| record.into())
+}
+
 fn alter(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
-    change: &IsrChange,
-    partition: &PartitionImage,
-) -> Option<MetadataRecord> {
-    let topic = image.topic_by_id(change.topic_id)?;
+    (change, partition): (&IsrChange, &PartitionImage),
+    candidates: &Candidates,
+) -> Result<Option<MetadataRecord>, ApiError> {
+    let topic = image.topic_by_id(change.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
     let topic_rules = rules.topic_rules(image, &topic.name);
+    match hand_over::decide(image, topic_rules, (change, partition), candidates) {
+        Handover::Declined => {}
+        Handover::Postponed => return Err(ErrorCode::OperationNotAttempted.into()),
+        Handover::Elected(record) => return Ok(Some(record)),
+    }
     let started = PartitionChange::of(image, topic_rules, (topic.id, change.partition), partition);
     let isr = change.isr.iter().map(|(id, _)| *id).collect();
-    started.isr(isr).recovery(change.recovery).build()
+    Ok(started.isr(isr).recovery(change.recovery).build())
 }
 
 fn check<'a>(
@@ -118,6 +144,11 @@ fn check<'a>(
     if !is_sound || goes_back || is_recovering && members.len() > 1 {
         return refuse(ErrorCode::InvalidRequest);
     }
+    Ok(partition)
+}
+
+/// Refuses a member that is fenced, is shutting down or has restarted.
+fn check_brokers(image: &MetadataImage, change: &IsrChange) -> Result<(), ApiError> {
     let ineligible = change.isr.iter().find(|(id, epoch)| {
         let is_current = |registered: BrokerEpoch| epoch.0 < 0 || *epoch == registered;
         image.broker(*id).is_none_or(|broker| !broker.is_active() || !is_current(broker.epoch))
@@ -127,7 +158,7 @@ fn check<'a>(
             let message = format!("Broker {id} is fenced, is in controlled shutdown, or has restarted.");
             Err(ApiError::new(ErrorCode::IneligibleReplica, message))
         }
-        None => Ok(partition),
+        None => Ok(()),
     }
 }
 
@@ -204,12 +235,18 @@ mod tests {
             partition_epoch: 9,
             isr: isr.iter().map(|id| (BrokerId(*id), BrokerEpoch(i64::from(*id) * 100))).collect(),
             recovery: LeaderRecoveryState::Recovered,
+            may_hand_over: false,
         }
     }
 
     fn ask(change: &IsrChange) -> (usize, Result<IsrChanged, ErrorCode>) {
-        let decision =
-            decide(&image(), &TestRules, (BrokerId(1), BrokerEpoch(100)), std::slice::from_ref(change));
+        let decision = decide(
+            &image(),
+            &TestRules,
+            (BrokerId(1), BrokerEpoch(100)),
+            std::slice::from_ref(change),
+            &Candidates::default(),
+        );
         let answer = decision.answer.unwrap().pop().unwrap();
         (decision.records.len(), answer.map_err(|error| error.code))
     }
@@ -246,10 +283,11 @@ mod tests {
             let mut image = image();
             image.apply(&[replaced.into(), moved.into()], Offset(2)).unwrap();
             let join = IsrChange { partition_epoch: 10, ..change(&[1, 2, 3]) };
-            let answer = decide(&image, &TestRules, (BrokerId(1), BrokerEpoch(100)), &[join])
-                .answer
-                .unwrap()
-                .remove(0);
+            let answer =
+                decide(&image, &TestRules, (BrokerId(1), BrokerEpoch(100)), &[join], &Candidates::default())
+                    .answer
+                    .unwrap()
+                    .remove(0);
             assert_eq!(answer.map(drop).map_err(|error| error.code), expected);
         }
     }
@@ -283,10 +321,33 @@ mod tests {
     }
 
     #[test]
+    fn delayed_duplicate_of_a_refused_expansion_is_rejected() {
+        let (leader, join) = ((BrokerId(1), BrokerEpoch(100)), [change(&[1, 2, 4])]);
+        let mut image = image();
+        let refused = decide(&image, &TestRules, leader, &join, &Candidates::default());
+        image.apply(&refused.records, Offset(2)).unwrap();
+        image.apply(&[broker(4, false)], Offset(3)).unwrap();
+        let late = decide(&image, &TestRules, leader, &join, &Candidates::default());
+        assert_eq!(late.answer.unwrap().remove(0).unwrap_err().code, ErrorCode::InvalidUpdateVersion);
+    }
+
+    #[test]
     fn stale_broker_epoch_is_rejected() {
-        let decision = decide(&image(), &TestRules, (BrokerId(1), BrokerEpoch(99)), &[change(&[1])]);
+        let decision = decide(
+            &image(),
+            &TestRules,
+            (BrokerId(1), BrokerEpoch(99)),
+            &[change(&[1])],
+            &Candidates::default(),
+        );
         assert_eq!(decision.answer.unwrap_err().code, ErrorCode::StaleBrokerEpoch);
-        let decision = decide(&image(), &TestRules, (BrokerId(2), BrokerEpoch(200)), &[change(&[1])]);
+        let decision = decide(
+            &image(),
+            &TestRules,
+            (BrokerId(2), BrokerEpoch(200)),
+            &[change(&[1])],
+            &Candidates::default(),
+        );
         assert_eq!(decision.answer.unwrap().pop().unwrap().unwrap_err().code, ErrorCode::InvalidRequest);
     }
 }

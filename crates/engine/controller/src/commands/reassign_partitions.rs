@@ -1,7 +1,8 @@
 //! Reassigns partitions to other replicas (KIP-455).
 //!
 //! New replicas are added first. The old ones are removed by the ISR change that brings the last new replica
-//! into the ISR. If nothing has to be copied, the reassignment completes immediately.
+//! into the ISR. A reassignment that lowers the replication factor also waits until all remaining replicas are in
+//! the ISR. If there is nothing to wait for, it completes immediately.
 
 use metadata::{LeaderRecoveryState, MetadataImage, MetadataRecord, MoveReason, MoveTerms};
 use model::{ApiError, BrokerId, ErrorCode};
@@ -89,10 +90,12 @@ pub(super) fn start(change: PartitionChange<'_>, target: &[BrokerId]) -> Option<
     let adding: Vec<BrokerId> = target.iter().filter(|id| !before.contains(id)).copied().collect();
     let mut removing: Vec<BrokerId> = before.iter().filter(|id| !target.contains(id)).copied().collect();
     let isr = &change.before().isr;
-    if !isr.iter().any(|id| target.contains(id) || before.contains(id)) {
-        // The only in-sync replicas belong to the abandoned reassignment. Keep them until the new replicas
+    let abandoned: Vec<BrokerId> =
+        isr.iter().filter(|id| !target.contains(id) && !before.contains(id)).copied().collect();
+    if isr.len() - abandoned.len() < change.rules().min_insync_replicas.max(1) {
+        // The ISR needs the replicas that the replaced reassignment added. Keep them until the new replicas
         // have caught up.
-        removing.extend(isr);
+        removing.extend(abandoned);
     }
     let replicas: Vec<BrokerId> = target.iter().chain(&removing).copied().collect();
     change.replicas(replicas, adding, removing).build()

@@ -1,6 +1,7 @@
 mod acls;
 mod brokers;
 mod disks;
+mod isr;
 mod node_states;
 mod random;
 mod replicas;

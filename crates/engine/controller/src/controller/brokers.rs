@@ -45,14 +45,32 @@ impl Controller {
         broker: (BrokerId, BrokerEpoch),
         changes: Vec<IsrChange>,
     ) -> Result<Vec<Result<IsrChanged, ApiError>>, ApiError> {
+        let term = self.node.term().map_err(to_api_error)?;
+        let now = self.options.monotonic_clock;
+        let candidates = self.with_sessions(term, &self.image(), |sessions| sessions.candidates(now()));
         let decide = |image: &MetadataImage| {
-            let mut decision = alter_partition::decide(image, self.rules(), broker, &changes);
+            let mut decision = alter_partition::decide(image, self.rules(), broker, &changes, &candidates);
             let internal = &self.options.duties.internal_topics;
             let raised = raise_internal_topics::raise_min_isr(image, internal, &decision.records);
             decision.records.extend(raised);
             decision
         };
-        self.urgent_command(decide).await?
+        let results = self.urgent_command(decide).await??;
+        let is_elected = |result: &Result<IsrChanged, ApiError>| {
+            result.as_ref().is_err_and(|error| error.code == ErrorCode::NewLeaderElected)
+        };
+        let offers = changes.iter().zip(&results).filter(|(change, _)| change.may_hand_over);
+        let partitions = offers.filter(|(_, result)| is_elected(result)).count();
+        if partitions > 0 {
+            let (id, _) = broker;
+            tracing::warn!(broker = %id, partitions, "moved leadership away from a broker that its followers cannot reach");
+            let interval = self.options.duties.leader_imbalance_check_interval.unwrap_or_default();
+            let interval_ms = i64::try_from(interval.as_millis()).unwrap_or(i64::MAX);
+            self.with_sessions(term, &self.image(), |sessions| {
+                sessions.handovers.record(id, interval_ms, now());
+            });
+        }
+        Ok(results)
     }
 
     /// Fences brokers that are known to be gone before their sessions expire. Entries with a different epoch

@@ -84,7 +84,11 @@ impl Controller {
 
     /// Moves leadership back to preferred leaders that are in sync again.
     pub async fn balance_leaders(&self) {
-        let balanced = self.urgent_command(|image| balance_leaders::decide(image, self.rules())).await;
+        let Ok(term) = self.node.term() else { return };
+        let now = (self.options.monotonic_clock)();
+        let paused = self.with_sessions(term, &self.image(), |sessions| sessions.handovers.paused(now));
+        let balanced =
+            self.urgent_command(|image| balance_leaders::decide(image, self.rules(), &paused)).await;
         report("moved leadership back to the preferred replicas", balanced);
     }
 

@@ -428,6 +428,7 @@ impl World {
                 .map(|(of, known)| (*of, if *of == id { epoch } else { *known }))
                 .collect(),
             recovery: LeaderRecoveryState::Recovered,
+            may_hand_over: false,
         });
         let changes = changes.collect();
         process.altering = Some((number, now, proposals));

@@ -235,7 +235,7 @@ fn leadership_returns_to_the_preferred_replica() {
     let mut world = World::of("t", &[1, 2]);
     world.silent(&[1]);
     world.catches_up(1);
-    let wait = world.run(|image| balance_leaders::decide(image, &TestRules));
+    let wait = world.run(|image| balance_leaders::decide(image, &TestRules, &Default::default()));
     assert_eq!(wait, 0, "it is not in the ISR yet");
     world.register(&broker(2, 60, None)).unwrap();
     let mut swapped = World::of("t", &[1, 2]);
@@ -243,7 +243,7 @@ fn leadership_returns_to_the_preferred_replica() {
     swapped.restarts(1, Some(swapped.epoch(1)));
     swapped.catches_up(1);
     swapped.joins(&[2, 1]);
-    assert_eq!(swapped.run(|image| balance_leaders::decide(image, &TestRules)), 1);
+    assert_eq!(swapped.run(|image| balance_leaders::decide(image, &TestRules, &Default::default())), 1);
     assert_eq!(swapped.state(), "1/2 isr 2,1 elr  last ");
 }
 

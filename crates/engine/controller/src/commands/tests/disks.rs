@@ -58,11 +58,13 @@ impl World {
             partition_epoch: partition.partition_epoch,
             isr: isr.iter().map(|id| (BrokerId(*id), BrokerEpoch(-1))).collect(),
             recovery: LeaderRecoveryState::Recovered,
+            may_hand_over: false,
         };
         let leader = partition.leader.unwrap();
         let leader = (leader, self.epoch(leader.0));
         let decide = |image: &MetadataImage| {
-            let mut decision = alter_partition::decide(image, &TestRules, leader, &[change]);
+            let mut decision =
+                alter_partition::decide(image, &TestRules, leader, &[change], &Default::default());
             let raised = raise_internal_topics::raise_min_isr(image, &[internal("t")], &decision.records);
             decision.records.extend(raised);
             decision
@@ -149,7 +151,7 @@ fn a_full_leader_hands_over_and_returns_when_it_has_space() {
     assert_eq!(world.propose(0, &[1, 2, 3]), Err(ErrorCode::IneligibleReplica));
     world.reports_full(1, false);
     world.propose(0, &[1, 2, 3]).unwrap();
-    world.run(|image| balance_leaders::decide(image, &TestRules));
+    world.run(|image| balance_leaders::decide(image, &TestRules, &Default::default()));
     assert_eq!(world.state(), "1/2 isr 1,2,3 elr  last ");
 }
 
@@ -160,7 +162,7 @@ fn a_full_replica_stays_in_an_isr_that_needs_it_but_is_not_preferred() {
     world.silent(&[3]);
     world.propose(0, &[1, 2]).unwrap();
     world.reports_full(1, true);
-    assert_eq!(world.run(|image| balance_leaders::decide(image, &TestRules)), 0);
+    assert_eq!(world.run(|image| balance_leaders::decide(image, &TestRules, &Default::default())), 0);
     assert_eq!(world.state(), "2/1 isr 1,2 elr  last ");
     world.catches_up(3);
     world.propose(0, &[1, 2, 3]).unwrap();
