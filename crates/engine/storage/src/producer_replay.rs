@@ -23,15 +23,16 @@ pub(crate) fn marker(header: &BatchHeader, batch: &[u8]) -> Option<EndTxnMarker>
 pub(crate) fn apply_batch(
     producers: &mut ProducerState,
     header: &BatchHeader,
+    now: Millis,
     read_marker: impl FnOnce() -> Result<Option<EndTxnMarker>, StorageError>,
 ) -> Result<Option<AbortedTxn>, StorageError> {
     if !header.attributes.is_control() {
-        producers.update(header);
+        producers.update(header, now);
         return Ok(None);
     }
     // Other control records belong to the metadata log and have no producer.
     let Some(marker) = read_marker()? else { return Ok(None) };
-    let first_offset = producers.end_transaction(header, marker.coordinator_epoch);
+    let first_offset = producers.end_transaction(header, marker.coordinator_epoch, now);
     let last_stable_offset = producers.first_undecided_offset().unwrap_or_else(|| header.next_offset());
     Ok(first_offset.filter(|_| marker.marker == TransactionMarker::Abort).map(|first_offset| AbortedTxn {
         producer_id: header.producer_id,
@@ -80,11 +81,14 @@ pub(crate) fn remember_batches(
 /// Applies the batches between two offsets to the producer state, and returns the transactions that they
 /// abort. Records below the log start offset are included if they still exist: they may hold the marker of a
 /// transaction that is open in the snapshot.
+///
+/// A log does not record when a batch was appended. `written_by` stands in for that time, and must not be earlier.
 pub(crate) fn replay(
     segments: &[Segment],
     from: Offset,
     to: Offset,
     producers: &mut ProducerState,
+    written_by: Millis,
 ) -> Result<Vec<AbortedTxn>, StorageError> {
     let mut aborted = Vec::new();
     let first_base = segments.first().map_or(Offset(0), |segment| segment.base_offset);
@@ -111,7 +115,7 @@ pub(crate) fn replay(
                 inspect(&*file, position, header.size(), |batch| marker(&header, batch))
                     .map_err(|e| StorageError::io(&path, e))
             };
-            aborted.extend(apply_batch(producers, &header, read_marker)?);
+            aborted.extend(apply_batch(producers, &header, written_by, read_marker)?);
         }
     }
     Ok(aborted)

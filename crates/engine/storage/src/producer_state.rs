@@ -68,7 +68,12 @@ pub struct ProducerEntry {
     pub producer_epoch: ProducerEpoch,
     /// The latest batches of the current epoch, oldest first, at most [`BATCHES_MAX`].
     pub batches: VecDeque<BatchMetadata>,
+    /// Largest record timestamp of the last batch or marker. A snapshot has one timestamp per producer, so this
+    /// equals `last_written` after one is loaded.
     pub last_timestamp: i64,
+    /// This broker's time when it appended the last batch or marker, or a later time if that was replayed. Expiry
+    /// counts from here, because record timestamps are the client's choice and say nothing about its activity.
+    pub last_written: Millis,
     pub coordinator_epoch: i32,
     pub current_txn_first_offset: Option<Offset>,
 }
@@ -80,6 +85,7 @@ impl ProducerEntry {
             producer_epoch: ProducerEpoch::NONE,
             batches: VecDeque::new(),
             last_timestamp: -1,
+            last_written: Millis(-1),
             coordinator_epoch: -1,
             current_txn_first_offset: None,
         }
@@ -237,7 +243,7 @@ impl ProducerState {
 
     /// Records a data batch that is in the log at `batch.base_offset`, whether it came from a client, the
     /// leader or recovery.
-    pub fn update(&mut self, batch: &BatchHeader) {
+    pub fn update(&mut self, batch: &BatchHeader, now: Millis) {
         if !batch.has_producer_id() {
             return;
         }
@@ -248,7 +254,7 @@ impl ProducerState {
             entry.batches.pop_front();
         }
         entry.batches.push_back(BatchMetadata::of(batch));
-        entry.last_timestamp = batch.max_timestamp;
+        (entry.last_timestamp, entry.last_written) = (batch.max_timestamp, now);
         if batch.attributes.is_transactional() && entry.current_txn_first_offset.is_none() {
             entry.current_txn_first_offset = Some(batch.base_offset);
             self.open_transactions.insert(batch.base_offset, batch.producer_id);
@@ -261,7 +267,7 @@ impl ProducerState {
     pub(crate) fn forgot_batches(&self, since: Millis) -> bool {
         self.producers.values().any(|entry| {
             let first = entry.batches.front().filter(|_| entry.batches.len() < BATCHES_MAX);
-            entry.last_timestamp >= since.0 && first.is_some_and(|first| first.first_sequence() > 0)
+            entry.last_written >= since && first.is_some_and(|first| first.first_sequence() > 0)
         })
     }
 
@@ -285,14 +291,19 @@ impl ProducerState {
 
     /// Records a transaction marker that is in the log. Returns the first offset of the transaction that it
     /// ends.
-    pub fn end_transaction(&mut self, marker: &BatchHeader, coordinator_epoch: i32) -> Option<Offset> {
+    pub fn end_transaction(
+        &mut self,
+        marker: &BatchHeader,
+        coordinator_epoch: i32,
+        now: Millis,
+    ) -> Option<Offset> {
         let entry = self
             .producers
             .entry(marker.producer_id)
             .or_insert_with(|| ProducerEntry::new(marker.producer_id));
         entry.set_epoch(marker.producer_epoch);
         entry.coordinator_epoch = coordinator_epoch;
-        entry.last_timestamp = marker.max_timestamp;
+        (entry.last_timestamp, entry.last_written) = (marker.max_timestamp, now);
         let first_offset = entry.current_txn_first_offset.take();
         self.forget_ended_verification(marker.producer_id, marker.producer_epoch);
         let first_offset = first_offset?;
@@ -338,11 +349,16 @@ impl ProducerState {
         self.producers.values_mut().for_each(|entry| entry.current_txn_first_offset = None);
     }
 
+    /// Returns the time of the latest write by any known producer.
+    pub(crate) fn last_written(&self) -> Millis {
+        self.producers.values().map(|entry| entry.last_written).max().unwrap_or(Millis(-1))
+    }
+
     /// Removes producers that have been idle for `expiration_ms` and have no open transaction.
     pub fn remove_expired(&mut self, now: Millis, expiration_ms: i64) {
         self.producers.retain(|_, entry| {
             entry.current_txn_first_offset.is_some()
-                || now.0.saturating_sub(entry.last_timestamp) < expiration_ms
+                || now.0.saturating_sub(entry.last_written.0) < expiration_ms
         });
         self.expire_verifications(now, expiration_ms);
     }

@@ -83,7 +83,7 @@ impl Log {
         prefix[12..].copy_from_slice(&leader_epoch.0.to_be_bytes());
         let rest = batch.bytes.get(PREFIX_BYTES..).unwrap_or_default();
         self.write(&[header], &[IoSlice::new(&prefix), IoSlice::new(rest)], now)?;
-        self.note_producer(&header, &batch.bytes)?;
+        self.note_producer(&header, &batch.bytes, now)?;
         self.maybe_store_small_snapshot();
         Ok(AppendInfo {
             base_offset,
@@ -143,7 +143,7 @@ impl Log {
             let mut batches = data;
             for header in group {
                 let (batch, next) = batches.split_at(header.size());
-                self.note_producer(header, batch)?;
+                self.note_producer(header, batch, now)?;
                 batches = next;
             }
             (headers, rest) = (later, behind);

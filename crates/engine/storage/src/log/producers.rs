@@ -39,8 +39,7 @@ impl Log {
         self.producers.entries().cloned().collect()
     }
 
-    /// Removes producers whose last record timestamp has expired. Call this periodically, not on every change
-    /// to the log: a producer that sends old timestamps needs its state for as long as it is active.
+    /// Removes producers that have written nothing for `producer.id.expiration.ms`. Call this periodically.
     pub fn remove_expired_producers(&mut self, now: Millis) {
         self.producers.remove_expired(now, self.config.producer_id_expiration_ms);
     }
@@ -69,11 +68,17 @@ impl Log {
     }
 
     /// Updates the producer state with an appended batch.
-    pub(super) fn note_producer(&mut self, header: &BatchHeader, batch: &[u8]) -> Result<(), StorageError> {
+    pub(super) fn note_producer(
+        &mut self,
+        header: &BatchHeader,
+        batch: &[u8],
+        now: Millis,
+    ) -> Result<(), StorageError> {
         if !header.has_producer_id() {
             return Ok(());
         }
-        let Some(aborted) = apply_batch(&mut self.producers, header, || Ok(marker(header, batch)))? else {
+        let Some(aborted) = apply_batch(&mut self.producers, header, now, || Ok(marker(header, batch)))?
+        else {
             return Ok(());
         };
         let Some(stored) = &mut self.stored else { return Ok(()) };
@@ -153,7 +158,7 @@ impl Log {
         let (from, mut producers) = load_snapshot(&self.location, &usable).map_err(failed)?;
         stored.snapshot_offset = from;
         remember_batches(&stored.segments, from, &mut producers, Millis(i64::MIN))?;
-        replay(&stored.segments, from, end, &mut producers)?;
+        replay(&stored.segments, from, end, &mut producers, self.producers.last_written())?;
         producers.inherit_decided_transactions(&self.producers, end);
         self.producers = producers;
         Ok(())

@@ -9,6 +9,7 @@ mod full_disk;
 mod large_batch;
 mod mapped;
 mod missing_hints;
+mod producer_expiry;
 mod retention;
 mod serving;
 mod single;

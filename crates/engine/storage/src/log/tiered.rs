@@ -266,7 +266,7 @@ impl Log {
         let usable: Vec<Offset> = snapshots(&names).into_iter().filter(|at| *at <= offset).collect();
         let (from, mut producers) = load_snapshot(&self.location, &usable).map_err(failed)?;
         if let Some(stored) = &self.stored {
-            replay(&stored.segments, from, offset, &mut producers)?;
+            replay(&stored.segments, from, offset, &mut producers, self.producers.last_written())?;
         }
         Ok(producers)
     }

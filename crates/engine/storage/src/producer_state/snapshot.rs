@@ -6,9 +6,12 @@
 //! producer id i64 · epoch i16 · last sequence i32 · last offset i64 · offset delta i32 · timestamp i64
 //! · coordinator epoch i32 · first offset of the open transaction i64 (−1: none)
 //! ```
+//!
+//! The timestamp is the time from which the producer's expiry counts. Apache Kafka stores the last record's
+//! timestamp there, and Ottla the time of the append.
 
 use model::batch::crc;
-use model::{Offset, ProducerEpoch, ProducerId};
+use model::{Millis, Offset, ProducerEpoch, ProducerId};
 
 use super::{BatchMetadata, ProducerEntry, ProducerState};
 
@@ -50,7 +53,7 @@ impl ProducerState {
             out.extend(last.last_sequence.to_be_bytes());
             out.extend(last.last_offset.0.to_be_bytes());
             out.extend(last.offset_delta.to_be_bytes());
-            out.extend(entry.last_timestamp.to_be_bytes());
+            out.extend(entry.last_written.0.to_be_bytes());
             out.extend(entry.coordinator_epoch.to_be_bytes());
             out.extend(entry.current_txn_first_offset.unwrap_or(Offset::NONE).0.to_be_bytes());
         }
@@ -101,6 +104,7 @@ fn decode_entry(input: &mut Input<'_>) -> Result<ProducerEntry, SnapshotError> {
         producer_epoch,
         batches: (last_offset.0 >= 0).then_some(batch).into_iter().collect(),
         last_timestamp: timestamp,
+        last_written: Millis(timestamp),
         coordinator_epoch,
         current_txn_first_offset: (txn_first_offset >= 0).then_some(Offset(txn_first_offset)),
     })

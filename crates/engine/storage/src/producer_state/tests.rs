@@ -7,6 +7,8 @@ use proptest::prelude::{Strategy, any, prop, prop_oneof, proptest};
 
 use super::*;
 
+const NOW: Millis = Millis(100);
+
 fn batch(epoch: i16, base_sequence: i32, count: i32, base_offset: i64) -> BatchHeader {
     BatchHeader {
         base_offset: Offset(base_offset),
@@ -29,7 +31,7 @@ fn after(batches: &[BatchHeader]) -> ProducerState {
     let mut state = ProducerState::default();
     for batch in batches {
         assert_eq!(state.check(batch), Ok(Verdict::New));
-        state.update(batch);
+        state.update(batch, NOW);
     }
     state
 }
@@ -58,7 +60,7 @@ fn a_new_epoch_begins_at_zero_and_fences_the_old_one() {
     let mut state = after(&[batch(3, 0, 5, 0)]);
     assert!(matches!(state.check(&batch(4, 5, 1, 5)), Err(ProducerError::OutOfOrderSequence { .. })));
     assert_eq!(state.check(&batch(4, 0, 1, 5)), Ok(Verdict::New));
-    state.update(&batch(4, 0, 1, 5));
+    state.update(&batch(4, 0, 1, 5), NOW);
     assert!(matches!(state.check(&batch(3, 5, 1, 6)), Err(ProducerError::InvalidProducerEpoch { .. })));
 }
 
@@ -74,7 +76,7 @@ fn a_producer_expires_unless_its_transaction_is_open() {
     state.remove_expired(Millis(i64::MAX), 1_000);
     assert_eq!(state.first_undecided_offset(), Some(Offset(9)));
     assert!(matches!(state.check(&batch(0, 1, 1, 10)), Err(ProducerError::NotTransactional { .. })));
-    assert_eq!(state.end_transaction(&open, 1), Some(Offset(9)));
+    assert_eq!(state.end_transaction(&open, 1, NOW), Some(Offset(9)));
     assert_eq!(state.first_undecided_offset(), None);
 }
 
@@ -118,7 +120,7 @@ impl Partition {
         if let Verdict::Duplicate(known) = self.state.check(&batch)? {
             return Ok(known.first_offset().0);
         }
-        self.state.update(&batch);
+        self.state.update(&batch, NOW);
         self.log_end_offset += count;
         Ok(batch.base_offset.0)
     }
@@ -128,7 +130,7 @@ impl Partition {
         let producer_id = ProducerId(producer_id);
         let marker = BatchHeader { producer_id, ..batch(epoch as i16, -1, 1, self.log_end_offset) };
         self.state.check_marker(&marker, coordinator_epoch as i32, 1)?;
-        self.state.end_transaction(&marker, coordinator_epoch as i32);
+        self.state.end_transaction(&marker, coordinator_epoch as i32, NOW);
         self.log_end_offset += 1;
         Ok(())
     }
@@ -165,9 +167,10 @@ fn snapshots_are_byte_by_byte_those_that_kafka_wrote_beside_the_same_batches() {
         let mut state = ProducerState::default();
         for batch in Batches::new(&read("log")) {
             let (header, bytes) = batch.unwrap();
+            let now = Millis(header.max_timestamp);
             match EndTxnMarker::of_batch(&header, bytes).unwrap() {
-                Some(marker) => drop(state.end_transaction(&header, marker.coordinator_epoch)),
-                None => state.update(&header),
+                Some(marker) => drop(state.end_transaction(&header, marker.coordinator_epoch, now)),
+                None => state.update(&header, now),
             }
         }
         let kafkas = read("snapshot");
@@ -201,7 +204,7 @@ fn from_transaction_version_2_a_marker_has_a_later_epoch_than_its_transaction() 
     let refused = partition.state.check_marker(&marker(3), 1, 2).unwrap_err();
     assert_eq!(refused.error_code(), ErrorCode::InvalidProducerEpoch);
     assert_eq!(partition.state.check_marker(&marker(4), 1, 2), Ok(()));
-    partition.state.end_transaction(&marker(4), 1);
+    partition.state.end_transaction(&marker(4), 1, NOW);
     assert_eq!(partition.state.check_marker(&marker(4), 1, 2), Ok(()), "sent once more");
 }
 
@@ -213,7 +216,7 @@ fn kafka_19999_a_marker_that_comes_again_does_no_harm() {
         let marker = batch(if version == 2 { 5 } else { 4 }, -1, 1, 1);
         for _ in 0..2 {
             assert_eq!(state.check_marker(&marker, 3, version), Ok(()), "version {version}");
-            state.end_transaction(&marker, 3);
+            state.end_transaction(&marker, 3, NOW);
         }
         assert_eq!(state.first_undecided_offset(), None);
     }

@@ -171,7 +171,7 @@ mod tests {
         assert!(matches!(state.check_verified(&first), Err(ProducerError::NotVerified { .. })));
         state.end_verification(ProducerId(7), guard, true);
         assert_eq!(state.check_verified(&first), Ok(()));
-        state.update(&first);
+        state.update(&first, NOW);
         assert_eq!(state.begin_verification(&batch(0, 1), false, NOW), None);
         assert_eq!(state.check_verified(&batch(0, 1)), Ok(()));
     }
@@ -181,27 +181,27 @@ mod tests {
         let mut state = ProducerState::default();
         let first = batch(0, 0);
         let guard = begin(&mut state, &first);
-        state.end_transaction(&first, 1);
+        state.end_transaction(&first, 1, NOW);
         state.end_verification(ProducerId(7), guard, true);
         assert!(matches!(state.check_verified(&first), Err(ProducerError::NotVerified { .. })));
         let guard = begin(&mut state, &first);
         state.end_verification(ProducerId(7), guard, true);
-        state.end_transaction(&first, 1);
+        state.end_transaction(&first, 1, NOW);
         assert!(matches!(state.check_verified(&first), Err(ProducerError::NotVerified { .. })));
     }
 
     #[test]
     fn previous_marker_keeps_the_verification_of_the_next_transaction() {
         let mut state = ProducerState::default();
-        state.update(&batch(0, 0));
+        state.update(&batch(0, 0), NOW);
         let next = batch(1, 0);
         let guard = state.begin_verification(&next, true, NOW).unwrap();
         // The marker that ends the transaction of epoch 0 has epoch 1.
-        state.end_transaction(&next, 1);
+        state.end_transaction(&next, 1, NOW);
         state.end_verification(ProducerId(7), guard, true);
         assert_eq!(state.check_verified(&next), Ok(()));
         // A marker with a later epoch fences it.
-        state.end_transaction(&batch(2, 0), 1);
+        state.end_transaction(&batch(2, 0), 1, NOW);
         assert!(matches!(state.check_verified(&next), Err(ProducerError::NotVerified { .. })));
     }
 

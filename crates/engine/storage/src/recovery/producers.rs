@@ -32,7 +32,6 @@ impl Recovery {
             files.snapshots.iter().partition(|offset| **offset <= trusted);
         remove_snapshots(location, &stale).map_err(failed)?;
         let (mut from, mut producers) = load_snapshot(location, &usable).map_err(failed)?;
-        // As in Kafka, producers found in later batches stay until the next expiration check.
         producers.remove_expired(self.now, self.producer_id_expiration_ms);
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
         remember_batches(segments, from, &mut producers, since)?;
@@ -41,7 +40,11 @@ impl Recovery {
             if base_offset <= from {
                 continue;
             }
-            self.index_aborted(location, segments, &replay(segments, from, base_offset, &mut producers)?)?;
+            self.index_aborted(
+                location,
+                segments,
+                &replay(segments, from, base_offset, &mut producers, self.now)?,
+            )?;
             from = base_offset;
             match write_snapshot(location, base_offset, &producers) {
                 Ok(file) => {
@@ -55,7 +58,7 @@ impl Recovery {
                 Err(error) => return Err(error),
             }
         }
-        self.index_aborted(location, segments, &replay(segments, from, end, &mut producers)?)?;
+        self.index_aborted(location, segments, &replay(segments, from, end, &mut producers, self.now)?)?;
         Ok((snapshot_offset, producers))
     }
 

@@ -255,8 +255,6 @@ fn a_producer_of_old_records_keeps_its_state_when_a_segment_is_rolled() {
     assert!(log.segment_count() > 2);
     assert!(log.append_as_leader(&batch(19).valid(), EPOCH, NOW).unwrap().is_duplicate);
     assert!(matches!(log.append_as_leader(&batch(30).valid(), EPOCH, NOW), Err(AppendError::Producer(_))));
-    log.close_clean().unwrap();
-    assert!(reopen(&fs, &log, true).producers().is_empty(), "of snapshots only the living are taken");
 }
 
 #[test]
