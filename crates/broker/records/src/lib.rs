@@ -2,6 +2,7 @@
 //! leaders.
 
 mod collector;
+mod deleted_names;
 mod fetch_session;
 mod handlers;
 mod postponed;
@@ -25,6 +26,7 @@ use registry::{Registry, Validator};
 use transactions::Transactions;
 
 use collector::FetchCollector;
+use deleted_names::DeletedNames;
 use fetch_session::FetchSessionCache;
 use postponed::PostponedBatches;
 use replica_fetchers::ReplicaFetchers;
@@ -44,6 +46,7 @@ pub struct Records {
     /// Checks produced records against the schema registry.
     validator: Arc<Validator>,
     postponed: PostponedBatches,
+    deleted_names: DeletedNames,
     fetch_sessions: Arc<FetchSessionCache>,
     fetchers: ReplicaFetchers,
 }
@@ -58,6 +61,7 @@ impl Records {
             transactions: Arc::clone(transactions),
             validator: Validator::new(node, registry),
             postponed: PostponedBatches::default(),
+            deleted_names: DeletedNames::default(),
             fetch_sessions: Arc::new(sessions),
             fetchers: ReplicaFetchers::new(&node.config, Arc::clone(&node.replicas), Arc::clone(&node.live)),
         })
@@ -82,11 +86,13 @@ impl Service for Records {
         handlers::apis(&self)
     }
 
-    fn load(&self, _: &Arc<MetadataImage>) {
+    fn load(&self, image: &Arc<MetadataImage>) {
+        image.deleted_topics().for_each(|deleted| self.deleted_names.insert(&deleted.topic.name));
         self.fetchers.set_broker_epoch(self.node.broker_epoch());
     }
 
     fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        delta.topics_deleted.iter().for_each(|topic| self.deleted_names.insert(&topic.name));
         self.fetchers.set_broker_epoch(self.node.broker_epoch());
         self.fetchers.apply(delta);
     }

@@ -1,12 +1,13 @@
 //! Keeps an idempotent producer's batches in order when its first one is refused with a retriable error.
 //!
-//! A log accepts any sequence number from a producer that it does not know. So if schema validation postpones that producer's first
-//! batch, the log would append the next one in flight, and then refuse the first one's retry as out of order.
+//! A log accepts any sequence number from a producer that it does not know. So if that producer's first batch is refused because the
+//! partition, its replicas or the schema registry are not ready, the log would append the next one in flight, and then refuse the first
+//! one's retry as out of order, for good.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use model::{BatchHeader, ProducerEpoch, ProducerId, Uuid};
+use model::{BatchHeader, ErrorCode, ProducerEpoch, ProducerId};
 use parking_lot::Mutex;
 use timebase::Monotonic;
 
@@ -15,8 +16,8 @@ const EXPIRY_MS: i64 = 120_000;
 /// Further batches are not remembered.
 const BATCHES_MAX: usize = 100_000;
 
-/// A topic id and a partition index.
-pub(crate) type PartitionKey = (Uuid, i32);
+/// A hash of the topic as the request names it, and a partition index. The topic need not exist yet.
+pub(crate) type PartitionKey = (u64, i32);
 type Key = (PartitionKey, ProducerId, ProducerEpoch);
 
 /// The first postponed batch of each producer and partition.
@@ -29,28 +30,35 @@ pub(crate) struct PostponedBatches {
 }
 
 impl PostponedBatches {
-    /// Returns whether the producer has yet to retry another batch.
-    pub(crate) fn has_other(&self, partition: PartitionKey, batch: &BatchHeader) -> bool {
+    /// Returns whether any batch is postponed.
+    pub(crate) fn has_any(&self) -> bool {
         self.has_any.load(Ordering::Acquire)
-            && self
-                .batches
-                .lock()
-                .get(&key(partition, batch))
-                .is_some_and(|(sequence, _)| *sequence != batch.base_sequence)
     }
 
-    pub(crate) fn insert(&self, partition: PartitionKey, batch: &BatchHeader, now: Monotonic) {
+    /// Returns whether the producer has yet to retry an earlier batch.
+    pub(crate) fn has_earlier(&self, partition: PartitionKey, batch: &BatchHeader) -> bool {
+        let batches = self.batches.lock();
+        batches.get(&key(partition, batch)).is_some_and(|(sequence, _)| *sequence < batch.base_sequence)
+    }
+
+    /// Records the response to a batch. Its producer may continue once the batch is accepted or rejected for good.
+    pub(crate) fn record(
+        &self,
+        partition: PartitionKey,
+        batch: &BatchHeader,
+        error: ErrorCode,
+        now: Monotonic,
+    ) {
         let (mut batches, key) = (self.batches.lock(), key(partition, batch));
-        if batch.has_producer_id() && (batches.len() < BATCHES_MAX || batches.contains_key(&key)) {
+        let postponed = batches.get(&key).map(|(sequence, _)| *sequence);
+        if error != ErrorCode::None && postponed.is_some_and(|sequence| sequence < batch.base_sequence) {
+            return;
+        }
+        if !is_retried(error) {
+            batches.remove(&key);
+        } else if postponed.is_some() || batches.len() < BATCHES_MAX {
             batches.insert(key, (batch.base_sequence, now));
             self.has_any.store(true, Ordering::Release);
-        }
-    }
-
-    /// Lets the producer continue, after its batch was accepted or rejected for good.
-    pub(crate) fn remove(&self, partition: PartitionKey, batch: &BatchHeader) {
-        if self.has_any.load(Ordering::Acquire) {
-            self.batches.lock().remove(&key(partition, batch));
         }
     }
 
@@ -61,6 +69,18 @@ impl PostponedBatches {
         batches.shrink_to_fit();
         self.has_any.store(!batches.is_empty(), Ordering::Release);
     }
+}
+
+/// Returns whether the batch was not appended and every client sends it again.
+fn is_retried(error: ErrorCode) -> bool {
+    matches!(
+        error,
+        ErrorCode::UnknownTopicOrPartition
+            | ErrorCode::UnknownTopicId
+            | ErrorCode::NotLeaderOrFollower
+            | ErrorCode::NotEnoughReplicas
+            | ErrorCode::KafkaStorageError
+    )
 }
 
 fn key(partition: PartitionKey, batch: &BatchHeader) -> Key {

@@ -18,6 +18,7 @@
 //! (`copies.rs`).
 
 mod copies;
+mod ordering;
 mod schemas;
 mod validation;
 mod verification;
@@ -186,8 +187,9 @@ async fn append_all(
     let requested = request.topic_data.into_iter().filter(|topic| !topic.partition_data.is_empty());
     for (topic_index, data) in requested.enumerate() {
         let found = refused.and_then(|_| find_topic(context, &data.name, data.topic_id));
+        let topic_key = ordering::topic_key(&data.name, data.topic_id);
         let appender = match &found {
-            Ok(topic) => Ok(Appender::new(context, service, topic, request.acks == -1)),
+            Ok(topic) => Ok(Appender::new(context, service, (topic, topic_key), request.acks == -1)),
             Err(error) => Err(*error),
         };
         let mut partition_responses = Vec::with_capacity(data.partition_data.len());
@@ -203,6 +205,8 @@ async fn append_all(
                     Err(failed(partition_data.index, *error))
                 }
             };
+            let error_code = appended.as_ref().err().map_or(0, |response| response.error_code);
+            ordering::record(service, topic_key, &partition_data, error_code);
             partition_responses.push(match appended {
                 Ok((response, wait)) => {
                     pending.extend(wait.map(|(partition, end)| Pending {
@@ -263,6 +267,8 @@ fn find_topic(context: &RequestContext, name: &str, id: model::Uuid) -> Result<A
 /// Appends to the partitions of one topic.
 struct Appender<'a> {
     topic: &'a Topic,
+    /// See [`ordering::topic_key`].
+    topic_key: u64,
     rules: ValidationRules,
     schema_validation: Option<SchemaValidation>,
     is_awaited: bool,
@@ -276,12 +282,20 @@ impl<'a> Appender<'a> {
     fn new(
         context: &'a RequestContext,
         service: &'a crate::Records,
-        topic: &'a Topic,
+        (topic, topic_key): (&'a Topic, u64),
         is_awaited: bool,
     ) -> Self {
         let config = topic.config();
         let rules = ValidationRules::of(&config, context.api_version >= ZSTD_SINCE);
-        Self { topic, rules, schema_validation: config.schema_validation, is_awaited, context, service }
+        Self {
+            topic,
+            topic_key,
+            rules,
+            schema_validation: config.schema_validation,
+            is_awaited,
+            context,
+            service,
+        }
     }
 
     async fn append(
@@ -328,6 +342,9 @@ impl<'a> Appender<'a> {
                     .await;
             validated.map_err(|invalid| self.refused(partition, data.index, &invalid, clock::now()))?
         };
+        if let Some(refusal) = ordering::refusal(self, partition, &batch.header) {
+            return Err(refusal);
+        }
         let now = clock::now();
         let info = partition
             .append_as_leader(&batch, self.is_awaited, now)

@@ -131,8 +131,6 @@ fn an_idempotent_retry_is_deduplicated_after_a_restart() {
     let node = Node::start();
     let mut client = node.client();
     let topic = client.create_topic("t", 1);
-    // A producer expires by the timestamp of its last batch, so that timestamp must be recent.
-    client.set_config((Resource::Topic, "t"), "message.timestamp.type", "LogAppendTime");
     let id = client.ok(&InitProducerIdRequest { transactional_id: None, ..Default::default() }).producer_id;
     let first = batch(&["a", "b"]).by(id, 0, 0);
     assert_eq!(client.produce(&topic, &first), 0);
@@ -144,6 +142,38 @@ fn an_idempotent_retry_is_deduplicated_after_a_restart() {
     assert_eq!(client.error(&topic.produce(&gap)), ErrorCode::OutOfOrderSequenceNumber);
     assert_eq!(client.produce(&topic, &batch(&["c"]).by(id, 0, 2)), 2);
     assert_eq!(values(&client.fetch(&topic.fetch(0)).records), ["a", "b", "c"]);
+}
+
+#[test]
+fn a_batch_cannot_overtake_the_first_into_a_new_partition() {
+    let node = Node::start();
+    let mut client = node.client();
+    let topic = client.create_topic("t", 1);
+    let (first, second) = (batch(&["a"]).by(7, 0, 0), batch(&["b"]).by(7, 0, 1));
+    assert_eq!(client.error(&topic.produce(&second)), ErrorCode::OutOfOrderSequenceNumber);
+    assert_eq!([client.produce(&topic, &first), client.produce(&topic, &second)], [0, 1]);
+
+    client.ok(&topic.delete());
+    let recreated = client.create_topic("t", 1);
+    assert_eq!(client.produce(&recreated, &batch(&["c"]).by(7, 0, 2)), 0);
+}
+
+#[test]
+fn a_batch_cannot_overtake_one_that_was_refused_before_its_partition_existed() {
+    let node = Node::start();
+    let mut client = node.client();
+    let topic = client.create_topic("t", 1);
+    let to_added = |producer_id, sequence| {
+        let mut request = topic.produce(&batch(&["a"]).by(producer_id, 0, sequence));
+        request.topic_data[0].partition_data[0].index = 1;
+        request
+    };
+    assert_eq!(client.error(&to_added(7, 0)), ErrorCode::UnknownTopicOrPartition);
+    client.ok(&topic.grow_to(2));
+    eventually(|| client.error(&to_added(8, 0)), &ErrorCode::None);
+    assert_eq!(client.error(&to_added(7, 1)), ErrorCode::NotEnoughReplicas);
+    client.ok(&to_added(7, 0));
+    client.ok(&to_added(7, 1));
 }
 
 #[test]

@@ -137,8 +137,7 @@ fn keys_have_their_own_subject_and_the_registry_loads_on_demand() {
 fn a_rejection_keeps_the_sequence_and_a_retry_is_never_rejected() {
     let (_node, mut client) = start();
     register(&mut client, "t-value", "string");
-    // A producer expires by the timestamp of its last batch, so that timestamp must be recent.
-    let topic = create(&mut client, "t", &[VALUES, ("message.timestamp.type", "LogAppendTime")]);
+    let topic = create(&mut client, "t", &[VALUES]);
     let id = client.ok(&InitProducerIdRequest { transactional_id: None, ..Default::default() }).producer_id;
     let by = |value: &str, sequence| batch(&[value]).by(id, 0, sequence);
     assert_eq!(client.produce(&topic, &by(TRUNCATED, 0)), 0);

@@ -25,39 +25,27 @@ pub(super) async fn validate(
     let mut screen = service.validator.screen(topic, settings);
     let validated = validation::validate(context, records, rules, &mut progress.allowance, &mut screen).await;
     let batch = validated.map_err(|invalid| appender.refused(partition, index, &invalid, clock::now()))?;
-    let (header, key) = (&batch.header, (topic.id, index));
-    let history = || {
-        History::of(partition, header).map_err(|error| not_appended(partition, index, &error, clock::now()))
+    let is_duplicate = || {
+        is_duplicate(partition, &batch.header)
+            .map_err(|error| not_appended(partition, index, &error, clock::now()))
     };
-    if service.postponed.has_other(key, header) && history()? == History::UnknownProducer {
-        return Err(retry_later(index));
-    }
 
     // A retry of an appended batch must get its offset, whatever has changed since: an error would report stored records as lost.
     let mut rejection = None;
     if let Some(suspect) = screen.into_suspect(records)
-        && history()? != History::Duplicate
+        && !is_duplicate()?
     {
         let inspection = service.validator.inspect(suspect, &context.resources, &mut progress.catch_up);
         rejection = Box::pin(inspection).await.err();
     }
     // The first attempt may have been appended meanwhile, from the producer's previous connection.
-    if rejection.is_some() && history()? == History::Duplicate {
+    if rejection.is_some() && is_duplicate()? {
         rejection = None;
     }
     match rejection {
-        Some(Rejection::Unavailable) => {
-            service.postponed.insert(key, header, clock::monotonic());
-            Err(retry_later(index))
-        }
-        Some(Rejection::Invalid(invalid)) => {
-            service.postponed.remove(key, header);
-            Err(appender.refused(partition, index, &invalid, clock::now()))
-        }
-        None => {
-            service.postponed.remove(key, header);
-            Ok(batch)
-        }
+        Some(Rejection::Unavailable) => Err(retry_later(index)),
+        Some(Rejection::Invalid(invalid)) => Err(appender.refused(partition, index, &invalid, clock::now())),
+        None => Ok(batch),
     }
 }
 
@@ -69,25 +57,9 @@ fn retry_later(index: i32) -> PartitionProduceResponse {
     }
 }
 
-/// What a log knows of a batch and its producer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum History {
-    Duplicate,
-    /// The log enforces the producer's sequence.
-    KnownProducer,
-    UnknownProducer,
-}
-
-impl History {
-    /// Fails if this broker is not the leader, which alone judges records.
-    fn of(partition: &Partition, header: &BatchHeader) -> Result<Self, PartitionError> {
-        partition.with_log(LeaderEpoch::NONE, clock::now(), |log, _| {
-            let producers = log.producer_state();
-            Ok(match producers.check(header) {
-                Ok(Verdict::Duplicate(_)) => Self::Duplicate,
-                _ if producers.contains(header.producer_id) => Self::KnownProducer,
-                _ => Self::UnknownProducer,
-            })
-        })
-    }
+/// Fails if this broker is not the leader, which alone judges records.
+fn is_duplicate(partition: &Partition, header: &BatchHeader) -> Result<bool, PartitionError> {
+    partition.with_log(LeaderEpoch::NONE, clock::now(), |log, _| {
+        Ok(matches!(log.producer_state().check(header), Ok(Verdict::Duplicate(_))))
+    })
 }

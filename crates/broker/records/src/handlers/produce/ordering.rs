@@ -1,0 +1,70 @@
+//! Refuses a batch that has overtaken its producer's first batch in a partition (KAFKA-15591).
+//!
+//! The log checks the sequence numbers only of producers that it knows. For any other producer, two facts show that an earlier batch is
+//! still to come: this broker has refused one with a retriable error (`postponed.rs`), or the partition has never had a record, so that
+//! no producer's state can have expired.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use model::{BatchHeader, ErrorCode, LeaderEpoch, Offset, Uuid};
+use node::clock;
+use protocol::Records;
+use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse};
+use replication::Partition;
+
+use super::{Appender, failed};
+
+/// Returns a hash of a topic's name and id, of which a request has only one.
+pub(super) fn topic_key(name: &str, id: Uuid) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (name, id).hash(&mut hasher);
+    hasher.finish()
+}
+
+/// Returns the response that refuses the batch, if it has to wait for an earlier one.
+pub(super) fn refusal(
+    appender: &Appender<'_>,
+    partition: &Partition,
+    batch: &BatchHeader,
+) -> Option<PartitionProduceResponse> {
+    if !batch.has_producer_id() || batch.base_sequence <= 0 {
+        return None;
+    }
+    let (service, index) = (appender.service, partition.id().partition);
+    let follows_postponed =
+        service.postponed.has_any() && service.postponed.has_earlier((appender.topic_key, index), batch);
+    // The counter spares all other batches the partition's lock.
+    if !follows_postponed && partition.counters.messages_in.get() > 0 {
+        return None;
+    }
+    // After an error, the append fails in the same way.
+    let found = partition.with_log(LeaderEpoch::NONE, clock::now(), |log, offsets| {
+        Ok((log.producer_state().contains(batch.producer_id), offsets.log_end_offset == Offset(0)))
+    });
+    let (is_known, is_new_partition) = found.ok()?;
+    let (error, message) = if follows_postponed && !is_known {
+        // Every client retries this error, and knows that nothing was written.
+        (ErrorCode::NotEnoughReplicas, "An earlier batch of the producer has to be retried first.")
+    } else if is_new_partition && !service.deleted_names.contains(&appender.topic.name) {
+        // A recreated topic is exempt: its producers continue their sequences, and librdkafka would treat this error as fatal.
+        (
+            ErrorCode::OutOfOrderSequenceNumber,
+            "The first batch of a new partition must have sequence number 0.",
+        )
+    } else {
+        return None;
+    };
+    Some(PartitionProduceResponse { error_message: Some(message.into()), ..failed(index, error) })
+}
+
+/// Records the response to a batch, so that [`refusal`] can hold back later ones.
+pub(super) fn record(service: &crate::Records, topic_key: u64, data: &PartitionProduceData, error_code: i16) {
+    if error_code == 0 && !service.postponed.has_any() {
+        return;
+    }
+    let Records::Bytes(bytes) = &data.records else { return };
+    if let Some(batch) = BatchHeader::parse(bytes).ok().filter(BatchHeader::has_producer_id) {
+        let error = ErrorCode::from_code(error_code);
+        service.postponed.record((topic_key, data.index), &batch, error, clock::monotonic());
+    }
+}
