@@ -22,6 +22,7 @@ declare -A sound
 for name in "${names[@]}"; do
   read -r crate tests < <(sed -n '1s/^Found by: //p' "$bugs/$name.patch")
   run=(cargo test --quiet --locked -p "$crate" --lib) options=()
+  [ "$crate" != server ] || run=(cargo test --quiet --locked -p server --test handlers)
   [ "$crate" != tests ] || run=(cargo test --quiet --locked -p ottla --test all) options=(-- --include-ignored)
   if [ -z "${sound[$crate $tests]:-}" ]; then
     "${run[@]}" "$tests" "${options[@]}" >"$copy/log" 2>&1 || { cat "$copy/log"; echo "$crate $tests fails without a bug"; exit 1; }

@@ -12,7 +12,7 @@ use protocol::Records;
 use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse};
 use replication::Partition;
 
-use super::{Appender, failed};
+use super::{Appender, failed, not_appended};
 
 /// Returns a hash of a topic's name and id, of which a request has only one.
 pub(super) fn topic_key(name: &str, id: Uuid) -> u64 {
@@ -37,11 +37,14 @@ pub(super) fn refusal(
     if !follows_postponed && partition.counters.messages_in.get() > 0 {
         return None;
     }
-    // After an error, the append fails in the same way.
     let found = partition.with_log(LeaderEpoch::NONE, clock::now(), |log, offsets| {
         Ok((log.producer_state().contains(batch.producer_id), offsets.log_end_offset == Offset(0)))
     });
-    let (is_known, is_new_partition) = found.ok()?;
+    let (is_known, is_new_partition) = match found {
+        Ok(found) => found,
+        // The append must not be tried: this broker may become the leader at any moment.
+        Err(error) => return Some(not_appended(partition, index, &error, clock::now())),
+    };
     let (error, message) = if follows_postponed && !is_known {
         // Every client retries this error, and knows that nothing was written.
         (ErrorCode::NotEnoughReplicas, "An earlier batch of the producer has to be retried first.")
