@@ -4,6 +4,7 @@ mod brokers;
 mod chaos;
 mod decommission;
 mod dev;
+mod faults;
 mod growth;
 mod metadata_quorum;
 mod operations;

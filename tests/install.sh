@@ -25,8 +25,11 @@ programs=(
   node:node:nodejs node:npm:npm node:make:make node:g++:g++
   prometheus:promtool:prometheus python:python3:python3 rdkafka:make:make rdkafka:g++:g++ shellcheck:shellcheck:shellcheck
 )
-# Only root can run the container tests.
-[ "$(id -u)" != 0 ] || programs+=(docker:dockerd:docker.io docker:docker:docker.io docker:docker-compose:docker-compose docker:iptables:iptables)
+# Only root can run the container and fault tests.
+[ "$(id -u)" != 0 ] || programs+=(
+  docker:dockerd:docker.io docker:docker:docker.io docker:docker-compose:docker-compose docker:iptables:iptables
+  netns:ip:iproute2 netns:nft:nftables netns:sysctl:procps xfs:mkfs.xfs:xfsprogs xfs:mkfs.ext4:e2fsprogs
+)
 
 # Sets `missing` to the unmet requirements, and `packages` to the Debian packages that would meet them.
 find_missing() {

@@ -69,7 +69,7 @@ test_rust() { compile_rust rustc -o recipe; ./recipe; }
 lint() {
   local linters=$cache/web-lint/node_modules
   java "${jvm[@]}" -cp "$cache/embedded/checkstyle/*" com.puppycrawl.tools.checkstyle.Main -c "$here/checkstyle/checkstyle.xml" \
-    "$root/docker/packaging/java/src" "$here/java" "$root/tests/neighbours/embedded" | { grep -v '^Starting audit\|^Audit done' || true; }
+    "$root/docker/packaging/java/src" "$here/java" "$root/tests/neighbours/embedded" "$root/tests/faults" | { grep -v '^Starting audit\|^Audit done' || true; }
   prepare_go
   [ -z "$(gofmt -l ottla_test.go)" ] || die "gofmt would change $recipes/ottla_test.go"
   go vet ottla_test.go

@@ -14,6 +14,8 @@ use crate::java;
 
 /// Far more than any tool needs, so that a slow machine fails no test but a hung tool is still stopped.
 const LIMIT_S: &str = "120";
+/// The limit for a fault test, which runs a whole cluster and has timeouts of its own.
+const FAULTS_LIMIT_S: &str = "540";
 
 /// One invocation of a program.
 #[derive(Debug)]
@@ -32,8 +34,12 @@ pub struct Finished {
 
 impl Tool {
     pub fn new(program: impl AsRef<OsStr>) -> Self {
+        Self::with_limit(program, LIMIT_S)
+    }
+
+    fn with_limit(program: impl AsRef<OsStr>, limit_s: &str) -> Self {
         let mut command = Command::new("timeout");
-        command.args(["--kill-after=5", LIMIT_S]).arg(program.as_ref());
+        command.args(["--kill-after=5", limit_s]).arg(program.as_ref());
         if program.as_ref() == "kcat" {
             // The default timeout of five seconds is too short on a busy machine.
             command.args(["-m", "60"]);
@@ -58,6 +64,14 @@ impl Tool {
     #[must_use]
     pub fn python(script: &str) -> Self {
         Self::new(cache().join("venv/bin/python")).arg(tests_dir().join("clients/python").join(script))
+    }
+
+    /// A module of `tests/faults`, which starts its own nodes.
+    #[must_use]
+    pub fn faults(module: &str) -> Self {
+        let mut tool = Self::with_limit(cache().join("venv/bin/python"), FAULTS_LIMIT_S);
+        tool.command.env("OTTLA_BIN", binary()).current_dir(tests_dir().join(".."));
+        tool.args(["-B", "-m", &format!("tests.faults.{module}")])
     }
 
     /// A script of `tests/clients/node`, run with the pinned kafkajs.
