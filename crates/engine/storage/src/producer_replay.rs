@@ -32,7 +32,7 @@ pub(crate) fn apply_batch(
     }
     // Other control records belong to the metadata log and have no producer.
     let Some(marker) = read_marker()? else { return Ok(None) };
-    let first_offset = producers.end_transaction(header, marker.coordinator_epoch, now);
+    let first_offset = producers.end_transaction(header, marker, now);
     let last_stable_offset = producers.first_undecided_offset().unwrap_or_else(|| header.next_offset());
     Ok(first_offset.filter(|_| marker.marker == TransactionMarker::Abort).map(|first_offset| AbortedTxn {
         producer_id: header.producer_id,

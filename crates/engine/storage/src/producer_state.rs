@@ -17,7 +17,7 @@ mod verification;
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
-use model::{BatchHeader, Millis, Offset, ProducerEpoch, ProducerId};
+use model::{BatchHeader, EndTxnMarker, Millis, Offset, ProducerEpoch, ProducerId, TransactionMarker};
 
 pub use error::ProducerError;
 pub use snapshot::SnapshotError;
@@ -37,6 +37,8 @@ pub struct BatchMetadata {
     /// Last offset minus first offset.
     pub offset_delta: i32,
     pub timestamp: i64,
+    /// Whether the batch's transaction is known to have committed. Snapshots omit this.
+    pub is_committed: bool,
 }
 
 impl BatchMetadata {
@@ -46,6 +48,7 @@ impl BatchMetadata {
             last_offset: batch.last_offset(),
             offset_delta: batch.last_offset_delta,
             timestamp: batch.max_timestamp,
+            is_committed: false,
         }
     }
 
@@ -102,6 +105,19 @@ impl ProducerEntry {
         let is_same = |known: &&BatchMetadata| (known.first_sequence(), known.last_sequence) == range;
         let may_be = batch.producer_epoch == self.producer_epoch && batch.base_sequence != NO_SEQUENCE;
         self.batches.iter().filter(|_| may_be).find(is_same)
+    }
+
+    /// Checks that a batch with the sequence numbers of `earlier` may be acknowledged as its duplicate.
+    ///
+    /// Before transaction version 2, an abort keeps the epoch. librdkafka then reuses the sequence numbers of a batch
+    /// that was waiting for a retry, although it may have been stored. The new records would be dropped from a
+    /// transaction that commits. They cannot be appended either, because they may be a late retry of the aborted ones.
+    fn check_duplicate(&self, batch: &BatchHeader, earlier: &BatchMetadata) -> Result<(), ProducerError> {
+        let is_open = self.current_txn_first_offset.is_some_and(|first| first <= earlier.last_offset);
+        if !batch.attributes.is_transactional() || is_open || earlier.is_committed {
+            return Ok(());
+        }
+        Err(ProducerError::ReusedSequence { producer_id: self.producer_id, found: batch.base_sequence })
     }
 
     /// Checks the batch's sequence number. A new epoch must start at 0, unless no epoch was known before.
@@ -186,7 +202,7 @@ impl ProducerState {
     /// stale.
     ///
     /// # Errors
-    /// A stale epoch, an out-of-order sequence number, or a non-transactional batch during an open
+    /// A stale epoch, an out-of-order or reused sequence number, or a non-transactional batch during an open
     /// transaction.
     pub fn check(&self, batch: &BatchHeader) -> Result<Verdict, ProducerError> {
         if !batch.has_producer_id() {
@@ -200,6 +216,7 @@ impl ProducerState {
             return Ok(Verdict::New);
         };
         if let Some(duplicate) = entry.find_duplicate(batch) {
+            entry.check_duplicate(batch, duplicate)?;
             return Ok(Verdict::Duplicate(*duplicate));
         }
         check_epoch(batch, entry.producer_epoch)?;
@@ -294,7 +311,7 @@ impl ProducerState {
     pub fn end_transaction(
         &mut self,
         marker: &BatchHeader,
-        coordinator_epoch: i32,
+        end: EndTxnMarker,
         now: Millis,
     ) -> Option<Offset> {
         let entry = self
@@ -302,9 +319,14 @@ impl ProducerState {
             .entry(marker.producer_id)
             .or_insert_with(|| ProducerEntry::new(marker.producer_id));
         entry.set_epoch(marker.producer_epoch);
-        entry.coordinator_epoch = coordinator_epoch;
+        entry.coordinator_epoch = end.coordinator_epoch;
         (entry.last_timestamp, entry.last_written) = (marker.max_timestamp, now);
         let first_offset = entry.current_txn_first_offset.take();
+        for batch in &mut entry.batches {
+            if first_offset.is_some_and(|first| first <= batch.last_offset) {
+                batch.is_committed = end.marker == TransactionMarker::Commit;
+            }
+        }
         self.forget_ended_verification(marker.producer_id, marker.producer_epoch);
         let first_offset = first_offset?;
         self.open_transactions.remove(&first_offset);

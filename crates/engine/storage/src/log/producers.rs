@@ -50,7 +50,8 @@ impl Log {
             return Ok(None);
         }
         let verdict = self.producers.check(header);
-        let is_new = !matches!(verdict, Ok(Verdict::Duplicate(_)));
+        let is_new =
+            !matches!(verdict, Ok(Verdict::Duplicate(_)) | Err(ProducerError::ReusedSequence { .. }));
         if is_new && header.attributes.is_transactional() && self.config.verifies_transactions {
             self.producers.check_verified(header)?;
         }

@@ -10,6 +10,10 @@ pub enum ProducerError {
     )]
     OutOfOrderSequence { producer_id: ProducerId, found: i32, last: i32 },
     #[error(
+        "Sequence number {found} of producer {producer_id} belongs to a transaction that has ended; abort the current transaction and repeat it"
+    )]
+    ReusedSequence { producer_id: ProducerId, found: i32 },
+    #[error(
         "Epoch of producer {producer_id} is {found}, which is smaller than the last seen epoch {current}"
     )]
     InvalidProducerEpoch { producer_id: ProducerId, found: ProducerEpoch, current: ProducerEpoch },
@@ -28,6 +32,8 @@ impl ProducerError {
     pub fn error_code(&self) -> ErrorCode {
         match self {
             Self::OutOfOrderSequence { .. } => ErrorCode::OutOfOrderSequenceNumber,
+            // Clients abort and get a new epoch. An out-of-order error would be fatal to librdkafka.
+            Self::ReusedSequence { .. } => ErrorCode::UnknownProducerId,
             Self::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
             Self::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,
             Self::NotTransactional { .. } | Self::NotVerified { .. } => ErrorCode::InvalidTxnState,

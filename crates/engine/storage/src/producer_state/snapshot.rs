@@ -46,6 +46,7 @@ impl ProducerState {
                 last_offset: Offset::NONE,
                 offset_delta: 0,
                 timestamp: -1,
+                is_committed: false,
             };
             let last = entry.batches.back().copied().unwrap_or(none);
             out.extend(entry.producer_id.0.to_be_bytes());
@@ -98,7 +99,7 @@ fn decode_entry(input: &mut Input<'_>) -> Result<ProducerEntry, SnapshotError> {
     let timestamp = i64::from_be_bytes(input.take()?);
     let coordinator_epoch = i32::from_be_bytes(input.take()?);
     let txn_first_offset = i64::from_be_bytes(input.take()?);
-    let batch = BatchMetadata { last_sequence, last_offset, offset_delta, timestamp };
+    let batch = BatchMetadata { last_sequence, last_offset, offset_delta, timestamp, is_committed: false };
     Ok(ProducerEntry {
         producer_id,
         producer_epoch,

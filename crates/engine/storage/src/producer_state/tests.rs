@@ -1,7 +1,6 @@
 use std::path::PathBuf;
 
 use model::batch::crc;
-use model::control::EndTxnMarker;
 use model::{Attributes, Batches, ErrorCode, LeaderEpoch};
 use proptest::prelude::{Strategy, any, prop, prop_oneof, proptest};
 
@@ -25,6 +24,10 @@ fn batch(epoch: i16, base_sequence: i32, count: i32, base_offset: i64) -> BatchH
         base_sequence,
         records_count: count,
     }
+}
+
+pub(super) fn commit(coordinator_epoch: i32) -> EndTxnMarker {
+    EndTxnMarker { marker: TransactionMarker::Commit, coordinator_epoch }
 }
 
 fn after(batches: &[BatchHeader]) -> ProducerState {
@@ -76,7 +79,7 @@ fn a_producer_expires_unless_its_transaction_is_open() {
     state.remove_expired(Millis(i64::MAX), 1_000);
     assert_eq!(state.first_undecided_offset(), Some(Offset(9)));
     assert!(matches!(state.check(&batch(0, 1, 1, 10)), Err(ProducerError::NotTransactional { .. })));
-    assert_eq!(state.end_transaction(&open, 1, NOW), Some(Offset(9)));
+    assert_eq!(state.end_transaction(&open, commit(1), NOW), Some(Offset(9)));
     assert_eq!(state.first_undecided_offset(), None);
 }
 
@@ -104,7 +107,8 @@ impl Partition {
         let numbers: Vec<i64> = numbers.split(' ').map(|number| number.parse().unwrap()).collect();
         let answer = match kind {
             "data" | "txn" => self.append(&numbers, kind == "txn").map(|offset| format!("ok at {offset}")),
-            "commit" | "abort" => self.end(&numbers).map(|()| "ok".to_owned()),
+            "commit" => self.end(&numbers, TransactionMarker::Commit).map(|()| "ok".to_owned()),
+            "abort" => self.end(&numbers, TransactionMarker::Abort).map(|()| "ok".to_owned()),
             _ => panic!("{question}"),
         };
         answer.unwrap_or_else(|error| format!("error {}", error.error_code().code()))
@@ -125,12 +129,16 @@ impl Partition {
         Ok(batch.base_offset.0)
     }
 
-    fn end(&mut self, numbers: &[i64]) -> Result<(), ProducerError> {
+    fn end(&mut self, numbers: &[i64], kind: TransactionMarker) -> Result<(), ProducerError> {
         let [producer_id, epoch, coordinator_epoch] = *numbers else { panic!("{numbers:?}") };
         let producer_id = ProducerId(producer_id);
         let marker = BatchHeader { producer_id, ..batch(epoch as i16, -1, 1, self.log_end_offset) };
         self.state.check_marker(&marker, coordinator_epoch as i32, 1)?;
-        self.state.end_transaction(&marker, coordinator_epoch as i32, NOW);
+        self.state.end_transaction(
+            &marker,
+            EndTxnMarker { marker: kind, coordinator_epoch: coordinator_epoch as i32 },
+            NOW,
+        );
         self.log_end_offset += 1;
         Ok(())
     }
@@ -169,7 +177,7 @@ fn snapshots_are_byte_by_byte_those_that_kafka_wrote_beside_the_same_batches() {
             let (header, bytes) = batch.unwrap();
             let now = Millis(header.max_timestamp);
             match EndTxnMarker::of_batch(&header, bytes).unwrap() {
-                Some(marker) => drop(state.end_transaction(&header, marker.coordinator_epoch, now)),
+                Some(marker) => drop(state.end_transaction(&header, marker, now)),
                 None => state.update(&header, now),
             }
         }
@@ -204,7 +212,7 @@ fn from_transaction_version_2_a_marker_has_a_later_epoch_than_its_transaction() 
     let refused = partition.state.check_marker(&marker(3), 1, 2).unwrap_err();
     assert_eq!(refused.error_code(), ErrorCode::InvalidProducerEpoch);
     assert_eq!(partition.state.check_marker(&marker(4), 1, 2), Ok(()));
-    partition.state.end_transaction(&marker(4), 1, NOW);
+    partition.state.end_transaction(&marker(4), commit(1), NOW);
     assert_eq!(partition.state.check_marker(&marker(4), 1, 2), Ok(()), "sent once more");
 }
 
@@ -216,9 +224,26 @@ fn kafka_19999_a_marker_that_comes_again_does_no_harm() {
         let marker = batch(if version == 2 { 5 } else { 4 }, -1, 1, 1);
         for _ in 0..2 {
             assert_eq!(state.check_marker(&marker, 3, version), Ok(()), "version {version}");
-            state.end_transaction(&marker, 3, NOW);
+            state.end_transaction(&marker, commit(3), NOW);
         }
         assert_eq!(state.first_undecided_offset(), None);
+    }
+}
+
+#[test]
+fn a_batch_is_never_a_duplicate_of_an_aborted_one() {
+    // What may happen between the abort and the batch that reuses its sequence number.
+    let interludes: [&[&str]; 4] =
+        [&[], &["commit 7 0 1"], &["txn 7 0 1 1"], &["txn 7 0 1 1", "commit 7 0 1"]];
+    for interlude in interludes {
+        let mut partition = Partition::default();
+        for question in ["txn 7 0 0 1", "abort 7 0 1"].iter().chain(interlude) {
+            assert!(partition.answer(question).starts_with("ok"), "{question}");
+        }
+        assert_eq!(partition.answer("txn 7 0 0 1"), "error 59", "{interlude:?}");
+        partition.state = ProducerState::decode(&partition.state.encode()).unwrap();
+        assert!(partition.answer("txn 7 0 0 1").starts_with("error"), "after a restart: {interlude:?}");
+        assert!(partition.answer("abort 7 1 1") == "ok" && partition.answer("txn 7 1 0 1").starts_with("ok"));
     }
 }
 

@@ -137,6 +137,7 @@ mod tests {
     use model::{Attributes, LeaderEpoch, Offset};
 
     use super::*;
+    use crate::producer_state::tests::commit;
 
     const NOW: Millis = Millis(1_000);
 
@@ -181,12 +182,12 @@ mod tests {
         let mut state = ProducerState::default();
         let first = batch(0, 0);
         let guard = begin(&mut state, &first);
-        state.end_transaction(&first, 1, NOW);
+        state.end_transaction(&first, commit(1), NOW);
         state.end_verification(ProducerId(7), guard, true);
         assert!(matches!(state.check_verified(&first), Err(ProducerError::NotVerified { .. })));
         let guard = begin(&mut state, &first);
         state.end_verification(ProducerId(7), guard, true);
-        state.end_transaction(&first, 1, NOW);
+        state.end_transaction(&first, commit(1), NOW);
         assert!(matches!(state.check_verified(&first), Err(ProducerError::NotVerified { .. })));
     }
 
@@ -197,11 +198,11 @@ mod tests {
         let next = batch(1, 0);
         let guard = state.begin_verification(&next, true, NOW).unwrap();
         // The marker that ends the transaction of epoch 0 has epoch 1.
-        state.end_transaction(&next, 1, NOW);
+        state.end_transaction(&next, commit(1), NOW);
         state.end_verification(ProducerId(7), guard, true);
         assert_eq!(state.check_verified(&next), Ok(()));
         // A marker with a later epoch fences it.
-        state.end_transaction(&batch(2, 0), 1, NOW);
+        state.end_transaction(&batch(2, 0), commit(1), NOW);
         assert!(matches!(state.check_verified(&next), Err(ProducerError::NotVerified { .. })));
     }
 

@@ -103,5 +103,6 @@ fn unverified_transactional_writes_are_rejected() {
     write(&mut log, 0, 1).unwrap();
     end(&mut log, 0, 0, 1).unwrap();
     assert!(write(&mut log, 0, 2).is_err(), "a batch that comes late");
-    assert_eq!(write(&mut log, 0, 1).unwrap(), 1, "a batch that comes again");
+    let reused = write(&mut log, 0, 1).unwrap_err();
+    assert!(matches!(reused, AppendError::Producer(ProducerError::ReusedSequence { .. })), "{reused}");
 }
