@@ -46,6 +46,7 @@ fn brokers_enter_maintenance_are_throttled_and_leave() {
     cluster.stop(2);
     moves_carry_their_throttle(&cluster);
     kafkas_throttle_settings_are_used_and_restored(&cluster);
+    a_wait_fails_if_its_move_is_cancelled(&cluster);
     a_wait_ignores_other_moves_of_the_topic(&cluster);
     deleting_the_topic_ends_a_throttled_wait_without_an_error(&cluster);
     cluster.restart(2);
@@ -146,6 +147,14 @@ fn kafkas_throttle_settings_are_used_and_restored(cluster: &Cluster) {
         await_throttles(&before);
         ottla(cluster, "partition move solo --cancel --yes").succeeds();
     }
+}
+
+fn a_wait_fails_if_its_move_is_cancelled(cluster: &Cluster) {
+    let mover = ottla(cluster, "partition move solo --to 2 --yes --wait").spawn();
+    until("the move has started", || item(cluster, "cluster balance")["move_count"] == 1);
+    ottla(cluster, "partition move solo --cancel --yes").succeeds();
+    let finished = Finished::from(mover.wait_with_output().unwrap());
+    assert!(finished.code == Some(1) && finished.stderr.contains("was cancelled"), "{finished}");
 }
 
 fn a_wait_ignores_other_moves_of_the_topic(cluster: &Cluster) {

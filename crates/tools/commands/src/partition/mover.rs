@@ -1,11 +1,12 @@
 //! Starts reassignments with a throttle, and waits for them.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
 use client::admin::PartitionAnswers;
 use client::admin::balancing::{Throttle, limit};
 use client::admin::partitions::{self, ReassignOptions};
+use client::{ClientError, Metadata, Topics};
 use model::ErrorCode;
 use protocol::messages::list_partition_reassignments::OngoingPartitionReassignment;
 use serde_json::json;
@@ -23,6 +24,8 @@ use crate::words::plural;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a wait continues while no controller responds.
 const OUTAGE_MAX: Duration = Duration::from_secs(300);
+/// How long a broker's metadata may lag behind the end of a move.
+const METADATA_LAG_MAX: Duration = Duration::from_secs(5);
 
 pub(crate) struct Mover<'a> {
     session: &'a Session,
@@ -151,7 +154,7 @@ impl<'a> Mover<'a> {
             let options = ReassignOptions { allow_replication_factor_change, ..ReassignOptions::default() };
             partitions::reassign_throttled(&self.session.cluster, &wanted, options, throttle)
         };
-        let answers = match start(may_resize).await {
+        let mut answers = match start(may_resize).await {
             // Apache Kafka checks the replication factor only from version 4.1.
             Err(error) if !may_resize && error.code() == Some(ErrorCode::UnsupportedVersion) => {
                 start(true).await?
@@ -163,8 +166,36 @@ impl<'a> Mover<'a> {
         if !started.is_empty() {
             self.announce_throttle();
             self.wait(|topic, moving| started.contains(&(topic, moving.partition_index))).await?;
+            if self.waits {
+                let moves = moves.iter().filter(|one| started.contains(&(&*one.topic, one.index)));
+                let mut cancelled = self.cancelled(moves.collect()).await?;
+                for (partition, answer) in &mut answers {
+                    if let Some(error) = cancelled.remove(&*partition) {
+                        *answer = Err(error);
+                    }
+                }
+            }
         }
         Ok(answers)
+    }
+
+    /// Returns the error of each ended move that has not reached its target.
+    async fn cancelled(
+        &self,
+        mut moves: Vec<&Assignment>,
+    ) -> Result<HashMap<(String, i32), ClientError>, Failure> {
+        let started = Instant::now();
+        loop {
+            let topics: BTreeSet<&str> = moves.iter().map(|one| &*one.topic).collect();
+            let metadata = self.session.cluster.metadata(Topics::Named(&Vec::from_iter(topics))).await?;
+            moves.retain(|one| deviation(one, &metadata).is_some());
+            if moves.is_empty() || started.elapsed() >= METADATA_LAG_MAX {
+                let error =
+                    |one: &&Assignment| Some(((one.topic.clone(), one.index), deviation(one, &metadata)?));
+                return Ok(moves.iter().filter_map(error).collect());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
     }
 
     /// Reports a throttle that the user has not chosen.
@@ -216,4 +247,17 @@ impl<'a> Mover<'a> {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
+}
+
+/// Returns an error if the partition is on other brokers than `wanted`. A deleted topic has nothing left to move.
+fn deviation(wanted: &Assignment, metadata: &Metadata) -> Option<ClientError> {
+    let replicas = &metadata.topic(&wanted.topic)?.partition(wanted.index)?.replicas;
+    let is_there =
+        replicas.len() == wanted.replicas.len() && replicas.iter().all(|id| wanted.replicas.contains(&id.0));
+    let names: Vec<String> = replicas.iter().map(ToString::to_string).collect();
+    (!is_there).then(|| ClientError::Refused {
+        code: ErrorCode::NoReassignmentInProgress,
+        message: Some(format!("the move was cancelled or replaced; the replicas are {}", names.join(","))),
+        what: format!("partition {}-{}", wanted.topic, wanted.index),
+    })
 }
