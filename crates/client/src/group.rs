@@ -21,10 +21,12 @@ use std::time::Duration;
 use model::ErrorCode;
 use tokio::time::Instant;
 
-use super::admin::groups;
+use super::admin::groups::{self, GroupOffset};
 use super::admin::offsets::OffsetSpec;
 use super::reader::outage::Availability;
-use super::{ClientError, Cluster, RangeReader, ReaderOptions, Record, Seek, Topics, Unavailable};
+use super::{
+    ClientError, Cluster, RangeReader, ReaderOptions, Record, Seek, Topics, Truncation, Unavailable,
+};
 use heartbeat::{Heartbeat, MemberStatus};
 pub use member::ConsumerGroupMember;
 use membership::Membership;
@@ -85,6 +87,23 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 type Offsets = BTreeMap<(String, i32), i64>;
 
+/// Returns the offsets in `done` that differ from those in `committed`, each with the leader epoch of the record before it.
+fn uncommitted(
+    done: &Offsets,
+    committed: &Offsets,
+    epoch_before: impl Fn(&str, i32, i64) -> i32,
+) -> Vec<GroupOffset> {
+    let changed = done.iter().filter(|(key, offset)| committed.get(*key) != Some(offset));
+    let entry = |((topic, partition), offset): (&(String, i32), &i64)| GroupOffset {
+        topic: topic.clone(),
+        partition: *partition,
+        offset: *offset,
+        leader_epoch: epoch_before(topic, *partition, *offset),
+        metadata: String::new(),
+    };
+    changed.map(entry).collect()
+}
+
 /// A group member. Call [`Self::close`] when done: a dropped member stays in the group until its session
 /// expires.
 #[derive(Debug)]
@@ -103,6 +122,8 @@ pub struct GroupConsumer {
     tolerates_outages: bool,
     /// Whether the subscription has changed since the member joined.
     must_rejoin: bool,
+    /// The partitions that the last call to [`Self::next`] has rewound.
+    truncations: Vec<Truncation>,
 }
 
 #[derive(Debug)]
@@ -131,6 +152,7 @@ impl GroupConsumer {
             end: None,
             tolerates_outages: false,
             must_rejoin: false,
+            truncations: Vec::new(),
         }
     }
 
@@ -163,6 +185,11 @@ impl GroupConsumer {
     /// Returns the assigned partitions that cannot be read at present. They are retried while the others continue.
     pub fn unavailable(&self) -> impl Iterator<Item = Unavailable> {
         self.joined.iter().flat_map(|joined| joined.reader.unavailable())
+    }
+
+    /// Returns the partitions that the last call to [`Self::next`] has rewound, because their leader has lost records.
+    pub fn take_truncations(&mut self) -> Vec<Truncation> {
+        std::mem::take(&mut self.truncations)
     }
 
     /// Returns the next records, possibly none. Must be called again within the rebalance timeout. Each call
@@ -218,6 +245,14 @@ impl GroupConsumer {
             return Ok(Vec::new());
         }
         let records = joined.reader.next().await;
+        self.truncations = joined.reader.take_truncations();
+        for Truncation { topic, partition, offsets } in &self.truncations {
+            let key = (topic.to_string(), *partition);
+            // The same offset may have to be committed again, with another epoch.
+            joined.committed.remove(&key);
+            joined.done.insert(key.clone(), offsets.start);
+            joined.given.insert(key, offsets.start);
+        }
         for record in &records {
             joined.given.insert((record.topic.to_string(), record.partition), record.offset + 1);
         }
@@ -281,22 +316,22 @@ impl GroupConsumer {
 
     async fn commit_done(&mut self) -> Result<(), ClientError> {
         let Some(joined) = &mut self.joined else { return Ok(()) };
-        let news = joined.done.iter().filter(|(key, offset)| joined.committed.get(*key) != Some(offset));
-        let mut news: Vec<(String, i32, i64)> =
-            news.map(|((topic, partition), offset)| (topic.clone(), *partition, *offset)).collect();
+        let mut news = uncommitted(&joined.done, &joined.committed, |topic, partition, offset| {
+            joined.reader.epoch_before(topic, partition, offset)
+        });
         if !news.is_empty() {
             // Offsets are committed by name, and would make the group skip records of a recreated topic.
-            let mut names: Vec<&str> = news.iter().map(|(topic, ..)| topic.as_str()).collect();
+            let mut names: Vec<&str> = news.iter().map(|it| it.topic.as_str()).collect();
             names.dedup();
             let recreated =
                 joined.reader.recreated_topics(&self.cluster.metadata(Topics::Named(&names)).await?);
-            news.retain(|(topic, ..)| !recreated.contains(topic.as_str()));
+            news.retain(|it| !recreated.contains(it.topic.as_str()));
         }
         if news.is_empty() {
             return Ok(());
         }
         let member = joined.membership.as_committer();
-        for (_, committed) in groups::commit_as(&self.cluster, &self.options.group, &member, &news).await? {
+        for (_, committed) in groups::commit_all(&self.cluster, &self.options.group, &member, &news).await? {
             committed?;
         }
         joined.committed.clone_from(&joined.done);
@@ -332,9 +367,12 @@ impl GroupConsumer {
     async fn join(&mut self) -> Result<Joined, ClientError> {
         let membership = Membership::join(&self.cluster, &self.options, &mut self.member_id).await?;
         let heartbeat = Heartbeat::start(Arc::clone(&self.cluster), &membership, &self.options);
-        let mut reader = RangeReader::new(Arc::clone(&self.cluster), self.options.reader.clone());
-        for ((topic, partition), start) in seeks(&self.cluster, &self.options, &membership.assigned).await? {
-            reader.add(&topic, partition, start, self.end);
+        let mut reader = RangeReader::new(Arc::clone(&self.cluster), self.options.reader.clone()).rewinding();
+        let end = self.end.unwrap_or(Seek::Exact(i64::MAX));
+        for ((topic, partition), (start, epochs)) in
+            seeks(&self.cluster, &self.options, &membership.assigned).await?
+        {
+            reader.resume(&topic, partition, [start, end], epochs);
         }
         if !self.tolerates_outages {
             // A member that starts at the end must receive every record written after it has its assignment.

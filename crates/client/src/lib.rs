@@ -41,7 +41,10 @@ pub use metadata::{Broker, Metadata, Partition, Topic, Topics};
 pub use options::ClientOptions;
 pub use producer::{Delivered, Delivery, DeliveryStatus, NewRecord, Producer, ProducerOptions};
 pub use properties::{Properties, PropertyError};
-pub use reader::{AbortedTransactions, RangeReader, RawBatches, Reader, ReaderOptions, Seek, Unavailable};
+pub use reader::{
+    AbortedTransactions, FetchedEpochs, RangeReader, RawBatches, Reader, ReaderOptions, Seek, Truncation,
+    Unavailable,
+};
 pub use record::Record;
 pub use schema_registry::{RegisteredSchema, SchemaId, SchemaRegistry};
 pub use share::ShareConsumer;

@@ -3,6 +3,7 @@
 
 mod aborted;
 pub(crate) mod batches;
+mod epochs;
 mod fetch;
 pub(crate) mod outage;
 mod ranges;
@@ -14,7 +15,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{BrokerId, ErrorCode, Uuid};
+use model::{BrokerId, ErrorCode};
 use protocol::Records;
 use protocol::messages::fetch::PartitionData;
 use tokio::task::JoinSet;
@@ -27,7 +28,9 @@ use super::{ClientError, Record};
 pub use aborted::AbortedTransactions;
 use batches::Fetched;
 pub(crate) use batches::first_timestamp;
-use fetch::{Fetch, Response};
+pub(crate) use epochs::NO_EPOCH;
+pub use epochs::{FetchedEpochs, Truncation};
+use fetch::{Fetch, FetchPosition, Response, batches_of};
 pub use outage::Unavailable;
 pub use ranges::RangeReader;
 pub use raw::RawBatches;
@@ -92,6 +95,8 @@ impl Readable for Record {
 }
 
 /// A partition reader. Prefetches one response per broker while the caller processes records.
+///
+/// If a leader loses records that were read, the partition fails with `OFFSET_OUT_OF_RANGE`. See [`Self::rewinding`].
 #[derive(Debug)]
 pub struct Reader {
     cluster: Arc<Cluster>,
@@ -104,19 +109,24 @@ pub struct Reader {
     turn: usize,
     /// Start of the current series of failed fetches.
     failing: Option<Instant>,
+    /// See [`Self::rewinding`].
+    rewinds: bool,
+    /// The latest truncation of each partition that the caller has not taken.
+    truncations: BTreeMap<Key, Truncation>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Position {
     next: i64,
     end: i64,
+    epochs: FetchedEpochs,
 }
 
 #[derive(Debug)]
 struct Answer {
     broker: BrokerId,
-    /// The fetch offset of each requested partition.
-    asked: HashMap<Key, i64>,
+    /// The position of each requested partition.
+    asked: HashMap<Key, FetchPosition>,
     response: Result<Response, ClientError>,
 }
 
@@ -131,14 +141,38 @@ impl Reader {
             asked: BTreeSet::new(),
             turn: 0,
             failing: None,
+            rewinds: false,
+            truncations: BTreeMap::new(),
         }
+    }
+
+    /// Makes a partition whose leader has lost records continue at the first of them. See [`Self::take_truncations`].
+    #[must_use]
+    pub fn rewinding(self) -> Self {
+        Self { rewinds: true, ..self }
+    }
+
+    /// Returns the partitions that were rewound since the last call.
+    pub fn take_truncations(&mut self) -> Vec<Truncation> {
+        std::mem::take(&mut self.truncations).into_values().collect()
     }
 
     /// Adds a partition to read from `start` up to but excluding `end`, or indefinitely if that is `None`. A
     /// partition that was already added restarts at `start`.
     pub fn add(&mut self, topic: &str, partition: i32, start: i64, end: Option<i64>) {
-        let position = Position { next: start, end: end.unwrap_or(i64::MAX) };
+        self.resume(topic, partition, start..end.unwrap_or(i64::MAX), FetchedEpochs::default());
+    }
+
+    /// Like [`Self::add`], for a partition whose earlier records were read before. The leader checks that it still has them.
+    pub fn resume(&mut self, topic: &str, partition: i32, offsets: Range<i64>, epochs: FetchedEpochs) {
+        let position = Position { next: offsets.start, end: offsets.end, epochs };
         self.positions.insert((topic.into(), partition), position);
+    }
+
+    /// Returns the leader epoch to commit with `offset`.
+    pub(crate) fn epoch_before(&self, topic: &str, partition: i32, offset: i64) -> i32 {
+        let position = self.positions.get(&(Arc::from(topic), partition));
+        position.map_or(NO_EPOCH, |position| position.epochs.before(offset))
     }
 
     pub fn remove(&mut self, topic: &str, partition: i32) {
@@ -192,12 +226,14 @@ impl Reader {
 
     /// Sends a fetch to each leader that has none in flight.
     async fn ask(&mut self) -> Result<(), ClientError> {
-        let mut by_leader: BTreeMap<BrokerId, Vec<(Key, Uuid, i64)>> = BTreeMap::new();
+        let mut by_leader: BTreeMap<BrokerId, Vec<(Key, FetchPosition)>> = BTreeMap::new();
         for (key, position) in self.positions.iter().filter(|(_, position)| position.next < position.end) {
             let leader = self.cluster.leader(&key.0, key.1).await?;
             if !self.asked.contains(&leader) {
                 let topic_id = self.cluster.topic(&key.0).await?.id;
-                by_leader.entry(leader).or_default().push((key.clone(), topic_id, position.next));
+                let from =
+                    FetchPosition { topic_id, offset: position.next, last_epoch: position.epochs.last() };
+                by_leader.entry(leader).or_default().push((key.clone(), from));
             }
         }
         for (broker, wanted) in by_leader {
@@ -206,8 +242,7 @@ impl Reader {
             self.turn = self.turn.wrapping_add(1);
             self.fetches.spawn(async move {
                 let response = fetch.send(&cluster, broker).await;
-                let asked = wanted.into_iter().map(|(key, _, offset)| (key, offset)).collect();
-                Answer { broker, asked, response }
+                Answer { broker, asked: wanted.into_iter().collect(), response }
             });
         }
         Ok(())
@@ -220,45 +255,70 @@ impl Reader {
         };
         let mut records = Vec::new();
         for (key, partition) in response.partitions {
-            let position = self.positions.get(&key).copied();
             // Skip partitions that were repositioned or removed since the fetch was sent.
-            let Some(position) = position.filter(|position| answer.asked.get(&key) == Some(&position.next))
-            else {
+            let Some(asked) = answer.asked.get(&key).filter(|asked| self.is_at(&key, asked)) else {
                 continue;
             };
             let before = records.len();
-            let next = if partition.error_code == 0 {
+            let taken = if partition.error_code == 0 {
                 self.failing = None;
-                T::take(&key, position.next..position.end, partition, &mut records)
-                    .map_err(|error| ClientError::Invalid(format!("{}-{}: {error}", key.0, key.1)))
+                self.advance(&key, partition, &mut records)
             } else {
-                self.recover(&key, position, partition.error_code).await
+                self.recover(&key, *asked, partition.error_code).await
             };
-            let next = match next {
-                Ok(next) => next,
-                Err(error) => {
-                    records.truncate(before);
-                    if let Some(told) = T::failed(&key, &error) {
-                        records.push(told);
-                        self.positions.remove(&key);
-                        continue;
-                    }
-                    // Return the other partitions' records first. The next fetch of this one fails again.
-                    return if records.is_empty() { Err(error) } else { Ok(records) };
+            if let Err(error) = taken {
+                records.truncate(before);
+                if let Some(failed) = T::failed(&key, &error) {
+                    records.push(failed);
+                    self.positions.remove(&key);
+                    continue;
                 }
-            };
-            if let Some(position) = self.positions.get_mut(&key) {
-                position.next = next;
+                // Return the other partitions' records first. The next fetch of this one fails again.
+                return if records.is_empty() { Err(error) } else { Ok(records) };
             }
         }
         Ok(records)
     }
 
-    /// Handles a partition's fetch error, and returns the offset at which to continue.
-    async fn recover(&mut self, key: &Key, position: Position, code: i16) -> Result<i64, ClientError> {
+    fn is_at(&self, key: &Key, asked: &FetchPosition) -> bool {
+        let position = self.positions.get(key);
+        position.is_some_and(|it| (it.next, it.epochs.last()) == (asked.offset, asked.last_epoch))
+    }
+
+    /// Applies a partition's successful response.
+    fn advance<T: Readable>(
+        &mut self,
+        key: &Key,
+        data: PartitionData,
+        out: &mut Vec<T>,
+    ) -> Result<(), ClientError> {
+        let Some(position) = self.positions.get_mut(key) else { return Ok(()) };
+        if let Some(offset) = position.epochs.divergence(position.next, &data) {
+            if offset < position.next {
+                let (topic, offsets) = (Arc::clone(&key.0), offset..position.next);
+                let truncation = Truncation { topic, partition: key.1, offsets };
+                if !self.rewinds {
+                    return Err(truncation.into());
+                }
+                self.truncations.insert(key.clone(), truncation);
+            }
+            position.next = offset;
+            position.epochs.truncate(offset);
+            return Ok(());
+        }
+        let batches = batches_of(&data);
+        let next = T::take(key, position.next..position.end, data, out)
+            .map_err(|error| ClientError::Invalid(format!("{}-{}: {error}", key.0, key.1)))?;
+        position.epochs.extend(&batches, position.next..next);
+        position.next = next;
+        Ok(())
+    }
+
+    /// Handles a partition's fetch error.
+    async fn recover(&mut self, key: &Key, asked: FetchPosition, code: i16) -> Result<(), ClientError> {
         let code = ErrorCode::from_code(code);
         let refused = |message| {
-            let what = format!("{}-{} at offset {}", key.0, key.1, position.next);
+            let what = format!("{}-{} at offset {}", key.0, key.1, asked.offset);
             Err(ClientError::Refused { code, message, what })
         };
         match code {
@@ -266,10 +326,16 @@ impl Reader {
                 // If the records were deleted meanwhile, for example by retention, continue at the log start.
                 let wanted = [Wanted::new(&key.0, key.1, OffsetSpec::Earliest)];
                 let listed = offsets::list(&self.cluster, &wanted, false).await?;
-                match listed.into_iter().next().map(|(_, found)| found).transpose()? {
-                    Some(first) if position.next < first.offset => Ok(first.offset),
-                    _ => refused(Some("the offset is beyond the end of the log".to_owned())),
+                let next = match listed.into_iter().next().map(|(_, found)| found).transpose()? {
+                    Some(first) if asked.offset < first.offset => first.offset,
+                    // The leader may not know the epoch, as in a cluster that was restored from a backup.
+                    _ if self.rewinds && asked.last_epoch != NO_EPOCH => asked.offset,
+                    _ => return refused(Some("the offset is beyond the end of the log".to_owned())),
+                };
+                if let Some(position) = self.positions.get_mut(key) {
+                    (position.next, position.epochs) = (next, FetchedEpochs::default());
                 }
+                Ok(())
             }
             code if is_leader_change(code) => {
                 if self.is_failing_too_long() {
@@ -277,7 +343,7 @@ impl Reader {
                 }
                 self.cluster.forget_topic(&key.0);
                 tokio::time::sleep(PAUSE).await;
-                Ok(position.next)
+                Ok(())
             }
             _ => refused(None),
         }
@@ -287,7 +353,7 @@ impl Reader {
     /// partitions may move.
     async fn tolerate_network_errors<T>(
         &mut self,
-        asked: &HashMap<Key, i64>,
+        asked: &HashMap<Key, FetchPosition>,
         error: ClientError,
     ) -> Result<Vec<T>, ClientError> {
         if !error.is_of_network() || self.is_failing_too_long() {

@@ -28,6 +28,8 @@ use session::{Member, Session};
 const ROUND_WAIT: Duration = Duration::from_millis(500);
 /// Least time between two refreshes of the metadata, and between two requests to a broker that failed.
 const PAUSE: Duration = Duration::from_millis(200);
+/// Locks are renewed this many times per lock duration.
+const RENEWALS_PER_LOCK: u32 = 3;
 
 /// What becomes of a record that a member holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,6 +64,8 @@ pub struct ShareConsumer {
     /// Whether the last round returned no records.
     is_idle: bool,
     lock_duration: Option<Duration>,
+    /// See [`Self::has_expiring_locks`].
+    has_expiring_locks: bool,
 }
 
 #[derive(Debug, Default)]
@@ -89,6 +93,7 @@ impl ShareConsumer {
             served: None,
             is_idle: false,
             lock_duration: None,
+            has_expiring_locks: false,
         }
     }
 
@@ -123,7 +128,8 @@ impl ShareConsumer {
     }
 
     /// Acquires up to `records_max` records; Kafka 4.1 rounds that up to whole batches. An empty result means that no
-    /// broker had any. Records that are not acknowledged stay locked until [`Self::close`], or until their lock expires.
+    /// broker had any. Records that are not acknowledged stay locked until [`Self::close`], or until their lock expires:
+    /// see [`Self::renewing`].
     /// If this call is cancelled, only [`Self::close`] may follow.
     ///
     /// # Errors
@@ -257,6 +263,31 @@ impl ShareConsumer {
         if let Some(session) = self.sessions.get_mut(broker) {
             session.acknowledge((*topic_id, partition), offset, kind);
         }
+    }
+
+    /// Runs `work`, and meanwhile renews the locks of the records that are not acknowledged. Locks that are due are renewed
+    /// first. If this call is cancelled, only [`Self::close`] may follow.
+    pub async fn renewing<T>(&mut self, work: impl Future<Output = T>) -> T {
+        let mut work = std::pin::pin!(work);
+        loop {
+            let oldest = self.sessions.values().filter_map(Session::held_since).min();
+            let Some((since, lock)) = oldest.zip(self.lock_duration) else { return work.await };
+            let due = since + lock / RENEWALS_PER_LOCK;
+            if Instant::now() < due
+                && let Ok(done) = tokio::time::timeout_at(due, work.as_mut()).await
+            {
+                return done;
+            }
+            let renewals = self.sessions.values_mut().map(|session| session.renew(&self.member));
+            self.has_expiring_locks |= join_all(renewals).await.iter().any(Result::is_err);
+        }
+    }
+
+    /// Returns whether a renewal has failed, so that records may be delivered again. Kafka 4.1 has no renewals, and
+    /// `share.renew.acknowledge.enable` can forbid them.
+    #[must_use]
+    pub fn has_expiring_locks(&self) -> bool {
+        self.has_expiring_locks
     }
 
     /// Sends the acknowledgements, and returns once they are durable.

@@ -12,6 +12,7 @@ use tests::tool::{Finished, signal};
 use tests::wait;
 
 use super::Fixture;
+use crate::operations::metrics::http::get;
 
 fn now_ms() -> i64 {
     i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap()
@@ -246,6 +247,23 @@ fn signal_or_closed_pipe_leaves_unwritten_records_in_the_queue() {
     member.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
     terminate(member);
     assert!(fixture.tool(&TAKE).stdout() == large);
+}
+
+#[test]
+fn locks_are_renewed_while_the_output_blocks() {
+    let fixture = queue();
+    fixture.stdout_of(&["config", "set", "group:q", "share.record.lock.duration.ms=15000"]);
+    fixture.stdout_of(&["topic", "create", "jobs"]);
+    // The record is larger than a pipe's buffer, and its transaction's marker is an offset without a record.
+    let large = format!("{}\n", "x".repeat(500_000));
+    fixture.tool(&["produce", "jobs", "--txn", "loader"]).stdin(large.clone()).succeeds();
+    let member = fixture.tool(&TAKE).spawn();
+    wait::until("the lock is renewed", || {
+        let metrics = get(fixture.broker.metrics_address().unwrap(), "/metrics").body;
+        metrics.lines().any(|line| line.contains(r#"ackType="Renew""#) && !line.ends_with(" 0"))
+    });
+    let finished = Finished::from(member.wait_with_output().unwrap());
+    assert!(finished.code == Some(0) && finished.stdout == large, "{}", finished.stderr);
 }
 
 #[test]

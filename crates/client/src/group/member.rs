@@ -15,10 +15,10 @@ use std::time::Duration;
 use model::{ErrorCode, Uuid};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::starts::starts;
-use super::{GroupOptions, Offsets, Subscription};
+use super::starts::{Starts, starts};
+use super::{GroupOptions, Offsets, Subscription, uncommitted};
 use crate::admin::groups::{self, Committer};
-use crate::{ClientError, Cluster, Reader, Record, Topics};
+use crate::{ClientError, Cluster, Reader, Record, Topics, Truncation};
 use heartbeat::{Heartbeat, HeartbeatEvent};
 
 /// Backoff before retrying a commit with a stale epoch, or a failed offset lookup.
@@ -41,6 +41,8 @@ pub struct ConsumerGroupMember {
     committed: Offsets,
     committed_at: Instant,
     heartbeat: Option<Heartbeat>,
+    /// The partitions that the last call to [`Self::next`] has rewound.
+    truncations: Vec<Truncation>,
 }
 
 impl std::fmt::Debug for ConsumerGroupMember {
@@ -57,7 +59,7 @@ impl ConsumerGroupMember {
     #[must_use]
     pub fn new(cluster: Arc<Cluster>, options: GroupOptions) -> Self {
         Self {
-            reader: Reader::new(Arc::clone(&cluster), options.reader.clone()),
+            reader: Reader::new(Arc::clone(&cluster), options.reader.clone()).rewinding(),
             cluster,
             options,
             names: HashMap::new(),
@@ -66,7 +68,13 @@ impl ConsumerGroupMember {
             committed: Offsets::new(),
             committed_at: Instant::now(),
             heartbeat: None,
+            truncations: Vec::new(),
         }
+    }
+
+    /// Returns the partitions that the last call to [`Self::next`] has rewound, because their leader has lost records.
+    pub fn take_truncations(&mut self) -> Vec<Truncation> {
+        std::mem::take(&mut self.truncations)
     }
 
     /// Returns the next records, possibly none.
@@ -93,7 +101,15 @@ impl ConsumerGroupMember {
             }
             return Ok(Vec::new());
         }
-        let records = self.reader.next().await?;
+        let records = self.reader.next().await;
+        self.truncations = self.reader.take_truncations();
+        for Truncation { topic, partition, offsets } in &self.truncations {
+            let key = (topic.to_string(), *partition);
+            // The same offset may have to be committed again, with another epoch.
+            self.committed.remove(&key);
+            self.given.insert(key, offsets.start);
+        }
+        let records = records?;
         for record in &records {
             self.given.insert((record.topic.to_string(), record.partition), record.offset + 1);
         }
@@ -165,8 +181,8 @@ impl ConsumerGroupMember {
                 starts => break starts?,
             }
         };
-        for (key, offset) in starts {
-            self.reader.add(&key.0, key.1, offset, None);
+        for (key, (offset, epochs)) in starts {
+            self.reader.resume(&key.0, key.1, offset..i64::MAX, epochs);
         }
         self.owned = wanted;
         let ids = self.names.iter().map(|(id, name)| {
@@ -180,24 +196,24 @@ impl ConsumerGroupMember {
     }
 
     /// Returns the offsets at which to start newly assigned partitions.
-    async fn starts(&self, added: &[Key]) -> Result<Offsets, ClientError> {
+    async fn starts(&self, added: &[Key]) -> Result<Starts<i64>, ClientError> {
         if added.is_empty() {
-            return Ok(Offsets::new());
+            return Ok(Starts::new());
         }
         starts(&self.cluster, &self.options, added).await
     }
 
     async fn commit(&mut self) -> Result<(), ClientError> {
         let Some(heartbeat) = &self.heartbeat else { return Ok(()) };
-        let news = self.given.iter().filter(|(key, offset)| self.committed.get(*key) != Some(offset));
-        let news: Vec<(String, i32, i64)> =
-            news.map(|((topic, index), offset)| (topic.clone(), *index, *offset)).collect();
+        let news = uncommitted(&self.given, &self.committed, |topic, partition, offset| {
+            self.reader.epoch_before(topic, partition, offset)
+        });
         if news.is_empty() {
             return Ok(());
         }
         for left in (0..COMMIT_TRIES).rev() {
             let member = Committer { member_id: heartbeat.member_id(), generation_id: heartbeat.epoch() };
-            let answers = groups::commit_as(&self.cluster, &self.options.group, &member, &news).await?;
+            let answers = groups::commit_all(&self.cluster, &self.options.group, &member, &news).await?;
             match answers.into_iter().find_map(|(_, answer)| answer.err()) {
                 None => break,
                 Some(error) if left > 0 && error.code() == Some(ErrorCode::StaleMemberEpoch) => {

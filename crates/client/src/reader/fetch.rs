@@ -4,12 +4,24 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use model::{BrokerId, Uuid};
+use protocol::Records;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 
+use super::epochs::NO_EPOCH;
 use super::{Key, ReaderOptions};
 use crate::ClientError;
 use crate::cluster::{CallOptions, Cluster, Lane, Target};
+
+/// Where to fetch a partition from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct FetchPosition {
+    pub(super) topic_id: Uuid,
+    pub(super) offset: i64,
+    /// The leader epoch of the last record that was read, or −1.
+    pub(super) last_epoch: i32,
+}
 
 pub(super) struct Fetch {
     request: FetchRequest,
@@ -25,14 +37,15 @@ pub(super) struct Response {
 }
 
 impl Fetch {
-    /// Builds the request from each partition's topic id and offset, sorted by topic. `turn` counts the fetches.
-    pub(super) fn new(options: &ReaderOptions, turn: usize, wanted: &[(Key, Uuid, i64)]) -> Self {
+    /// Builds the request from each partition's position, sorted by topic. `turn` counts the fetches.
+    pub(super) fn new(options: &ReaderOptions, turn: usize, wanted: &[(Key, FetchPosition)]) -> Self {
         let mut topics: Vec<FetchTopic> = Vec::new();
         let mut names = HashMap::new();
-        for ((name, index), topic_id, offset) in wanted {
+        for ((name, index), FetchPosition { topic_id, offset, last_epoch }) in wanted {
             let partition = FetchPartition {
                 partition: *index,
                 fetch_offset: *offset,
+                last_fetched_epoch: *last_epoch,
                 partition_max_bytes: options.partition_bytes_max,
                 ..FetchPartition::default()
             };
@@ -69,10 +82,17 @@ impl Fetch {
         Self { request, names, max_wait: options.max_wait }
     }
 
-    pub(super) async fn send(self, cluster: &Cluster, broker: BrokerId) -> Result<Response, ClientError> {
+    pub(super) async fn send(mut self, cluster: &Cluster, broker: BrokerId) -> Result<Response, ClientError> {
         let timeout = cluster.options().request_timeout + self.max_wait;
         let call_options = CallOptions { version_max: i16::MAX, lane: Lane::Waiting, timeout };
-        let response = cluster.call(Target::Broker(broker), &self.request, call_options).await?;
+        let mut response = cluster.call(Target::Broker(broker), &self.request, call_options).await;
+        if matches!(response, Err(ClientError::UnsupportedVersion { .. })) {
+            // Before Kafka 2.7, a fetch cannot name an epoch. Nothing was sent.
+            let partitions = self.request.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+            partitions.for_each(|partition| partition.last_fetched_epoch = NO_EPOCH);
+            response = cluster.call(Target::Broker(broker), &self.request, call_options).await;
+        }
+        let response = response?;
         ClientError::check(response.error_code, None, || "a fetch".to_owned())?;
         let mut partitions = Vec::new();
         for topic in response.responses {
@@ -82,5 +102,13 @@ impl Fetch {
             partitions.extend(topic.partitions.into_iter().map(keyed));
         }
         Ok(Response { partitions, is_throttled: response.throttle_time_ms > 0 })
+    }
+}
+
+/// Returns the batches in a partition's response.
+pub(super) fn batches_of(data: &PartitionData) -> Bytes {
+    match &data.records {
+        Records::Bytes(bytes) => bytes.clone(),
+        Records::Null | Records::Elsewhere(_) => Bytes::new(),
     }
 }

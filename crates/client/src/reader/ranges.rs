@@ -20,10 +20,10 @@ use std::time::Duration;
 use model::{BrokerId, Uuid};
 use tokio::task::JoinSet;
 
-use super::fetch::{Fetch, Response};
+use super::fetch::{Fetch, FetchPosition, Response};
 use super::outage::{Availability, Severity, Unavailable};
-use super::seek::{Found, Lookup, Seek};
-use super::{Key, PAUSE, RawBatches, Readable, ReaderOptions};
+use super::seek::{Found, Located, Lookup, Seek};
+use super::{FetchedEpochs, Key, NO_EPOCH, PAUSE, RawBatches, Readable, ReaderOptions, Truncation};
 use crate::{ClientError, Cluster, Metadata, Record, Topic, Topics, now_ms};
 use cursor::{Cursor, Step};
 
@@ -31,6 +31,8 @@ const PAUSE_MAX: Duration = Duration::from_millis(500);
 
 /// A reader whose methods do not fail: a partition that cannot be read is retried while the others continue, and is
 /// listed by [`Self::unavailable`]. Prefetches one response per broker. All methods are cancel safe.
+///
+/// If a leader loses records that were read, the partition fails permanently. See [`Self::rewinding`].
 #[derive(Debug)]
 pub struct RangeReader {
     cluster: Arc<Cluster>,
@@ -44,6 +46,10 @@ pub struct RangeReader {
     pause: Duration,
     /// Number of requests sent to brokers.
     turn: usize,
+    /// See [`Self::rewinding`].
+    rewinds: bool,
+    /// The latest truncation of each partition that the caller has not taken.
+    truncations: BTreeMap<Key, Truncation>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,7 +67,7 @@ enum Finished {
 
 #[derive(Debug)]
 enum Reply {
-    Ranges(Found<Range<i64>>),
+    Ranges(Found<Located>),
     LocalStarts(Found<i64>),
     Fetched(Response),
 }
@@ -72,20 +78,68 @@ struct Request {
     number: usize,
     seeks: Vec<(Key, [Seek; 2])>,
     gaps: Vec<Key>,
-    fetches: Vec<(Key, Uuid, i64)>,
+    fetches: Vec<(Key, FetchPosition)>,
 }
 
 impl RangeReader {
     #[must_use]
     pub fn new(cluster: Arc<Cluster>, options: ReaderOptions) -> Self {
-        let (cursors, tasks, busy) = (BTreeMap::new(), JoinSet::new(), BTreeSet::new());
-        Self { cluster, options, cursors, tasks, busy, is_refreshing: false, pause: Duration::ZERO, turn: 0 }
+        Self {
+            cluster,
+            options,
+            cursors: BTreeMap::new(),
+            tasks: JoinSet::new(),
+            busy: BTreeSet::new(),
+            is_refreshing: false,
+            pause: Duration::ZERO,
+            turn: 0,
+            rewinds: false,
+            truncations: BTreeMap::new(),
+        }
+    }
+
+    /// Makes a partition whose leader has lost records continue at the first of them. See [`Self::take_truncations`].
+    #[must_use]
+    pub fn rewinding(self) -> Self {
+        Self { rewinds: true, ..self }
+    }
+
+    /// Returns the partitions that were rewound since the last call.
+    pub fn take_truncations(&mut self) -> Vec<Truncation> {
+        std::mem::take(&mut self.truncations).into_values().collect()
     }
 
     /// Adds a partition to read from `start` up to but excluding `end`, or indefinitely if that is `None`. A partition
     /// that was already added starts again.
     pub fn add(&mut self, topic: &str, partition: i32, start: Seek, end: Option<Seek>) {
         self.cursors.insert((topic.into(), partition), Cursor::new(start, end, now_ms()));
+    }
+
+    /// Replaces the offsets that are left to read in a partition. Unlike [`Self::add`], it keeps the epoch at an unchanged start.
+    pub fn set_range(&mut self, topic: &str, partition: i32, range: Range<i64>) {
+        let known = self.cursors.remove(&(Arc::from(topic), partition));
+        let known = known.filter(|cursor| cursor.range.as_ref().is_some_and(|it| it.start == range.start));
+        let epochs = known.map(|cursor| cursor.epochs).unwrap_or_default();
+        self.resume(topic, partition, [Seek::Exact(range.start), Seek::Exact(range.end)], epochs);
+    }
+
+    /// Like [`Self::add`], for a partition whose earlier records were read before. The leader checks that it still has them.
+    pub(crate) fn resume(
+        &mut self,
+        topic: &str,
+        partition: i32,
+        [start, end]: [Seek; 2],
+        epochs: FetchedEpochs,
+    ) {
+        let mut cursor = Cursor::new(start, Some(end), now_ms());
+        cursor.epochs = epochs;
+        self.cursors.insert((topic.into(), partition), cursor);
+    }
+
+    /// Returns the leader epoch to commit with `offset`.
+    pub(crate) fn epoch_before(&self, topic: &str, partition: i32, offset: i64) -> i32 {
+        let cursor = self.cursors.get(&(Arc::from(topic), partition));
+        cursor.map_or(NO_EPOCH, |cursor| cursor.epochs.before(offset))
     }
 
     pub fn remove(&mut self, topic: &str, partition: i32) {
@@ -217,7 +271,7 @@ impl RangeReader {
             match step {
                 Step::Seek(seeks) => request.seeks.push((key.clone(), seeks)),
                 Step::CheckGap => request.gaps.push(key.clone()),
-                Step::Fetch(offset) => request.fetches.push((key.clone(), cursor.topic_id, offset)),
+                Step::Fetch(offset) => request.fetches.push((key.clone(), cursor.fetch_position(offset))),
             }
         }
         for ((broker, kind), request) in requests {

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::Batches;
-use protocol::Records;
 use protocol::messages::fetch::PartitionData;
 
+use super::fetch::batches_of;
 use super::{Key, Readable};
 use crate::ClientError;
 
@@ -33,10 +33,7 @@ impl Readable for RawBatches {
         partition: PartitionData,
         out: &mut Vec<Self>,
     ) -> Result<i64, String> {
-        let bytes = match partition.records {
-            Records::Bytes(bytes) => bytes,
-            Records::Null | Records::Elsewhere(_) => Bytes::new(),
-        };
+        let bytes = batches_of(&partition);
         let (mut from, mut to, mut next) = (0, 0, wanted.start);
         for batch in Batches::new(&bytes) {
             let (header, batch) = batch.map_err(|error| error.to_string())?;

@@ -6,7 +6,7 @@ use std::ops::Range;
 use model::{BrokerId, ErrorCode};
 use protocol::messages::list_offsets::ListOffsetsRequest;
 
-use super::Key;
+use super::{FetchedEpochs, Key, NO_EPOCH};
 use crate::admin::offsets::{self, OffsetSpec};
 use crate::{ClientError, Cluster};
 
@@ -52,6 +52,13 @@ impl Seek {
 /// The result of each partition's look-up.
 pub(super) type Found<T> = Vec<(Key, Result<T, ClientError>)>;
 
+/// The offsets to read, and what is known about the epoch at their start.
+#[derive(Clone, Debug)]
+pub(super) struct Located {
+    pub(super) range: Range<i64>,
+    pub(super) epochs: FetchedEpochs,
+}
+
 /// Sends look-ups to one broker, without retries.
 pub(super) struct Lookup<'a> {
     pub(super) cluster: &'a Cluster,
@@ -61,7 +68,7 @@ pub(super) struct Lookup<'a> {
 
 impl Lookup<'_> {
     /// Resolves the start and end of each partition.
-    pub(super) async fn ranges(&self, wanted: &[(Key, [Seek; 2])]) -> Result<Found<Range<i64>>, ClientError> {
+    pub(super) async fn ranges(&self, wanted: &[(Key, [Seek; 2])]) -> Result<Found<Located>, ClientError> {
         let all = |spec| wanted.iter().map(|(key, _)| (key, spec)).collect::<Vec<_>>();
         let searches = |side: usize| {
             wanted.iter().filter_map(|(key, seeks)| Some((key, seeks[side].search()?))).collect::<Vec<_>>()
@@ -70,13 +77,15 @@ impl Lookup<'_> {
         // The end comes before the searches, so that a search that finds nothing cannot skip a new record.
         let ends = self.list(all(OffsetSpec::Latest)).await?;
         let found = [self.list(searches(0)).await?, self.list(searches(1)).await?];
-        let range = |key: &Key, seeks: &[Seek; 2]| -> Result<Range<i64>, ClientError> {
+        let range = |key: &Key, seeks: &[Seek; 2]| -> Result<Located, ClientError> {
             let log = firsts.get(key)?..ends.get(key)?;
             let resolve = |side: usize| -> Result<i64, ClientError> {
                 let found = seeks[side].search().map(|_| found[side].get(key)).transpose()?;
                 Ok(seeks[side].resolve(&log, found))
             };
-            Ok(resolve(0)?..resolve(1)?)
+            let range = resolve(0)?..resolve(1)?;
+            let epoch = if range.start == log.end { ends.epoch(key) } else { NO_EPOCH };
+            Ok(Located { epochs: FetchedEpochs::since(epoch, range.start), range })
         };
         Ok(wanted.iter().map(|(key, seeks)| (key.clone(), range(key, seeks))).collect())
     }
@@ -105,20 +114,28 @@ impl Lookup<'_> {
         for topic in self.cluster.send_to(self.broker, &request).await?.topics {
             let name: std::sync::Arc<str> = (&*topic.name).into();
             for found in topic.partitions {
-                listed.insert((name.clone(), found.partition_index), (found.error_code, found.offset));
+                listed.insert(
+                    (name.clone(), found.partition_index),
+                    (found.error_code, found.offset, found.leader_epoch),
+                );
             }
         }
         Ok(Listed(listed))
     }
 }
 
-/// The error code and offset of each partition in a ListOffsets response.
-struct Listed(HashMap<Key, (i16, i64)>);
+/// The error code, offset and leader epoch of each partition in a ListOffsets response.
+struct Listed(HashMap<Key, (i16, i64, i32)>);
 
 impl Listed {
     fn get(&self, key: &Key) -> Result<i64, ClientError> {
-        let (code, offset) = self.0.get(key).copied().unwrap_or((ErrorCode::UnknownServerError.code(), -1));
+        let (code, offset) =
+            self.0.get(key).map_or((ErrorCode::UnknownServerError.code(), -1), |it| (it.0, it.1));
         ClientError::check(code, None, || "an offset look-up".to_owned()).map(|()| offset)
+    }
+
+    fn epoch(&self, key: &Key) -> i32 {
+        self.0.get(key).map_or(NO_EPOCH, |(.., epoch)| *epoch)
     }
 }
 

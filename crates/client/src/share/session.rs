@@ -24,6 +24,8 @@ const OPENING: i32 = 0;
 const CLOSING: i32 = -1;
 /// The acknowledgement of an acquired offset that has no record, such as a transaction marker.
 const GAP: i8 = 0;
+/// The acknowledgement that extends a lock (KIP-1222).
+const RENEW: i8 = 4;
 /// The acquire mode in which a broker does not round up to whole batches (KIP-1206).
 const RECORD_LIMIT_MODE: i8 = 1;
 const FETCH_BYTES_MAX: i32 = 16 << 20;
@@ -52,6 +54,8 @@ pub(super) struct Session {
     /// The partitions that the broker has in the session.
     partitions: BTreeSet<(Uuid, i32)>,
     unsent: BTreeMap<(Uuid, i32), Vec<Run>>,
+    /// The records that await an acknowledgement, and when their locks were acquired or renewed.
+    held: BTreeMap<((Uuid, i32), i64), Instant>,
     /// When to try again, if the last request failed.
     retry_at: Option<Instant>,
 }
@@ -66,7 +70,14 @@ pub(super) struct Acquired {
 
 impl Session {
     pub(super) fn new(broker: BrokerId) -> Self {
-        Self { broker, epoch: OPENING, partitions: BTreeSet::new(), unsent: BTreeMap::new(), retry_at: None }
+        Self {
+            broker,
+            epoch: OPENING,
+            partitions: BTreeSet::new(),
+            unsent: BTreeMap::new(),
+            held: BTreeMap::new(),
+            retry_at: None,
+        }
     }
 
     pub(super) fn is_ready(&self, now: Instant) -> bool {
@@ -88,12 +99,15 @@ impl Session {
         let lock_ms = u64::try_from(response.acquisition_lock_timeout_ms).ok().filter(|ms| *ms > 0);
         let mut acquired =
             Acquired { lock_duration: lock_ms.map(Duration::from_millis), ..Acquired::default() };
+        let now = Instant::now();
+        self.held.retain(|_, since| acquired.lock_duration.is_some_and(|lock| now - *since < lock));
         for topic in response.responses {
             for data in topic.partitions {
                 let id = (topic.topic_id, data.partition_index);
                 let Some(key) = keys.get(&id) else { continue };
                 match decode(key, data) {
                     Ok((records, gaps)) => {
+                        self.held.extend(records.iter().map(|record| ((id, record.offset), now)));
                         acquired.records.extend(records);
                         if !gaps.is_empty() {
                             self.unsent.entry(id).or_default().extend(gaps);
@@ -148,6 +162,29 @@ impl Session {
 
     pub(super) fn acknowledge(&mut self, partition: (Uuid, i32), offset: i64, kind: Acknowledgement) {
         self.unsent.entry(partition).or_default().push((offset, offset, kind as i8));
+        self.held.remove(&(partition, offset));
+    }
+
+    /// Returns when the oldest lock was acquired or renewed.
+    pub(super) fn held_since(&self) -> Option<Instant> {
+        self.held.values().min().copied()
+    }
+
+    /// Renews all locks, including those of offsets whose acknowledgement is not sent yet. After a failure, they expire.
+    pub(super) async fn renew(&mut self, member: &Member) -> Result<(), ClientError> {
+        let (mut held, now) = (std::mem::take(&mut self.held), Instant::now());
+        if held.is_empty() {
+            return Ok(());
+        }
+        let mut renewals = self.unsent.clone();
+        renewals.values_mut().flatten().for_each(|run| run.2 = RENEW);
+        for ((partition, offset), since) in &mut held {
+            renewals.entry(*partition).or_default().push((*offset, *offset, RENEW));
+            *since = now;
+        }
+        self.send(member, self.epoch, renewals).await?;
+        self.held = held;
+        Ok(())
     }
 
     pub(super) async fn commit(&mut self, member: &Member) -> Result<(), ClientError> {
@@ -169,19 +206,30 @@ impl Session {
     }
 
     async fn send_acknowledgements(&mut self, member: &Member, epoch: i32) -> Result<(), ClientError> {
-        let partitions =
-            std::mem::take(&mut self.unsent).into_iter().map(|((topic_id, partition_index), runs)| {
-                let acknowledgement_batches = batches(runs);
-                (
-                    topic_id,
-                    AcknowledgePartition { partition_index, acknowledgement_batches, ..Default::default() },
-                )
-            });
+        let unsent = std::mem::take(&mut self.unsent);
+        self.send(member, epoch, unsent).await
+    }
+
+    async fn send(
+        &mut self,
+        member: &Member,
+        epoch: i32,
+        runs: BTreeMap<(Uuid, i32), Vec<Run>>,
+    ) -> Result<(), ClientError> {
+        let is_renew_ack = runs.values().flatten().any(|run| run.2 == RENEW);
+        let partitions = runs.into_iter().map(|((topic_id, partition_index), runs)| {
+            let acknowledgement_batches = batches(runs);
+            (
+                topic_id,
+                AcknowledgePartition { partition_index, acknowledgement_batches, ..Default::default() },
+            )
+        });
         let topic = |(topic_id, partitions)| AcknowledgeTopic { topic_id, partitions, ..Default::default() };
         let request = ShareAcknowledgeRequest {
             group_id: Some(member.group.clone()),
             member_id: Some(member.id.clone()),
             share_session_epoch: epoch,
+            is_renew_ack,
             topics: by_topic(partitions).map(topic).collect(),
             ..ShareAcknowledgeRequest::default()
         };
@@ -201,7 +249,8 @@ impl Session {
         let call_options = CallOptions { version_max: i16::MAX, lane: Lane::Waiting, timeout };
         let response = member.cluster.call(Target::Broker(self.broker), request, call_options).await;
         self.retry_at = None;
-        if response.is_err() {
+        // A request that the broker does not support was not sent, so the session continues.
+        if response.as_ref().is_err_and(|error| !matches!(error, ClientError::UnsupportedVersion { .. })) {
             self.reset();
             // Brokers are asked in turn, so one that hangs must not take most of the time.
             self.retry_at = Some(Instant::now() + PAUSE.max(started.elapsed() * 3));

@@ -15,7 +15,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use client::Record;
 use client::admin::offsets::OffsetSpec;
 
 use super::common::{Common, Session};
@@ -196,9 +195,8 @@ async fn print_records(
         if records.is_empty() {
             continue;
         }
-        let mut note = |record: &Record, fate| source.note(record, fate);
         let is_written = tokio::select! {
-            is_written = printer.print(records, &mut note) => is_written?,
+            is_written = source.print(printer, records) => is_written?,
             () = stop.requested_since(WRITE_GRACE) => false,
         };
         if !is_written {

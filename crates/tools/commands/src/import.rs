@@ -295,6 +295,7 @@ async fn copy_records(
             _ = &mut interrupted => {
                 let is_complete = copier.drop_recreated().await.is_ok()
                     && import.args.follow
+                    && copier.drop_diverged().await.is_ok()
                     && news::start_new_topics(import, ready, copier).await.is_ok();
                 return Ok(is_complete && copier.lag() == 0 && copier.failed.is_empty());
             }
@@ -337,6 +338,7 @@ async fn copy_records(
         }
     }
     copier.drop_recreated().await?;
+    copier.drop_diverged().await?;
     copier.trim().await;
     Ok(true)
 }

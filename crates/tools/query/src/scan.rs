@@ -79,7 +79,7 @@ impl Scan {
             match ranges.get(&index) {
                 Some(range) => {
                     let end = if *follow { bounds.offsets.end } else { range.end };
-                    reader.add(topic, index, Seek::Exact(range.start), Some(Seek::Exact(end)));
+                    reader.set_range(topic, index, range.start..end);
                 }
                 None if *follow => reader.add(topic, index, start, None),
                 None => {}

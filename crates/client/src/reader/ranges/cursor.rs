@@ -4,11 +4,14 @@ use std::ops::Range;
 use std::time::Duration;
 
 use model::{BrokerId, ErrorCode, Uuid};
+use protocol::messages::fetch::PartitionData;
 use tokio::time::Instant;
 
 use crate::admin::offsets::OffsetSpec;
+use crate::reader::fetch::FetchPosition;
 use crate::reader::outage::{Availability, Severity, leader_of};
-use crate::reader::seek::Seek;
+use crate::reader::seek::{Located, Seek};
+use crate::reader::{FetchedEpochs, NO_EPOCH};
 use crate::{ClientError, Topic};
 
 /// The end of a range that has none.
@@ -20,6 +23,7 @@ const EMPTY_FETCHES_MAX: u8 = 3;
 pub(super) struct Cursor {
     /// The offsets that are left to read, once they are known.
     pub(super) range: Option<Range<i64>>,
+    pub(super) epochs: FetchedEpochs,
     /// The start and end that must be looked up before the next fetch.
     seeks: Option<[Seek; 2]>,
     /// Whether an exact start is after the end that was looked up. One fetch shows if it is also beyond the end of the log.
@@ -50,6 +54,7 @@ impl Cursor {
         Self {
             seeks: range.is_none().then_some(seeks),
             range,
+            epochs: FetchedEpochs::default(),
             must_check_start: false,
             added_ms: now_ms,
             topic_id: Uuid::default(),
@@ -80,6 +85,32 @@ impl Cursor {
         })
     }
 
+    pub(super) fn fetch_position(&self, offset: i64) -> FetchPosition {
+        FetchPosition { topic_id: self.topic_id, offset, last_epoch: self.epochs.last() }
+    }
+
+    /// Returns the offsets whose records the leader has lost, possibly none, if the response reports a divergence.
+    pub(super) fn lost_offsets(&self, response: &PartitionData) -> Option<Range<i64>> {
+        let next = self.range.as_ref()?.start;
+        Some(self.epochs.divergence(next, response)?..next)
+    }
+
+    /// Continues at `offset` after a divergence. The log may have become shorter than the range, so its end is looked up again.
+    pub(super) fn rewind(&mut self, offset: i64) {
+        self.epochs.truncate(offset);
+        let Some(end) = self.range.as_ref().map(|range| range.end) else { return };
+        if end == UNBOUNDED {
+            self.range = Some(offset..end);
+        } else {
+            (self.range, self.seeks) = (None, Some([Seek::Exact(offset), Seek::Clamped(end)]));
+        }
+    }
+
+    /// Forgets the epochs, and returns whether there were any. A cluster that was restored from a backup may not know them.
+    pub(super) fn forget_epochs(&mut self) -> bool {
+        std::mem::take(&mut self.epochs).last() != NO_EPOCH
+    }
+
     /// Returns the partition's leader. Offsets are meaningless in a recreated topic, so that is a permanent error.
     pub(super) fn leader(&mut self, topic: &Topic, index: i32) -> Result<BrokerId, ClientError> {
         if self.topic_id.is_zero() {
@@ -104,11 +135,14 @@ impl Cursor {
     }
 
     /// Applies the result of [`Step::Seek`].
-    pub(super) fn found(&mut self, range: Range<i64>) -> Result<(), ClientError> {
+    pub(super) fn found(&mut self, Located { range, epochs }: Located) -> Result<(), ClientError> {
         if let Some(refused) = self.range.as_ref().filter(|refused| range.start <= refused.start) {
             let (message, what) =
                 (Some("it is beyond the end of the log".to_owned()), format!("offset {}", refused.start));
             return Err(ClientError::Refused { code: ErrorCode::OffsetOutOfRange, message, what });
+        }
+        if !matches!(self.seeks, Some([Seek::Exact(_), _])) || self.epochs.last() == NO_EPOCH {
+            self.epochs = epochs;
         }
         self.must_check_start = matches!(self.seeks, Some([Seek::Exact(start), _]) if start > range.end);
         (self.range, self.seeks) = (Some(range), None);
@@ -128,9 +162,25 @@ impl Cursor {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::reader::epochs::tests::diverging;
 
     fn at(range: Range<i64>) -> Cursor {
         Cursor::new(Seek::Exact(range.start), Some(Seek::Exact(range.end)), 0)
+    }
+
+    fn located(range: Range<i64>) -> Located {
+        Located { range, epochs: FetchedEpochs::default() }
+    }
+
+    #[test]
+    fn bounded_range_is_looked_up_again_after_a_divergence() {
+        let mut cursor = Cursor { epochs: FetchedEpochs::since(3, 0), ..at(9..50) };
+        assert_eq!(cursor.fetch_position(9).last_epoch, 3);
+        assert_eq!(cursor.lost_offsets(&diverging(3, 4)), Some(4..9));
+        cursor.rewind(4);
+        assert_eq!(cursor.step(), Some(Step::Seek([Seek::Exact(4), Seek::Clamped(50)])));
+        cursor.found(located(4..20)).unwrap();
+        assert_eq!((cursor.step(), cursor.epochs.last()), (Some(Step::Fetch(4)), 3));
     }
 
     #[test]
@@ -138,8 +188,8 @@ mod tests {
         let mut cursor = at(5..50);
         cursor.seek_into_log();
         assert_eq!(cursor.step(), Some(Step::Seek([Seek::Clamped(5), Seek::Exact(50)])));
-        assert_eq!(cursor.found(3..50).unwrap_err().code(), Some(ErrorCode::OffsetOutOfRange));
-        cursor.found(9..50).unwrap();
+        assert_eq!(cursor.found(located(3..50)).unwrap_err().code(), Some(ErrorCode::OffsetOutOfRange));
+        cursor.found(located(9..50)).unwrap();
         assert_eq!(cursor.step(), Some(Step::Fetch(9)));
     }
 
@@ -147,7 +197,7 @@ mod tests {
     fn exact_start_after_the_end_is_not_taken_for_a_finished_range() {
         for (start, step) in [(3, None), (50, Some(Step::Fetch(50)))] {
             let mut cursor = Cursor::new(Seek::Exact(start), Some(Seek::END), 0);
-            cursor.found(start..3).unwrap();
+            cursor.found(located(start..3)).unwrap();
             assert_eq!(cursor.step(), step);
         }
     }

@@ -9,9 +9,9 @@ use protocol::messages::fetch::PartitionData;
 
 use super::cursor::{Cursor, UNBOUNDED};
 use super::{Finished, RangeReader, Reply};
-use crate::reader::fetch::Response;
+use crate::reader::fetch::{Response, batches_of};
 use crate::reader::outage::Severity;
-use crate::reader::{Key, Readable};
+use crate::reader::{Key, Readable, Truncation};
 use crate::{ClientError, Metadata};
 
 impl RangeReader {
@@ -81,29 +81,46 @@ impl RangeReader {
         };
         // Otherwise a partition can be empty because the others have filled the response.
         let is_idle = !response.is_throttled && response.partitions.iter().all(|(_, data)| is_empty(data));
-        let committed_only = self.options.committed_only;
+        let (committed_only, rewinds) = (self.options.committed_only, self.rewinds);
         for (key, mut data) in response.partitions {
+            let mut rewound = None;
             self.update(&key, number, &mut |cursor| {
                 let Some(range) = cursor.range.clone() else { return Ok(()) };
                 if data.error_code == ErrorCode::OffsetOutOfRange.code() {
-                    cursor.seek_into_log();
+                    if !(rewinds && cursor.forget_epochs()) {
+                        cursor.seek_into_log();
+                    }
                     return Ok(());
                 }
                 ClientError::check(data.error_code, None, || "a fetch".to_owned())?;
+                if let Some(offsets) = cursor.lost_offsets(&data) {
+                    let offset = offsets.start;
+                    if !offsets.is_empty() {
+                        let truncation = Truncation { topic: Arc::clone(&key.0), partition: key.1, offsets };
+                        if !rewinds {
+                            return Err(truncation.into());
+                        }
+                        rewound = Some(truncation);
+                    }
+                    cursor.rewind(offset);
+                    return Ok(());
+                }
                 if std::mem::take(&mut cursor.must_check_start) {
                     return Ok(());
                 }
                 let log_end = if committed_only { data.last_stable_offset } else { data.high_watermark };
                 let is_stuck = is_idle && range.end != UNBOUNDED && log_end >= range.end;
                 cursor.empty_fetches = if is_stuck { cursor.empty_fetches.saturating_add(1) } else { 0 };
-                let before = out.len();
+                let (before, batches) = (out.len(), batches_of(&data));
                 let next = T::take(&key, range.clone(), std::mem::take(&mut data), out).map_err(|error| {
                     out.truncate(before);
                     ClientError::Invalid(error)
                 })?;
+                cursor.epochs.extend(&batches, range.start..next);
                 cursor.range = Some(next..range.end);
                 Ok(())
             });
+            self.truncations.extend(rewound.map(|truncation| (key, truncation)));
         }
     }
 

@@ -23,7 +23,9 @@ impl Partitions {
         start: Seek,
         end: Option<Seek>,
     ) -> Self {
-        let mut reader = RangeReader::new(cluster, options);
+        let reader = RangeReader::new(cluster, options);
+        // A bounded read fails instead, so that its exit code shows that the output has records that were lost.
+        let mut reader = if end.is_none() { reader.rewinding() } else { reader };
         layout.partitions().for_each(|(topic, partition)| reader.add(topic, partition, start, end));
         Self { reader, topics: layout.topics.clone() }
     }

@@ -13,7 +13,7 @@ use client::share::Acknowledgement;
 use client::{Cluster, Record, ShareConsumer};
 use tokio::time::Instant;
 
-use super::printer::Fate;
+use super::printer::{Fate, Printer};
 use super::topics::Layout;
 use crate::ui::Failure;
 
@@ -73,10 +73,8 @@ pub(super) struct Queue {
     unmatched: Ack,
     /// The fate of the records that are being printed.
     noted: Vec<(Arc<str>, i32, i64, Ack)>,
-    /// Number of records to release at the end, and when the first was acquired.
+    /// Number of records to release at the end.
     held: u64,
-    held_since: Option<Instant>,
-    acquired_at: Instant,
     has_acquired: bool,
     /// When a record or a partition was last received.
     active_at: Instant,
@@ -96,8 +94,6 @@ impl Queue {
             unmatched: args.unmatched.unwrap_or(Ack::Release),
             noted: Vec::new(),
             held: 0,
-            held_since: None,
-            acquired_at: Instant::now(),
             has_acquired: false,
             active_at: Instant::now(),
             assigned: 0,
@@ -108,8 +104,11 @@ impl Queue {
 
     /// Acquires at most `left` records.
     pub(super) async fn next(&mut self, left: u64) -> Result<Vec<Record>, Failure> {
+        self.consumer.renewing(async {}).await;
+        if self.are_locks_expiring() {
+            return Ok(Vec::new());
+        }
         let records = self.consumer.next(left.min(RECORDS_MAX) as usize).await?;
-        self.acquired_at = Instant::now();
         self.has_acquired |= !records.is_empty();
         Ok(records)
     }
@@ -156,18 +155,24 @@ impl Queue {
     }
 
     fn are_locks_expiring(&self) -> bool {
-        self.held_since
-            .zip(self.consumer.lock_duration())
-            .is_some_and(|(since, lock)| since.elapsed() >= lock / 2)
+        self.held > 0 && self.consumer.has_expiring_locks()
     }
 
-    pub(super) fn note(&mut self, record: &Record, fate: Fate) {
-        let ack = match fate {
-            Fate::Printed => self.printed,
-            Fate::Unmatched => self.unmatched,
-            Fate::Unread => Ack::Release,
+    /// Prints records and notes their fate. Their locks are renewed for as long as the output blocks.
+    pub(super) async fn print(
+        &mut self,
+        printer: &mut Printer<'_>,
+        records: Vec<Record>,
+    ) -> Result<bool, Failure> {
+        let mut note = |record: &Record, fate| {
+            let ack = match fate {
+                Fate::Printed => self.printed,
+                Fate::Unmatched => self.unmatched,
+                Fate::Unread => Ack::Release,
+            };
+            self.noted.push((Arc::clone(&record.topic), record.partition, record.offset, ack));
         };
-        self.noted.push((Arc::clone(&record.topic), record.partition, record.offset, ack));
+        self.consumer.renewing(Box::pin(printer.print(records, &mut note))).await
     }
 
     /// Acknowledges the noted records, now that they have been written.
@@ -176,10 +181,7 @@ impl Queue {
             match ack {
                 Ack::Accept => self.consumer.acknowledge(&topic, partition, offset, Acknowledgement::Accept),
                 Ack::Reject => self.consumer.acknowledge(&topic, partition, offset, Acknowledgement::Reject),
-                Ack::Release => {
-                    self.held += 1;
-                    self.held_since.get_or_insert(self.acquired_at);
-                }
+                Ack::Release => self.held += 1,
             }
         }
         let committed = self.consumer.commit().await;

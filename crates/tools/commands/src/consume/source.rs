@@ -104,17 +104,24 @@ impl Source {
             self.follow(layout);
         }
         self.report_outages()?;
-        Ok(Some(match &mut self.kind {
-            Kind::Partitions(partitions) => partitions.reader.next().await,
-            Kind::Group { consumer, .. } => consumer.next().await?,
+        let (records, truncations) = match &mut self.kind {
+            Kind::Partitions(partitions) => {
+                (partitions.reader.next().await, partitions.reader.take_truncations())
+            }
+            Kind::Group { consumer, .. } => (consumer.next().await?, consumer.take_truncations()),
             Kind::Queue(queue) => {
                 let records = queue.next(left).await?;
                 if records.is_empty() && self.watcher.is_none() {
                     queue.check_drained(&self.layout).await?;
                 }
-                records
+                (records, Vec::new())
             }
-        }))
+        };
+        for truncation in truncations {
+            let offset = truncation.offsets.start;
+            warn(self.is_quiet, &format!("warning: {truncation}; continuing at offset {offset}"));
+        }
+        Ok(Some(records))
     }
 
     fn is_done(&self) -> bool {
@@ -186,13 +193,21 @@ impl Source {
         Ok(())
     }
 
-    /// Notes what happens to a record. It takes effect with [`Self::confirm`].
-    pub(super) fn note(&mut self, record: &Record, fate: Fate) {
-        match &mut self.kind {
-            Kind::Group { consumer, .. } if fate == Fate::Unread => consumer.give_back(record),
-            Kind::Queue(queue) => queue.note(record, fate),
-            Kind::Partitions(_) | Kind::Group { .. } => {}
+    /// Prints records as [`Printer::print`] does, and notes what happens to each. That takes effect with [`Self::confirm`].
+    pub(super) async fn print(
+        &mut self,
+        printer: &mut Printer<'_>,
+        records: Vec<Record>,
+    ) -> Result<bool, Failure> {
+        if let Kind::Queue(queue) = &mut self.kind {
+            return queue.print(printer, records).await;
         }
+        let mut note = |record: &Record, fate| {
+            if let (Kind::Group { consumer, .. }, Fate::Unread) = (&mut self.kind, fate) {
+                consumer.give_back(record);
+            }
+        };
+        printer.print(records, &mut note).await
     }
 
     /// Marks the noted records as processed. Call it only after writing them, so that an interruption leaves them for the

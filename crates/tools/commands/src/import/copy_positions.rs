@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use client::admin::copies::{self, Appended, Copies};
 use client::admin::offsets::{self, OffsetSpec, Wanted};
-use client::{ClientError, Cluster, Reader, ReaderOptions, Record};
+use client::{ClientError, Cluster, FetchedEpochs, Reader, ReaderOptions, Record};
 use model::control::EndTxnMarker;
 use model::{Batches, ErrorCode, TransactionMarker};
 
@@ -23,6 +23,9 @@ const COMPARED_OFFSETS: i64 = 1_000;
 pub(super) const EMPTY_FETCHES_MAX: u32 = 3;
 /// Empty fetches allowed when the records exist but are slow to arrive.
 const SLOW_EMPTY_FETCHES_MAX: u32 = 120;
+
+/// The leader epoch of a record that was not read from the source.
+pub(super) const NO_EPOCH: i32 = -1;
 
 pub(super) type Key = (Arc<str>, i32);
 
@@ -39,6 +42,23 @@ pub(super) struct CopyPosition {
     pub(super) end: i64,
     /// Log end offset in the target, which is the next offset to copy.
     pub(super) next: i64,
+    /// The source's leader epoch of the record before `next`, or [`NO_EPOCH`].
+    pub(super) epoch: i32,
+}
+
+impl CopyPosition {
+    /// Returns the offset at which to read the source, and the epoch that the source must still have before it.
+    pub(super) fn in_source(&self) -> (i64, FetchedEpochs) {
+        let epoch = if self.next < self.start { NO_EPOCH } else { self.epoch };
+        (self.next.max(self.start), FetchedEpochs::since(epoch, self.next - 1))
+    }
+}
+
+/// Returns the leader epoch of the last of `batches` that starts before `offset`, or [`NO_EPOCH`].
+pub(super) fn epoch_before(batches: &[u8], offset: i64) -> i32 {
+    let mut epochs = FetchedEpochs::default();
+    epochs.extend(batches, 0..offset);
+    epochs.last()
 }
 
 /// Returns all partitions of these topics.
@@ -73,7 +93,7 @@ pub(super) async fn find(import: &Import<'_>, keys: Vec<Key>) -> Result<Found, F
             let next = here?;
             // A real run would start the empty log at the source's start offset.
             let next = if import.is_dry_run() && next == 0 { start } else { next };
-            Ok(CopyPosition { start, end, next })
+            Ok(CopyPosition { start, end, next, epoch: NO_EPOCH })
         });
         found.push((key, position.map_err(Failure::from)));
     }
@@ -157,6 +177,9 @@ async fn check(import: &Import<'_>, found: &mut Found) -> Result<(), Failure> {
     begun.retain(|_, position| position.start < position.next);
     let there = batches_at(&import.from, last(&begun)).await?;
     for (key, position) in found.iter_mut() {
+        if let (Ok(known), Some(batches)) = (position.as_mut(), there.get(key)) {
+            known.epoch = epoch_before(batches, known.next);
+        }
         let Some(last) = here.get(key) else { continue };
         let is_same = there.get(key).and_then(|batches| rename(batches).ok());
         if is_same.is_some_and(|there| is_copy(last, &there.batches)) {

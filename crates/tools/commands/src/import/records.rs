@@ -6,6 +6,7 @@
 //!        └──────────── resume at the target log end ◀────┘
 //! ```
 
+mod divergence;
 mod ends;
 #[cfg(test)]
 mod tests;
@@ -19,7 +20,7 @@ use client::{ClientError, Cluster, RawBatches, Reader, ReaderOptions};
 use model::ErrorCode;
 use tokio::time::Instant;
 
-use super::copy_positions::{CopyPosition, Key};
+use super::copy_positions::{CopyPosition, Key, NO_EPOCH, epoch_before};
 use super::producers::{placeholder, rename};
 use crate::ui::Failure;
 
@@ -46,7 +47,7 @@ pub(super) struct Copier {
     follow: bool,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Copied {
     pub(super) position: CopyPosition,
     pub(super) records: u64,
@@ -56,8 +57,8 @@ pub(super) struct Copied {
     empty_fetches: u32,
     /// When appends started failing or having an unknown outcome.
     unsure: Option<Instant>,
-    /// The offset after everything sent so far, whether or not it was written.
-    sent: i64,
+    /// The appends that may have been written since the last confirmed one, each ending after the one before.
+    unconfirmed: Vec<Sent>,
 }
 
 /// A summary of the batches sent for one partition.
@@ -67,9 +68,26 @@ struct Sent {
     bytes: u64,
     /// The offset after the last batch.
     end: i64,
+    /// The source's leader epoch of the last batch.
+    epoch: i32,
 }
 
 impl Copied {
+    /// Moves the position to a confirmed end of the target's log.
+    fn confirm(&mut self, end: i64, epoch: i32) {
+        (self.position.next, self.position.epoch, self.unsure) = (end, epoch, None);
+        self.unconfirmed.clear();
+    }
+
+    /// Returns the epoch that the source must have if the target's log ends at `end`, or `None` if this import cannot have
+    /// written that. The earliest append counts, because a later one may have read other records at the same offsets.
+    fn epoch_at(&self, end: i64) -> Option<i32> {
+        if end <= self.position.next {
+            return (end == self.position.next).then_some(self.position.epoch);
+        }
+        self.unconfirmed.iter().find(|sent| sent.end >= end).map(|sent| sent.epoch)
+    }
+
     pub(super) fn missing(&self) -> u64 {
         (self.position.end - self.position.next).max(0).unsigned_abs()
     }
@@ -105,7 +123,7 @@ impl Copier {
     pub(super) fn add(&mut self, key: &Key, position: CopyPosition) {
         let until = Some(position.end).filter(|_| !self.follow);
         let copied =
-            Copied { position, records: 0, until, empty_fetches: 0, unsure: None, sent: position.next };
+            Copied { position, records: 0, until, empty_fetches: 0, unsure: None, unconfirmed: Vec::new() };
         self.copy_positions.insert(key.clone(), copied);
         self.seek_to_target_end(key);
     }
@@ -113,7 +131,8 @@ impl Copier {
     /// Moves the reader to the target's log end offset.
     fn seek_to_target_end(&mut self, key: &Key) {
         if let Some(known) = self.copy_positions.get(key).filter(|_| !self.failed.contains(&key.0)) {
-            self.reader.add(&key.0, key.1, known.position.next.max(known.position.start), known.until);
+            let (start, epochs) = known.position.in_source();
+            self.reader.resume(&key.0, key.1, start..known.until.unwrap_or(i64::MAX), epochs);
         }
     }
 
@@ -134,7 +153,7 @@ impl Copier {
             let answers = copies::append(&self.to, &copies).await;
             let mut must_wait = false;
             for (copies, outcome) in copies.into_iter().zip(answers) {
-                let sent = Sent { records: 0, bytes: 0, end: copies.log_start_offset };
+                let sent = Sent { records: 0, bytes: 0, end: copies.log_start_offset, epoch: NO_EPOCH };
                 must_wait |= self.settle(&(copies.topic.into(), copies.partition), &sent, outcome);
             }
             if !must_wait {
@@ -227,6 +246,7 @@ impl Copier {
             let key: Key = (Arc::clone(&item.topic), item.partition);
             let Some(known) = self.copy_positions.get_mut(&key) else { continue };
             let mut end = item.offsets.end;
+            let epoch = item.read.as_ref().map_or(NO_EPOCH, |batches| epoch_before(batches, end));
             let batches = match &item.read {
                 Ok(batches) => {
                     known.position.end = item.high_watermark.max(end);
@@ -239,7 +259,10 @@ impl Copier {
                         None => rename(batches).map(|renamed| (renamed.batches, renamed.records)),
                     }
                 }
-                Err(error) => Err(error.to_string()),
+                Err(error) => {
+                    self.fail(&item.topic, divergence::read_failure(&key, error));
+                    continue;
+                }
             };
             match batches {
                 Ok((batches, _)) if batches.is_empty() => {}
@@ -247,7 +270,7 @@ impl Copier {
                     // The first batch may start before the requested offset.
                     let offsets = (item.offsets.end - item.offsets.start).max(0).unsigned_abs();
                     let (records, bytes) = (records.min(offsets), batches.len() as u64);
-                    sent.push((key, Sent { records, bytes, end }));
+                    sent.push((key, Sent { records, bytes, end, epoch }));
                     copies.push(Copies {
                         topic: item.topic.to_string(),
                         partition: item.partition,
@@ -274,11 +297,13 @@ impl Copier {
     /// Records the outcome of one partition's append. Returns true if it should be retried after a pause.
     fn settle(&mut self, key: &Key, sent: &Sent, outcome: Result<Appended, ClientError>) -> bool {
         let Some(known) = self.copy_positions.get_mut(key) else { return false };
-        known.sent = known.sent.max(sent.end);
+        if known.unconfirmed.last().is_none_or(|last| last.end < sent.end) {
+            known.unconfirmed.push(*sent);
+        }
         let failure = match outcome {
             Ok(Appended::Until(end)) => {
                 let is_behind_gap = std::mem::take(&mut known.empty_fetches) > 0;
-                (known.position.next, known.unsure) = (end, None);
+                known.confirm(end, sent.epoch);
                 known.records += sent.records;
                 self.bytes += sent.bytes;
                 if is_behind_gap {
@@ -288,10 +313,8 @@ impl Copier {
             }
             // An earlier attempt was written, but its response was lost or the leader changed. Without such
             // an earlier error, the records are from another writer.
-            Ok(Appended::Taken(end))
-                if known.unsure.is_some() && (known.position.next..=known.sent).contains(&end) =>
-            {
-                (known.position.next, known.unsure) = (end, None);
+            Ok(Appended::Taken(end)) if known.unsure.is_some() && known.epoch_at(end).is_some() => {
+                known.confirm(end, known.epoch_at(end).unwrap_or(NO_EPOCH));
                 known.records += sent.records;
                 self.seek_to_target_end(key);
                 return false;

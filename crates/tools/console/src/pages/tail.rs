@@ -12,10 +12,13 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::Response;
-use client::Cluster;
+use bytes::Bytes;
+use client::{Cluster, FetchedEpochs};
 use futures_util::future::join_all;
 use futures_util::stream;
 use model::{BrokerId, ErrorCode};
+use protocol::Records;
+use protocol::messages::fetch::PartitionData;
 use serde_json::{Value, json};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep, timeout};
@@ -59,8 +62,8 @@ struct Tail {
     filter: Filter,
     topology: Topology,
     looked: Instant,
-    /// The next offset of each partition.
-    next: HashMap<i32, i64>,
+    /// The next offset of each partition, and the epochs of the records before it.
+    next: HashMap<i32, (i64, FetchedEpochs)>,
     said: Instant,
     _slot: OwnedSemaphorePermit,
 }
@@ -133,10 +136,10 @@ impl Tail {
         // its end.
         let is_new_partition = |index: &i32| known.is_some_and(|topic| !topic.partitions.contains_key(index));
         let (born, others): (Vec<i32>, Vec<i32>) = new.into_iter().partition(is_new_partition);
-        self.next.extend(born.into_iter().map(|index| (index, 0)));
+        self.next.extend(born.into_iter().map(|index| (index, (0, FetchedEpochs::default()))));
         let partition_keys = others.into_iter().map(|index| (self.topic.clone(), index));
         let ends = find(user, &self.topology, partition_keys, LATEST, &mut missing).await;
-        self.next.extend(ends.into_iter().map(|((_, index), end)| (index, end)));
+        self.next.extend(ends.into_iter().map(|((_, index), end)| (index, (end, FetchedEpochs::default()))));
         Ok(missing)
     }
 
@@ -180,13 +183,13 @@ impl Tail {
 
     /// Fetches new records. Returns those to show and the number of further matches that were skipped.
     async fn read(&mut self, missing: &mut Missing) -> (Vec<Value>, u64) {
-        let mut asked: BTreeMap<BrokerId, Vec<FetchPosition>> = BTreeMap::new();
-        for (partition, offset) in &self.next {
+        let mut asked: BTreeMap<BrokerId, Vec<(FetchPosition, i32)>> = BTreeMap::new();
+        for (partition, (offset, epochs)) in &self.next {
             match self.topology.leader(&self.topic, *partition) {
                 Some(leader) => {
                     let wanted =
                         FetchPosition { topic: self.topic.clone(), partition: *partition, offset: *offset };
-                    asked.entry(leader).or_default().push(wanted);
+                    asked.entry(leader).or_default().push((wanted, epochs.last()));
                 }
                 None => missing.add(format!("{}-{partition}", self.topic), "the partition has no leader"),
             }
@@ -210,34 +213,50 @@ impl Tail {
                 }
             };
             for data in partitions {
-                let index = data.partition_index;
-                let Some(next) = self.next.get_mut(&index) else { continue };
-                match ErrorCode::from_code(data.error_code) {
-                    ErrorCode::None => {}
-                    // The log was truncated, by retention or by a leader election.
-                    ErrorCode::OffsetOutOfRange => {
-                        self.next.remove(&index);
-                        missing.add(format!("{}-{index}", self.topic), "its log was truncated");
-                        continue;
-                    }
-                    code => missing.add(format!("{}-{index}", self.topic), describe_error(code)),
-                }
-                let mut cursor = Cursor::new(&self.topic.as_str().into(), data, *next..i64::MAX);
-                while let Some(item) = cursor.next().await {
-                    match item {
-                        Ok(record) => {
-                            let message = self.decoder.decode(record).await;
-                            match self.filter.accepts(&message, missing) {
-                                true if messages.len() < SHOWN_AT_ONCE => messages.push(row(&message)),
-                                is_match => passed += u64::from(is_match),
-                            }
-                        }
-                        Err(unreadable) => missing.add(unreadable.what, unreadable.why),
-                    }
-                }
-                *next = cursor.position();
+                passed += self.take(data, &mut messages, missing).await;
             }
         }
         (messages, passed)
+    }
+
+    /// Applies one partition's response. Returns the number of matches that did not fit into `messages`.
+    async fn take(&mut self, data: PartitionData, messages: &mut Vec<Value>, missing: &mut Missing) -> u64 {
+        let index = data.partition_index;
+        let name = || format!("{}-{index}", self.topic);
+        let Some((next, epochs)) = self.next.get_mut(&index) else { return 0 };
+        match ErrorCode::from_code(data.error_code) {
+            ErrorCode::None => {}
+            // The log was truncated, by retention or by a leader election.
+            ErrorCode::OffsetOutOfRange => {
+                self.next.remove(&index);
+                missing.add(name(), "its log was truncated");
+                return 0;
+            }
+            code => missing.add(name(), describe_error(code)),
+        }
+        if let Some(offset) = epochs.divergence(*next, &data) {
+            missing.add(name(), format!("its leader has lost the records from offset {offset} on"));
+            epochs.truncate(offset);
+            *next = offset;
+            return 0;
+        }
+        let batches = if let Records::Bytes(bytes) = &data.records { bytes.clone() } else { Bytes::new() };
+        let mut cursor = Cursor::new(&self.topic.as_str().into(), data, *next..i64::MAX);
+        let mut passed = 0;
+        while let Some(item) = cursor.next().await {
+            match item {
+                Ok(record) => {
+                    let message = self.decoder.decode(record).await;
+                    match self.filter.accepts(&message, missing) {
+                        true if messages.len() < SHOWN_AT_ONCE => messages.push(row(&message)),
+                        is_match => passed += u64::from(is_match),
+                    }
+                }
+                Err(unreadable) => missing.add(unreadable.what, unreadable.why),
+            }
+        }
+        epochs.extend(&batches, *next..cursor.position());
+        *next = cursor.position();
+        passed
     }
 }

@@ -7,6 +7,7 @@ use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, Partit
 const READ_COMMITTED: i8 = 1;
 /// The replica ID of a consumer.
 const CONSUMER: i32 = -1;
+const NO_EPOCH: i32 = -1;
 
 /// A partition and the offset to read from.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -25,7 +26,8 @@ pub(crate) async fn fetch(
     (max_wait_ms, bytes_max): (i32, i32),
 ) -> Result<PartitionData, ClientError> {
     let answers =
-        fetch_many(cluster, leader, topic_id, std::slice::from_ref(wanted), (max_wait_ms, bytes_max)).await?;
+        fetch_many(cluster, leader, topic_id, &[(wanted.clone(), NO_EPOCH)], (max_wait_ms, bytes_max))
+            .await?;
     // A broker that throttles the user responds without partitions.
     let throttled = || PartitionData {
         error_code: ErrorCode::ThrottlingQuotaExceeded.code(),
@@ -44,19 +46,20 @@ pub(crate) async fn fetch(
     Ok(data)
 }
 
-/// Fetches committed records from several partitions of one topic. Waits up to `max_wait_ms` for the first
-/// record.
+/// Fetches committed records from several partitions of one topic, each with the leader epoch of the last record that was
+/// read from it, or −1. Waits up to `max_wait_ms` for the first record.
 pub(crate) async fn fetch_many(
     cluster: &Cluster,
     leader: BrokerId,
     topic_id: Uuid,
-    wanted: &[FetchPosition],
+    wanted: &[(FetchPosition, i32)],
     (max_wait_ms, bytes_max): (i32, i32),
 ) -> Result<Vec<PartitionData>, ClientError> {
-    let Some(first) = wanted.first() else { return Ok(Vec::new()) };
-    let partitions = wanted.iter().map(|wanted| FetchPartition {
+    let Some((first, _)) = wanted.first() else { return Ok(Vec::new()) };
+    let partitions = wanted.iter().map(|(wanted, last_epoch)| FetchPartition {
         partition: wanted.partition,
         fetch_offset: wanted.offset,
+        last_fetched_epoch: *last_epoch,
         partition_max_bytes: bytes_max,
         ..FetchPartition::default()
     });

@@ -74,7 +74,7 @@ impl ConsumeLoop<'_> {
             let records = loop {
                 tokio::select! {
                     records = self.source.next() => match records {
-                        Ok(records) if records.is_empty() => {}
+                        Ok(records) if records.is_empty() => self.warn_of_truncations(),
                         Err(error) if error.is_of_network() => self.wait_for_cluster(&error).await,
                         records => break records,
                     },
@@ -86,6 +86,7 @@ impl ConsumeLoop<'_> {
                     code = interrupts.next() => return Err(Stop::Exit(code)),
                 }
             };
+            self.warn_of_truncations();
             match records {
                 Ok(records) => self.write(&records),
                 Err(error) => {
@@ -97,6 +98,12 @@ impl ConsumeLoop<'_> {
             }
         }
         Ok(())
+    }
+
+    fn warn_of_truncations(&mut self) {
+        for truncation in self.source.take_truncations() {
+            self.console.warn(&format!("{truncation}. Reading continues at the first of these offsets."));
+        }
     }
 
     async fn wait_for_cluster(&mut self, error: &ClientError) {

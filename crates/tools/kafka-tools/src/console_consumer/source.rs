@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::{
     ClientError, Cluster, ConsumerGroupMember, GroupConsumer, GroupOptions, Reader, Record, Subscription,
-    Topics,
+    Topics, Truncation,
 };
 use model::ErrorCode;
 
@@ -56,7 +56,7 @@ impl Source {
         let creates_topics = settings.creates_topics;
         let (topic, kind) = match place {
             StartPosition::Partition { topic, index, offset } => {
-                let reader = Reader::new(Arc::clone(&cluster), settings.reader.clone());
+                let reader = Reader::new(Arc::clone(&cluster), settings.reader.clone()).rewinding();
                 let (topic, wanted) = (topic.clone(), (*index, *offset));
                 let partition = OnePartition {
                     topic: topic.clone(),
@@ -92,6 +92,15 @@ impl Source {
             Kind::Partition(partition) => partition.next(&self.cluster).await,
             Kind::Classic(group) => group.next().await,
             Kind::Modern(member) => member.next().await,
+        }
+    }
+
+    /// Returns the partitions that were rewound, because their leader has lost records.
+    pub(super) fn take_truncations(&mut self) -> Vec<Truncation> {
+        match &mut self.kind {
+            Kind::Partition(partition) => partition.reader.take_truncations(),
+            Kind::Classic(group) => group.take_truncations(),
+            Kind::Modern(member) => member.take_truncations(),
         }
     }
 
