@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tests::cluster::Cluster;
 use tests::ports::free_ports;
+use tests::proxy::{Link, UNIDENTIFIED};
 use tests::wait;
 
 use super::harness::{Registry, start_cluster};
@@ -180,4 +181,45 @@ fn replica_serves_ids_after_a_restart_without_a_leader() {
 
     cluster.restart(1);
     assert_eq!(get_when_available(&second, "/schemas/ids/3")["schema"], fixed(3));
+}
+
+#[test]
+fn deposed_leader_does_not_deny_a_schema_and_commands_avoid_it() {
+    let port = free_ports(1);
+    let listener = format!("ottla.registry.listener=127.0.0.{{id}}:{port}");
+    let cluster = Cluster::start_subject(3, &[&[&*listener][..], &QUICK_FAILOVER].concat(), &[], |_, _| {});
+    let registry = |id: i32| Registry::at(([127, 0, 0, u8::try_from(id).unwrap()], port).into());
+    let register = |id, subject: &str, size| {
+        let (path, body) =
+            (format!("/subjects/{subject}/versions"), json!({ "schema": fixed(size) }).to_string());
+        wait::until("the schema is registered", || registry(id).call("POST", &path, &body).status == 200);
+    };
+    register(1, "a", 1);
+    let deposed = settled_leader(&cluster, 1, 3);
+    let other = deposed % 3 + 1;
+    assert_eq!(get_when_available(&registry(deposed), "/subjects"), json!(["a"]));
+    let cut = Link { is_cut: true, ..Link::default() };
+    for id in cluster.ids() {
+        cluster.set_link(deposed, id, cut);
+        cluster.set_link(id, deposed, cut);
+    }
+    cluster.set_link(UNIDENTIFIED, deposed, cut);
+    wait::until("it is fenced", || cluster.live_brokers(other) == 2);
+    register(other, "b", 2);
+
+    std::thread::scope(|scope| {
+        for path in ["/schemas/ids/2", "/subjects/b/versions/1"] {
+            let registry = registry(deposed);
+            scope.spawn(move || assert!(registry.call("GET", path, "").status >= 500, "{path} exists"));
+        }
+    });
+    assert_eq!(registry(deposed).get("/schemas/ids/1")["schema"], fixed(1));
+
+    wait::until("the majority is asked", || {
+        let health = cluster.ottla_via(deposed, &["cluster", "health"]).run();
+        health.stdout.contains(&format!("Broker {deposed} is down"))
+            && !health.stdout.contains("no active controller")
+    });
+    cluster.ottla_via(deposed, &["cluster", "quorum"]).succeeds();
+    cluster.ottla_via(deposed, &["topic", "create", "orders", "-r", "2"]).succeeds();
 }

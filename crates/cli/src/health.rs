@@ -10,11 +10,13 @@ use clap::Args;
 use client::{Cluster, Topics};
 use commands::{Connection, parse_span};
 use config::listeners::host_and_port;
-use config::{Config, redact_urls};
+use config::{Config, Origin, keys, redact_urls};
 use logging::output::answer;
 use protocol::header::end_frame;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, Decoder, Encoder, Message, RequestHeader, ResponseHeader};
+use storage::fs::RealFs;
+use storage::meta_properties::{META_PROPERTIES, MetaProperties};
 use tokio::time::Instant;
 use transport::web::{WebAddress, WebResponse};
 
@@ -22,6 +24,8 @@ use super::{ConfigArgs, EXIT_FAILED, report};
 
 /// Maximum response size.
 const RESPONSE_BYTES_MAX: u64 = 1 << 20;
+/// The first version of ApiVersions that names the expected node (KIP-1242).
+const IDENTIFYING_VERSION: i16 = 5;
 /// Pause between two attempts of `--wait`.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// The options that select the Kafka protocol instead of the HTTP listener.
@@ -105,8 +109,35 @@ impl Check {
 enum Target {
     Client(Connection),
     /// Kafka listeners, separated by commas.
-    Kafka(String),
+    Kafka(String, Identity),
     Http(String, WebAddress),
+}
+
+/// The node that must answer, as far as that is known. Another node may have taken its port.
+#[derive(Default)]
+struct Identity {
+    node_id: Option<i32>,
+    cluster_id: Option<String>,
+}
+
+impl Identity {
+    /// Reads the ids from the node's data directory. If that is not possible, only a configured `node.id` is known.
+    fn of(config: &Config) -> Self {
+        let path = config.metadata_log_dir().join(META_PROPERTIES);
+        match MetaProperties::load(&RealFs::default(), &path) {
+            Ok(Some(stored)) => Self { node_id: Some(stored.node_id.0), cluster_id: Some(stored.cluster_id) },
+            _ if matches!(config.origin(keys::NODE_ID), Origin::Default | Origin::Place) => Self::default(),
+            _ => Self { node_id: Some(config.node_id()), cluster_id: None },
+        }
+    }
+
+    /// Returns the query of a URL, with its `?`. A cluster id that would need escaping is left out.
+    fn query(&self) -> String {
+        let is_plain =
+            |id: &&String| id.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+        let cluster = self.cluster_id.as_ref().filter(is_plain).map(|id| format!("&cluster_id={id}"));
+        self.node_id.map_or_else(String::new, |id| format!("?node_id={id}{}", cluster.unwrap_or_default()))
+    }
 }
 
 /// Why a check did not pass.
@@ -128,13 +159,16 @@ pub(super) fn run(args: HealthArgs) -> ExitCode {
         let HealthArgs { brokers, properties, command_config: config, profile, .. } = args;
         Ok(Target::Client(Connection { brokers, properties, config, profile, timeout }))
     } else if let Some(brokers) = args.brokers {
-        Ok(Target::Kafka(brokers))
+        Ok(Target::Kafka(brokers, Identity::default()))
     } else if let Some(url) = args.url {
-        http_target(&url, check)
+        http_target(&url, check, &Identity::default())
     } else {
+        // The defaults say nothing about the node, which may have got its settings on the command line.
+        let names_node = args.config.config.is_some() || args.config.data_dir.is_some();
         match Config::load_values(&args.config.sources()) {
             Err(errors) => return report(&errors),
-            Ok(config) => configured_target(&config, check),
+            Ok(config) if names_node => configured_target(&config, check, Identity::of(&config)),
+            Ok(config) => configured_target(&config, check, Identity::default()),
         }
     };
     let checked = target.and_then(|target| {
@@ -158,25 +192,25 @@ pub(super) fn run(args: HealthArgs) -> ExitCode {
     }
 }
 
-fn configured_target(config: &Config, check: Check) -> Result<Target, String> {
+fn configured_target(config: &Config, check: Check, identity: Identity) -> Result<Target, String> {
     match config.metrics_listener() {
-        Some((host, port)) if port != 0 => http_target(&host_and_port(&host, port), check),
+        Some((host, port)) if port != 0 => http_target(&host_and_port(&host, port), check, &identity),
         _ if check != Check::Ready => {
             Err("this check needs the HTTP listener; give ottla.metrics.listener a fixed port, or pass --url"
                 .to_owned())
         }
         _ => match config.broker_listeners().first() {
             Some(listener) if listener.host.is_empty() => {
-                Ok(Target::Kafka(host_and_port("localhost", listener.port)))
+                Ok(Target::Kafka(host_and_port("localhost", listener.port), identity))
             }
-            Some(listener) => Ok(Target::Kafka(listener.address())),
+            Some(listener) => Ok(Target::Kafka(listener.address(), identity)),
             None => Err("no listener is configured".to_owned()),
         },
     }
 }
 
 /// Appends the check's route to `url`. The plain check uses the path in `url` instead, if it has one.
-fn http_target(url: &str, check: Check) -> Result<Target, String> {
+fn http_target(url: &str, check: Check, identity: &Identity) -> Result<Target, String> {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     if !["http", "https"].contains(&scheme) {
         return Err(format!("{url}: expected http:// or https://"));
@@ -188,14 +222,17 @@ fn http_target(url: &str, check: Check) -> Result<Target, String> {
             return Err(format!("{url}: --{} selects the path; remove it from the URL", check.route()));
         }
     };
-    let address = WebAddress::parse(&url).ok_or_else(|| format!("{url}: invalid URL"))?;
+    let address = WebAddress::parse(&format!("{url}{}", identity.query()))
+        .ok_or_else(|| format!("{url}: invalid URL"))?;
     Ok(Target::Http(url, address))
 }
 
 fn ask(target: &Target, check: Check, timeout: Duration) -> Result<String, Failure> {
     match target {
         Target::Client(connection) => probe_as_client(connection).map_err(Failure::Transient),
-        Target::Kafka(addresses) => probe_any(addresses, timeout).map_err(Failure::Transient),
+        Target::Kafka(addresses, identity) => {
+            probe_any(addresses, identity, timeout).map_err(Failure::Transient)
+        }
         Target::Http(url, address) => probe_http(url, address, check, timeout),
     }
 }
@@ -216,6 +253,7 @@ fn probe_http(url: &str, address: &WebAddress, check: Check, timeout: Duration) 
             Ok(format!("{}: {url}: {body}", check.result()))
         }
         "200" => Ok(format!("{}: {url}", check.result())),
+        "421" if check == Check::SafeToStop => Err(Failure::Final(format!("{url}: {body}"))),
         "404" if check != Check::Ready => Err(Failure::Final(format!(
             "{url}: 404; a node of an older release has no such check, so use `ottla cluster health --wait TIME`"
         ))),
@@ -243,12 +281,12 @@ fn probe_as_client(connection: &Connection) -> Result<String, String> {
 }
 
 /// Probes each address of a list until one is healthy.
-fn probe_any(addresses: &str, timeout: Duration) -> Result<String, String> {
+fn probe_any(addresses: &str, identity: &Identity, timeout: Duration) -> Result<String, String> {
     let mut errors = Vec::new();
     for address in addresses.split(',').map(str::trim) {
         let host =
             if address.starts_with(':') && address.matches(':').count() == 1 { "localhost" } else { "" };
-        match probe_kafka(&format!("{host}{address}"), timeout) {
+        match probe_kafka(&format!("{host}{address}"), identity, timeout) {
             Ok(message) => return Ok(message),
             Err(error) => errors.push(error),
         }
@@ -257,13 +295,34 @@ fn probe_any(addresses: &str, timeout: Duration) -> Result<String, String> {
 }
 
 /// Sends ApiVersions, which every listener answers before authentication.
-fn probe_kafka(address: &str, timeout: Duration) -> Result<String, String> {
+fn probe_kafka(address: &str, identity: &Identity, timeout: Duration) -> Result<String, String> {
     let failed = |error: &dyn std::fmt::Display| format!("{address}: {error}");
-    let answer = request_api_versions(address, timeout).map_err(|error| failed(&error))?;
-    let mut input = Decoder::new(answer.into());
-    let read = ResponseHeader::read(&mut input, 0).and_then(|_| ApiVersionsResponse::read(&mut input, 0));
-    match read {
-        Ok(response) if response.error_code == 0 => Ok(format!("healthy: {address} speaks Kafka")),
+    let send = |request: &ApiVersionsRequest, version| {
+        let answer =
+            request_api_versions(address, request, version, timeout).map_err(|error| failed(&error))?;
+        let mut input = Decoder::new(answer.into());
+        Ok::<_, String>(
+            ResponseHeader::read(&mut input, 0).and_then(|_| ApiVersionsResponse::read(&mut input, version)),
+        )
+    };
+    match send(&ApiVersionsRequest::default(), 0)? {
+        Ok(response) if response.error_code == 0 => {
+            if let Identity { node_id: Some(node_id), cluster_id: Some(cluster_id) } = identity {
+                let request = ApiVersionsRequest {
+                    client_software_name: "ottla".into(),
+                    client_software_version: env!("CARGO_PKG_VERSION").into(),
+                    cluster_id: Some(cluster_id.as_str().into()),
+                    node_id: *node_id,
+                    ..ApiVersionsRequest::default()
+                };
+                let is_refused =
+                    |it: ApiVersionsResponse| it.error_code == model::ErrorCode::RebootstrapRequired.code();
+                if send(&request, IDENTIFYING_VERSION)?.is_ok_and(is_refused) {
+                    return Err(failed(&"another node listens at this address"));
+                }
+            }
+            Ok(format!("healthy: {address} speaks Kafka"))
+        }
         // A TLS listener returns this error to plaintext clients.
         Ok(response) if response.error_code == model::ErrorCode::SecurityDisabled.code() => {
             Ok(format!("healthy: {address} speaks Kafka over TLS"))
@@ -274,18 +333,24 @@ fn probe_kafka(address: &str, timeout: Duration) -> Result<String, String> {
 }
 
 /// Sends an ApiVersions request and returns the response frame without its size prefix.
-fn request_api_versions(address: &str, timeout: Duration) -> io::Result<Vec<u8>> {
+fn request_api_versions(
+    address: &str,
+    request: &ApiVersionsRequest,
+    version: i16,
+    timeout: Duration,
+) -> io::Result<Vec<u8>> {
     let mut stream = connect(address, timeout)?;
     let mut out = Encoder::default();
     out.put(&[0; 4]);
     let header = RequestHeader {
         request_api_key: ApiKey::ApiVersions.code(),
+        request_api_version: version,
         client_id: Some("ottla-health".into()),
         ..RequestHeader::default()
     };
     let encoded = header
-        .write(&mut out, 1)
-        .and_then(|()| ApiVersionsRequest::default().write(&mut out, 0))
+        .write(&mut out, ApiKey::ApiVersions.request_header_version(version))
+        .and_then(|()| request.write(&mut out, version))
         .and_then(|()| end_frame(&mut out));
     encoded.map_err(io::Error::other)?;
     stream.write_all(&out.into_bytes())?;

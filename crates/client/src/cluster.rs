@@ -2,6 +2,7 @@
 
 mod controllers;
 mod coordinators;
+pub(crate) mod cut_off;
 mod erased_request;
 mod node;
 mod topics;
@@ -14,8 +15,9 @@ use std::time::Duration;
 
 use model::{BrokerId, ErrorCode, Uuid};
 use parking_lot::Mutex;
-use protocol::Request;
 use protocol::messages::api_versions::ApiVersionsResponse;
+use protocol::messages::metadata::MetadataResponse;
+use protocol::{ApiKey, Request};
 use tokio::time::Instant;
 
 use super::error::DEPARTED;
@@ -59,6 +61,8 @@ struct State {
     topics: HashMap<String, Arc<Topic>>,
     /// See [`Cluster::pin_topic`].
     pinned_ids: HashMap<String, Uuid>,
+    /// When a search for a broker that is not cut off last failed.
+    failed_search_at: Option<Instant>,
 }
 
 /// The type of a coordinator.
@@ -162,6 +166,17 @@ impl Cluster {
             _ => (topics, &[][..]),
         };
         let mut response = self.send_any(&first.request(may_create)).await?;
+        if cut_off::is_reported(&response.unknown_tags) {
+            let outdated = Metadata::from(MetadataResponse {
+                brokers: response.brokers.clone(),
+                cluster_id: response.cluster_id.clone(),
+                ..MetadataResponse::default()
+            });
+            self.learn(&outdated, false);
+            if Box::pin(self.prefer_connected_broker(outdated.cluster_id.as_ref())).await {
+                response = self.send_any(&first.request(may_create)).await?;
+            }
+        }
         for names in rest.chunks(TOPICS_PER_REQUEST) {
             response.topics.extend(self.send_any(&Topics::Named(names).request(may_create)).await?.topics);
         }
@@ -350,7 +365,11 @@ impl Cluster {
         erased_request: &mut dyn ErasedRequest,
     ) -> Result<(), ClientError> {
         let mut wait = self.begin_wait();
-        loop {
+        // A Metadata request finds a better broker by itself.
+        let mut may_switch = !self.is_of_controllers
+            && erased_request.api().key != ApiKey::Metadata.code()
+            && self.state.lock().brokers.is_empty();
+        'retry: loop {
             let candidates: Vec<Arc<Node>> = {
                 let state = self.state.lock();
                 state.bootstrap.iter().chain(state.brokers.values()).cloned().collect()
@@ -362,6 +381,12 @@ impl Cluster {
                     Err(error) if error.is_of_network() => {
                         errors.push(error);
                         continue;
+                    }
+                    Ok(versions) if may_switch && cut_off::is_reported(&versions.unknown_tags) => {
+                        may_switch = false;
+                        self.prefer(&node);
+                        Box::pin(self.metadata(Topics::None)).await?;
+                        continue 'retry;
                     }
                     _ => node.send(call_options, erased_request).await,
                 };

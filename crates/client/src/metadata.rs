@@ -6,6 +6,8 @@ use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponsePartition, MetadataResponseTopic,
 };
 
+use crate::cluster::cut_off;
+
 /// The topics to request metadata for.
 #[derive(Clone, Copy, Debug)]
 pub enum Topics<'a> {
@@ -86,7 +88,12 @@ impl Topics<'_> {
             Self::None => Some(Vec::new()),
             Self::Named(names) => Some(names.iter().map(named).collect()),
         };
-        MetadataRequest { topics, allow_auto_topic_creation: may_create, ..MetadataRequest::default() }
+        MetadataRequest {
+            topics,
+            allow_auto_topic_creation: may_create,
+            unknown_tags: cut_off::request_tags(),
+            ..MetadataRequest::default()
+        }
     }
 }
 

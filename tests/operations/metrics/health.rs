@@ -59,6 +59,23 @@ fn ottla_health_exits_0_when_healthy_and_1_without_a_broker() {
 }
 
 #[test]
+fn health_of_a_stopped_node_is_not_that_of_another_node_on_its_port() {
+    let (running, mut stopped) = (BrokerProcess::start(&[]), BrokerProcess::start(&[]));
+    stopped.stop();
+    let http = format!("ottla.metrics.listener={}", running.metrics_address().unwrap());
+    let kafka = format!("listeners=PLAINTEXT://{}", running.address());
+    for listeners in [[&*http, &kafka], ["ottla.metrics.listener=", &kafka]] {
+        let health = |node: &BrokerProcess| {
+            let tool = Tool::new(binary()).args(["health", "-o", listeners[0], "-o", listeners[1]]);
+            tool.arg("--data-dir").arg(node.data_dir())
+        };
+        health(&running).succeeds();
+        let refused = health(&stopped).fails();
+        assert!(refused.stdout.contains("another node listens at this address"), "{refused}");
+    }
+}
+
+#[test]
 fn health_uses_the_kafka_protocol_when_the_metrics_listener_is_off() {
     let broker = BrokerProcess::start(&["ottla.metrics.listener="]);
     assert_eq!(broker.metrics_address(), None);

@@ -15,6 +15,7 @@ pub mod context;
 pub mod controller_channel;
 pub mod cordons;
 pub mod counters;
+mod cut_off;
 pub mod delegation_tokens;
 pub mod descriptors;
 pub mod end_offsets;

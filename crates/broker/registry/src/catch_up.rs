@@ -9,15 +9,15 @@ use std::time::Duration;
 use model::{Offset, TopicPartition, Uuid};
 use network::task;
 use node::Node;
-use node::newest_image::newest_image;
 use node::topics::SCHEMAS;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::follower::{Follower, View};
+use crate::leadership::Leadership;
 
-/// Timeout of a request to the leader or the controller.
+/// Timeout of a request to the leader.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(3);
 /// Pause after a failed round.
 const BACKOFF: Duration = Duration::from_millis(50);
@@ -26,6 +26,7 @@ const BACKOFF: Duration = Duration::from_millis(50);
 pub(crate) struct CatchUp {
     node: Arc<Node>,
     follower: Arc<Follower>,
+    leadership: Arc<Leadership>,
     rounds: Mutex<Rounds>,
     /// The number and result of the last successful round.
     finished: watch::Sender<(u64, End)>,
@@ -47,10 +48,11 @@ enum End {
 }
 
 impl CatchUp {
-    pub(crate) fn new(node: &Arc<Node>, follower: &Arc<Follower>) -> Arc<Self> {
+    pub(crate) fn new(node: &Arc<Node>, follower: &Arc<Follower>, leadership: &Arc<Leadership>) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             follower: Arc::clone(follower),
+            leadership: Arc::clone(leadership),
             rounds: Mutex::default(),
             finished: watch::Sender::new((0, End::NoTopic)),
             reached: Mutex::default(),
@@ -124,9 +126,9 @@ impl CatchUp {
     }
 
     async fn request_end(&self) -> Option<End> {
-        // Another broker may have just created the topic.
-        if self.node.image().topic(SCHEMAS).is_none() {
-            timeout(ROUND_TIMEOUT, newest_image(&self.node)).await.ok()?.ok()?;
+        // Another broker may have just created the topic, or become its leader.
+        if !self.leadership.confirm().await {
+            return None;
         }
         let Some(topic_id) = self.node.image().topic(SCHEMAS).map(|topic| topic.id) else {
             return Some(End::NoTopic);

@@ -13,6 +13,7 @@ mod catch_up;
 mod follower;
 mod forwarder;
 mod http;
+mod leadership;
 mod other_writer;
 mod service;
 mod topic;

@@ -5,6 +5,7 @@ mod reports;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -26,8 +27,9 @@ use tokio::time::{Instant, sleep};
 use crate::access::Access;
 use crate::call::{Caller, Failure};
 use crate::catch_up::CatchUp;
-use crate::follower::Follower;
+use crate::follower::{Follower, STALL_MIN, View};
 use crate::forwarder::Forwarder;
+use crate::leadership::Leadership;
 use crate::topic;
 use crate::workers::{Decided, Job, Workers};
 use crate::writer::{Writer, Written};
@@ -56,6 +58,8 @@ pub struct Registry {
     workers: Workers,
     writer: Arc<Writer>,
     forwarder: Forwarder,
+    /// Consecutive ticks, at least a second each, in which this broker was cut off from the active controller.
+    cut_off_ticks: AtomicU64,
     /// Answered calls by operation and status.
     requests: Mutex<BTreeMap<(&'static str, u16), u64>>,
 }
@@ -78,13 +82,15 @@ impl Registry {
     #[must_use]
     pub fn new(node: &Arc<Node>, groups: &Arc<Groups>) -> Arc<Self> {
         let (follower, workers) = (Follower::new(node), Workers::default());
+        let leadership = Leadership::new(node);
         Arc::new(Self {
             node: Arc::clone(node),
-            catch_up: CatchUp::new(node, &follower),
-            writer: Writer::new(node, groups, &follower),
+            catch_up: CatchUp::new(node, &follower, &leadership),
+            writer: Writer::new(node, groups, &follower, &leadership),
             forwarder: Forwarder::new(node, &follower),
             follower,
             workers,
+            cut_off_ticks: AtomicU64::new(0),
             requests: Mutex::default(),
         })
     }
@@ -123,8 +129,7 @@ impl Registry {
         if !call.needs_state() {
             return self.read_from(Arc::default(), call, request, caller).await;
         }
-        let view =
-            self.follower.view().filter(|view| call.is_lookup_by_id() || self.catch_up.is_recent(view));
+        let view = self.follower.view().filter(|view| call.is_lookup_by_id() || self.is_fresh(view));
         let mut missed = None;
         if let Some(view) = view {
             let response = self.read_from(Arc::clone(&view.state), call, request, caller).await?;
@@ -141,6 +146,13 @@ impl Registry {
             Some((_, response)) => Ok(response),
             None => self.read_from(state, call, request, caller).await,
         }
+    }
+
+    /// Returns whether a view may answer reads without a catch-up. A deposed leader keeps reading its own log without an
+    /// error, so a broker that is cut off for long does not trust it.
+    fn is_fresh(&self, view: &View) -> bool {
+        let is_cut_off = self.cut_off_ticks.load(Ordering::Relaxed) >= STALL_MIN.as_secs();
+        self.catch_up.is_recent(view) && !is_cut_off
     }
 
     /// Answers a look-up by id from what was loaded while the leader did not respond. A miss proves nothing there.
@@ -282,6 +294,11 @@ impl Service for Registry {
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
+        if self.node.is_cut_off() {
+            self.cut_off_ticks.fetch_add(1, Ordering::Relaxed);
+        } else {
+            self.cut_off_ticks.store(0, Ordering::Relaxed);
+        }
         let needs_repair = || self.follower.view().is_some_and(|view| view.needs_repair);
         if tick.every(REPAIR_TICKS) && self.is_leader() && needs_repair() {
             let writer = Arc::clone(&self.writer);

@@ -29,6 +29,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::access::Access;
 use crate::call::Failure;
 use crate::follower::{Follower, View};
+use crate::leadership::Leadership;
 use crate::other_writer::OtherWriter;
 use crate::topic;
 use crate::workers::{Decided, Job, Workers};
@@ -41,6 +42,7 @@ const RECORD_OVERHEAD: usize = 32;
 pub(crate) struct Writer {
     node: Arc<Node>,
     follower: Arc<Follower>,
+    leadership: Arc<Leadership>,
     other_writer: OtherWriter,
     /// Held from before a decision until its commit.
     turn: Semaphore,
@@ -61,10 +63,16 @@ struct Head {
 }
 
 impl Writer {
-    pub(crate) fn new(node: &Arc<Node>, groups: &Arc<Groups>, follower: &Arc<Follower>) -> Arc<Self> {
+    pub(crate) fn new(
+        node: &Arc<Node>,
+        groups: &Arc<Groups>,
+        follower: &Arc<Follower>,
+        leadership: &Arc<Leadership>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             follower: Arc::clone(follower),
+            leadership: Arc::clone(leadership),
             other_writer: OtherWriter::new(node, groups),
             turn: Semaphore::new(1),
             refused_at: Mutex::default(),
@@ -114,6 +122,12 @@ impl Writer {
         };
         let Decision { records, response, mut description } = decided.decision;
         if records.is_empty() {
+            drop(turn);
+            // No commit proves that this broker still leads, and a refusal must not come from an outdated state.
+            let is_certain = response.is_success() || response.status == 403;
+            if !is_certain && !self.leadership.is_current(head.epoch).await {
+                return Err(Failure::no_leader());
+            }
             return Ok((response, (head.view.topic_id, head.view.end)));
         }
         topic::pin_settings(&self.node, &head.config).await?;

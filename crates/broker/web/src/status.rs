@@ -38,6 +38,7 @@ pub(crate) struct HttpState {
     scraper: Scraper,
     access: Access,
     restarts: RestartChecks,
+    node_id: i32,
 }
 
 impl HttpState {
@@ -61,7 +62,7 @@ impl HttpServer {
         let Some((socket, address)) = listen(config, key, "metrics", config.metrics_listener()).await? else {
             return Ok(None);
         };
-        let state = Arc::new(HttpState { access, ..HttpState::default() });
+        let state = Arc::new(HttpState { access, node_id: config.node_id(), ..HttpState::default() });
         let (plain, shared) = (routes::router(Arc::clone(&state)), Arc::clone(&state));
         let encrypted = plain.clone().layer(Extension(Encrypted));
         task::spawn(accept::accept_loop(socket, move |_| Service {

@@ -7,20 +7,31 @@ use protocol::messages::describe_quorum::{
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 
 use super::features::{self, Direction};
-use crate::{ClientError, Cluster};
+use crate::{ClientError, Cluster, Target};
 
 /// Returns the metadata quorum's leader, voters and observers, and the nodes' endpoints.
 ///
 /// # Errors
 /// The cluster rejects the request or has no quorum.
 pub async fn describe(cluster: &Cluster) -> Result<(ResponsePartitionData, Vec<Node>), ClientError> {
+    describe_through(cluster, Target::Any).await
+}
+
+/// Like [`describe`], but asks a given broker.
+///
+/// # Errors
+/// The broker rejects the request or reaches no active controller.
+pub async fn describe_through(
+    cluster: &Cluster,
+    broker: Target<'_>,
+) -> Result<(ResponsePartitionData, Vec<Node>), ClientError> {
     let topic = RequestTopicData {
         topic_name: "__cluster_metadata".into(),
         partitions: vec![RequestPartitionData::default()],
         ..RequestTopicData::default()
     };
     let request = DescribeQuorumRequest { topics: vec![topic], ..DescribeQuorumRequest::default() };
-    let response = cluster.send_any(&request).await?;
+    let response = cluster.send(broker, &request).await?;
     let what = || "the quorum".to_owned();
     ClientError::check(response.error_code, response.error_message.as_deref(), what)?;
     let partition = response.topics.into_iter().flat_map(|topic| topic.partitions).next();

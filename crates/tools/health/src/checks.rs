@@ -24,7 +24,7 @@ macro_rules! checks {
 
 checks! {
     NO_ACTIVE_CONTROLLER = "KafkaNoActiveController", Critical, Controllers,
-        "Start controllers until a majority runs. If a majority has lost its disks, run `ottla storage recover-quorum` on a survivor.",
+        "Start controllers until a majority runs, and check the network between the nodes. The quorum then resumes by itself.",
         alert(
             "sum by (kafka_cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1",
             "1m",
@@ -68,6 +68,8 @@ checks! {
     BROKER_UNREACHABLE = "KafkaNotScraped", Critical, Brokers,
         "Start the node if it is down. If it runs, check the network and its advertised.listeners.",
         alert("up{job=~\"kafka.*\"} == 0", "3m", "{{ $labels.instance }} does not respond");
+    BROKER_CUT_OFF = "KafkaBrokerCutOff", Critical, Brokers,
+        "Check the network and the firewalls between the nodes, and the broker's log.";
     WRONG_ADDRESS = "KafkaWrongAddress", Critical, Brokers,
         "Correct the DNS record or the broker's advertised.listeners.",
         alert(

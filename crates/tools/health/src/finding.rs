@@ -81,6 +81,14 @@ impl Finding {
         self.severity != Severity::Warning
     }
 
+    /// Keeps only the remedy's first sentence, and so drops a last resort that would be refused or that the facts do not justify.
+    pub(crate) fn without_last_resort(mut self) -> Self {
+        if let Some(end) = self.remedy.find(". ") {
+            self.remedy.truncate(end + 1);
+        }
+        self
+    }
+
     /// Fills a placeholder of the remedy's command, such as `TOPIC`. The value is quoted for a shell.
     /// Fill a name that a client chose last, because it may contain another placeholder.
     #[must_use]

@@ -26,7 +26,8 @@ impl NodeReport {
         serde_json::to_vec(self).unwrap_or_default().into()
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+    #[must_use]
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes).ok()
     }
 }

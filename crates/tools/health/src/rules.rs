@@ -13,8 +13,9 @@ pub use partitions::{offline_partitions, under_replicated_partitions};
 
 use std::collections::HashSet;
 
+use crate::checks;
 use crate::finding::Finding;
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Quorum, Snapshot};
 
 /// Returns the findings about controllers, brokers, partitions and disks, the most urgent first.
 #[must_use]
@@ -26,6 +27,13 @@ pub fn evaluate(snapshot: &Snapshot) -> Vec<Finding> {
     findings.extend(partitions::racks(snapshot));
     findings.extend(nodes::disks(snapshot));
     findings.extend(nodes::clock_skew(snapshot));
+    if matches!(snapshot.quorum, Quorum::Leaderless) {
+        // The metadata may be outdated, so it proves nothing, and no controller could act on it.
+        let destructive = [checks::BROKER_DOWN.name, checks::PARTITIONS_OFFLINE.name];
+        for finding in findings.iter_mut().filter(|finding| destructive.contains(&&*finding.check)) {
+            *finding = finding.clone().without_last_resort();
+        }
+    }
     // Several brokers can report the same problem.
     let mut messages = HashSet::new();
     findings.retain(|finding| messages.insert(finding.message.clone()));

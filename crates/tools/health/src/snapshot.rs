@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::admin::{balancing, partitions, quorum};
-use client::{ClientError, Cluster, Metadata, Topic, Topics, now_ms};
-use futures_util::future::join_all;
+use client::{ClientError, Cluster, Metadata, Target, Topic, Topics, now_ms};
+use futures_util::future::{join_all, select_ok};
 use model::{BrokerId, ErrorCode};
 use protocol::Bytes;
 use protocol::balancing::NodeProgress;
@@ -18,6 +18,8 @@ use crate::node_report::{NODE_REPORT_TAG, NodeReport};
 
 const TOPIC_RESOURCE: i8 = 2;
 const TOPICS_PER_REQUEST: usize = 1000;
+/// Wait for a description of the quorum before all brokers are asked for one.
+const QUORUM_HEAD_START: Duration = Duration::from_secs(1);
 
 /// The state of a cluster at one moment, as a client sees it.
 #[derive(Debug)]
@@ -57,6 +59,14 @@ pub(crate) enum Quorum {
     Active(ResponsePartitionData),
 }
 
+impl Quorum {
+    /// Returns whether the voters are known to come from `controller.quorum.voters`, and `id` is one of them.
+    pub(crate) fn has_static_voter(&self, id: BrokerId) -> bool {
+        let Self::Active(state) = self else { return false };
+        quorum::is_static(state) && state.current_voters.iter().any(|voter| voter.replica_id == id.0)
+    }
+}
+
 impl Snapshot {
     /// Reads the cluster's state, and waits at most `timeout` for each step.
     ///
@@ -83,7 +93,8 @@ impl Snapshot {
             within(timeout, fenced_brokers(cluster)),
             min_isr(cluster, &degraded, timeout),
             async {
-                let described = within(timeout, quorum::describe(controllers)).await;
+                let described =
+                    within(timeout, Box::pin(describe_quorum(controllers, &snapshot.metadata))).await;
                 let is_needed = described.is_ok() && !degraded.is_empty();
                 let adding = if is_needed { within(timeout, adding(controllers)).await.ok() } else { None };
                 let report = match described {
@@ -109,7 +120,7 @@ impl Snapshot {
             Err(error) => snapshot.skip("min.insync.replicas", &error),
         }
         match described {
-            Ok((state, _)) if state.leader_id >= 0 => snapshot.quorum = Quorum::Active(state),
+            Ok(state) if state.leader_id >= 0 => snapshot.quorum = Quorum::Active(state),
             Err(ClientError::UnsupportedVersion { .. }) => {}
             Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => {
                 snapshot.skip("the quorum", &error);
@@ -145,6 +156,40 @@ impl Snapshot {
             self.skipped.push((what.to_owned(), error.to_string()));
         }
     }
+}
+
+/// Describes the quorum through any broker that reaches it. The failure of one broker does not prove that there is no controller.
+async fn describe_quorum(
+    controllers: &Cluster,
+    metadata: &Metadata,
+) -> Result<ResponsePartitionData, ClientError> {
+    // The broker that is asked first blocks its connection, so the addresses of the others are needed beforehand.
+    controllers.metadata(Topics::None).await?;
+    let through = |broker: Option<BrokerId>| {
+        Box::pin(async move {
+            if broker.is_some() {
+                tokio::time::sleep(QUORUM_HEAD_START).await;
+            }
+            match quorum::describe_through(controllers, broker.map_or(Target::Any, Target::Broker)).await {
+                Ok((state, _)) => Ok(Ok(state)),
+                // Every broker would refuse.
+                Err(error)
+                    if matches!(
+                        error.code(),
+                        Some(ErrorCode::UnsupportedVersion | ErrorCode::ClusterAuthorizationFailed)
+                    ) =>
+                {
+                    Ok(Err(error))
+                }
+                Err(error) => Err(error),
+            }
+        })
+    };
+    let mut requests = vec![through(None)];
+    for broker in &metadata.brokers {
+        requests.push(through(Some(broker.id)));
+    }
+    select_ok(requests).await?.0
 }
 
 /// Limits a request to `timeout`.

@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Cluster {{ $labels.kafka_cluster }} has {{ $value }} active controllers"
-          action: "Start controllers until a majority runs. If a majority has lost its disks, run `ottla storage recover-quorum` on a survivor."
+          action: "Start controllers until a majority runs, and check the network between the nodes. The quorum then resumes by itself."
       - alert: KafkaControllerDown
         expr: "sum by (kafka_cluster) (ottla_quorum_unavailable_voters) > 0"
         for: 5m

@@ -127,7 +127,10 @@ fn respond(context: &RequestContext, request: &MetadataRequest, image: &Metadata
         }
     };
     let brokers = endpoints::alive(image, &context.listener_name);
+    let mut unknown_tags = UnknownTags::default();
+    context.node.report_cut_off(&request.unknown_tags, &mut unknown_tags);
     MetadataResponse {
+        unknown_tags,
         // Any broker will do, because all of them forward admin requests to the controller.
         controller_id: brokers.first().map_or(-1, |broker| broker.node_id),
         brokers: brokers

@@ -4,6 +4,7 @@
 //! pass. Callers need no credentials, so concurrent requests share one evaluation, and evaluations are spaced apart.
 
 mod partitions;
+mod peers;
 mod shared;
 mod verdict;
 mod voters;
@@ -17,6 +18,7 @@ use network::file_work;
 use node::Node;
 use node::newest_image::synchronize;
 
+use peers::Peers;
 use shared::SharedCheck;
 use verdict::Remark;
 pub(super) use verdict::Verdict;
@@ -31,6 +33,7 @@ const HEARTBEAT_WAIT_MAX: Duration = Duration::from_secs(1);
 pub(super) struct RestartChecks {
     caught_up: SharedCheck,
     safe_to_stop: SharedCheck,
+    peers: Peers,
 }
 
 impl RestartChecks {
@@ -41,7 +44,9 @@ impl RestartChecks {
 
     /// Checks that the partitions and the quorum stay available without this node.
     pub(super) async fn safe_to_stop(&self, node: &Arc<Node>) -> Arc<Verdict> {
-        self.safe_to_stop.run(async { safe_to_stop(node).await.unwrap_or_else(Verdict::refusal) }).await
+        self.safe_to_stop
+            .run(async { safe_to_stop(node, &self.peers).await.unwrap_or_else(Verdict::refusal) })
+            .await
     }
 }
 
@@ -57,7 +62,7 @@ async fn caught_up(node: &Arc<Node>) -> Result<Verdict, Remark> {
     Ok(verdict)
 }
 
-async fn safe_to_stop(node: &Arc<Node>) -> Result<Verdict, Remark> {
+async fn safe_to_stop(node: &Arc<Node>, peers: &Peers) -> Result<Verdict, Remark> {
     // The leader sends ten heartbeats per fetch timeout. Counting only the responses to the next four excludes a voter that has
     // just stopped, and that the leader has not missed yet.
     let fetch_timeout_ms = node.config.get_int(keys::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS).unsigned_abs();
@@ -67,6 +72,8 @@ async fn safe_to_stop(node: &Arc<Node>) -> Result<Verdict, Remark> {
         tokio::time::sleep(window.min(HEARTBEAT_WAIT_MAX)).await;
     }
     let quorum = synchronize(node, SYNC_TIMEOUT).await.map_err(|error| unconfirmed(&error))?;
+    let (image, me) = (node.live.applied_image(), node.node_id);
+    let cut_off = peers.cut_off(node, scan(move || partitions::in_sync_peers(&image, me)).await?).await;
     let node = Arc::clone(node);
     scan(move || {
         let image = node.live.applied_image();
@@ -74,7 +81,7 @@ async fn safe_to_stop(node: &Arc<Node>) -> Result<Verdict, Remark> {
             let config = node.replicas.topic_by_id(topic.id).map(|topic| topic.config());
             config.and_then(|config| usize::try_from(config.min_insync_replicas).ok()).unwrap_or(1)
         };
-        let mut verdict = partitions::safe_to_stop(&image, node.node_id, min_isr);
+        let mut verdict = partitions::safe_to_stop(&image, node.node_id, &cut_off, min_isr);
         if is_voter {
             voters::safe_to_stop(&quorum, &image, node.node_id, window, &mut verdict);
         }
@@ -89,7 +96,7 @@ fn unconfirmed(error: &model::ApiError) -> Remark {
 }
 
 /// Runs a pass over all partitions on a blocking thread.
-async fn scan(pass: impl FnOnce() -> Verdict + Send + 'static) -> Result<Verdict, Remark> {
+async fn scan<T: Send + 'static>(pass: impl FnOnce() -> T + Send + 'static) -> Result<T, Remark> {
     file_work::begin(pass)
         .await
         .map_err(|error| Remark::new("failed to check the partitions").with_detail(error))

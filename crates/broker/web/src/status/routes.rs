@@ -64,7 +64,25 @@ pub(super) fn router(state: Arc<HttpState>) -> Router {
         .route("/readyz", get(readyz))
         .route("/caught-up", get(caught_up))
         .route("/safe-to-stop", get(safe_to_stop))
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&state), check_identity))
         .with_state(state)
+}
+
+/// Refuses a request whose `node_id` or `cluster_id` parameter names another node, which may have had this port.
+async fn check_identity(State(state): State<Arc<HttpState>>, request: Request, next: Next) -> Response {
+    let is_other = |parameter: &str| match parameter.split_once('=') {
+        Some(("node_id", id)) => id.parse() != Ok(state.node_id),
+        Some(("cluster_id", id)) => state.node().is_some_and(|node| **node.image().cluster_id() != *id),
+        _ => false,
+    };
+    if request.uri().query().is_some_and(|query| query.split('&').any(is_other)) {
+        return answer(
+            StatusCode::MISDIRECTED_REQUEST,
+            TEXT,
+            "another node listens at this address\n".to_owned(),
+        );
+    }
+    next.run(request).await
 }
 
 fn check_access(state: &HttpState, request: &Request) -> Result<(), Denial> {

@@ -28,7 +28,12 @@ pub(super) fn controllers(snapshot: &Snapshot) -> Vec<Finding> {
         Quorum::Leaderless => {
             let message =
                 "There is no active controller: leaders cannot be elected, and topics cannot be changed";
-            return vec![checks::NO_ACTIVE_CONTROLLER.finding("controllers", message)];
+            let doubt = if snapshot.unreachable.is_empty() {
+                ""
+            } else {
+                "; brokers that do not respond may still have one"
+            };
+            return vec![checks::NO_ACTIVE_CONTROLLER.finding("controllers", format!("{message}{doubt}"))];
         }
     };
     // The leader's own entry carries its current time, so our clock plays no part.
@@ -54,7 +59,9 @@ pub(super) fn controllers(snapshot: &Snapshot) -> Vec<Finding> {
         } else {
             (checks::CONTROLLER_DOWN, problem(voter)?)
         };
-        Some(check.finding("controllers", format!("Controller {id} {problem}")).with("ID", id))
+        let finding = check.finding("controllers", format!("Controller {id} {problem}")).with("ID", id);
+        let is_fixed = !is_replaced && snapshot.quorum.has_static_voter(BrokerId(id));
+        Some(if is_fixed { finding.without_last_resort() } else { finding })
     };
     followers.filter_map(finding).collect()
 }
@@ -67,9 +74,15 @@ pub(super) fn brokers(snapshot: &Snapshot) -> Vec<Finding> {
     let down: BTreeSet<&BrokerId> =
         replicas.chain(&snapshot.fenced).filter(|id| !alive.contains(id)).collect();
     let mut findings = Vec::new();
+    // A partition with more replicas than there are running brokers cannot give one up.
+    let partitions = metadata.topics.iter().flat_map(|topic| &topic.partitions);
+    let needed: BTreeSet<&BrokerId> =
+        partitions.filter(|p| p.replicas.len() > alive.len()).flat_map(|p| &p.replicas).collect();
     for id in down {
-        findings
-            .push(checks::BROKER_DOWN.finding(subject(*id), format!("Broker {id} is down")).with("ID", id));
+        let finding =
+            checks::BROKER_DOWN.finding(subject(*id), format!("Broker {id} is down")).with("ID", id);
+        let can_leave = !needed.contains(id) && !snapshot.quorum.has_static_voter(*id);
+        findings.push(if can_leave { finding } else { finding.without_last_resort() });
     }
     for (id, error) in &snapshot.unreachable {
         let message = format!("Broker {id} does not respond: {error}");

@@ -208,3 +208,37 @@ fn a_name_in_a_remedy_is_one_shell_word() {
         finding.remedy
     );
 }
+
+#[test]
+fn remedies_name_no_last_resort_that_would_be_refused_or_is_unproven() {
+    let recommends =
+        |snapshot: &Snapshot, command| evaluate(snapshot).iter().any(|it| it.remedy.contains(command));
+    assert!(
+        !recommends(&cluster(&["a", "a"], &[(&[1, 2, 3], &[1, 2])]), "decommission"),
+        "no broker is left for its replicas"
+    );
+    let mut snapshot = cluster(&["a", "a"], &[(&[1, 3], &[1]), (&[3], &[])]);
+    assert!(recommends(&snapshot, "decommission 3") && recommends(&snapshot, "--unclean"));
+
+    for (replica_directory_id, is_dynamic) in [(Uuid::ZERO, false), (Uuid([7; 16]), true)] {
+        let voter = |replica_id, last_fetch_timestamp| ReplicaState {
+            replica_id,
+            replica_directory_id,
+            last_fetch_timestamp,
+            ..ReplicaState::default()
+        };
+        let current_voters = vec![voter(1, 60_000), voter(3, 0)];
+        snapshot.quorum =
+            Quorum::Active(ResponsePartitionData { leader_id: 1, current_voters, ..Default::default() });
+        assert_eq!(
+            ["decommission", "remove-controller"].map(|it| recommends(&snapshot, it)),
+            [is_dynamic; 2]
+        );
+    }
+
+    snapshot.quorum = Quorum::Leaderless;
+    assert_eq!(
+        ["decommission", "--unclean", "recover-quorum"].map(|it| recommends(&snapshot, it)),
+        [false; 3]
+    );
+}

@@ -1,5 +1,7 @@
 //! What a broker's replicas mean for a restart. Pure, and one pass over the partitions.
 
+use std::collections::BTreeSet;
+
 use metadata::{MetadataImage, PartitionImage, TopicImage};
 use model::BrokerId;
 
@@ -61,15 +63,27 @@ pub(super) fn caught_up(image: &MetadataImage, me: BrokerId) -> Verdict {
     }
 }
 
+/// Returns the other brokers that are in an ISR together with this one.
+pub(super) fn in_sync_peers(image: &MetadataImage, me: BrokerId) -> BTreeSet<BrokerId> {
+    let shared = image.topics().flat_map(|topic| &topic.partitions).filter(|it| it.isr.contains(&me));
+    let mut peers = BTreeSet::new();
+    peers.extend(shared.flat_map(|partition| partition.isr.iter().copied()).filter(|id| *id != me));
+    peers
+}
+
 /// Requires every partition that counts on the broker to keep its minimum ISR. One that has too few other replicas for that needs
-/// all of them in sync, which is the most that waiting can achieve. `min_isr` returns a topic's `min.insync.replicas`.
+/// all of them in sync, which is the most that waiting can achieve. Replicas on the brokers in `cut_off` do not count.
+/// `min_isr` returns a topic's `min.insync.replicas`.
 pub(super) fn safe_to_stop(
     image: &MetadataImage,
     me: BrokerId,
+    cut_off: &BTreeSet<BrokerId>,
     min_isr: impl Fn(&TopicImage) -> usize,
 ) -> Verdict {
     let (mut endangered, mut unavoidable) = (Tally::default(), Tally::default());
-    let is_active = |id: &&BrokerId| image.broker(**id).is_some_and(|broker| broker.is_active());
+    let is_active = |id: &&BrokerId| {
+        !cut_off.contains(*id) && image.broker(**id).is_some_and(|broker| broker.is_active())
+    };
     for topic in image.topics() {
         let mut configured = None;
         for (index, partition) in topic.partitions.iter().enumerate() {
@@ -85,8 +99,16 @@ pub(super) fn safe_to_stop(
             }
         }
     }
+    let mut reasons = endangered.remark("would be below min.insync.replicas");
+    if !reasons.is_empty() {
+        reasons.extend(
+            cut_off.iter().map(|id| {
+                Remark::new(format!("broker {id} does not respond, or cannot fetch from a leader"))
+            }),
+        );
+    }
     Verdict {
-        reasons: endangered.remark("would be below min.insync.replicas"),
+        reasons,
         warnings: unavoidable.remark("with too few replicas to stay available while this broker is down"),
     }
 }
@@ -158,7 +180,7 @@ mod tests {
     #[test]
     fn stopping_is_safe_if_the_minimum_isr_remains_or_never_could() {
         let check = |replicas, isr, adding, min_isr: usize| {
-            outcome(&safe_to_stop(&image(replicas, isr, adding, 1), ME, |_| min_isr))
+            outcome(&safe_to_stop(&image(replicas, isr, adding, 1), ME, &BTreeSet::new(), |_| min_isr))
         };
         assert_eq!(check(&[1, 2, 3], &[1, 2, 3], &[], 2), PASSES);
         assert_eq!(check(&[1, 2, 3], &[2, 1], &[], 2), FAILS);
@@ -172,6 +194,15 @@ mod tests {
         assert_eq!(check(&[1, 2, 3], &[1, 2, 3], &[], 3), WARNS, "the minimum is the replica count");
         assert_eq!(check(&[1, 2, 3], &[1, 2], &[], 3), FAILS, "and another replica lags");
         assert_eq!(check(&[1, 2, 3, 4], &[1, 2], &[4], 2), FAILS, "a reassignment is no excuse");
+    }
+
+    #[test]
+    fn replica_that_is_cut_off_does_not_count_although_it_is_in_the_isr() {
+        let image = image(&[1, 2, 3, 4], &[1, 2, 3], &[], 1);
+        assert_eq!(in_sync_peers(&image, ME), BTreeSet::from([BrokerId(2), BrokerId(3)]));
+        let cut_off = BTreeSet::from([BrokerId(3)]);
+        assert_eq!(outcome(&safe_to_stop(&image, ME, &cut_off, |_| 1)), PASSES);
+        assert_eq!(outcome(&safe_to_stop(&image, ME, &cut_off, |_| 2)), (2, 0));
     }
 
     #[test]
