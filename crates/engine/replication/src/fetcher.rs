@@ -450,8 +450,27 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         }
     }
 
+    /// Checkpoints the log start offsets that these responses advanced, so that the next fetch can report them.
+    async fn store_log_starts(&mut self, fetched: &[Fetched]) {
+        let advanced = |Fetched { key, answer }: &Fetched| {
+            let Answer::Records { offsets, .. } = answer else { return None };
+            let followed = self.partitions.get(key)?;
+            let is_advanced = offsets.log_start_offset > followed.requested?.log_start_offset
+                && followed.partition.has_unstored_log_start();
+            is_advanced.then(|| (*key, Arc::clone(&followed.partition)))
+        };
+        let (keys, partitions): (Vec<_>, Vec<_>) = fetched.iter().filter_map(advanced).unzip();
+        if !keys.is_empty()
+            && run_on_blocking_pool(move || Partition::store_log_starts(&partitions)).await.is_err()
+        {
+            // The log directory has logged the error. The leader repeats its offsets when a partition rejoins the session.
+            keys.into_iter().for_each(|key| self.delay(key));
+        }
+    }
+
     async fn take(&mut self, fetched: Vec<Fetched>) {
         let received = together(|| self.append(&fetched));
+        self.store_log_starts(&fetched).await;
         for Fetched { key, answer } in fetched {
             let Some(followed) = self.partitions.get(&key) else { continue };
             let (partition, epoch, clock) =

@@ -8,6 +8,8 @@ pub mod follower;
 pub mod isr;
 pub mod leader;
 pub mod partition;
+#[cfg(test)]
+mod power_cuts;
 pub mod replica_manager;
 mod seen_deletions;
 pub mod throttle;

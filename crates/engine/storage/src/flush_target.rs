@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use model::{Offset, TopicPartition, Uuid};
+use model::{LeaderEpoch, Offset, TopicPartition, Uuid};
 
 use crate::fs::File;
 
@@ -55,6 +55,8 @@ pub struct Tail {
     pub topic_id: Uuid,
     /// First offset of the tail. All earlier records are durable.
     pub from: Offset,
+    /// Leader epoch of the record before `from`, if the log knows it.
+    pub epoch_before: Option<LeaderEpoch>,
     pub file: Arc<dyn File>,
     /// Position of the tail in `file`.
     pub position: u64,

@@ -294,6 +294,7 @@ mod tests {
             partition: TopicPartition::new("orders", 0),
             topic_id: Uuid::from_u128(7),
             from: Offset(0),
+            epoch_before: None,
             file: SimFs::new().open(Path::new("/any"), Open::CreateNew).unwrap(),
             position: 0,
             len,

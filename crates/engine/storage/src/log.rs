@@ -45,6 +45,7 @@ use crate::epoch_cache::LeaderEpochCache;
 pub use crate::error::StorageError;
 use crate::fs::Fs;
 use crate::gaps::Gaps;
+use crate::journal::JournaledTail;
 use crate::location::LogLocation;
 use crate::producer_state::ProducerState;
 pub use crate::reader::{LogRead, LogSlice};
@@ -124,6 +125,7 @@ impl Log {
             (partition, topic_id),
             config,
             (hint, trust, Origin::Own),
+            &[],
             now,
         )
     }
@@ -150,6 +152,7 @@ impl Log {
             (partition, topic_id),
             config,
             (hint, trust, Origin::Own),
+            &[],
             now,
         )
     }
@@ -166,15 +169,24 @@ impl Log {
         hint: OpenHint,
         now: Millis,
     ) -> Result<Self, StorageError> {
-        Self::open_with(LogLocation::of_copy(fs, dir), id, config, (hint, Trust::Flushed, Origin::Own), now)
-            .map(|(log, _)| log)
+        Self::open_with(
+            LogLocation::of_copy(fs, dir),
+            id,
+            config,
+            (hint, Trust::Flushed, Origin::Own),
+            &[],
+            now,
+        )
+        .map(|(log, _)| log)
     }
 
+    /// Recovers the log from its own files, and then from the `journaled` tails of the previous process.
     pub(crate) fn open_with(
         location: LogLocation,
         (partition, topic_id): (TopicPartition, Uuid),
         config: LogConfig,
         (hint, trust, origin): (OpenHint, Trust, Origin),
+        journaled: &[JournaledTail],
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
         let location = Arc::new(location);
@@ -187,9 +199,10 @@ impl Log {
             producers,
             files,
             report,
-        } = load(&location, &config, (hint, trust, origin), now)?;
-        let tiered = config.tiered.map(|_| Tiered::beginning_at(hint.log_start_offset.unwrap_or(Offset(0))));
-        let log = Self {
+        } = load(&location, &config, (hint, trust, origin), !journaled.is_empty(), now)?;
+        let checkpointed_start = hint.log_start_offset.unwrap_or(Offset(0));
+        let tiered = config.tiered.map(|_| Tiered::beginning_at(checkpointed_start));
+        let mut log = Self {
             location,
             partition,
             topic_id,
@@ -210,6 +223,10 @@ impl Log {
             is_checkpointed: true,
             tiered,
         };
+        if !journaled.is_empty() {
+            log.is_checkpointed = hint.recovery_point.is_some() && hint.log_start_offset.is_some();
+            log.append_journaled(journaled, checkpointed_start, now)?;
+        }
         log.check();
         Ok((log, report))
     }

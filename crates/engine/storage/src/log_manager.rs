@@ -13,6 +13,7 @@
 //!
 //! `__cluster_metadata-0` lives in the same directory but belongs to the controller and is left alone.
 
+mod changes;
 mod closed;
 mod deletions;
 mod future_dir;

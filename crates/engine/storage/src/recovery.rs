@@ -132,16 +132,18 @@ pub(crate) struct LoadedFiles {
     pub(crate) unsynced: Option<Vec<Arc<dyn File>>>,
 }
 
-/// Recovers the log in the directory of `location`.
+/// Recovers the log in the directory of `location`. With `has_journal`, a log that ends before its checkpointed start
+/// offset is kept and starts at its end, so that `Log::append_journaled` can extend it.
 pub(crate) fn load(
     location: &Arc<LogLocation>,
     config: &LogConfig,
     (hint, trust, origin): (OpenHint, Trust, Origin),
+    has_journal: bool,
     now: Millis,
 ) -> Result<Loaded, StorageError> {
     let missing = |loaded: &Loaded| MissingRecords::between(loaded.log_end_offset, hint.recovery_point);
     if !origin.is_copy() {
-        match recover(location, config, (hint, trust, origin), now) {
+        match recover(location, config, (hint, trust, origin), has_journal, now) {
             Ok(loaded) if missing(&loaded).is_none() => return Ok(loaded),
             Err(error) if !is_cut_short(location, &error)? => return Err(error),
             // The indexes and snapshots of a short log may describe records that it lacks.
@@ -150,7 +152,7 @@ pub(crate) fn load(
     }
     let untrusted = OpenHint { recovery_point: None, clean_shutdown: false, ..hint };
     let origin = if origin.is_copy() { origin } else { Origin::Copy };
-    let mut loaded = recover(location, config, (untrusted, Trust::Flushed, origin), now)?;
+    let mut loaded = recover(location, config, (untrusted, Trust::Flushed, origin), has_journal, now)?;
     loaded.report.missing = missing(&loaded);
     Ok(loaded)
 }
@@ -159,6 +161,7 @@ fn recover(
     location: &Arc<LogLocation>,
     config: &LogConfig,
     (hint, trust, origin): (OpenHint, Trust, Origin),
+    has_journal: bool,
     now: Millis,
 ) -> Result<Loaded, StorageError> {
     let files = Files::list(location)?;
@@ -201,7 +204,7 @@ fn recover(
     let log_end_offset = recovery.walk_all(&mut segments, &files, epochs.as_mut())?;
     recovery.report.segments = segments.len();
     recovery.report.log_end_offset = log_end_offset;
-    if hint.log_start_offset > Some(log_end_offset) {
+    if hint.log_start_offset > Some(log_end_offset) && !has_journal {
         // The offsets of deleted records must not be reused.
         remove_all(
             location,

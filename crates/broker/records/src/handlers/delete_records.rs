@@ -1,8 +1,8 @@
 //! DeleteRecords, versions 0 to 2: raises a partition's log start offset.
 //!
 //! Offset −1 means the high watermark. Records already acknowledged to an `acks=1` producer are included, and
-//! their commit is awaited. The response is sent once all live replicas have followed, so that none of them
-//! can bring the records back as leader. Compact-only topics, `__remote_log_metadata` and `_schemas` do not allow it.
+//! their commit is awaited. The response is sent once all live replicas have checkpointed the new offset, so that
+//! neither a failover nor a power loss brings the records back. Compact-only topics, `__remote_log_metadata` and `_schemas` do not allow it.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -65,7 +65,13 @@ pub(super) async fn handle(context: RequestContext, request: DeleteRecordsReques
             |(index, deletion): (i32, Result<Deletion, ErrorCode>)| (index, deletion.and_then(delete));
         let for_topic =
             |(name, partitions): (_, Vec<_>)| (name, partitions.into_iter().map(delete).collect::<Vec<_>>());
-        partition_params.into_iter().map(for_topic).collect::<Vec<_>>()
+        let deleted: Vec<_> = partition_params.into_iter().map(for_topic).collect();
+        let results = deleted.iter().flat_map(|(_, partitions)| partitions);
+        let partitions =
+            results.filter_map(|(_, deleted)| deleted.as_ref().ok().map(|(partition, _)| partition));
+        // The log directory logs a failure. The low watermark then waits for the periodic checkpoint.
+        drop(Partition::store_log_starts(partitions));
+        deleted
     });
     let mut response = DeleteRecordsResponse::default();
     for (name, deleted) in deleted.await {

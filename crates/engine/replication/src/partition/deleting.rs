@@ -5,12 +5,14 @@
 //! log start raised here ─▶ sent in each follower's next fetch response ─▶ each reports its log start ─▶ low watermark
 //! ```
 //!
-//! Until the low watermark has caught up, a follower that becomes leader would bring the records back.
+//! Until the low watermark has caught up, a follower that becomes leader would bring the records back. So would a power
+//! loss, which is why each replica counts and reports only its checkpointed log start offset.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use model::{BrokerEpoch, LeaderEpoch, Millis, Offset};
+use storage::ManagedLog;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
@@ -40,7 +42,8 @@ impl Partition {
     }
 
     /// Deletes the records below `before`, or all committed records if it is `None`. Returns the new log
-    /// start offset. Followers catch up later; see [`Self::wait_for_low_watermark`].
+    /// start offset, which [`Self::store_log_starts`] makes durable. Followers catch up later; see
+    /// [`Self::wait_for_low_watermark`].
     ///
     /// # Errors
     /// `OffsetOutOfRange` for uncommitted offsets; this broker is not the leader, or the disk fails.
@@ -61,6 +64,26 @@ impl Partition {
         drop(log);
         state.waiters.watchers.note();
         Ok(start)
+    }
+
+    /// Durably checkpoints the log start offsets of these partitions, with one write per log directory. Blocks on disk I/O.
+    ///
+    /// # Errors
+    /// The first disk error. Partitions in other directories are not affected.
+    pub fn store_log_starts<'a>(
+        partitions: impl IntoIterator<Item = &'a Arc<Self>>,
+    ) -> Result<(), PartitionError> {
+        let log = |partition: &Arc<Self>| partition.lock().open.as_ref().map(|open| Arc::clone(&open.log));
+        ManagedLog::store_log_starts(partitions.into_iter().filter_map(log).collect())
+            .map_err(PartitionError::Storage)
+    }
+
+    /// Returns whether the log start offset has advanced since it was last checkpointed.
+    #[must_use]
+    pub fn has_unstored_log_start(&self) -> bool {
+        let state = self.lock();
+        let Some(open) = &state.open else { return false };
+        open.log.lock().is_ok_and(|log| open.log.durable_start(log.earliest_offset()) < log.earliest_offset())
     }
 
     /// Waits until no live replica has records below `offset`, and returns the low watermark.
@@ -92,7 +115,7 @@ impl Partition {
         }
     }
 
-    /// Returns the low watermark: the smallest log start offset among the live replicas. It is −1 until all
+    /// Returns the low watermark: the smallest durable log start offset among the live replicas. It is −1 until all
     /// of them have reported theirs.
     #[must_use]
     pub fn low_watermark(&self) -> Option<Offset> {
@@ -101,7 +124,7 @@ impl Partition {
 
     fn low_watermark_of(&self, state: &State) -> Option<Offset> {
         let open = state.open.as_ref()?;
-        let own = open.log.lock().ok()?.earliest_offset();
+        let own = open.log.durable_start(open.log.lock().ok()?.earliest_offset());
         let followers = open.leader().map(Leader::isr)?.followers().iter();
         let live = followers.filter(|follower| self.host.brokers.is_eligible(follower.id, BrokerEpoch(-1)));
         Some(live.map(|follower| follower.log_start_offset).fold(own, Offset::min))

@@ -67,7 +67,7 @@ impl Partition {
             leader_epoch,
             offset: log.log_end_offset(),
             last_fetched_epoch: log.latest_epoch().unwrap_or(LeaderEpoch::NONE),
-            log_start_offset: log.earliest_offset(),
+            log_start_offset: open.log.durable_start(log.earliest_offset()),
             durable_end: log.durable_end(),
         })
     }
@@ -237,14 +237,11 @@ impl Partition {
     ) -> Result<(), PartitionError> {
         let mut state = self.following(leader_epoch, now)?;
         let open = self.open_mut(&mut state)?;
-        let mut log = open.log.lock()?;
-        if log.log_end_offset() >= log_start_offset {
+        if open.log.lock()?.log_end_offset() >= log_start_offset {
             return Ok(());
         }
         tracing::info!(partition = %self.id, %log_start_offset, "restarting a log at the leader's log start offset");
-        let restarted = log.truncate_fully_and_start_at(log_start_offset, now);
-        restarted.map_err(|error| failed(&open.log, error))?;
-        drop(log);
+        open.log.restart_at(log_start_offset, now).map_err(|error| failed(&open.log, error))?;
         if let Role::Follower { high_watermark, flush_requested_at, .. } = &mut open.role {
             (*high_watermark, *flush_requested_at) = (log_start_offset, log_start_offset);
             open.log.set_high_watermark(log_start_offset);

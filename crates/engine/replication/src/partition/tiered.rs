@@ -182,19 +182,13 @@ impl Partition {
         let mut state = self.following(leader_epoch, now)?;
         let open = self.open_mut(&mut state)?;
         let at = start.local_log_start_offset;
-        let mut log = open.log.lock()?;
-        tracing::info!(partition = %self.id, offset = %at, from = %log.log_end_offset(), "restarting a log at the leader's local log start offset; earlier records are in remote storage");
-        let begun = log.restart_after_remote_log(start, now);
-        drop(log);
-        begun.map_err(|error| failed(&open.log, error))?;
+        let from = open.log.lock()?.log_end_offset();
+        tracing::info!(partition = %self.id, offset = %at, %from, "restarting a log at the leader's local log start offset; earlier records are in remote storage");
+        open.log.restart_after_remote_log(start, now).map_err(|error| failed(&open.log, error))?;
         if let Role::Follower { high_watermark, flush_requested_at, .. } = &mut open.role {
             (*high_watermark, *flush_requested_at) = (at, at);
             open.log.set_high_watermark(at);
         }
-        let log = Arc::clone(&open.log);
-        drop(state);
-        // Checkpoint before any record counts as written here, or a power loss could make the log's beginning
-        // appear lost.
-        log.store_offsets().map_err(|error| failed(&log, error))
+        Ok(())
     }
 }

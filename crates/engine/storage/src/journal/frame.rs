@@ -5,13 +5,16 @@
 //! tail   │ topic id 16 │ partition 4 │ from 8 │ length of the topic 2 │ topic │ length 4 │ batches │
 //! ```
 //!
+//! The last tail has an empty topic name, so versions that predate it skip it. In place of batches it holds 4 bytes for each
+//! other tail: the leader epoch of the record before `from`, or −1.
+//!
 //! Integers are big-endian, and `length` excludes the frame's trailing zeros. A frame shares no sector with
 //! its predecessor, so a write torn by a power loss cannot damage durable data.
 
 use std::io;
 
 use bytes::{Buf, BufMut, Bytes};
-use model::{Offset, TopicPartition, Uuid};
+use model::{LeaderEpoch, Offset, TopicPartition, Uuid};
 
 use super::Tail;
 use crate::fs::read_exact_at;
@@ -21,6 +24,7 @@ const HEADER_LEN: usize = 24;
 const CHECKED_FROM: usize = 12;
 const SECTOR_LEN: usize = 512;
 const TAIL_HEADER_LEN: usize = 34;
+const EPOCH_LEN: usize = 4;
 
 /// A tail read back from the journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,36 +34,40 @@ pub(crate) struct JournaledTail {
     /// First offset of the tail. All earlier records were durable in the log's own files or in an earlier
     /// tail.
     pub(crate) from: Offset,
+    /// Leader epoch of the record before `from`, if known. It identifies the records that the tail continues.
+    pub(crate) epoch_before: Option<LeaderEpoch>,
     pub(crate) batches: Bytes,
 }
 
 /// Returns the bytes that `tail` takes in a frame.
 pub(super) fn encoded_len(tail: &Tail) -> usize {
-    TAIL_HEADER_LEN + tail.partition.topic.len() + tail.len
+    TAIL_HEADER_LEN + tail.partition.topic.len() + tail.len + EPOCH_LEN
 }
 
 /// Returns the bytes that a frame takes in the file, given the `encoded_len` of its tails.
 pub(super) fn padded_len(tails_len: usize) -> usize {
-    (HEADER_LEN + tails_len).next_multiple_of(SECTOR_LEN)
+    (HEADER_LEN + tails_len + TAIL_HEADER_LEN).next_multiple_of(SECTOR_LEN)
 }
 
 /// Builds a frame in a buffer that holds stale data.
 pub(super) struct FrameWriter<'a> {
     buffer: &'a mut [u8],
     len: usize,
+    epochs: Vec<LeaderEpoch>,
 }
 
 impl<'a> FrameWriter<'a> {
     /// `buffer` must hold the `padded_len` of all tails that will be added.
     pub(super) fn new(buffer: &'a mut [u8]) -> Self {
-        Self { buffer, len: HEADER_LEN }
+        Self { buffer, len: HEADER_LEN, epochs: Vec::new() }
     }
 
     /// Adds a tail, reading its batches from the log's file. After an error the frame is unchanged.
     pub(super) fn add(&mut self, tail: &Tail) -> io::Result<()> {
         let topic = tail.partition.topic.as_bytes();
         let too_long = |_| io::Error::from(io::ErrorKind::InvalidInput);
-        let mut rest = &mut self.buffer[self.len..][..encoded_len(tail)];
+        let len = encoded_len(tail) - EPOCH_LEN;
+        let mut rest = &mut self.buffer[self.len..][..len];
         rest.put_u128(tail.topic_id.as_u128());
         rest.put_i32(tail.partition.partition);
         rest.put_i64(tail.from.0);
@@ -67,12 +75,23 @@ impl<'a> FrameWriter<'a> {
         rest.put_slice(topic);
         rest.put_u32(u32::try_from(tail.len).map_err(too_long)?);
         read_exact_at(&*tail.file, rest, tail.position)?;
-        self.len += encoded_len(tail);
+        self.len += len;
+        self.epochs.push(tail.epoch_before.unwrap_or(LeaderEpoch::NONE));
         Ok(())
     }
 
-    /// Writes the header and the padding, and returns the padded length.
-    pub(super) fn finish(self, generation: u64, number: u32) -> usize {
+    fn add_epochs(&mut self) {
+        let len = self.epochs.len() * EPOCH_LEN;
+        let mut rest = &mut self.buffer[self.len..];
+        rest.put_bytes(0, TAIL_HEADER_LEN - size_of::<u32>());
+        rest.put_u32(u32::try_from(len).unwrap_or(u32::MAX));
+        self.epochs.iter().for_each(|epoch| rest.put_i32(epoch.0));
+        self.len += TAIL_HEADER_LEN + len;
+    }
+
+    /// Writes the epochs, the header and the padding, and returns the padded length.
+    pub(super) fn finish(mut self, generation: u64, number: u32) -> usize {
+        self.add_epochs();
         let padded_len = self.len.next_multiple_of(SECTOR_LEN);
         self.buffer[self.len..padded_len].fill(0);
         let (mut header, checked) = self.buffer[..self.len].split_at_mut(CHECKED_FROM);
@@ -118,7 +137,7 @@ fn take_frame(file: &mut Bytes, number: u32) -> Option<(u64, Bytes)> {
 }
 
 fn decode_tails(mut frame: Bytes) -> Option<Vec<JournaledTail>> {
-    let mut tails = Vec::new();
+    let mut tails: Vec<JournaledTail> = Vec::new();
     while !frame.is_empty() {
         if frame.len() < TAIL_HEADER_LEN {
             return None;
@@ -133,11 +152,19 @@ fn decode_tails(mut frame: Bytes) -> Option<Vec<JournaledTail>> {
         if frame.len() < len {
             return None;
         }
+        let batches = frame.split_to(len);
+        if topic.is_empty() {
+            for (tail, mut epoch) in tails.iter_mut().zip(batches.chunks_exact(EPOCH_LEN)) {
+                tail.epoch_before = Some(LeaderEpoch(epoch.get_i32())).filter(|it| *it != LeaderEpoch::NONE);
+            }
+            continue;
+        }
         tails.push(JournaledTail {
             partition: TopicPartition::new(std::str::from_utf8(&topic).ok()?, partition),
             topic_id: Uuid::from_u128(topic_id),
             from: Offset(from),
-            batches: frame.split_to(len),
+            epoch_before: None,
+            batches,
         });
     }
     Some(tails)
@@ -161,6 +188,7 @@ mod tests {
                 partition: TopicPartition::new("orders", 3),
                 topic_id: Uuid::from_u128(7),
                 from: Offset(5),
+                epoch_before: Some(LeaderEpoch(8)),
                 file,
                 position: 0,
                 len: text.len(),
@@ -187,11 +215,21 @@ mod tests {
             b"\0\x06orders",
             b"\0\0\0\x03abc",
         ];
-        let checked = checked.concat();
-        let mut expected =
-            [&b"OTJ1"[..], &[0, 0, 0, 67], &crc32c::crc32c(&checked).to_be_bytes(), &checked[..]].concat();
-        expected.resize(SECTOR_LEN, 0);
-        assert_eq!(frame(9, 2, &["abc"]), expected);
+        let framed = |checked: &[u8]| {
+            let len = u32::try_from(CHECKED_FROM + checked.len()).unwrap().to_be_bytes();
+            let mut frame = [&b"OTJ1"[..], &len, &crc32c::crc32c(checked).to_be_bytes(), checked].concat();
+            frame.resize(SECTOR_LEN, 0);
+            frame
+        };
+        let without_epochs = checked.concat();
+        let with_epochs = [&without_epochs[..], &[0; 30], &[0, 0, 0, 4], &[0, 0, 0, 8]].concat();
+        assert_eq!(frame(9, 2, &["abc"]), framed(&with_epochs));
+        for (checked, epoch) in [(without_epochs, None), (with_epochs, Some(LeaderEpoch(8)))] {
+            let (_, tails) = take_frame(&mut framed(&checked).into(), 2).unwrap();
+            let tails = decode_tails(tails).unwrap();
+            let found: Vec<_> = tails.iter().map(|tail| (&tail.batches[..], tail.epoch_before)).collect();
+            assert_eq!(found, [(&b"abc"[..], epoch)]);
+        }
     }
 
     fn read(file: Vec<u8>) -> (u64, Vec<String>) {

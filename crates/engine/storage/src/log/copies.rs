@@ -12,7 +12,6 @@ use model::batch::{Batches, check_crc};
 use model::{BatchError, LeaderEpoch, Millis, Offset};
 
 use super::{AppendError, AppendInfo, Log};
-use crate::fs::serving::run_blocking;
 
 /// Position of the leader epoch in a batch. The checksum does not cover it.
 const LEADER_EPOCH_AT: usize = 12;
@@ -124,8 +123,15 @@ impl CopiedBatches {
 }
 
 impl Log {
+    /// Returns the source's log start offset if this log must adopt it, because it is empty and ends before it.
+    #[must_use]
+    pub fn start_of_copies(&self, copies: &CopiedBatches) -> Option<Offset> {
+        let is_empty = self.log_start_offset == self.log_end_offset;
+        Some(copies.log_start_offset).filter(|start| is_empty && *start > self.log_end_offset)
+    }
+
     /// Appends batches with their original offsets, which may lie past the log's end because compaction
-    /// leaves gaps. An empty log adopts the source's log start offset.
+    /// leaves gaps. Restart the log at [`Self::start_of_copies`] first.
     ///
     /// # Errors
     /// `OffsetTaken` if the log already has records at these offsets, or a disk error. Nothing was appended.
@@ -135,11 +141,6 @@ impl Log {
         leader_epoch: LeaderEpoch,
         now: Millis,
     ) -> Result<AppendInfo, AppendError> {
-        let is_empty = self.log_start_offset == self.log_end_offset;
-        if is_empty && copies.log_start_offset > self.log_end_offset {
-            run_blocking(|| self.truncate_fully_and_start_at(copies.log_start_offset, now))?;
-            self.assign_epoch_start(leader_epoch);
-        }
         if copies.is_empty() {
             return Ok(AppendInfo {
                 base_offset: self.log_end_offset,

@@ -47,6 +47,18 @@ impl Log {
         handle
     }
 
+    /// Syncs the log's own files without advancing the recovery point, so a flush may be in progress. Blocks on disk I/O.
+    pub(crate) fn sync_files(&self) -> Result<(), StorageError> {
+        self.stored.as_ref().map_or(Ok(()), |stored| self.sync_handle(&self.unsynced(stored)))
+    }
+
+    pub(super) fn sync_handle(&self, handle: &FlushHandle) -> Result<(), StorageError> {
+        let synced = handle.files.iter().try_for_each(|file| file.sync_data());
+        let synced =
+            synced.and_then(|()| handle.dirs.iter().try_for_each(|dir| self.location.fs.sync_dir(dir)));
+        synced.map_err(|error| StorageError::io(&self.location.dir, error))
+    }
+
     fn unsynced(&self, stored: &Stored) -> FlushHandle {
         if self.gaps.is_some() && !stored.unindexed.is_empty() {
             // The recovery point would have to pass the gap but not the unindexed abort. Waiting requests
@@ -87,6 +99,7 @@ impl Log {
             partition: self.partition.clone(),
             topic_id: self.topic_id,
             from: self.durable_end,
+            epoch_before: self.epoch_before(self.durable_end),
             file: Arc::clone(file),
             position,
             len,

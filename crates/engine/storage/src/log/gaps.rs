@@ -25,6 +25,12 @@ impl Log {
         self.gaps = rest.map(|gaps| Gaps { from: gaps.from.max(up_to), ..gaps });
     }
 
+    /// Treats the offsets in remote storage as a gap before the first segment of a log that was just restarted.
+    pub(crate) fn note_remote_gap(&mut self) {
+        let (from, to) = (self.earliest_offset(), self.log_start_offset);
+        self.gaps = (from < to).then_some(Gaps { from, to });
+    }
+
     /// Drops the gaps beyond the log's end after a truncation.
     pub(super) fn truncate_gaps(&mut self) {
         let end = self.log_end_offset;

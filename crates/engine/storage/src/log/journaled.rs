@@ -1,77 +1,94 @@
 //! Restores batches from the flush journal that a crash removed from the log's files.
+//!
+//! The journal records appends only, so it may hold batches that were truncated or deleted since. Replay therefore only ever
+//! extends the log's own files, which a truncation syncs, and takes a batch only if all of these hold:
+//!
+//! - No later tail starts at or before it. That would prove that the batch was truncated.
+//! - Its tail continues this log: the leader epochs agree at the record before the tail and wherever the two overlap.
+//!
+//! The result is a log that this replica once had, with every durable record. At worst the last truncation is undone, and
+//! the next fetch repeats it.
 
-use model::batch::{BATCH_HEADER_LEN, BatchHeader, Batches, check_crc};
+use model::batch::{Batches, check_crc};
 use model::{LeaderEpoch, Millis, Offset};
 
 use super::{Log, StorageError};
 use crate::journal::JournaledTail;
 
 impl Log {
-    /// Appends the missing batches and syncs the log. Returns how many were missing. `tails` are in write
-    /// order and may predate later changes to the log: records that a later leader wrote at the same offsets
-    /// are kept, and deleted records stay deleted.
+    /// Appends the missing batches and syncs the log. `tails` are in write order.
+    /// `log_start_offset` is the checkpointed one. It is applied last, because it may lie within the journaled batches.
     ///
     /// # Errors
     /// Same as `append_as_follower`; `Io`.
-    pub(crate) fn append_journaled(
+    pub(super) fn append_journaled(
         &mut self,
         tails: &[JournaledTail],
+        log_start_offset: Offset,
+        now: Millis,
+    ) -> Result<(), StorageError> {
+        let (mut truncated_from, mut appended) = (Offset(i64::MAX), 0);
+        let mut bounded = Vec::with_capacity(tails.len());
+        for tail in tails.iter().rev().filter(|tail| tail.topic_id == self.topic_id) {
+            bounded.push((tail, truncated_from));
+            truncated_from = truncated_from.min(tail.from);
+        }
+        for (tail, truncated_from) in bounded.into_iter().rev() {
+            appended += self.append_tail(tail, truncated_from, now)?;
+        }
+        if appended > 0 {
+            tracing::info!(partition = %self.partition, appended, "recovered batches from the flush journal");
+        }
+        if log_start_offset > self.log_end_offset {
+            self.truncate_fully_and_start_at(log_start_offset, now)?;
+        }
+        self.delete_records_before(log_start_offset)?;
+        self.sync()
+    }
+
+    /// Appends the tail's batches below `truncated_from` that the log lacks, and returns their number.
+    fn append_tail(
+        &mut self,
+        tail: &JournaledTail,
+        truncated_from: Offset,
         now: Millis,
     ) -> Result<usize, StorageError> {
-        let (mut appended, topic_id) = (0, self.topic_id);
-        for tail in tails.iter().filter(|tail| tail.topic_id == topic_id) {
-            if tail.from > self.log_end_offset {
-                // The tail predates a truncation by a later leader, or the disk lost the records in between.
-                tracing::warn!(
-                    partition = %self.partition, log_end_offset = %self.log_end_offset, from = %tail.from,
-                    "ignoring records in the flush journal: they start past the log end offset"
-                );
+        if tail.from > self.log_end_offset || self.has_other_epoch_before(tail.from, tail.epoch_before) {
+            tracing::debug!(
+                partition = %self.partition, log_end_offset = %self.log_end_offset, from = %tail.from,
+                "ignoring records in the flush journal: they do not continue the log"
+            );
+            return Ok(0);
+        }
+        let (mut position, mut appended) = (0, 0);
+        // A damaged batch was truncated from the log while it was copied, so it was never reported as durable.
+        let intact = Batches::new(&tail.batches).map_while(|batch| batch.ok());
+        for (header, bytes) in intact.take_while(|(_, bytes)| check_crc(bytes).is_ok()) {
+            let (end, epoch) = (header.next_offset(), Some(header.partition_leader_epoch));
+            let batch = tail.batches.slice(position..position + bytes.len());
+            position += bytes.len();
+            if end <= self.log_end_offset && !self.has_other_epoch_before(end, epoch) {
                 continue;
             }
-            let mut position = 0;
-            for batch in Batches::new(&tail.batches) {
-                // The batch was truncated from the log while it was copied, so it was never reported as
-                // durable.
-                let Some((header, bytes)) = batch.ok().filter(|(_, bytes)| check_crc(bytes).is_ok()) else {
-                    break;
-                };
-                let batch = tail.batches.slice(position..position + bytes.len());
-                position += bytes.len();
-                if self.needs_batch(&header)? {
-                    self.append_as_follower(batch, now)?;
-                    appended += 1;
-                }
+            if end > truncated_from
+                || header.base_offset < self.log_end_offset
+                || self.epochs.latest() > epoch
+            {
+                break;
             }
+            self.append_as_follower(batch, now)?;
+            appended += 1;
         }
-        self.sync()?;
         Ok(appended)
     }
 
-    /// Returns whether the batch must be appended. Truncates any records of an earlier leader at its offsets.
-    fn needs_batch(&mut self, header: &BatchHeader) -> Result<bool, StorageError> {
-        if self.epochs.latest() > Some(header.partition_leader_epoch) {
-            return Ok(false);
-        }
-        if header.base_offset >= self.log_end_offset {
-            return Ok(true);
-        }
-        if header.base_offset < self.log_start_offset
-            || self.epoch_at(header.base_offset)? >= header.partition_leader_epoch
-        {
-            return Ok(false);
-        }
-        self.truncate_to(header.base_offset)?;
-        Ok(true)
+    /// Returns the leader epoch of the record before `offset`, unless that record is deleted.
+    pub(super) fn epoch_before(&self, offset: Offset) -> Option<LeaderEpoch> {
+        self.epochs.epoch_for_offset(Offset(offset.0 - 1))
     }
 
-    /// Reads the epoch of the batch that holds `offset` from the segment file.
-    fn epoch_at(&self, offset: Offset) -> Result<LeaderEpoch, StorageError> {
-        let found = self.read(offset, self.log_end_offset, BATCH_HEADER_LEN, true)?;
-        let Some(slice) = found.slice else { return Ok(LeaderEpoch::NONE) };
-        let mut bytes = Vec::new();
-        slice.read_to(&mut bytes).map_err(|error| StorageError::io(&self.location.dir, error))?;
-        let first = Batches::new(&bytes).next().and_then(Result::ok).map(|(header, _)| header);
-        Ok(first.map_or(LeaderEpoch::NONE, |header| header.partition_leader_epoch))
+    fn has_other_epoch_before(&self, offset: Offset, epoch: Option<LeaderEpoch>) -> bool {
+        self.epoch_before(offset).zip(epoch).is_some_and(|(own, other)| own != other)
     }
 
     /// Makes everything durable in the log's own files. Slow: not for a log in use.
@@ -83,10 +100,7 @@ impl Log {
             stored.held = Some(stored.active().file()?);
         }
         let handle = self.flush_handle();
-        let synced = handle.files.iter().try_for_each(|file| file.sync_data());
-        let synced =
-            synced.and_then(|()| handle.dirs.iter().try_for_each(|dir| self.location.fs.sync_dir(dir)));
-        synced.map_err(|error| StorageError::io(&self.location.dir, error))?;
+        self.sync_handle(&handle)?;
         self.mark_flushed(handle.up_to);
         Ok(())
     }

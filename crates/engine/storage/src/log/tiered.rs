@@ -155,6 +155,12 @@ impl Log {
         is_news
     }
 
+    /// Lowers the log start offset to at most `offset`, after a truncation.
+    pub(super) fn lower_start(&mut self, offset: Offset) {
+        self.tiered.iter_mut().for_each(|tiered| tiered.start = tiered.start.min(offset));
+        self.log_start_offset = self.log_start_offset.min(offset);
+    }
+
     /// Advances the local log start offset past the copied segments that exceed `local.retention.*`. Their
     /// files are removed later. If only the active segment remains and it also exceeds the limits, it is
     /// rolled so that it can be copied.
@@ -313,9 +319,8 @@ impl Log {
         self.store_snapshot(at)
     }
 
-    /// Truncates to an offset that is only in remote storage, which discards all local segments.
-    pub(super) fn truncate_into_remote_log(&mut self, offset: Offset) -> Result<Offset, StorageError> {
-        let offset = offset.max(self.earliest_offset());
+    /// Truncates to an offset below the local log start offset, which discards all local segments.
+    pub(crate) fn truncate_before_start(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         let now = self.stored.as_ref().map_or(Millis(0), |stored| stored.active().created);
         let mut epochs = self.epochs.clone();
         epochs.truncate_from_end(offset);

@@ -16,7 +16,7 @@ impl Log {
     /// `Io`. The log must be reopened.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         if self.is_tiered_before(offset) {
-            return self.truncate_into_remote_log(offset);
+            return self.truncate_before_start(offset.max(self.earliest_offset()));
         }
         if offset >= self.log_end_offset {
             // Drop an epoch in which this broker led but wrote no record: no other replica knows it.
@@ -36,7 +36,7 @@ impl Log {
         self.truncate_gaps();
         self.forget_copies_from(end);
         // The log start offset may lie within the removed batch.
-        self.log_start_offset = self.log_start_offset.min(end);
+        self.lower_start(end);
         self.recovery_point = self.recovery_point.min(end);
         self.durable_end = self.durable_end.min(end);
         self.flush_ceiling.fetch_min(end.0, Ordering::Relaxed);
@@ -96,16 +96,25 @@ impl Log {
         let end = self.end_without(offset)?;
         let Some(stored) = &mut self.stored else { return Ok(end) };
         stored.forget_zeros();
+        let segments_before = stored.segments.len();
         // Remove the last segment first, so that a crash midway leaves no gap.
         while stored.segments.len() > 1 && stored.active().base_offset >= offset {
             stored.active().remove()?;
             stored.segments.pop();
         }
         stored.active_mut().truncate_to(offset)?;
+        // Sync before anything is appended. A power loss could otherwise leave removed batches behind the new ones.
+        let (file, has_removed_segments) = (stored.active().file()?, stored.segments.len() < segments_before);
+        run_blocking(|| file.sync_data())
+            .map_err(|error| StorageError::io(&stored.active().path(), error))?;
+        if has_removed_segments {
+            self.sync_dir()?;
+        }
         Ok(end)
     }
 
-    /// Discards all records and restarts the log at `offset`.
+    /// Discards all records and restarts the log at `offset`. The caller must first make that start offset durable, as
+    /// `ManagedLog::restart_at` does: recovery discards a log that begins anywhere else.
     ///
     /// # Errors
     /// `Io`. The log must be reopened.
@@ -128,6 +137,7 @@ impl Log {
         self.forget_copies_from(Offset(0));
         self.flush_ceiling.store(offset.0, Ordering::Relaxed);
         self.settling_ceiling.store(offset.0, Ordering::Relaxed);
+        self.lower_start(offset);
         (self.log_start_offset, self.log_end_offset) = (offset, offset);
         (self.recovery_point, self.durable_end, self.gaps) = (offset, offset, None);
         self.clear_producers()?;

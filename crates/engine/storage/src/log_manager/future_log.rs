@@ -22,6 +22,7 @@ use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use super::future_dir::{parse_future_name, replaced_dir_name};
 use super::log_dir::{LogDir, LogOffsets};
 use super::logs::FILE_NAME_BYTES_MAX;
+use super::managed_log::gone;
 use super::{
     Entry, FUTURE_SUFFIX, LogGone, LogManager, LogManagerError, LogPlacement, ManagedLog, STRAY_SUFFIX,
     State, dir_name,
@@ -104,10 +105,6 @@ impl FutureLog {
             self.dir.take_offline(&io::Error::other(error.to_string()));
         }
     }
-}
-
-fn gone(gone: LogGone) -> StorageError {
-    StorageError::Io { path: PathBuf::new(), source: io::Error::other(gone) }
 }
 
 impl LogManager {

@@ -226,6 +226,7 @@ impl LogManager {
         let (dir, name) = (entry.dir.path(), dir_name(partition));
         let from = dir.join(&name);
         if suffix == DELETE_SUFFIX {
+            self.save_journaled(entry, state, partition);
             self.save_offsets(entry, state, partition, &from);
         }
         if let State::Open(log) = &*state {

@@ -32,6 +32,8 @@ pub struct ManagedLog {
     listener: RwLock<Option<Weak<dyn LogListener>>>,
     /// The log's checkpointed offsets, with the version of the checkpoints. See `LogDir::write_checkpoints`.
     checkpointed: Mutex<Option<(u64, LogOffsets)>>,
+    /// The log start offset that recovery would find.
+    checkpointed_start: AtomicI64,
     /// The log end offset at the last call to `maintain`.
     end_at_last_maintenance: AtomicI64,
     /// The first unflushed offset that `flush_if_overdue` saw, and when it first saw it.
@@ -51,12 +53,17 @@ pub trait LogListener: Send + Sync {
 #[error("the log was deleted")]
 pub struct LogGone;
 
+pub(super) fn gone(gone: LogGone) -> StorageError {
+    StorageError::Io { path: PathBuf::new(), source: io::Error::other(gone) }
+}
+
 impl ManagedLog {
     pub(super) fn new(log: Log, partition: TopicPartition, dir: Arc<LogDir>, high_watermark: Offset) -> Self {
         let high_watermark = high_watermark.clamp(log.log_start_offset(), log.log_end_offset());
         Self {
             partition,
             topic_id: log.topic_id(),
+            checkpointed_start: AtomicI64::new(log.earliest_offset().0),
             dir,
             log: Mutex::new(Some(log)),
             structure: Mutex::new(()),
@@ -162,28 +169,15 @@ impl ManagedLog {
         self.high_watermark.store(high_watermark.0, Ordering::Release);
     }
 
-    /// Removes the records from `offset` on and returns the new log end offset. First lowers the checkpointed
-    /// recovery point durably, so that records written in their place are not assumed durable after a crash.
-    /// Prefer this to `Log::truncate_to`.
-    ///
-    /// # Errors
-    /// The checkpoint cannot be written or the log was deleted, in which case nothing was removed; or the
-    /// truncation failed.
-    pub fn truncate_to(&self, offset: Offset) -> Result<Offset, StorageError> {
-        let gone = |gone: LogGone| StorageError::Io { path: PathBuf::new(), source: io::Error::other(gone) };
-        // A power loss can undo the removal of a segment and keep the cut in the one before it. Without a recovery point,
-        // recovery would take the gap between them for compaction, and the removed records would return.
-        let needs_recovery_point = |log: MappedMutexGuard<'_, Log>| {
-            !log.is_checkpointed() && log.segment_count() > 1 && offset < log.log_end_offset()
-        };
-        if self.lock().is_ok_and(needs_recovery_point) {
-            self.store_offsets()?;
-        }
-        let _structure = self.structure();
-        let end = self.lock().map_err(gone)?.end_if_truncated_to(offset)?;
-        self.dir.lower_offsets_while(self.dir.fs(), &self.partition, end, || {
-            self.lock().map_err(gone)?.truncate_to(offset)
-        })
+    /// Returns the log start offset that would survive a power loss, given the log's current `earliest_offset`.
+    #[must_use]
+    pub fn durable_start(&self, earliest_offset: Offset) -> Offset {
+        earliest_offset.min(Offset(self.checkpointed_start.load(Ordering::Acquire)))
+    }
+
+    /// Caps the high watermark after a truncation, so that no checkpoint counts the removed records as committed.
+    pub(super) fn limit_high_watermark(&self, end: Offset) {
+        self.high_watermark.fetch_min(end.0, Ordering::AcqRel);
     }
 
     /// Takes the directory offline if `error`, returned by a method of the log, is a disk failure.
@@ -314,6 +308,15 @@ impl CheckpointedLog for ManagedLog {
 
     fn offsets_written(&self, version: u64, offsets: LogOffsets) {
         *self.checkpointed.lock() = Some((version, offsets));
+        self.log_start_written(offsets.log_start_offset);
+    }
+
+    fn log_start_offset(&self) -> Option<Offset> {
+        self.lock().ok().map(|log| log.earliest_offset())
+    }
+
+    fn log_start_written(&self, offset: Offset) {
+        self.checkpointed_start.store(offset.0, Ordering::Release);
     }
 }
 

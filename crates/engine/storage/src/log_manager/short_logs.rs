@@ -6,6 +6,9 @@
 //! | in sync | stays offline, so that the controller removes it from the ISR | stays offline |
 //! | out of sync | refetches the rest | refetches from the damage on |
 //!
+//! With `flush.messages=1`, an in-sync replica has fsynced every committed record, so its checkpointed high watermark is
+//! evidence too. It also covers records that were only in the flush journal.
+//!
 //! A log in a restored directory always opens: the controller has already left it in the ISR only if no replica is better.
 
 use std::sync::Arc;
@@ -74,6 +77,7 @@ impl LogManager {
         let failed = |source| LogManagerError::Log { partition: partition.clone(), source };
         let can_refetch = redundancy == Redundancy::OutOfSync;
         let (hint, trust) = hint_and_trust(dir, partition);
+        let journaled = dir.journaled(partition);
         let open = |origin| {
             let location = LogLocation::new(dir.fs_of_log(partition), dir.path().join(dir_name(partition)));
             Log::open_with(
@@ -81,6 +85,7 @@ impl LogManager {
                 (partition.clone(), topic_id),
                 config.clone(),
                 (hint, trust, origin),
+                &journaled,
                 now,
             )
         };
@@ -95,20 +100,14 @@ impl LogManager {
         };
         let (mut log, report) = opened.map_err(failed)?;
         log.set_checkpointed(hint.recovery_point.is_some() && hint.log_start_offset.is_some());
-        let journaled = dir.journaled(partition);
-        if !journaled.is_empty() {
-            let appended = log.append_journaled(&journaled, now).map_err(failed)?;
-            if appended > 0 {
-                tracing::info!(%partition, appended, "recovered batches from the flush journal");
-            }
-        }
         // The next checkpoint must cover these gaps: after a power cut, recovery ends a log at the first gap above its recovery point.
         let has_old_gaps = hint.recovery_point.is_none() && log.has_gaps();
         if origin != Origin::Own || has_old_gaps {
             log.sync().map_err(failed)?;
         }
         let end = log.log_end_offset();
-        let committed = is_copy.then(|| dir.high_watermark(partition));
+        let commits_synced = origin == Origin::Own && config.flush_messages == 1;
+        let committed = (is_copy || commits_synced && !can_refetch).then(|| dir.high_watermark(partition));
         let tail = MissingRecords::between(end, dir.flushed_offset(partition).max(committed));
         if let Some(missing) = tail.filter(|_| redundancy == Redundancy::InSync && !is_copy) {
             return Err(LogManagerError::Short { partition: partition.clone(), missing });
@@ -117,7 +116,9 @@ impl LogManager {
         if let Some(missing) = tail.or(report.hole.filter(|_| !config.cleanup_policy.compact)) {
             self.report_missing(partition, missing, redundancy);
         }
-        if !is_copy && hint.recovery_point > Some(end) {
+        if !is_copy
+            && (hint.recovery_point > Some(end) || commits_synced && dir.high_watermark(partition) > end)
+        {
             dir.lower_offsets_while(&*self.fs, partition, end, || Ok(())).map_err(failed)?;
         }
         let log = ManagedLog::new(log, partition.clone(), Arc::clone(dir), dir.high_watermark(partition));

@@ -1,4 +1,5 @@
 mod case;
+mod crash_points;
 mod deletions;
 mod failing;
 mod gaps;

@@ -13,7 +13,8 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use model::{Offset, TopicPartition, Uuid};
+use log_config::LogConfig;
+use model::{Millis, Offset, TopicPartition, Uuid};
 
 use super::log_dir::{LogDir, LogOffsets};
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, State, dir_name};
@@ -117,8 +118,30 @@ impl LogManager {
             && load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)).is_ok_and(|id| id.is_some_and(is_kept))
     }
 
-    /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The note is
-    /// not synced: without it, the log is verified from its beginning.
+    /// Makes the journaled records of a restorable log durable in its own files, before the journal forgets them.
+    pub(super) fn save_journaled(&self, entry: &Entry, state: &State, partition: &TopicPartition) {
+        let is_kept = |topic_id: &Uuid| self.kept.lock().topics.contains_key(topic_id);
+        let saved = match state {
+            State::Open(log) if is_kept(&log.topic_id()) => {
+                let log = log.lock().ok().filter(|log| log.recovery_point() < log.durable_end());
+                log.map_or(Ok(()), |log| log.sync_files()).map_err(|error| error.to_string())
+            }
+            State::Closed => {
+                let topic_id = entry.dir.journaled(partition).last().map(|tail| tail.topic_id);
+                let Some(topic_id) = topic_id.filter(is_kept) else { return };
+                // Opening the log replays the journal. The topic's configuration is gone, and the replay does not depend on it.
+                let opened = self.open_log(entry, partition, topic_id, &LogConfig::default(), Millis(0));
+                opened.map(drop).map_err(|error| error.to_string())
+            }
+            State::New | State::Open(_) | State::Gone => return,
+        };
+        if let Err(error) = saved {
+            tracing::warn!(%partition, error, "failed to sync a deleted log; its last records may be missing if the topic is restored");
+        }
+    }
+
+    /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The note is synced only if
+    /// records were deleted: otherwise its loss just means that the log is verified from its beginning.
     pub(super) fn save_offsets(&self, entry: &Entry, state: &State, partition: &TopicPartition, dir: &Path) {
         if self.kept.lock().topics.is_empty() {
             return;
@@ -143,7 +166,13 @@ impl LogManager {
         let note = format!("{topic} {partition} {log_start_offset} {recovery_point} {high_watermark}\n");
         let path = dir.join(NOTE);
         let written = remove_if_exists(&*self.fs, &path).and_then(|()| {
-            self.fs.open(&path, Open::CreateNew)?.write_at(&[IoSlice::new(note.as_bytes())], 0)
+            let file = self.fs.open(&path, Open::CreateNew)?;
+            file.write_at(&[IoSlice::new(note.as_bytes())], 0)?;
+            if log_start_offset > Offset(0) {
+                file.sync_data()?;
+                self.fs.sync_dir(dir)?;
+            }
+            Ok(())
         });
         if let Err(error) = written {
             tracing::debug!(path = %path.display(), %error, "failed to record the state of a deleted log; it will be verified in full if the topic is restored");

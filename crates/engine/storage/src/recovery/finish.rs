@@ -21,7 +21,7 @@ impl Recovery {
     ) -> Result<Loaded, StorageError> {
         let log_end_offset = self.report.log_end_offset;
         let first = segments.first().map_or(Offset(0), |first| first.base_offset);
-        let log_start_offset = self.hint.log_start_offset.unwrap_or(first).max(first);
+        let log_start_offset = self.hint.log_start_offset.unwrap_or(first).max(first).min(log_end_offset);
         let (snapshot_offset, producers) = self.load_producers(location, &segments, files)?;
         // Only the active segment is appended to; the others' indexes are complete.
         let sealed = segments.len().saturating_sub(1);
@@ -55,7 +55,7 @@ impl Recovery {
         // A tiered log keeps the epochs of its records in remote storage.
         let epochs_from =
             if self.is_tiered { self.hint.log_start_offset.unwrap_or(Offset(0)) } else { log_start_offset };
-        let cut_at_start = epochs.truncate_from_start(epochs_from);
+        let cut_at_start = epochs.truncate_from_start(epochs_from.min(log_end_offset));
         epochs.truncate_from_end(Offset(log_end_offset.0 + 1));
         let is_clean = self.trust == Trust::Closed;
         let recovery_point = if is_clean { log_end_offset } else { self.recovery_point.min(log_end_offset) };

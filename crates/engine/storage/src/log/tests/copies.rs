@@ -26,10 +26,17 @@ fn copies(batches: &[BatchOf], log_start_offset: i64) -> CopiedBatches {
     CopiedBatches::check(bytes.concat().into(), Offset(log_start_offset)).unwrap()
 }
 
+fn import(log: &mut Log, copies: &CopiedBatches) {
+    if let Some(start) = log.start_of_copies(copies) {
+        log.truncate_fully_and_start_at(start, NOW).unwrap();
+    }
+    log.append_copies(copies, EPOCH, NOW).unwrap();
+}
+
 #[test]
 fn copies_keep_their_offsets_and_get_the_epoch_of_this_leader() {
     let mut log = log();
-    log.append_copies(&copies(&[at(1_000, 3), at(1_007, 2)], 1_000), EPOCH, NOW).unwrap();
+    import(&mut log, &copies(&[at(1_000, 3), at(1_007, 2)], 1_000));
     assert_eq!((log.log_start_offset(), log.log_end_offset()), (Offset(1_000), Offset(1_009)));
     assert_eq!(log.latest_epoch(), Some(EPOCH));
     let own = log.append_as_leader(&BatchOf::default().valid(), EPOCH, NOW).unwrap();
@@ -40,18 +47,18 @@ fn copies_keep_their_offsets_and_get_the_epoch_of_this_leader() {
 #[test]
 fn empty_log_adopts_the_source_log_start_even_within_a_batch() {
     let mut log = log();
-    log.append_copies(&copies(&[], 1_002), EPOCH, NOW).unwrap();
+    import(&mut log, &copies(&[], 1_002));
     assert_eq!((log.log_start_offset(), log.log_end_offset()), (Offset(1_002), Offset(1_002)));
-    log.append_copies(&copies(&[at(1_000, 5)], 1_002), EPOCH, NOW).unwrap();
+    import(&mut log, &copies(&[at(1_000, 5)], 1_002));
     assert_eq!((log.log_start_offset(), log.log_end_offset()), (Offset(1_002), Offset(1_005)));
-    log.append_copies(&copies(&[], 2_000), EPOCH, NOW).unwrap();
+    import(&mut log, &copies(&[], 2_000));
     assert_eq!(log.log_end_offset(), Offset(1_005), "one with records does not begin anew");
 }
 
 #[test]
 fn copies_cannot_reuse_an_offset() {
     let mut log = log();
-    log.append_copies(&copies(&[at(0, 3)], 0), EPOCH, NOW).unwrap();
+    import(&mut log, &copies(&[at(0, 3)], 0));
     let again = log.append_copies(&copies(&[at(2, 3)], 0), EPOCH, NOW);
     assert!(matches!(again, Err(AppendError::OffsetTaken { log_end_offset: Offset(3), .. })), "{again:?}");
 }

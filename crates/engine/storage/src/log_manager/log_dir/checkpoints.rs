@@ -29,6 +29,10 @@ pub(in crate::log_manager) trait CheckpointedLog {
     fn changed_offsets(&self, version: u64) -> Option<LogOffsets>;
     /// Reports that the result of `changed_offsets` is durable.
     fn offsets_written(&self, version: u64, offsets: LogOffsets);
+    /// Returns the log start offset, unless the log is closed.
+    fn log_start_offset(&self) -> Option<Offset>;
+    /// Reports that the result of `log_start_offset` is durable.
+    fn log_start_written(&self, offset: Offset);
 }
 
 /// The checkpoints as they are on disk. For logs that are not open, they are the only source of these
@@ -50,6 +54,15 @@ pub(super) struct Checkpoints {
     /// Deleted logs that have been restored since startup.
     pub(super) mark_undeleted: BTreeSet<TopicPartition>,
 }
+
+/// A checkpoint's file name, and its entries in memory.
+#[derive(Clone, Copy)]
+struct Checkpoint(&'static str, fn(&mut Checkpoints) -> &mut Offsets);
+
+const RECOVERY_POINTS: Checkpoint = Checkpoint(RECOVERY_POINT_CHECKPOINT, |it| &mut it.recovery_points);
+const LOG_STARTS: Checkpoint = Checkpoint(LOG_START_OFFSET_CHECKPOINT, |it| &mut it.log_start_offsets);
+const HIGH_WATERMARKS: Checkpoint = Checkpoint(REPLICATION_OFFSET_CHECKPOINT, |it| &mut it.high_watermarks);
+const CLEANED_UP_TO: Checkpoint = Checkpoint(CLEANER_OFFSET_CHECKPOINT, |it| &mut it.cleaned_up_to);
 
 impl Checkpoints {
     pub(super) fn forget(&mut self, partition: &TopicPartition) {
@@ -120,9 +133,9 @@ impl LogDir {
         self.checkpoints.lock().mark_undeleted.contains(partition)
     }
 
-    /// Runs `truncate`, which removes the records from `end` on, after lowering the checkpoints so that none
-    /// of those count as durable or compacted. Checkpoint writes are blocked until it finishes, since they
-    /// would count the records that the log still has.
+    /// Runs `truncate`, which removes the records from `end` on, after lowering the checkpoints so that the records written in
+    /// their place do not count as durable, committed, compacted or deleted. Checkpoint writes are blocked until it finishes,
+    /// since they would count the records that the log still has.
     pub(in crate::log_manager) fn lower_offsets_while<T>(
         &self,
         fs: &dyn Fs,
@@ -131,18 +144,56 @@ impl LogDir {
         truncate: impl FnOnce() -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
         let _writing = self.writing.lock();
-        let lies_behind = |offsets: &Offsets| offsets.get(partition).is_some_and(|offset| *offset > end);
-        let checkpoints = self.checkpoints.lock();
-        let (durable, compacted) =
-            (lies_behind(&checkpoints.recovery_points), lies_behind(&checkpoints.cleaned_up_to));
-        drop(checkpoints);
-        if durable {
-            self.store_recovery_point(fs, partition, end)?;
-        }
-        if compacted {
-            self.store_cleaned_up_to_as_writer(fs, partition, end)?;
-        }
+        self.lower_offsets(fs, partition, end)?;
         truncate()
+    }
+
+    /// Like [`Self::lower_offsets_while`], for a `restart` that replaces all records by an empty log that starts at `start`.
+    pub(in crate::log_manager) fn store_log_start_while<T>(
+        &self,
+        fs: &dyn Fs,
+        partition: &TopicPartition,
+        start: Offset,
+        restart: impl FnOnce() -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        let _writing = self.writing.lock();
+        self.lower_offsets(fs, partition, start)?;
+        // Recovery needs both entries to recognize a restart that a power loss interrupted.
+        let recovery_point = self.flushed_offset(partition).unwrap_or(Offset(0));
+        self.store_entries(fs, RECOVERY_POINTS, &[(partition, recovery_point)])?;
+        self.store_entries(fs, LOG_STARTS, &[(partition, start)])?;
+        restart()
+    }
+
+    /// The caller must hold `writing`.
+    fn lower_offsets(
+        &self,
+        fs: &dyn Fs,
+        partition: &TopicPartition,
+        end: Offset,
+    ) -> Result<(), TextFileError> {
+        // Lowering the last two can make recovery discard a log, which must then not appear to have lost records.
+        for checkpoint in [HIGH_WATERMARKS, CLEANED_UP_TO, RECOVERY_POINTS, LOG_STARTS] {
+            let offset = checkpoint.1(&mut self.checkpoints.lock()).get(partition).copied();
+            if offset > Some(end) {
+                self.store_entries(fs, checkpoint, &[(partition, end)])?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Durably checkpoints the current start offsets of these logs, with one write.
+    pub(in crate::log_manager) fn store_log_starts<L: CheckpointedLog>(
+        &self,
+        fs: &dyn Fs,
+        logs: &[Arc<L>],
+    ) -> Result<(), TextFileError> {
+        let _writing = self.writing.lock();
+        let starts: Vec<_> = logs.iter().filter_map(|log| Some((log, log.log_start_offset()?))).collect();
+        let entries: Vec<_> = starts.iter().map(|(log, start)| (log.partition(), *start)).collect();
+        self.store_entries(fs, LOG_STARTS, &entries)?;
+        starts.iter().for_each(|(log, start)| log.log_start_written(*start));
+        Ok(())
     }
 
     /// Ensures that the checkpointed recovery point is at least `wanted`, by writing the log's actual
@@ -157,21 +208,27 @@ impl LogDir {
         if self.checkpoints.lock().recovery_points.get(partition).is_some_and(|point| *point >= wanted) {
             return Ok(());
         }
-        self.store_recovery_point(fs, partition, recovery_point)
+        self.store_entries(fs, RECOVERY_POINTS, &[(partition, recovery_point)])
     }
 
-    /// The caller must hold `writing`.
-    fn store_recovery_point(
+    /// Durably replaces entries of a checkpoint, unless it has them already. The caller must hold `writing`.
+    fn store_entries(
         &self,
         fs: &dyn Fs,
-        partition: &TopicPartition,
-        offset: Offset,
+        Checkpoint(name, offsets): Checkpoint,
+        entries: &[(&TopicPartition, Offset)],
     ) -> Result<(), TextFileError> {
-        let mut changed = self.checkpoints.lock().recovery_points.clone();
-        changed.insert(partition.clone(), offset);
-        store_offsets(fs, &self.path.join(RECOVERY_POINT_CHECKPOINT), &changed)?;
         let mut checkpoints = self.checkpoints.lock();
-        checkpoints.recovery_points = changed;
+        let known = offsets(&mut checkpoints);
+        if entries.iter().all(|(partition, offset)| known.get(*partition) == Some(offset)) {
+            return Ok(());
+        }
+        let mut changed = known.clone();
+        drop(checkpoints);
+        changed.extend(entries.iter().map(|(partition, offset)| ((*partition).clone(), *offset)));
+        store_offsets(fs, &self.path.join(name), &changed)?;
+        let mut checkpoints = self.checkpoints.lock();
+        *offsets(&mut checkpoints) = changed;
         checkpoints.version += 1;
         Ok(())
     }
@@ -198,21 +255,7 @@ impl LogDir {
         offset: Offset,
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
-        self.store_cleaned_up_to_as_writer(fs, partition, offset)
-    }
-
-    /// The caller must hold `writing`.
-    fn store_cleaned_up_to_as_writer(
-        &self,
-        fs: &dyn Fs,
-        partition: &TopicPartition,
-        offset: Offset,
-    ) -> Result<(), TextFileError> {
-        let mut changed = self.checkpoints.lock().cleaned_up_to.clone();
-        changed.insert(partition.clone(), offset);
-        store_offsets(fs, &self.path.join(CLEANER_OFFSET_CHECKPOINT), &changed)?;
-        self.checkpoints.lock().cleaned_up_to = changed;
-        Ok(())
+        self.store_entries(fs, CLEANED_UP_TO, &[(partition, offset)])
     }
 
     /// Durably writes the checkpoint entries of a log that is about to move into this directory.
@@ -223,26 +266,10 @@ impl LogDir {
         offsets: &LogOffsets,
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
-        let changed = |known: &Offsets, offset| {
-            let mut changed = known.clone();
-            changed.insert(partition.clone(), offset);
-            changed
-        };
-        let checkpoints = self.checkpoints.lock();
-        let recovery_points = changed(&checkpoints.recovery_points, offsets.recovery_point);
-        let log_start_offsets = changed(&checkpoints.log_start_offsets, offsets.log_start_offset);
-        let high_watermarks = changed(&checkpoints.high_watermarks, offsets.high_watermark);
-        drop(checkpoints);
         // Write the log start offset first. It must never be lost, whereas the others only speed up opening.
-        store_offsets(fs, &self.path.join(LOG_START_OFFSET_CHECKPOINT), &log_start_offsets)?;
-        store_offsets(fs, &self.path.join(RECOVERY_POINT_CHECKPOINT), &recovery_points)?;
-        store_offsets(fs, &self.path.join(REPLICATION_OFFSET_CHECKPOINT), &high_watermarks)?;
-        let mut checkpoints = self.checkpoints.lock();
-        checkpoints.recovery_points = recovery_points;
-        checkpoints.log_start_offsets = log_start_offsets;
-        checkpoints.high_watermarks = high_watermarks;
-        checkpoints.version += 1;
-        Ok(())
+        self.store_entries(fs, LOG_STARTS, &[(partition, offsets.log_start_offset)])?;
+        self.store_entries(fs, RECOVERY_POINTS, &[(partition, offsets.recovery_point)])?;
+        self.store_entries(fs, HIGH_WATERMARKS, &[(partition, offsets.high_watermark)])
     }
 
     /// Writes each of the three checkpoints that differs from its file on disk. Logs that are not open keep
@@ -278,17 +305,17 @@ impl LogDir {
         let high_watermarks = changed(&checkpoints.high_watermarks, |log| log.high_watermark);
         let cleaned_up_to = is_stale.then(|| checkpoints.cleaned_up_to.clone());
         drop(checkpoints);
-        let replace = |name: &str, old: fn(&mut Checkpoints) -> &mut Offsets, new: Option<Offsets>| {
+        let replace = |Checkpoint(name, old): Checkpoint, new: Option<Offsets>| {
             let Some(new) = new else { return Ok(()) };
             store_offsets(fs, &self.path.join(name), &new)?;
             *old(&mut self.checkpoints.lock()) = new;
             Ok(())
         };
-        replace(RECOVERY_POINT_CHECKPOINT, |it| &mut it.recovery_points, recovery_points)?;
-        replace(LOG_START_OFFSET_CHECKPOINT, |it| &mut it.log_start_offsets, log_start_offsets)?;
-        replace(REPLICATION_OFFSET_CHECKPOINT, |it| &mut it.high_watermarks, high_watermarks)?;
+        replace(RECOVERY_POINTS, recovery_points)?;
+        replace(LOG_STARTS, log_start_offsets)?;
+        replace(HIGH_WATERMARKS, high_watermarks)?;
         // Rewritten only to drop stale entries; open logs contribute no changes here.
-        replace(CLEANER_OFFSET_CHECKPOINT, |it| &mut it.cleaned_up_to, cleaned_up_to)?;
+        replace(CLEANED_UP_TO, cleaned_up_to)?;
         self.checkpoints.lock().stale.clear();
         logs.iter().for_each(|(log, offsets)| log.offsets_written(version, *offsets));
         Ok(())

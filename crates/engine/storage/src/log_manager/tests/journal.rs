@@ -12,10 +12,10 @@ use crate::log::tests::batches::BatchOf;
 const PARTITIONS: i32 = 6;
 
 /// A seeded, deterministic random number generator.
-struct Dice(u64);
+pub(super) struct Dice(pub(super) u64);
 
 impl Dice {
-    fn below(&mut self, bound: u64) -> u64 {
+    pub(super) fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
         (self.0 >> 33) % bound
     }
@@ -154,7 +154,7 @@ impl World {
 }
 
 /// Simulates a reboot, which gives the kernel a new boot ID.
-fn boot(fs: &SimFs, number: u64) {
+pub(super) fn boot(fs: &SimFs, number: u64) {
     let path = Path::new(platform::host::BOOT_ID_PATH);
     fs.create_dir_all(path.parent().unwrap()).unwrap();
     let file = fs.open(path, Open::CreateNew).or_else(|_| fs.open(path, Open::Write)).unwrap();

@@ -93,7 +93,7 @@ fn discarded_records_do_not_return_after_a_restart_at_a_later_offset() {
     let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
     let log = logs.get_or_create(&tp, id(7), config.clone(), NOW).unwrap();
     append_and_flush(&log);
-    log.lock().unwrap().truncate_fully_and_start_at(Offset(100), NOW).unwrap();
+    log.restart_at(Offset(100), NOW).unwrap();
     log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW).unwrap();
     for seed in 0..100 {
         let logs = open(&fs.crash(seed), &["/a"]);

@@ -1,0 +1,129 @@
+//! Changes to a log other than appends, and the order of writes that makes each safe at every crash point.
+//!
+//! Recovery combines three sources: the log's own files, its checkpoint entries, and the flush journal. A change must keep
+//! this rule: **before a record counts as durable, nothing on disk may make recovery drop it, and before a deletion is
+//! acknowledged, nothing may bring the records back.**
+//!
+//! | change | order of durable writes |
+//! |---|---|
+//! | log start advances (DeleteRecords, following the leader) | log start checkpoint, then the acknowledgement. It may lie in batches that only the journal has. |
+//! | retention | log start checkpoint, then the segments are renamed (`log/retention.rs`) |
+//! | truncation | all four checkpoints lowered, then the files are cut and synced, then appends |
+//! | restart at another offset (follower, import, truncation before the start) | checkpoints lowered, log start checkpoint, then the files are replaced and synced |
+//! | restart after remote storage | as a restart, with the producer snapshot and epochs; then the recovery point is raised to the first segment |
+//! | first batch contains the log start offset | the empty segment is replaced; the checkpoints stay, and the next flush syncs the files |
+//! | append after a gap | files synced, then the recovery point is raised past the gap (`gaps.rs`) |
+//! | compaction | recovery point raised past the segments, then the swap (`cleaner/swap.rs`) |
+//! | local deletion of a tiered segment | recovery point raised past it, then one synced rename per segment (`tiered.rs`) |
+//! | move to another directory | copy synced, its checkpoints written, then two synced renames (`future_log.rs`) |
+//! | deletion | if restorable, journaled records and the log start offset are synced in its directory; then the rename. Its checkpoint entries are removed before the name is reused. |
+//! | undelete | checkpoints written, then the rename (`undeleted.rs`) |
+//! | restored backup | every batch verified and synced, then the checkpoints (`short_logs.rs`) |
+//!
+//! No change edits the journal. Replay recognizes outdated batches itself (`log/journaled.rs`), and the first flush after a
+//! truncation or restart syncs the log's own files. `tests/crash_points.rs` cuts the power at every step of these changes.
+
+use std::sync::Arc;
+
+use model::{Millis, Offset};
+
+use super::log_dir::CheckpointedLog as _;
+use super::managed_log::{ManagedLog, gone};
+use crate::error::StorageError;
+use crate::log::{Log, TieredStart};
+
+impl ManagedLog {
+    /// Removes the records from `offset` on and returns the new log end offset. If `offset` lies before the first local
+    /// record, the log restarts there. Nothing may be appended meanwhile. Blocks on disk I/O.
+    ///
+    /// # Errors
+    /// A checkpoint cannot be written or the log was deleted, in which case nothing was removed; or the
+    /// truncation failed.
+    pub fn truncate_to(&self, offset: Offset) -> Result<Offset, StorageError> {
+        let log = self.lock().map_err(gone)?;
+        let (start, is_before_start) = (log.earliest_offset(), offset < log.log_start_offset());
+        // A power loss can undo the removal of a segment and keep the cut in the one before it. Without a recovery point,
+        // recovery would take the gap between them for compaction, and the removed records would return.
+        let needs_recovery_point =
+            !log.is_checkpointed() && log.segment_count() > 1 && offset < log.log_end_offset();
+        drop(log);
+        if is_before_start {
+            return self.restart(start.min(offset), |log| log.truncate_before_start(offset));
+        }
+        if needs_recovery_point {
+            self.store_offsets()?;
+        }
+        let _structure = self.structure();
+        let end = self.lock().map_err(gone)?.end_if_truncated_to(offset)?;
+        self.dir().lower_offsets_while(self.dir().fs(), self.partition(), end, || {
+            self.limit_high_watermark(end);
+            self.log_start_written(self.durable_start(end));
+            self.lock().map_err(gone)?.truncate_to(offset)
+        })
+    }
+
+    /// Durably discards all records and restarts the log at `offset`, which may lie before or after them. Nothing may be
+    /// appended meanwhile. Blocks on disk I/O.
+    ///
+    /// # Errors
+    /// Same as [`Self::truncate_to`].
+    pub fn restart_at(&self, offset: Offset, now: Millis) -> Result<(), StorageError> {
+        self.restart(offset, |log| {
+            log.truncate_fully_and_start_at(offset, now)?;
+            // Records in remote storage are discarded too.
+            log.delete_records_before(offset).map(drop)
+        })
+    }
+
+    /// Like [`Self::restart_at`], for a follower whose leader has the earlier records in remote storage.
+    ///
+    /// # Errors
+    /// Same as [`Self::truncate_to`].
+    pub fn restart_after_remote_log(&self, start: TieredStart, now: Millis) -> Result<(), StorageError> {
+        self.restart(start.log_start_offset, |log| log.restart_after_remote_log(start, now))
+    }
+
+    /// Runs `replace`, which must leave an empty log whose earliest offset is `start`.
+    fn restart<T>(
+        &self,
+        start: Offset,
+        replace: impl FnOnce(&mut Log) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        let structure = self.structure();
+        // The checkpoint entries of a deleted log may belong to its successor.
+        drop(self.lock().map_err(gone)?);
+        let result = self.dir().store_log_start_while(self.dir().fs(), self.partition(), start, || {
+            self.limit_high_watermark(start);
+            self.log_start_written(start);
+            let mut log = self.lock().map_err(gone)?;
+            let result = replace(&mut log);
+            // Recovery discards a first segment after `start` until the recovery point reaches it.
+            log.note_remote_gap();
+            result.and_then(|result| log.sync_files().map(|()| result))
+        })?;
+        drop(structure);
+        // After a failure no record counts as durable, and `maintain` retries.
+        self.checkpoint_gaps();
+        Ok(result)
+    }
+
+    /// Durably checkpoints the start offsets of these logs, with one write per log directory. Blocks on disk I/O.
+    ///
+    /// # Errors
+    /// The first disk error. Logs in other directories are not affected.
+    pub fn store_log_starts(mut logs: Vec<Arc<Self>>) -> Result<(), StorageError> {
+        let mut stored = Ok(());
+        while let Some(dir) = logs.first().map(|log| Arc::clone(log.dir())) {
+            let of_dir: Vec<_> = logs.extract_if(.., |log| Arc::ptr_eq(log.dir(), &dir)).collect();
+            // A log start offset is never checkpointed without a recovery point.
+            let written = if of_dir.iter().all(|log| dir.flushed_offset(log.partition()).is_some()) {
+                dir.store_log_starts(dir.fs(), &of_dir)
+            } else {
+                dir.write_checkpoints(dir.fs(), &of_dir)
+            };
+            let written = written.map_err(StorageError::from);
+            stored = stored.and(written.inspect_err(|error| dir.failed(error)));
+        }
+        stored
+    }
+}
