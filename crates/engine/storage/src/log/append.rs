@@ -18,7 +18,7 @@ use super::{AppendError, Gaps, Log, StorageError};
 use crate::checkpoint::with_suffix;
 use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache};
 use crate::fs::serving::run_blocking;
-use crate::fs::{Open, remove_if_exists};
+use crate::fs::{File, Open, remove_if_exists};
 use crate::location::LOG_SUFFIX;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
 use crate::segment::Segment;
@@ -319,18 +319,8 @@ impl Log {
     /// Creates the directory and the first segment, without syncing.
     pub(super) fn create(&mut self, base_offset: Offset, now: Millis) -> Result<(), StorageError> {
         let (fs, dir) = (&*self.location.fs, &self.location.dir);
-        let path = dir.join(PARTITION_METADATA);
-        let created = fs.create_dir_all(dir).and_then(|()| {
-            if self.topic_id.is_zero() || load_topic_id(fs, &path).is_ok_and(|found| found.is_some()) {
-                return Ok(None);
-            }
-            // A failed attempt may have left the file behind.
-            remove_if_exists(fs, &path)?;
-            let file = fs.open(&path, Open::CreateNew)?;
-            file.write_at(&[IoSlice::new(encode_topic_id(self.topic_id).as_bytes())], 0)?;
-            Ok(Some(file))
-        });
-        let metadata = created.map_err(|error| StorageError::io(dir, error))?;
+        fs.create_dir_all(dir).map_err(|error| StorageError::io(dir, error))?;
+        let metadata = self.topic_id_file()?;
         let segment = Segment::new(&self.location, base_offset, now);
         let file_len = segment.create_file_of(self.config.file_bytes())?;
         let mut stored = Stored::new(vec![segment], file_len);
@@ -341,6 +331,34 @@ impl Log {
         stored.unsynced.parent(self.log_end_offset);
         stored.epochs_changed = true;
         self.stored = Some(Box::new(stored));
+        Ok(())
+    }
+
+    /// Returns the file with the topic ID, which may not be synced yet. Writes it if it is missing.
+    fn topic_id_file(&self) -> Result<Option<Arc<dyn File>>, StorageError> {
+        let (fs, path) = (&*self.location.fs, self.location.dir.join(PARTITION_METADATA));
+        let open = || {
+            if load_topic_id(fs, &path).is_ok_and(|found| found.is_some()) {
+                return fs.open(&path, Open::Write);
+            }
+            // A failed attempt may have left the file behind.
+            remove_if_exists(fs, &path)?;
+            let file = fs.open(&path, Open::CreateNew)?;
+            file.write_at(&[IoSlice::new(encode_topic_id(self.topic_id).as_bytes())], 0)?;
+            Ok(file)
+        };
+        let file = (!self.topic_id.is_zero()).then(open).transpose();
+        file.map_err(|error| StorageError::io(&self.location.dir, error))
+    }
+
+    /// Makes the next flush sync the topic ID. A crash before a log's first flush may have left it missing or unsynced.
+    pub(crate) fn restore_topic_id(&mut self) -> Result<(), StorageError> {
+        if self.stored.is_some()
+            && let Some(file) = self.topic_id_file()?
+            && let Some(stored) = &mut self.stored
+        {
+            stored.unsynced.file(Offset(self.log_end_offset.0 - 1), file);
+        }
         Ok(())
     }
 

@@ -60,6 +60,12 @@ impl Log {
         }
         self.store_epochs()?;
         self.restore_producers()?;
+        // The epochs of deleted records are forgotten, so a batch of an older epoch may follow them. Recovery would reject
+        // that within one segment.
+        let active = self.stored.as_ref().map(|stored| stored.active());
+        if let Some(active) = active.filter(|active| active.size > 0 && end == self.earliest_offset()) {
+            self.roll(end, active.created)?;
+        }
         self.check();
         Ok(end)
     }

@@ -42,10 +42,10 @@ impl ManagedLog {
     pub fn truncate_to(&self, offset: Offset) -> Result<Offset, StorageError> {
         let log = self.lock().map_err(gone)?;
         let (start, is_before_start) = (log.earliest_offset(), offset < log.log_start_offset());
+        let is_shortened = offset < log.log_end_offset();
         // A power loss can undo the removal of a segment and keep the cut in the one before it. Without a recovery point,
         // recovery would take the gap between them for compaction, and the removed records would return.
-        let needs_recovery_point =
-            !log.is_checkpointed() && log.segment_count() > 1 && offset < log.log_end_offset();
+        let needs_recovery_point = !log.is_checkpointed() && log.segment_count() > 1 && is_shortened;
         drop(log);
         if is_before_start {
             return self.restart(start.min(offset), |log| log.truncate_before_start(offset));
@@ -55,11 +55,16 @@ impl ManagedLog {
         }
         let _structure = self.structure();
         let end = self.lock().map_err(gone)?.end_if_truncated_to(offset)?;
-        self.dir().lower_offsets_while(self.dir().fs(), self.partition(), end, || {
+        let truncate = || {
             self.limit_high_watermark(end);
             self.log_start_written(self.durable_start(end));
             self.lock().map_err(gone)?.truncate_to(offset)
-        })
+        };
+        if is_shortened && Offset(0) < end && end <= start {
+            // Only deleted records remain, and recovery must not compare their epochs with those of new ones.
+            return self.dir().store_log_start_while(self.dir().fs(), self.partition(), end, truncate);
+        }
+        self.dir().lower_offsets_while(self.dir().fs(), self.partition(), end, truncate)
     }
 
     /// Durably discards all records and restarts the log at `offset`, which may lie before or after them. Nothing may be

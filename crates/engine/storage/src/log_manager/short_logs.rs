@@ -100,6 +100,9 @@ impl LogManager {
         };
         let (mut log, report) = opened.map_err(failed)?;
         log.set_checkpointed(hint.recovery_point.is_some() && hint.log_start_offset.is_some());
+        if origin == Origin::Own && !hint.clean_shutdown && log.recovery_point() <= log.log_start_offset() {
+            log.restore_topic_id().map_err(failed)?;
+        }
         // The next checkpoint must cover these gaps: after a power cut, recovery ends a log at the first gap above its recovery point.
         let has_old_gaps = hint.recovery_point.is_none() && log.has_gaps();
         if origin != Origin::Own || has_old_gaps {

@@ -108,6 +108,28 @@ fn truncated_batches_do_not_return_behind_new_ones() {
 }
 
 #[test]
+fn older_epoch_after_deleted_records() {
+    let emptied = [Step::Epoch(5), APPEND, APPEND, Step::Flush, Step::AdvanceStart(18), Step::Truncate(18)];
+    survives(&plain(), &[&emptied[..], &[Step::Epoch(3), APPEND, Step::Flush, APPEND, Step::Flush]].concat());
+}
+
+/// Without its topic ID, a deleted log cannot be found again.
+#[test]
+fn topic_id_of_a_log_that_was_interrupted_before_its_first_flush() {
+    for interruption in [Step::Restart(100), Step::Kill, Step::PowerCut] {
+        for seed in 0..8 {
+            World::new(plain(), seed).run(&[
+                APPEND,
+                interruption,
+                APPEND,
+                Step::Flush,
+                Step::DeleteAfterPowerCut,
+            ]);
+        }
+    }
+}
+
+#[test]
 fn undelete_after_a_power_cut() {
     for delete in [Step::DeleteAndUndelete, Step::DeleteAfterPowerCut] {
         survives(&plain(), &[Step::AdvanceStart(4), Step::StoreStart, delete]);
