@@ -92,6 +92,16 @@ fn journaled_records_replaced_by_those_of_an_older_epoch() {
     survives(&plain(), &[&diverged[..], &replaced].concat());
 }
 
+/// The first truncated batch is fetched again, so the other one continues the log, and only the later tail rules it out.
+#[test]
+fn journaled_records_replaced_by_later_journaled_ones() {
+    let diverged = [Step::Epoch(5), APPEND, Step::Flush, APPEND, Step::Flush];
+    let refetched = [Step::Truncate(18), Step::AppendAgain(6), Step::Flush];
+    let replaced = [APPEND, Step::Flush];
+    let steps = [&diverged[..], &[APPEND, Step::Flush], &refetched, &replaced].concat();
+    survives(&plain(), &steps);
+}
+
 /// The truncated records begin in the log's own file, so the journal holds only their continuation.
 #[test]
 fn journaled_records_do_not_continue_another_log() {

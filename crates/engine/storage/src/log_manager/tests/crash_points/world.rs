@@ -31,6 +31,8 @@ pub(super) enum Step {
         records: i64,
         is_overwritten: bool,
     },
+    /// Appends the batch with this index in the history again, after it was truncated.
+    AppendAgain(usize),
     /// Sets the leader epoch of later appends.
     Epoch(i32),
     /// Begins a flush round, so that other steps can overtake it.
@@ -146,6 +148,7 @@ impl World {
         self.shared.steps.lock().push(step);
         match step {
             Step::Append { skip, records, is_overwritten } => self.append(skip, records, is_overwritten),
+            Step::AppendAgain(index) => self.write(index),
             Step::Epoch(epoch) => self.epoch = epoch,
             Step::BeginFlush => self.begin_flush(),
             Step::Flush => self.flush(),
@@ -210,7 +213,14 @@ impl World {
         let (index, parent) = (promise.history.len(), promise.current.last().copied());
         let batch = Batch { base, end: Offset(base.0 + records), parent, is_overwritten };
         promise.history.push(batch);
+        drop(promise);
+        self.write(index);
+    }
+
+    fn write(&self, index: usize) {
+        let mut promise = self.shared.promise.lock();
         promise.current.push(index);
+        let batch = promise.history[index];
         drop(promise);
         let bytes = batch.encode(index, self.epoch);
         if self.log.lock().unwrap().awaits_checkpoint(&bytes, NOW) {
