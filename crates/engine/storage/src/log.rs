@@ -361,7 +361,9 @@ impl Log {
         }
         self.check();
         self.store_epochs()?;
-        self.store_snapshot(self.log_end_offset)
+        self.store_snapshot(self.log_end_offset)?;
+        // The checkpoint already counts the log as synced up to its end, so recovery would trust these files.
+        self.sync_files()
     }
 
     /// # Panics
