@@ -60,6 +60,7 @@ mod storage {
     mod kafka_directories;
     mod log_dirs;
     mod mapped_segments;
+    mod power_cuts;
     mod resource_exhaustion;
 }
 
