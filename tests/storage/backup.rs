@@ -148,11 +148,14 @@ fn a_restored_last_in_sync_replica_waits_for_an_election() {
         let partition = cluster.partitions(1, TOPIC).remove(0);
         assert_eq!((partition.leader_id, partition.isr_nodes), (-1, vec![]));
 
-        cluster.stop(1);
-        let elect = ["partition", "elect", TOPIC, "--unclean", "--yes"];
-        let elected = cluster.ottla_via(2, &elect).run();
-        assert_eq!(elected.code, Some(0), "{elected}");
-        cluster.restart(1);
+        // The controller has no route to the brokers, and the first replica has the shorter log.
+        let elect = |option| cluster.ottla_via(2, &["partition", "elect", TOPIC, "--unclean", option]);
+        let preview = elect("--dry-run").stdout();
+        assert!(
+            preview.starts_with("orders-0: broker 2 would lead; its log ends at offset 10\n"),
+            "{preview}"
+        );
+        elect("--yes").succeeds();
         assert_eq!(await_isr(&cluster, 2, 2), 2);
         assert_eq!(count(&mut cluster.client(), 20), 20);
     }

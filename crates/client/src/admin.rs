@@ -8,6 +8,7 @@ mod coordinators;
 pub mod copies;
 pub mod delegation_tokens;
 pub mod deleted_topics;
+pub mod election_previews;
 pub(crate) mod fan_out;
 pub mod features;
 pub mod groups;

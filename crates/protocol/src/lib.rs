@@ -16,6 +16,7 @@ pub mod records;
 pub mod request;
 pub mod schema;
 pub mod schema_registry;
+pub mod unclean_election;
 pub mod wire;
 
 pub use api_key::ApiKey;

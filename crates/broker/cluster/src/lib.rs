@@ -14,6 +14,7 @@ mod isr_updates;
 mod lifecycle;
 mod log_cleaner;
 mod log_dirs;
+mod log_ends;
 mod log_maintenance;
 mod membership;
 mod node_report;

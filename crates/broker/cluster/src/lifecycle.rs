@@ -21,6 +21,7 @@ use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use tokio::sync::{Notify, watch};
 
 use crate::disk_usage::{DiskUsage, USAGE_WANTED_TAG};
+use crate::log_ends::LogEndReporter;
 use crate::registration::register;
 
 /// Heartbeat interval while the broker waits to be unfenced or for permission to stop.
@@ -45,6 +46,7 @@ const NO_RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Lifecycle {
     node: Arc<Node>,
     disk_usage: Arc<DiskUsage>,
+    log_ends: LogEndReporter,
     /// The cordoned directories as of the last metadata change.
     cordoned: Mutex<Vec<Uuid>>,
     is_stopping: watch::Sender<bool>,
@@ -60,6 +62,7 @@ impl Lifecycle {
         Self {
             node: Arc::clone(node),
             disk_usage: Arc::clone(disk_usage),
+            log_ends: LogEndReporter::new(node),
             cordoned: Mutex::new(cordons::cordoned_log_dirs(node)),
             is_stopping: watch::Sender::new(false),
             may_stop: watch::Sender::new(false),
@@ -71,6 +74,11 @@ impl Lifecycle {
     /// Sends the next heartbeat now, because its contents have changed.
     pub fn request_heartbeat(&self) {
         self.heartbeat_requested.notify_one();
+    }
+
+    /// Reports the log ends that the controller asks for. Never returns.
+    pub(crate) async fn report_log_ends(&self) {
+        self.log_ends.measure_on_request(|| self.request_heartbeat()).await;
     }
 
     /// Returns once no heartbeat has been answered for `NO_RESPONSE_TIMEOUT`.
@@ -186,6 +194,7 @@ impl Lifecycle {
             if self.disk_usage.is_wanted(heartbeat.id) {
                 self.disk_usage.report_soon();
             }
+            self.log_ends.exchange_in_process();
             return self.node.controller.broker_heartbeat(&heartbeat).await;
         }
         let mut request = BrokerHeartbeatRequest {
@@ -201,11 +210,13 @@ impl Lifecycle {
         if !heartbeat.full_log_dirs.is_empty() {
             metadata::write_full_log_dirs(&mut request.unknown_tags, &heartbeat.full_log_dirs);
         }
+        self.log_ends.write_request(&mut request.unknown_tags);
         let response =
             self.node.controller_channel.send(HEARTBEAT_TIMEOUT, HEARTBEAT_VERSION, &request).await?;
         if response.unknown_tags.get(USAGE_WANTED_TAG).is_some() {
             self.disk_usage.report_soon();
         }
+        self.log_ends.read_response(&response.unknown_tags);
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => Ok(HeartbeatReply {
                 is_caught_up: response.is_caught_up,

@@ -62,6 +62,8 @@ impl Service for Membership {
         if node.is_broker() {
             let lifecycle = Arc::clone(&self.lifecycle);
             tasks.spawn_control(async move { lifecycle.send_heartbeats().await });
+            let (lifecycle, shutdown) = (Arc::clone(&self.lifecycle), node.shutdown.clone());
+            task::spawn(async move { shutdown.run_until_cancelled(lifecycle.report_log_ends()).await });
             task::spawn(Arc::new(IsrUpdater { node: Arc::clone(node) }).maintain_isrs());
             let (disk_usage, shutdown) = (Arc::clone(&self.disk_usage), node.shutdown.clone());
             task::spawn(async move { shutdown.run_until_cancelled(disk_usage.send_reports()).await });

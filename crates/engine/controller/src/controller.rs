@@ -30,6 +30,7 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::fencing::Sessions;
 use crate::limits::{self, CommandSize};
+use crate::log_survey::LogSurvey;
 use crate::measured::ControllerStats;
 use crate::node::Node;
 use crate::partition_change::image_with;
@@ -91,6 +92,7 @@ pub struct Controller {
     sessions: Mutex<Option<(LeaderEpoch, Sessions)>>,
     observers: Observers,
     pub measured: ControllerStats,
+    log_survey: Mutex<LogSurvey>,
 }
 
 /// One command's exclusive access to the metadata, from its decision to its commit.
@@ -158,6 +160,7 @@ impl Controller {
             sessions: Mutex::new(None),
             observers: Observers::default(),
             measured: ControllerStats::default(),
+            log_survey: Mutex::default(),
         });
         if controller.is_alone() {
             controller.go_live();
@@ -484,6 +487,7 @@ mod balancing;
 mod brokers;
 mod delegation_tokens;
 mod duties;
+mod elections;
 mod log_dirs;
 mod observing;
 mod quorum;

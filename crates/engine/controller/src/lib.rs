@@ -16,6 +16,7 @@ mod handovers;
 mod join_marker;
 mod kafka_entry;
 mod limits;
+mod log_survey;
 mod measured;
 mod node;
 mod partition_change;

@@ -4,6 +4,7 @@ mod kafka_throttle;
 mod mover;
 pub(crate) mod placement;
 mod plan;
+mod unclean;
 
 use std::collections::HashSet;
 use std::process::ExitCode;
@@ -99,7 +100,7 @@ pub(crate) struct ElectArgs {
     /// Only partitions of these topics
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topics: Vec<(String, Option<Vec<i32>>)>,
-    /// Elect any live replica, even an out-of-sync one, which may lose records
+    /// Elect the running replica with the longest log, even an out-of-sync one; --dry-run shows what would be lost
     #[arg(long, requires = "topics")]
     unclean: bool,
     #[command(flatten)]
@@ -241,13 +242,13 @@ async fn moves(session: &Session) -> Result<Outcome, Failure> {
 async fn elect(session: &Session, args: &ElectArgs) -> Result<Outcome, Failure> {
     let wanted = topic::partitions_of_all(session, &args.topics).await?;
     let mut outcome = Outcome::default();
-    let is_dangerous = args.unclean;
-    if session.common.dry_run || is_dangerous {
-        let prompt = format!("Elect leaders that may lack records in {}?", plural(wanted.len(), "partition"));
-        if !session.confirm_destructive(&prompt)? {
-            outcome.done("no leader was elected", json!({ "elected": false }));
-            return Ok(outcome);
+    if args.unclean {
+        if let Some(preview) = unclean::confirm(session, &wanted).await? {
+            return Ok(preview);
         }
+    } else if session.common.dry_run {
+        outcome.done("no leader was elected", json!({ "elected": false }));
+        return Ok(outcome);
     }
     let wanted = Some(&wanted[..]).filter(|wanted| !wanted.is_empty());
     let elected = partitions::elect(&session.cluster, wanted, args.unclean).await?;

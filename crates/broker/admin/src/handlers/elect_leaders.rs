@@ -1,7 +1,9 @@
 //! ElectLeaders, versions 0 to 2.
 //!
 //! Version 1 (KIP-460) adds unclean elections. A null partition list means all partitions; those that need no
-//! election are then omitted from the response.
+//! election are then omitted from the response. An unclean election waits for the brokers to report their log ends.
+//!
+//! A tagged field that Kafka does not have asks for a preview of unclean elections instead.
 
 use std::ops::RangeInclusive;
 
@@ -15,7 +17,8 @@ use node::responses::response_budget::ResponseBudget;
 use protocol::messages::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult,
 };
-use protocol::{Decoder, Str};
+use protocol::unclean_election::{ElectionPreview, ElectionPreviews, PARTITIONS_MAX, PREVIEW_TAG};
+use protocol::{Bytes, Decoder, Message as _, Str};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 /// Estimated memory for one partition while it is processed and answered, without its topic's name.
@@ -26,6 +29,14 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
 }
 
 async fn elect(context: RequestContext, request: ElectLeadersRequest) -> ElectLeadersResponse {
+    if let Some(wanted) = request.unknown_tags.get(PREVIEW_TAG) {
+        let mut response = ElectLeadersResponse::default();
+        match preview(&context, wanted.clone()).await {
+            Ok(previews) => response.unknown_tags.push(PREVIEW_TAG, previews),
+            Err(error) => response.error_code = error.code(),
+        }
+        return response;
+    }
     let named = request.topic_partitions.as_ref().map(|topics| {
         let topics = topics.iter().map(|topic| (topic.topic.clone(), topic.partitions.clone()));
         topics.collect::<Vec<_>>()
@@ -63,6 +74,18 @@ async fn elect(context: RequestContext, request: ElectLeadersRequest) -> ElectLe
         result(topic, reported.map(|(index, result)| partition(*index, result)).collect())
     });
     ElectLeadersResponse { replica_election_results: results.collect(), ..ElectLeadersResponse::default() }
+}
+
+async fn preview(context: &RequestContext, wanted: Bytes) -> Result<Bytes, ErrorCode> {
+    let wanted = ElectionPreviews::from_bytes(wanted, 0).ok();
+    let wanted =
+        wanted.filter(|it| it.partitions.len() <= PARTITIONS_MAX).ok_or(ErrorCode::InvalidRequest)?;
+    let id = |it: &ElectionPreview| (truncate_topic_name(&it.topic).to_owned(), it.partition);
+    let wanted: Vec<_> = wanted.partitions.iter().map(id).collect();
+    let partitions =
+        context.node.controller.preview_unclean_elections(&wanted).await.map_err(|error| error.code)?;
+    let previews = ElectionPreviews { partitions, ..ElectionPreviews::default() };
+    previews.to_bytes(0).map_err(|_| ErrorCode::UnknownServerError)
 }
 
 fn all(context: &RequestContext) -> Vec<(Str, Vec<i32>)> {

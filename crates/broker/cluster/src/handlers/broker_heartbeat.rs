@@ -4,7 +4,7 @@
 //! - 1 (KIP-858): log directories that have failed; their partitions get other leaders.
 //! - 2 (KIP-1066): cordoned log directories, which get no new partitions.
 //! - A tagged field that Kafka does not have lists the log directories whose disk is full. Another, in the response, asks
-//!   the broker to report its disk usage.
+//!   the broker to report its disk usage. A third carries log ends for unclean elections.
 
 use std::ops::RangeInclusive;
 
@@ -16,8 +16,8 @@ use node::context::ServiceContext;
 use protocol::Decoder;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
-use crate::Membership;
 use crate::disk_usage::USAGE_WANTED_TAG;
+use crate::{Membership, log_ends};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 
@@ -50,6 +50,8 @@ async fn heartbeat(
             if context.service.disk_usage.is_wanted(heartbeat.id) {
                 response.unknown_tags.push(USAGE_WANTED_TAG, Bytes::new());
             }
+            let broker = (heartbeat.id, heartbeat.epoch);
+            log_ends::answer(&context.node, broker, &request.unknown_tags, &mut response.unknown_tags);
             response
         }
         Err(error) => {

@@ -1,75 +1,148 @@
 //! Elects preferred leaders (KIP-460), or unclean leaders that may have lost records.
 
-use metadata::{MetadataImage, MetadataRecord, PartitionImage};
-use model::{ApiError, BrokerId, ErrorCode, Uuid};
+use metadata::{MetadataImage, MetadataRecord, PartitionImage, TopicImage};
+use model::{ApiError, BrokerId, ErrorCode};
+use protocol::unclean_election::ElectionPreview;
+use timebase::Monotonic;
 
+use super::elect_uncleanly;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
+use crate::log_survey::{Choice, LogSurvey, Trigger};
 use crate::partition_change::{Election, PartitionChange};
-use crate::topic_rules::TopicRules;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ElectionType {
     /// The first replica, if it is in the ISR.
     Preferred,
-    /// Any available replica, for a partition without a leader.
+    /// The online replica with the longest log, for a partition without a leader.
     Unclean,
 }
 
-/// Returns one result for each partition. `intact` are the brokers without an offline log directory: if no replica with a log is
-/// available, an unclean election may choose one of them whose disk was replaced.
-pub(crate) fn decide(
+/// Returns one result for each partition.
+pub(crate) fn preferred(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
-    election: ElectionType,
     partitions: &[(String, i32)],
-    intact: &[BrokerId],
+) -> Decision<Vec<Result<(), ApiError>>> {
+    decide_each(partitions, |name, index| {
+        let (topic, partition) = find(image, name, index)?;
+        if partition.leader == partition.replicas.first().copied() {
+            return Err(not_needed());
+        }
+        let change = PartitionChange::of(image, rules.topic_rules(image, name), (topic.id, index), partition);
+        let elects = |record: &MetadataRecord| matches!(record, MetadataRecord::PartitionChange(change) if change.leader >= 0);
+        change.election(Election::Preferred).build().filter(elects).ok_or_else(|| {
+            ApiError::new(ErrorCode::PreferredLeaderNotAvailable, "The preferred leader was not available.")
+        })
+    })
+}
+
+/// An operator's request for unclean elections.
+#[derive(Debug)]
+pub(crate) struct UncleanElection<'a> {
+    pub(crate) image: &'a MetadataImage,
+    pub(crate) now: Monotonic,
+    pub(crate) survey: &'a mut LogSurvey,
+    /// See [`Trigger::Operator`].
+    pub(crate) intact: &'a [BrokerId],
+}
+
+impl<'a> UncleanElection<'a> {
+    /// Returns one result for each partition.
+    pub(crate) fn decide(
+        &mut self,
+        rules: &dyn ConfigRules,
+        partitions: &[(String, i32)],
+    ) -> Decision<Vec<Result<(), ApiError>>> {
+        decide_each(partitions, |name, index| {
+            let (topic, leader) = self.choose(name, index)?;
+            elect_uncleanly::elect(self.image, rules, self.survey, (topic, index, leader))
+                .ok_or_else(no_candidate)
+        })
+    }
+
+    /// Describes the outcome that [`Self::decide`] would have.
+    pub(crate) fn preview(&mut self, name: &str, index: i32) -> ElectionPreview {
+        let mut preview =
+            ElectionPreview { topic: name.into(), partition: index, ..ElectionPreview::default() };
+        match self.choose(name, index) {
+            Ok((_, leader)) => preview.leader = leader.0,
+            Err(error) => {
+                (preview.error_code, preview.error_message) =
+                    (error.code.code(), error.message.map(Into::into))
+            }
+        }
+        if let Ok((topic, partition)) = find(self.image, name, index) {
+            preview.replicas = self.survey.replica_logs((topic.id, index), partition);
+        }
+        preview
+    }
+
+    /// Requests the partition's log ends, and returns whether the choice of a leader waits for one.
+    pub(crate) fn is_undecided(&mut self, name: &str, index: i32) -> bool {
+        matches!(self.choice(name, index), Ok((_, Choice::Awaiting(_))))
+    }
+
+    /// Requests the partition's log ends, and returns whether one is missing.
+    pub(crate) fn lacks_reports(&mut self, name: &str, index: i32) -> bool {
+        self.choice(name, index).is_ok_and(|(topic, _)| self.survey.is_incomplete((topic.id, index)))
+    }
+
+    fn choose(&mut self, name: &str, index: i32) -> Result<(&'a TopicImage, BrokerId), ApiError> {
+        match self.choice(name, index)? {
+            (topic, Choice::Leader(leader)) => Ok((topic, leader)),
+            (_, Choice::Awaiting(broker)) => {
+                let message = format!(
+                    "Broker {broker} may have the longest log, but has not reported it yet. Try again, or stop that broker to \
+                     elect another replica."
+                );
+                Err(ApiError::new(ErrorCode::EligibleLeadersNotAvailable, message))
+            }
+            (_, Choice::NoCandidate) => Err(no_candidate()),
+        }
+    }
+
+    fn choice(&mut self, name: &str, index: i32) -> Result<(&'a TopicImage, Choice), ApiError> {
+        let (topic, partition) = find(self.image, name, index)?;
+        if partition.leader.is_some() {
+            return Err(not_needed());
+        }
+        let trigger = Trigger::Operator { intact: self.intact };
+        Ok((topic, self.survey.choose(self.now, self.image, ((topic.id, index), partition), trigger)))
+    }
+}
+
+fn decide_each(
+    partitions: &[(String, i32)],
+    mut elect: impl FnMut(&str, i32) -> Result<MetadataRecord, ApiError>,
 ) -> Decision<Vec<Result<(), ApiError>>> {
     let mut records = Vec::new();
-    let elected = partitions.iter().map(|(name, index)| {
-        let unknown = |what: String| ApiError::new(ErrorCode::UnknownTopicOrPartition, what);
-        let topic = image.topic(name).ok_or_else(|| unknown(format!("No such topic as {name}")))?;
-        let partition = topic.partition(*index);
-        let partition = partition.ok_or_else(|| unknown(format!("No such partition as {name}-{index}")))?;
-        let topic_rules = rules.topic_rules(image, name);
-        records.push(elect(image, topic_rules, election, ((topic.id, *index), partition), intact)?);
-        Ok(())
-    });
+    let elected =
+        partitions.iter().map(|(name, index)| elect(name, *index).map(|record| records.push(record)));
     let answer = elected.collect();
     Decision { records, answer }
 }
 
-fn elect(
-    image: &MetadataImage,
-    rules: TopicRules,
-    election: ElectionType,
-    (id, partition): ((Uuid, i32), &PartitionImage),
-    intact: &[BrokerId],
-) -> Result<MetadataRecord, ApiError> {
-    let is_needed = match election {
-        ElectionType::Preferred => partition.leader != partition.replicas.first().copied(),
-        ElectionType::Unclean => partition.leader.is_none(),
-    };
-    if !is_needed {
-        let message = "Leader election not needed for topic partition.";
-        return Err(ApiError::new(ErrorCode::ElectionNotNeeded, message));
-    }
-    let wanted = match election {
-        ElectionType::Preferred => Election::Preferred,
-        ElectionType::Unclean => Election::Unclean,
-    };
-    let change =
-        PartitionChange::of(image, rules, id, partition).election(wanted).may_start_empty(intact).build();
-    // A failed election must change nothing; in particular, it must not clear the eligible leader replicas.
-    let elects = |record: &MetadataRecord| matches!(record, MetadataRecord::PartitionChange(change) if change.leader >= 0);
-    change.filter(elects).ok_or_else(|| match election {
-        ElectionType::Preferred => {
-            let message = "The preferred leader was not available.";
-            ApiError::new(ErrorCode::PreferredLeaderNotAvailable, message)
-        }
-        ElectionType::Unclean => {
-            let message = "Eligible topic partition leaders are not available.";
-            ApiError::new(ErrorCode::EligibleLeadersNotAvailable, message)
-        }
-    })
+fn find<'a>(
+    image: &'a MetadataImage,
+    name: &str,
+    index: i32,
+) -> Result<(&'a TopicImage, &'a PartitionImage), ApiError> {
+    let unknown = |what: String| ApiError::new(ErrorCode::UnknownTopicOrPartition, what);
+    let topic = image.topic(name).ok_or_else(|| unknown(format!("No such topic as {name}")))?;
+    let partition = topic.partition(index);
+    let partition = partition.ok_or_else(|| unknown(format!("No such partition as {name}-{index}")))?;
+    Ok((topic, partition))
+}
+
+fn not_needed() -> ApiError {
+    ApiError::new(ErrorCode::ElectionNotNeeded, "Leader election not needed for topic partition.")
+}
+
+fn no_candidate() -> ApiError {
+    ApiError::new(
+        ErrorCode::EligibleLeadersNotAvailable,
+        "Eligible topic partition leaders are not available.",
+    )
 }

@@ -1,17 +1,81 @@
-//! Elects leaders for leaderless partitions whose topic allows unclean elections
-//! (`unclean.leader.election.enable`). This covers partitions that lost their last in-sync replicas before
-//! the setting was enabled.
+//! Runs the unclean elections that need no operator: in topics with `unclean.leader.election.enable`, and in partitions whose
+//! last known leader is back while no replica is known to have all committed records.
 
-use metadata::{MetadataImage, PartitionImage};
+use metadata::{MetadataImage, MetadataRecord, PartitionImage, TopicImage};
+use model::BrokerId;
+use timebase::Monotonic;
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::change_all;
+use crate::log_survey::{Choice, LogSurvey, Trigger, is_online};
+use crate::partition_change::{Election, PartitionChange};
 
 /// The response is the number of partitions that got a leader.
-pub(crate) fn decide(image: &MetadataImage, rules: &dyn ConfigRules) -> Decision<usize> {
-    let is_waiting = |partition: &PartitionImage| partition.leader.is_none();
-    let records = change_all(image, rules, is_waiting, |change| change);
+pub(crate) fn decide(
+    image: &MetadataImage,
+    rules: &dyn ConfigRules,
+    now: Monotonic,
+    survey: &mut LogSurvey,
+) -> Decision<usize> {
+    let chosen = choose(image, rules, now, survey).into_iter();
+    let records: Vec<MetadataRecord> =
+        chosen.filter_map(|chosen| elect(image, rules, survey, chosen)).collect();
     let answer = records.len();
     Decision { records, answer }
+}
+
+/// Returns the partitions that can get a leader now, and requests the log ends of those that will need one.
+pub(crate) fn choose<'a>(
+    image: &'a MetadataImage,
+    rules: &dyn ConfigRules,
+    now: Monotonic,
+    survey: &mut LogSurvey,
+) -> Vec<(&'a TopicImage, i32, BrokerId)> {
+    survey.retain_current(image);
+    let mut chosen = Vec::new();
+    for topic in image.topics() {
+        let mut is_enabled = None;
+        for (index, partition) in (0..).zip(&topic.partitions).filter(|(_, it)| it.leader.is_none()) {
+            let is_allowed = is_last_leader_back(image, partition)
+                || *is_enabled
+                    .get_or_insert_with(|| rules.topic_rules(image, &topic.name).unclean_leader_election);
+            if is_allowed
+                && let Choice::Leader(leader) =
+                    survey.choose(now, image, ((topic.id, index), partition), Trigger::Automatic)
+            {
+                chosen.push((&**topic, index, leader));
+            }
+        }
+    }
+    chosen
+}
+
+/// Returns the record that makes the chosen replica the leader, and logs the basis of the choice.
+pub(super) fn elect(
+    image: &MetadataImage,
+    rules: &dyn ConfigRules,
+    survey: &LogSurvey,
+    (topic, index, leader): (&TopicImage, i32, BrokerId),
+) -> Option<MetadataRecord> {
+    let (id, partition) = ((topic.id, index), topic.partition(index)?);
+    let logs = survey.replica_logs(id, partition);
+    let reported = logs.iter().filter(|log| log.end_offset >= 0);
+    let log_ends: Vec<String> = reported
+        .map(|log| format!("broker {}: epoch {}, offset {}", log.broker_id, log.last_epoch, log.end_offset))
+        .collect();
+    tracing::warn!(topic = %topic.name, partition = index, %leader, ?log_ends, "unclean leader election; records that the new leader lacks are lost");
+    let rules = rules.topic_rules(image, &topic.name);
+    let change = PartitionChange::of(image, rules, id, partition).election(Election::Unclean);
+    let change = change.isr(vec![leader]).recovery(metadata::LeaderRecoveryState::Recovering);
+    change.may_start_empty(&[leader]).build()
+}
+
+/// Returns whether waiting for further replicas is pointless: none is known to be complete, and the last leader is online. Only
+/// clusters with eligible leader replicas record the last leader.
+fn is_last_leader_back(image: &MetadataImage, partition: &PartitionImage) -> bool {
+    let [last] = partition.last_known_elr[..] else { return false };
+    partition.isr.is_empty()
+        && partition.elr.is_empty()
+        && partition.replicas.contains(&last)
+        && is_online(image, partition, last)
 }

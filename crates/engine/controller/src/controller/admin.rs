@@ -10,7 +10,6 @@ use model::{ApiError, BrokerId};
 use super::Controller;
 use crate::commands::alter_client_quotas::{self, QuotaAlteration};
 use crate::commands::alter_scram_credentials::{self, ScramAlteration};
-use crate::commands::elect_leaders::{self, ElectionType};
 use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::commands::unregister_broker;
 use crate::commands::update_features::{self, FeatureUpdate, LocalController};
@@ -50,22 +49,6 @@ impl Controller {
         })
     }
 
-    /// Elects leaders. The results are in the order of `partitions`.
-    pub async fn elect_leaders(
-        &self,
-        election: ElectionType,
-        partitions: &[(String, i32)],
-    ) -> Vec<Result<(), ApiError>> {
-        self.in_batches(partitions, |image, batch| {
-            let intact = self.node.term().map_or_else(
-                |_| Vec::new(),
-                |term| self.with_sessions(term, image, |sessions| sessions.with_all_dirs_online(image)),
-            );
-            elect_leaders::decide(image, self.rules(), election, batch, &intact)
-        })
-        .await
-    }
-
     /// Starts or cancels partition reassignments. The results are in the order of `reassignments`.
     pub async fn reassign_partitions(
         &self,
@@ -80,7 +63,7 @@ impl Controller {
 
     /// Runs one command per [`ENTRIES_MAX`] entries, so that other commands get their turn in between. For requests that may
     /// legitimately name every partition of a large cluster.
-    async fn in_batches<E>(
+    pub(super) async fn in_batches<E>(
         &self,
         entries: &[E],
         decide: impl Fn(&MetadataImage, &[E]) -> Decision<Vec<Result<(), ApiError>>>,

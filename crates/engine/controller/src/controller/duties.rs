@@ -10,7 +10,7 @@ use model::{ApiError, BrokerId, ErrorCode};
 
 use super::{Controller, UNDELETE_STEP_DELAY_MS};
 use crate::commands::{
-    balance_leaders, change_node_state, elect_uncleanly, fence_brokers, raise_internal_topics, undelete_topic,
+    balance_leaders, change_node_state, fence_brokers, raise_internal_topics, undelete_topic,
 };
 
 /// Intervals and settings of the background tasks.
@@ -30,8 +30,6 @@ pub struct DutyOptions {
 /// is detected up to one interval late.
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(500);
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(50);
-/// Interval of the check for leaderless partitions whose topic allows an unclean election.
-const UNCLEAN_ELECTION_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval of the check for brokers that could host the missing replicas of internal topics.
 const INTERNAL_TOPICS_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -44,7 +42,6 @@ impl Controller {
         let interval =
             Duration::from_millis(session_timeout_ms / 10).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
         let mut balance = Ticker::every(options.leader_imbalance_check_interval.unwrap_or(Duration::MAX));
-        let mut unclean = Ticker::every(UNCLEAN_ELECTION_INTERVAL);
         let mut internal = Ticker::every(INTERNAL_TOPICS_INTERVAL);
         let mut tokens = Ticker::every(options.expired_tokens_check_interval);
         loop {
@@ -58,10 +55,7 @@ impl Controller {
             if balance.advance_and_check(interval) {
                 self.balance_leaders().await;
             }
-            if unclean.advance_and_check(interval) {
-                let elected = self.urgent_command(|image| elect_uncleanly::decide(image, self.rules())).await;
-                report("elected leaders for leaderless partitions", elected);
-            }
+            self.elect_uncleanly().await;
             if tokens.advance_and_check(interval) {
                 self.remove_expired_delegation_tokens().await;
             }

@@ -80,6 +80,7 @@ impl Controller {
             sessions: Mutex::new(None),
             observers: Observers::default(),
             measured: ControllerStats::default(),
+            log_survey: Mutex::default(),
         })
     }
 

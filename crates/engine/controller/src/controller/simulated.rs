@@ -45,6 +45,7 @@ impl Controller {
             sessions: Mutex::new(None),
             observers: Observers::default(),
             measured: ControllerStats::default(),
+            log_survey: Mutex::default(),
         })
     }
 

@@ -1,6 +1,6 @@
-//! A partition's status for monitoring.
+//! A partition's status, for monitoring and for the controller.
 
-use model::Offset;
+use model::{LeaderEpoch, Millis, Offset};
 use storage::log_manager::ClosedLog;
 
 use super::{Partition, offsets};
@@ -28,6 +28,25 @@ pub enum LogSize {
 }
 
 impl Partition {
+    /// Opens the log, and returns the leader epoch of its last record and its end offset. Returns `None` if the log cannot be
+    /// opened, or unless the partition is in `partition_epoch` and has no leader, which keeps the log from changing.
+    #[must_use]
+    pub fn leaderless_log_end(&self, partition_epoch: i32, now: Millis) -> Option<(LeaderEpoch, Offset)> {
+        let mut state = self.lock();
+        let is_current = state.image.partition_epoch == partition_epoch && state.image.leader.is_none();
+        if !is_current || state.closed.is_some() || !state.image.replicas.contains(&self.host.node_id) {
+            return None;
+        }
+        if state.open.is_none() {
+            state.open = self.open_log(&state, now).ok();
+        }
+        let log = state.open.as_ref()?.log.lock().ok()?;
+        let end = log.log_end_offset();
+        // A log that retention has emptied still knows the epoch at its end. One that never had a record must not outrank others.
+        let last_epoch = log.epoch_for_offset(Offset(end.0 - 1)).or_else(|| log.latest_epoch());
+        Some((last_epoch.filter(|_| end > Offset(0)).unwrap_or(LeaderEpoch::NONE), end))
+    }
+
     /// Returns the status without opening the log. Returns `None` if the partition was deleted or its log
     /// directory is offline.
     #[must_use]

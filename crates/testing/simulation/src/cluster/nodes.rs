@@ -300,6 +300,8 @@ impl World {
             }
             Message::Heartbeat(heartbeat) => {
                 let answer = self.runtime.block_on(controller.broker_heartbeat(&heartbeat));
+                // Simulated brokers report no log ends, so the last known leader wins.
+                controller.exchange_log_ends((heartbeat.id, heartbeat.epoch), None);
                 self.send(to, from, Message::HeartbeatReply(answer));
             }
             Message::HeartbeatReply(answer) => {

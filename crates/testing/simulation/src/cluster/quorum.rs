@@ -42,13 +42,14 @@ impl World {
         self.after(CHECK_INTERVAL_MS, Event::Quorum);
     }
 
-    /// Has the active controller fence brokers whose sessions have expired.
+    /// Has the active controller fence brokers whose sessions have expired, and run its unclean elections.
     fn fence(&mut self) {
         let Some(leader) = self.quorum.leader().map(|leader| leader.0 as usize) else { return };
         let Some(process) = &self.nodes[leader].process else { return };
         let controller = std::sync::Arc::clone(&process.controller);
         self.set_clock_of(leader);
         self.runtime.block_on(controller.fence_expired_brokers());
+        self.runtime.block_on(controller.elect_uncleanly());
         self.settle(leader);
     }
 }

@@ -13,8 +13,8 @@ use crate::commands::reassign_partitions::Reassignment;
 use crate::commands::register_broker::BrokerRegistration;
 use crate::commands::update_features::{FeatureUpdate, UpgradeType};
 use crate::commands::{
-    alter_configs, balance_leaders, controlled_shutdown, elect_uncleanly, fence_brokers,
-    raise_internal_topics, reassign_partitions, unfence_broker, unregister_broker, update_features,
+    alter_configs, balance_leaders, controlled_shutdown, fence_brokers, raise_internal_topics,
+    reassign_partitions, unfence_broker, unregister_broker, update_features,
 };
 use crate::test_rules::TestRules;
 
@@ -225,9 +225,9 @@ fn unclean_elections_happen_where_the_topic_allows_them() {
     world.silent(&[1]);
     assert_eq!(world.state(), "none/1 isr 1 elr  last ");
     world.catches_up(2);
+    world.elect_automatically(&[]);
     assert_eq!(world.state(), "2!/2 isr 2 elr  last ");
-    let nothing = elect_uncleanly::decide(&world.image, &TestRules);
-    assert_eq!((nothing.records.len(), nothing.answer), (0, 0));
+    assert_eq!(world.elect_automatically(&[]), 0);
 }
 
 #[test]

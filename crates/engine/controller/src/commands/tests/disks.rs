@@ -8,11 +8,9 @@ use super::{World, assigned, broker, topic};
 use crate::commands::alter_configs::{self, CORDONED_LOG_DIRS, MIN_INSYNC_REPLICAS};
 use crate::commands::alter_partition::{self, IsrChange};
 use crate::commands::assign_replicas_to_dirs::{self, DirectoryAssignment};
-use crate::commands::elect_leaders::{self, ElectionType};
 use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::commands::{
-    balance_leaders, cordon_log_dirs, elect_uncleanly, full_log_dirs, raise_internal_topics,
-    unregister_broker,
+    balance_leaders, cordon_log_dirs, full_log_dirs, raise_internal_topics, unregister_broker,
 };
 use crate::test_rules::TestRules;
 use crate::{BrokerRegistration, NewTopic};
@@ -24,21 +22,13 @@ impl World {
         let log_dirs = vec![NEW_DISK];
         self.register(&BrokerRegistration { log_dirs, is_fenced: true, ..broker(id, 200, None) }).unwrap();
         self.catches_up(id.into());
-        self.run(|image| elect_uncleanly::decide(image, &TestRules));
+        self.elect_automatically(&[]);
     }
 
     fn reports_directory(&mut self, id: i32, directory: Uuid) {
         let topic_id = self.image.topics().next().unwrap().id;
         let assignment = DirectoryAssignment { topic_id, partition: 0, directory };
         self.run(|image| assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id), &[assignment]));
-    }
-
-    fn force_election(&mut self, intact: &[BrokerId]) -> Result<(), ErrorCode> {
-        let partitions = [(self.image.topics().next().unwrap().name.to_string(), 0)];
-        let elect = |image: &MetadataImage| {
-            elect_leaders::decide(image, &TestRules, ElectionType::Unclean, &partitions, intact)
-        };
-        self.run(elect).remove(0).map_err(|error| error.code)
     }
 
     fn reports_full(&mut self, id: u8, is_full: bool) {
@@ -105,12 +95,12 @@ fn an_empty_replica_is_elected_only_by_an_operator_and_only_as_a_last_resort() {
             world.silent(&[1]);
             world.returns_with_new_disk(1);
             assert_eq!(world.partition().leader, None, "broker 2 may hold acknowledged records");
-            let refused = world.force_election(&[]);
+            let refused = world.force_election(&[], &[]);
             assert_eq!(refused, Err(ErrorCode::EligibleLeadersNotAvailable), "the disk may just be offline");
             if is_other_up {
                 world.catches_up(2);
             }
-            world.force_election(&[BrokerId(1), BrokerId(2)]).unwrap();
+            world.force_election(&[], &[BrokerId(1), BrokerId(2)]).unwrap();
             let partition = world.partition();
             assert_eq!(partition.leader, Some(BrokerId(if is_other_up { 2 } else { 1 })));
             assert_eq!(partition.directories[0] == NEW_DISK, !is_other_up);
@@ -122,7 +112,7 @@ fn an_empty_replica_is_elected_only_by_an_operator_and_only_as_a_last_resort() {
 fn a_failed_unclean_election_keeps_the_eligible_replicas() {
     let mut world = World::with_elr("min2", &[1, 2]);
     world.silent(&[1, 2]);
-    assert_eq!(world.force_election(&[]), Err(ErrorCode::EligibleLeadersNotAvailable));
+    assert_eq!(world.force_election(&[], &[]), Err(ErrorCode::EligibleLeadersNotAvailable));
     assert_eq!(world.state(), "none/1 isr  elr 1,2 last 1");
 }
 

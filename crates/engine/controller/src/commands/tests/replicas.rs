@@ -4,7 +4,7 @@ use metadata::PartitionImage;
 use protocol::records::metadata::fence_broker_record::FenceBrokerRecord;
 
 use super::{World, assigned};
-use crate::commands::elect_leaders::{self, ElectionType};
+use crate::commands::elect_leaders;
 use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::commands::unregister_broker;
 use crate::config_rules::ConfigRules;
@@ -38,9 +38,8 @@ impl World {
             .remove(0)
     }
 
-    fn elect(&mut self, election: ElectionType) -> Result<(), ErrorCode> {
-        let elected =
-            self.run(|image| elect_leaders::decide(image, &TestRules, election, &[("t".into(), 0)], &[]));
+    fn elect_preferred(&mut self) -> Result<(), ErrorCode> {
+        let elected = self.run(|image| elect_leaders::preferred(image, &TestRules, &[("t".into(), 0)]));
         elected.into_iter().next().unwrap().map_err(|error| error.code)
     }
 
@@ -79,12 +78,12 @@ fn reassignment_without_new_replicas_completes_immediately() {
 #[test]
 fn preferred_election_picks_the_first_replica_if_possible() {
     let mut world = world(&[1, 2]);
-    assert_eq!(world.elect(ElectionType::Preferred), Err(ErrorCode::ElectionNotNeeded));
+    assert_eq!(world.elect_preferred(), Err(ErrorCode::ElectionNotNeeded));
     world.reassign(Some(&[2, 1]), true).unwrap();
     world.fence(2);
-    assert_eq!(world.elect(ElectionType::Preferred), Err(ErrorCode::PreferredLeaderNotAvailable));
+    assert_eq!(world.elect_preferred(), Err(ErrorCode::PreferredLeaderNotAvailable));
     world.register(&super::broker(2, 9, None)).unwrap();
-    world.elect(ElectionType::Preferred).unwrap();
+    world.elect_preferred().unwrap();
     assert_eq!(world.shown(), "2,1 + - isr 1,2 leader 2");
 }
 
@@ -95,10 +94,10 @@ fn unclean_election_gives_a_leaderless_partition_a_leader() {
     world.reassign(Some(&[1, 2]), true).unwrap();
     world.run(|image| unregister_broker::decide(image, &TestRules, BrokerId(1))).unwrap();
     assert_eq!(world.shown(), "1,2 +2 - isr 1 leader none");
-    world.elect(ElectionType::Unclean).unwrap();
+    world.force_election(&[], &[]).unwrap();
     assert_eq!(world.shown(), "1,2 +2 - isr 2 leader 2");
     assert_eq!(world.partition().leader_recovery_state, metadata::LeaderRecoveryState::Recovering);
-    assert_eq!(world.elect(ElectionType::Unclean), Err(ErrorCode::ElectionNotNeeded));
+    assert_eq!(world.force_election(&[], &[]), Err(ErrorCode::ElectionNotNeeded));
 }
 
 #[test]

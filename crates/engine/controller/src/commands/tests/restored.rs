@@ -5,7 +5,6 @@ use model::{BrokerEpoch, BrokerId, Uuid};
 use super::{World, broker};
 use crate::commands::assign_replicas_to_dirs::{self, DirectoryAssignment};
 use crate::commands::create_topics::NewTopic;
-use crate::commands::elect_leaders::{self, ElectionType};
 use crate::commands::register_broker::BrokerRegistration;
 use crate::restored_incarnation_id;
 use crate::test_rules::TestRules;
@@ -70,8 +69,7 @@ fn a_restored_last_member_leaves_the_choice_of_a_leader_to_the_operator() {
         world.restarts(1, None);
         world.catches_up(1);
         assert_eq!(state(&world), (None, vec![]), "ELR {elr_level}, fenced {was_fenced}");
-        let wanted = [("min2".into(), 0)];
-        world.run(|image| elect_leaders::decide(image, &TestRules, ElectionType::Unclean, &wanted, &[]));
+        world.force_election(&[], &[]).unwrap();
         assert_eq!(state(&world), (Some(2), vec![2]));
     }
 }

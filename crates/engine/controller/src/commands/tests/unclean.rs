@@ -1,0 +1,125 @@
+//! Unclean elections compare the logs of the replicas.
+
+use model::{BrokerId, ErrorCode};
+use protocol::unclean_election::LogEnd;
+use timebase::Monotonic;
+
+use super::World;
+use crate::commands::elect_leaders::UncleanElection;
+use crate::commands::elect_uncleanly;
+use crate::log_survey::{LogSurvey, OFFLINE_GRACE_MS, REPORT_TIMEOUT_MS};
+use crate::test_rules::TestRules;
+
+/// A broker, the epoch of its last record, and its end offset.
+pub(super) type Log = (i32, i32, i64);
+
+impl World {
+    /// Runs the controller's own unclean elections, and returns their number. Brokers without a log in `logs` cannot report.
+    pub(super) fn elect_automatically(&mut self, logs: &[Log]) -> usize {
+        let mut survey = LogSurvey::default();
+        let at_once = self.elect_at(0, &mut survey);
+        self.report_all(&mut survey, logs);
+        at_once + self.elect_at(OFFLINE_GRACE_MS, &mut survey)
+    }
+
+    /// Runs an operator's unclean election. Brokers without a log in `logs` cannot report.
+    pub(super) fn force_election(&mut self, logs: &[Log], intact: &[BrokerId]) -> Result<(), ErrorCode> {
+        let mut survey = LogSurvey::default();
+        let name = &self.image.topics().next().unwrap().name;
+        UncleanElection { image: &self.image, now: Monotonic(0), survey: &mut survey, intact }
+            .is_undecided(name, 0);
+        self.report_all(&mut survey, logs);
+        self.force_at(0, &mut survey, intact)
+    }
+
+    fn elect_at(&mut self, ms: i64, survey: &mut LogSurvey) -> usize {
+        self.run(|image| elect_uncleanly::decide(image, &TestRules, Monotonic(ms), survey))
+    }
+
+    fn force_at(&mut self, ms: i64, survey: &mut LogSurvey, intact: &[BrokerId]) -> Result<(), ErrorCode> {
+        let partitions = [(self.image.topics().next().unwrap().name.to_string(), 0)];
+        let mut results = self.run(|image| {
+            UncleanElection { image, now: Monotonic(ms), survey, intact }.decide(&TestRules, &partitions)
+        });
+        results.remove(0).map_err(|error| error.code)
+    }
+
+    fn report_all(&self, survey: &mut LogSurvey, logs: &[Log]) {
+        for broker in self.image.brokers() {
+            match logs.iter().find(|log| log.0 == broker.id.0) {
+                Some(log) => self.report(survey, *log),
+                None => drop(survey.exchange((broker.id, broker.epoch), None)),
+            }
+        }
+    }
+
+    /// Sends the two heartbeats that fetch the controller's request and answer it.
+    fn report(&self, survey: &mut LogSurvey, (id, last_epoch, end_offset): Log) {
+        let broker = (BrokerId(id), self.epoch(id));
+        let wanted = survey.exchange(broker, Some(&[])).into_iter();
+        let reports: Vec<_> = wanted.map(|log| LogEnd { last_epoch, end_offset, ..log }).collect();
+        assert_eq!(survey.exchange(broker, Some(&reports)), []);
+    }
+
+    fn leader_id(&self) -> Option<i32> {
+        self.image.topics().next().unwrap().partitions[0].leader.map(|id| id.0)
+    }
+}
+
+/// Returns a cluster in which the only in-sync replica, on broker 3, is down, and brokers 1 and 2 are up.
+fn leaderless(name: &str) -> World {
+    let mut world = World::of(name, &[1, 2, 3]);
+    world.silent(&[1, 2]);
+    world.silent(&[3]);
+    world.catches_up(1);
+    world.catches_up(2);
+    world
+}
+
+#[test]
+fn an_operator_elects_the_highest_epoch_and_then_the_longest_log() {
+    for (logs, leader) in [
+        ([(1, 0, 10), (2, 0, 110)], 2),
+        ([(1, 0, 110), (2, 1, 10)], 2),
+        ([(1, 1, 10), (2, 0, 110)], 1),
+        ([(1, 0, 10), (2, 0, 10)], 1),
+    ] {
+        let mut world = leaderless("t");
+        assert_eq!(world.elect_automatically(&logs), 0);
+        world.force_election(&logs, &[]).unwrap();
+        assert_eq!(world.leader_id(), Some(leader), "{logs:?}");
+    }
+}
+
+#[test]
+fn a_broker_that_cannot_report_keeps_its_rank_unless_the_other_log_is_empty() {
+    for (known, leader) in [((2, 0, 10), 1), ((1, 0, 10), 1), ((1, -1, 0), 2)] {
+        let mut world = leaderless("t");
+        world.force_election(&[known], &[]).unwrap();
+        assert_eq!(world.leader_id(), Some(leader), "{known:?}");
+    }
+}
+
+#[test]
+fn an_election_waits_for_the_report_of_a_running_broker() {
+    let (mut world, mut survey) = (leaderless("t"), LogSurvey::default());
+    let unavailable = Err(ErrorCode::EligibleLeadersNotAvailable);
+    assert_eq!(world.force_at(0, &mut survey, &[]), unavailable);
+    world.report(&mut survey, (2, 0, 10));
+    assert_eq!(world.force_at(REPORT_TIMEOUT_MS - 1, &mut survey, &[]), unavailable);
+    world.force_at(REPORT_TIMEOUT_MS, &mut survey, &[]).unwrap();
+    assert_eq!(world.leader_id(), Some(2));
+}
+
+#[test]
+fn a_report_expires_when_its_broker_restarts() {
+    let (mut world, mut survey) = (leaderless("t"), LogSurvey::default());
+    world.force_at(0, &mut survey, &[]).unwrap_err();
+    world.report_all(&mut survey, &[(1, 0, 110), (2, 0, 50)]);
+    world.restarts(1, None);
+    world.catches_up(1);
+    world.force_at(0, &mut survey, &[]).unwrap_err();
+    world.report_all(&mut survey, &[(1, 0, 10), (2, 0, 50)]);
+    world.force_at(0, &mut survey, &[]).unwrap();
+    assert_eq!(world.leader_id(), Some(2));
+}
