@@ -8,6 +8,7 @@ pub(crate) mod history;
 mod known_bugs;
 mod markers;
 pub(crate) mod producer;
+mod undelete;
 
 use std::hash::{BuildHasher, RandomState};
 use std::io::{BufRead, BufReader};

@@ -5,6 +5,7 @@
 
 mod markers;
 mod remote;
+mod routing;
 mod verify;
 
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use coordinator::txn::{
     TransactionVersion, TxnConfig, TxnHost, TxnRequest, TxnResponse, TxnShard, TxnSummary,
 };
 use metadata::{MetadataDelta, MetadataImage, TRANSACTION_VERSION, TopicImage};
-use model::{ApiError, Compression, ProducerId};
+use model::{ApiError, Compression, ProducerId, Uuid};
 use node::clock;
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
@@ -52,7 +53,7 @@ struct StateTopicConfig {
     segment_bytes: i32,
 }
 
-/// Gives the shards access to producer ids and the transaction version.
+/// Gives the shards access to producer ids and the metadata.
 #[derive(Clone, Debug)]
 pub struct ShardHost {
     pub producer_ids: Arc<ProducerIds>,
@@ -66,6 +67,10 @@ impl TxnHost for ShardHost {
 
     fn transaction_version(&self) -> TransactionVersion {
         TransactionVersion::from_level(self.live.image().feature_level(TRANSACTION_VERSION))
+    }
+
+    fn topic_id(&self, name: &str) -> Option<Uuid> {
+        self.live.image().topic(name).map(|topic| topic.id)
     }
 }
 

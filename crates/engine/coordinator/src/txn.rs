@@ -26,8 +26,8 @@ mod txn_shard;
 
 pub use config::{TxnConfig, TxnHost};
 pub use request::{
-    DescribedTransaction, InitProducerId, ListFilter, ListedTransaction, Markers, MarkersId, Producer,
-    TxnRequest, TxnResponse, TxnSummary,
+    DeferredMarkers, DescribedTransaction, InitProducerId, ListFilter, ListedTransaction, Markers, MarkersId,
+    Producer, TxnRequest, TxnResponse, TxnSummary,
 };
 pub use state::{TransactionState, TransactionVersion};
 pub use txn_shard::{TxnShard, TxnTag};

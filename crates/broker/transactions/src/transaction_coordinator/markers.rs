@@ -1,8 +1,8 @@
 //! Completes decided transactions by writing their markers to every partition, however long that takes.
 //!
 //! One task per shard collects decided transactions. Each transaction gets its own task, so that a leaderless
-//! partition does not delay the others. Markers for partitions on other brokers are sent there, and deleted
-//! partitions are skipped. The shard is notified once all markers are committed. All tasks end when
+//! partition does not delay the others. Markers for partitions on other brokers are sent there, and those for
+//! deleted topics are deferred until these are restored or purged. The shard is notified once all markers are committed. All tasks end when
 //! leadership is lost; the next leader starts over.
 
 use std::collections::BTreeMap;
@@ -12,6 +12,7 @@ use std::time::Duration;
 use coordinator::runtime::Submitted;
 use coordinator::txn::{Markers, TxnRequest, TxnResponse};
 use futures_util::future::{join, join_all};
+use metadata::MetadataImage;
 use model::{BrokerId, EndTxnMarker, ErrorCode, TopicPartition, TransactionMarker};
 use network::task;
 use node::clock;
@@ -21,6 +22,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::TransactionCoordinator;
+use super::routing::{Deferrals, Route, route};
 use crate::Transactions;
 use crate::markers::TransactionEnd;
 
@@ -134,10 +136,12 @@ impl MarkerWriter {
             },
             transaction_version: markers.client_version.level(),
         };
-        let mut left = markers.partitions;
+        let (mut left, mut deferrals) = (markers.partitions.clone(), Deferrals::default());
         let mut backoff = BACKOFF_MIN;
         while !left.is_empty() {
-            let outcomes = self.write(&left, end).await;
+            let image = self.service.node.image();
+            deferrals.add(&image, &markers, &left);
+            let outcomes = self.write(image, &markers, &left, end).await;
             if outcomes.contains(&Outcome::Fenced) {
                 tracing::warn!(
                     transactional_id = &*markers.id.transactional_id,
@@ -151,8 +155,9 @@ impl MarkerWriter {
                 self.wait(&mut backoff).await;
             }
         }
+        let deferred = deferrals.into_list();
         loop {
-            let written = TxnRequest::MarkersWritten(markers.id.clone());
+            let written = TxnRequest::MarkersDeferred(markers.id.clone(), deferred.clone());
             let submitted = self.coordinator.runtime.submit(self.partition, clock::read(), written);
             match submitted {
                 // No need to wait for the commit: if the record is lost, the markers are written again.
@@ -169,27 +174,27 @@ impl MarkerWriter {
     }
 
     /// Makes one attempt to write the markers, and returns one outcome per partition.
-    async fn write(&self, partitions: &[TopicPartition], end: TransactionEnd) -> Vec<Outcome> {
-        let image = self.service.node.image();
+    async fn write(
+        &self,
+        image: Arc<MetadataImage>,
+        markers: &Markers,
+        partitions: &[TopicPartition],
+        end: TransactionEnd,
+    ) -> Vec<Outcome> {
         let mut outcomes = vec![Outcome::Retry; partitions.len()];
         let mut appended = Vec::new();
         let mut by_leader: BTreeMap<BrokerId, Vec<usize>> = BTreeMap::new();
         for (position, id) in partitions.iter().enumerate() {
-            let partition = image.topic(&id.topic).and_then(|topic| topic.partition(id.partition));
-            let Some(partition) = partition else {
-                // The partition was deleted, so no reader can see the transaction there.
-                outcomes[position] = Outcome::Done;
-                continue;
-            };
-            match partition.leader {
-                None => {}
-                Some(leader) if leader == self.service.node.node_id => {
+            match route(&image, markers, id) {
+                Route::Skip => outcomes[position] = Outcome::Done,
+                Route::Wait => {}
+                Route::Leader(leader) if leader == self.service.node.node_id => {
                     match self.service.append_marker(id, end) {
                         Ok(marker) => appended.push((position, marker)),
                         Err(error) => outcomes[position] = outcome(id, error),
                     }
                 }
-                Some(leader) => by_leader.entry(leader).or_default().push(position),
+                Route::Leader(leader) => by_leader.entry(leader).or_default().push(position),
             }
         }
         let deadline = Instant::now() + Duration::from_millis(self.coordinator.commit_timeout_ms);

@@ -36,9 +36,13 @@ pub(super) fn is_outdated(
     }
 }
 
+/// Returns whether the broker's current process started on log directories that are copies.
+pub(super) fn is_restored(image: &MetadataImage, id: BrokerId) -> bool {
+    image.broker(id).is_some_and(|broker| is_copy(broker.incarnation_id))
+}
+
 /// Returns whether the restored broker `id` is still the best leader that the partition can get.
 pub(super) fn is_last_resort(image: &MetadataImage, partition: &PartitionImage, id: BrokerId) -> bool {
-    let is_restored = |other: BrokerId| image.broker(other).is_some_and(|it| is_copy(it.incarnation_id));
     partition.isr.iter().chain(&partition.elr).all(|member| *member == id)
-        && partition.replicas.iter().all(|replica| *replica == id || is_restored(*replica))
+        && partition.replicas.iter().all(|replica| *replica == id || is_restored(image, *replica))
 }

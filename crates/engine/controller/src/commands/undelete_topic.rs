@@ -11,9 +11,10 @@ use metadata::{
     MetadataImage, MetadataRecord, PartitionImage, TopicImage, forget_topics, topic_config_records,
     topic_records,
 };
-use model::{ApiError, ErrorCode, Millis, Uuid};
+use model::{ApiError, BrokerId, ErrorCode, Millis, Uuid};
 
 use super::create_topics::{CreatedTopic, TopicNames};
+use super::restored_broker::is_restored;
 use crate::decision::Decision;
 
 pub(crate) fn decide(
@@ -31,7 +32,8 @@ pub(crate) fn decide(
     if let Err(error) = TopicNames::new(image).check(&deleted.topic.name) {
         return refuse(error);
     }
-    let partitions: Vec<_> = deleted.topic.partitions.iter().map(|last| Arc::new(next(last))).collect();
+    let partitions: Vec<_> =
+        deleted.topic.partitions.iter().map(|last| Arc::new(next(image, last))).collect();
     let created = CreatedTopic {
         id,
         partitions: i32::try_from(partitions.len()).unwrap_or(i32::MAX),
@@ -44,9 +46,16 @@ pub(crate) fn decide(
 }
 
 /// Returns the restored partition. All former ISR members may lead, even one that is down, because it may be
-/// the only one that still has the files.
-fn next(last: &PartitionImage) -> PartitionImage {
+/// the only one that still has the files. The exception is a broker that was restored from a backup, if another can lead: had
+/// that happened while the topic was deleted, nothing would have removed it from this ISR.
+fn next(image: &MetadataImage, last: &PartitionImage) -> PartitionImage {
     let mut next = PartitionImage::clone(last);
+    let is_trusted = |id: &BrokerId| !is_restored(image, *id);
+    if last.isr.iter().any(|id| is_trusted(id) && image.broker(*id).is_some_and(|broker| broker.is_active()))
+    {
+        next.isr.retain(is_trusted);
+        next.elr.retain(is_trusted);
+    }
     next.leader = None;
     next.leader_epoch.0 += 1;
     next.partition_epoch += 1;

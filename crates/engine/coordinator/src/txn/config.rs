@@ -1,7 +1,7 @@
 //! Transaction coordinator configuration (Kafka's `transaction.*` keys) and the interface to the shard's
 //! host.
 
-use model::ProducerId;
+use model::{ProducerId, Uuid};
 
 use super::TransactionVersion;
 
@@ -29,12 +29,17 @@ impl Default for TxnConfig {
     }
 }
 
-/// The services that the shard needs from the broker: cluster-wide unique producer ids and the finalised
-/// feature level.
+/// The services that the shard needs from the broker: cluster-wide unique producer ids, the finalised
+/// feature level, and topic ids.
 pub trait TxnHost: Send {
     /// Returns an unused producer id, or `None` if none is available yet and the caller should retry later.
     fn next_producer_id(&mut self) -> Option<ProducerId>;
 
     /// Returns the currently finalised `transaction.version`.
     fn transaction_version(&self) -> TransactionVersion;
+
+    /// Returns the id of the topic that has this name now. A host that never defers markers need not know.
+    fn topic_id(&self, _name: &str) -> Option<Uuid> {
+        None
+    }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use model::{ErrorCode, Millis};
 
 use super::transaction::Transaction;
-use super::txn_shard::TxnShard;
+use super::txn_shard::{TxnShard, parse_deferred_id};
 use super::{DescribedTransaction, ListFilter, ListedTransaction, TransactionState, TxnResponse, TxnSummary};
 
 impl TxnShard {
@@ -24,7 +24,10 @@ impl TxnShard {
                 && filter.states.as_ref().is_none_or(|states| states.contains(&of.state))
                 && filter.longer_than_ms.is_none_or(|limit_ms| runs_ms > limit_ms)
         };
-        let fitting = self.transactions.iter().filter(|(_, transaction)| fits(transaction));
+        let fitting = self
+            .transactions
+            .iter()
+            .filter(|(id, transaction)| fits(transaction) && parse_deferred_id(id).is_none());
         let mut listed: Vec<_> = fitting
             .map(|(transactional_id, transaction)| ListedTransaction {
                 transactional_id: Arc::clone(transactional_id),

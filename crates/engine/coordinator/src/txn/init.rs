@@ -6,7 +6,7 @@ use std::sync::Arc;
 use model::{ErrorCode, Millis, ProducerEpoch, ProducerId};
 
 use super::transaction::{Transaction, is_exhausted};
-use super::txn_shard::{TxnShard, TxnTag};
+use super::txn_shard::{TxnShard, TxnTag, parse_deferred_id};
 use super::{InitProducerId, Producer, TransactionState, TxnEffect, TxnResponse};
 use crate::shard::{Effect, Ticket};
 
@@ -57,7 +57,7 @@ impl TxnShard {
     }
 
     fn check_init(&self, request: &InitProducerId) -> Result<(), ErrorCode> {
-        if request.transactional_id.is_empty() {
+        if request.transactional_id.is_empty() || parse_deferred_id(&request.transactional_id).is_some() {
             return Err(ErrorCode::InvalidRequest);
         }
         if !(1..=self.config.timeout_max_ms).contains(&request.timeout_ms) {

@@ -27,6 +27,9 @@ impl TxnShard {
             Ok(current) => current,
             Err(error) => return Effect::Reply(ticket, TxnResponse::AddPartitions(error)),
         };
+        if partitions.iter().any(|partition| self.awaits_deferred_marker(producer.0, partition)) {
+            return Effect::Reply(ticket, TxnResponse::AddPartitions(ErrorCode::ConcurrentTransactions));
+        }
         let answer = TxnResponse::AddPartitions(ErrorCode::None);
         let is_ongoing = current.state == TransactionState::Ongoing;
         if is_ongoing && partitions.iter().all(|partition| current.partitions.contains(partition)) {
@@ -46,6 +49,7 @@ impl TxnShard {
     ) -> TxnEffect {
         let open = self.open_for(transactional_id, producer);
         let code = |partition: &TopicPartition| match open {
+            Ok(_) if self.awaits_deferred_marker(producer.0, partition) => ErrorCode::ConcurrentTransactions,
             Ok(current) if current.partitions.contains(partition) => ErrorCode::None,
             Ok(_) => ErrorCode::TransactionAbortable,
             Err(error) => error,

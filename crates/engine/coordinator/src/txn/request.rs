@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::{ErrorCode, Millis, ProducerEpoch, ProducerId, TopicPartition};
+use model::{ErrorCode, Millis, ProducerEpoch, ProducerId, TopicPartition, Uuid};
 use protocol::Str;
 
 use super::{TransactionState, TransactionVersion};
@@ -44,6 +44,15 @@ pub enum TxnRequest {
     NextMarkers,
     /// Confirms that the markers of a `Markers` are committed in every partition that still exists.
     MarkersWritten(MarkersId),
+    /// Like `MarkersWritten`, and keeps the outcome for deleted topics that may be restored. `NextMarkers` then hands it out.
+    MarkersDeferred(MarkersId, Vec<DeferredMarkers>),
+}
+
+/// The partitions of a deleted topic that need a transaction's marker if the topic is restored.
+#[derive(Clone, Debug, PartialEq)]
+pub struct DeferredMarkers {
+    pub topic_id: Uuid,
+    pub partitions: Vec<TopicPartition>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -115,6 +124,11 @@ pub struct Markers {
     pub coordinator_epoch: i32,
     pub client_version: TransactionVersion,
     pub partitions: Vec<TopicPartition>,
+    /// The topic for which these markers were deferred. They must wait while it is deleted and can be restored.
+    pub deferred_for: Option<Uuid>,
+    /// Topics that must not get these markers, because they await those of an earlier transaction of the producer. This one has
+    /// no records in them.
+    pub skipped_topics: Vec<Uuid>,
 }
 
 /// The token with which markers are acknowledged. It is not valid for another shard of the same partition or

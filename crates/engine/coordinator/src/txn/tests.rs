@@ -1,5 +1,6 @@
 //! Tests of the transaction shard.
 
+mod deferred;
 mod random;
 mod records;
 mod script;

@@ -1,18 +1,20 @@
 //! Holds the transactional ids of one partition of `__transaction_state` and routes requests to them.
 
+mod deferred;
 mod expire;
 mod markers;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::sync::Arc;
 
-use model::ProducerEpoch;
+use model::{ProducerEpoch, ProducerId, Uuid};
 use timebase::{ClockSteps, Monotonic, Now};
 
 use super::transaction::Transaction;
 use super::{TxnConfig, TxnEffect, TxnHost, TxnRequest, TxnResponse, records};
 use crate::shard::{Effect, Replay, ReplayContent, Shard, Ticket, Write};
+pub(super) use deferred::parse_deferred_id;
 use expire::Expiry;
 use markers::MarkerQueue;
 
@@ -26,6 +28,8 @@ pub struct TxnShard {
     /// The `last_producer_epoch` of writes in progress, which records do not carry.
     last_epochs: HashMap<Arc<str>, ProducerEpoch>,
     pub(super) markers: MarkerQueue,
+    /// The producers and topics of the deferred transactions among `transactions`.
+    deferred: BTreeSet<(ProducerId, Uuid)>,
     pub(super) expiry: Expiry,
 }
 
@@ -43,6 +47,7 @@ impl TxnShard {
             transactions: HashMap::new(),
             last_epochs: HashMap::new(),
             markers: MarkerQueue::default(),
+            deferred: BTreeSet::new(),
             expiry: Expiry::default(),
         }
     }
@@ -122,27 +127,29 @@ impl Shard for TxnShard {
         // Requests only stamp records. A timeout starts when its record is replayed.
         let now = now.wall;
         let mut effects = Vec::with_capacity(1);
-        let effect =
-            match request {
-                TxnRequest::InitProducerId(request) => self.init_producer_id(now, ticket, &request),
-                TxnRequest::AddPartitions { transactional_id, producer, partitions, client_version } => self
-                    .add_partitions((now, ticket), &transactional_id, producer, partitions, client_version),
-                TxnRequest::VerifyPartitions { transactional_id, producer, partitions } => {
-                    self.verify_partitions(ticket, &transactional_id, producer, &partitions)
-                }
-                TxnRequest::EndTransaction { transactional_id, producer, is_commit, client_version } => self
-                    .end_transaction((now, ticket), &transactional_id, producer, is_commit, client_version),
-                TxnRequest::Describe { transactional_id } => {
-                    Effect::ReplyWhenCommitted(ticket, self.describe(&transactional_id))
-                }
-                TxnRequest::List(filter) => Effect::ReplyWhenCommitted(ticket, self.list(now, &filter)),
-                TxnRequest::Summary => Effect::Reply(ticket, self.summary()),
-                TxnRequest::NextMarkers => {
-                    self.next_markers(ticket, &mut effects);
-                    return effects;
-                }
-                TxnRequest::MarkersWritten(id) => self.markers_written(now, ticket, &id),
-            };
+        let effect = match request {
+            TxnRequest::InitProducerId(request) => self.init_producer_id(now, ticket, &request),
+            TxnRequest::AddPartitions { transactional_id, producer, partitions, client_version } => {
+                self.add_partitions((now, ticket), &transactional_id, producer, partitions, client_version)
+            }
+            TxnRequest::VerifyPartitions { transactional_id, producer, partitions } => {
+                self.verify_partitions(ticket, &transactional_id, producer, &partitions)
+            }
+            TxnRequest::EndTransaction { transactional_id, producer, is_commit, client_version } => {
+                self.end_transaction((now, ticket), &transactional_id, producer, is_commit, client_version)
+            }
+            TxnRequest::Describe { transactional_id } => {
+                Effect::ReplyWhenCommitted(ticket, self.describe(&transactional_id))
+            }
+            TxnRequest::List(filter) => Effect::ReplyWhenCommitted(ticket, self.list(now, &filter)),
+            TxnRequest::Summary => Effect::Reply(ticket, self.summary()),
+            TxnRequest::NextMarkers => {
+                self.next_markers(ticket, &mut effects);
+                return effects;
+            }
+            TxnRequest::MarkersWritten(id) => self.markers_written(now, ticket, &id, &[]),
+            TxnRequest::MarkersDeferred(id, deferred) => self.markers_written(now, ticket, &id, &deferred),
+        };
         effects.push(effect);
         effects
     }
@@ -154,6 +161,7 @@ impl Shard for TxnShard {
         let last_epoch = self.last_epochs.remove(&transactional_id);
         let before = self.transactions.remove(&transactional_id);
         self.follow_timeouts(now, &transactional_id, (before.as_ref(), after.as_ref()));
+        self.follow_deferred(&transactional_id, after.as_ref());
         let Some(mut after) = after else {
             self.follow_markers(&transactional_id, super::TransactionState::Dead);
             return;

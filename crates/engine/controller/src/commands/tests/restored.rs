@@ -1,11 +1,12 @@
 //! Brokers that were restored from a backup, and replicas whose log could not be opened.
 
-use model::{BrokerEpoch, BrokerId, Uuid};
+use model::{BrokerEpoch, BrokerId, Millis, Uuid};
 
 use super::{World, broker};
 use crate::commands::assign_replicas_to_dirs::{self, DirectoryAssignment};
 use crate::commands::create_topics::NewTopic;
 use crate::commands::register_broker::BrokerRegistration;
+use crate::commands::{delete_topics, undelete_topic};
 use crate::restored_incarnation_id;
 use crate::test_rules::TestRules;
 
@@ -98,4 +99,20 @@ fn a_replica_that_reopens_its_log_under_another_leader_is_no_eligible_leader() {
         world.run(|image| assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(1), &[assignment]));
     }
     assert_eq!(state(&world), (Some(2), vec![2]));
+}
+
+#[test]
+fn a_broker_that_was_restored_while_a_topic_was_deleted_does_not_lead_it() {
+    let mut world = World::of("kept", &[1, 2]);
+    let topic_id = world.image.topic("kept").unwrap().id;
+    world.run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id])).remove(0).unwrap();
+    world.register(&restored(1)).unwrap();
+    world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+    for id in [1, 2] {
+        let assignment = DirectoryAssignment { topic_id, partition: 0, directory: Uuid([id; 16]) };
+        world.run(|image| {
+            assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id.into()), &[assignment])
+        });
+    }
+    assert_eq!(world.image.topic("kept").unwrap().partitions[0].leader, Some(BrokerId(2)));
 }

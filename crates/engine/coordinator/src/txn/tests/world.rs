@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI16, AtomicI64, Ordering};
 
-use model::{ErrorCode, Millis, Offset, ProducerId};
+use model::{ErrorCode, Millis, Offset, ProducerId, Uuid};
+use parking_lot::Mutex;
 use timebase::{Monotonic, Now};
 
 use crate::shard::{CoordinatorRecord, Effect, Replay, ReplayContent, Shard, Ticket, Write};
@@ -33,6 +34,8 @@ pub(super) struct Cluster {
     pub(super) version: AtomicI16,
     pub(super) next_producer_id: AtomicI64,
     pub(super) ids_left: AtomicI64,
+    /// The id that every topic name has.
+    pub(super) topic_id: Mutex<Option<Uuid>>,
 }
 
 struct Host(Arc<Cluster>);
@@ -50,6 +53,10 @@ impl TxnHost for Host {
     fn transaction_version(&self) -> TransactionVersion {
         TransactionVersion::from_level(self.0.version.load(Ordering::Relaxed))
     }
+
+    fn topic_id(&self, _: &str) -> Option<Uuid> {
+        *self.0.topic_id.lock()
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -65,6 +72,7 @@ impl World {
             version: AtomicI16::new(version),
             next_producer_id: AtomicI64::new(1),
             ids_left: AtomicI64::new(i64::MAX),
+            topic_id: Mutex::new(None),
         });
         let shard = TxnShard::new(config, 0, Box::new(Host(Arc::clone(&cluster))));
         let mut world = Self {

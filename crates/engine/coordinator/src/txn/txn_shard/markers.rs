@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use model::Millis;
 
+use super::deferred::{deferral, parse_deferred_id};
 use super::{TxnShard, TxnTag};
-use crate::shard::{Effect, Ticket};
+use crate::shard::{Effect, Ticket, Write};
 use crate::txn::transaction::Transaction;
-use crate::txn::{Markers, MarkersId, TransactionState, TxnEffect, TxnResponse};
+use crate::txn::{DeferredMarkers, Markers, MarkersId, TransactionState, TxnEffect, TxnResponse, records};
 
 /// Maximum number of transactions handed out at a time.
 const BATCH_MAX: usize = 1_000;
@@ -62,6 +63,9 @@ impl TxnShard {
         let number = self.markers.last_number;
         self.markers.sent.insert(Arc::clone(transactional_id), number);
         let coordinator_epoch = self.coordinator_epoch;
+        let deferred_for = parse_deferred_id(transactional_id).map(|(_, topic_id)| topic_id);
+        let skipped_topics =
+            self.deferred_topics(transaction.producer_id).filter(|_| deferred_for.is_none()).collect();
         Markers {
             id: MarkersId { transactional_id: Arc::clone(transactional_id), coordinator_epoch, number },
             producer: transaction.producer(),
@@ -69,6 +73,8 @@ impl TxnShard {
             coordinator_epoch,
             client_version: transaction.client_version,
             partitions: transaction.partitions.iter().cloned().collect(),
+            deferred_for,
+            skipped_topics,
         }
     }
 
@@ -79,6 +85,10 @@ impl TxnShard {
         if transaction.is_none_or(|of| !of.state.is_prepared()) {
             self.markers.sent.remove(transactional_id);
         }
+        // Deferred transactions are written in one batch with a completion.
+        self.markers
+            .sent
+            .retain(|id, _| parse_deferred_id(id).is_none() || self.transactions.contains_key(id));
     }
 
     pub(in crate::txn) fn markers_written(
@@ -86,6 +96,7 @@ impl TxnShard {
         now: Millis,
         ticket: Ticket,
         id: &MarkersId,
+        deferred: &[DeferredMarkers],
     ) -> TxnEffect {
         let is_expected = id.coordinator_epoch == self.coordinator_epoch
             && self.markers.sent.get(&id.transactional_id) == Some(&id.number);
@@ -94,9 +105,29 @@ impl TxnShard {
             // The id is from another leader epoch. The current leader hands the markers out again.
             return Effect::Reply(ticket, TxnResponse::MarkersWritten);
         };
+        let mut replies = vec![(ticket, TxnResponse::MarkersWritten)];
+        if parse_deferred_id(&id.transactional_id).is_some() {
+            let records = vec![records::tombstone(&id.transactional_id)];
+            return Effect::Write(Write { records, producer: None, replies, tag: TxnTag::default() });
+        }
+        let deferrals: Vec<_> = deferred.iter().map(|markers| deferral(prepared, markers)).collect();
         let completed = prepared.completed(now);
-        let replies = vec![(ticket, TxnResponse::MarkersWritten)];
-        self.put(&id.transactional_id, &completed, replies, TxnTag::default())
+        if deferrals.is_empty() {
+            return self.put(&id.transactional_id, &completed, replies, TxnTag::default());
+        }
+        if let Some(waiting) = self.markers.waiting.take() {
+            let batch = deferrals.iter().map(|(id, deferred)| self.dispatch_markers(id, deferred)).collect();
+            replies.push((waiting, TxnResponse::NextMarkers(batch)));
+        }
+        let tag = TxnTag(Some(Arc::clone(&id.transactional_id)));
+        let mut effect = self.put(&id.transactional_id, &completed, replies, tag);
+        if let Effect::Write(write) = &mut effect {
+            // The deferrals come first, so that the outcome is never forgotten without them.
+            let version = self.host.transaction_version();
+            let first = deferrals.iter().map(|(id, deferred)| records::record(id, deferred, version));
+            write.records = first.chain(std::mem::take(&mut write.records)).collect();
+        }
+        effect
     }
 
     /// Updates the queue after a transaction's record was replayed.
