@@ -7,8 +7,8 @@ use controller::{ConfigRules, TopicRules};
 use metadata::{ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode};
 use network::tls::ServerTls;
-use node::topics::{REMOTE_LOG_METADATA, SCHEMAS};
-use node::{clock, remote_log_metadata, schemas_topic};
+use node::topics::REMOTE_LOG_METADATA;
+use node::{clock, internal_topics, schemas_topic};
 use storage::fs::serving::run_blocking;
 
 /// Validation rules from the table of keys, combined with this broker's defaults.
@@ -35,16 +35,12 @@ impl ConfigRules for KeyRules {
                 let after =
                     |name: &str| overrides.iter().find(|(key, _)| *key == name).map(|(_, value)| *value);
                 config::validate_tiered_before(|name| before.and_then(|before| before.get(name)), after)?;
-                // Without remote storage, the name is free for other uses, such as Kafka's own tests.
-                let is_in_use = self.config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
-                if *resource.name == *REMOTE_LOG_METADATA && is_in_use {
-                    let overrides: ConfigImage = overrides.iter().copied().collect();
-                    let settings = TopicConfig::new(&self.config, &dynamic, &overrides);
-                    remote_log_metadata::check_settings(&settings)?;
-                }
-                if *resource.name == *SCHEMAS {
-                    schemas_topic::check_settings(&self.config, image, &overrides.iter().copied().collect())?;
-                }
+                internal_topics::check_settings(
+                    &self.config,
+                    image,
+                    &resource.name,
+                    &overrides.iter().copied().collect(),
+                )?;
                 config::validate_topic_configs(&self.config, &dynamic, overrides)?;
                 check_schema_validation(&self.config, &dynamic, &resource.name, before, overrides)
             }
@@ -71,17 +67,15 @@ impl ConfigRules for KeyRules {
     }
 
     fn must_be_configured(&self, topic: &str) -> bool {
-        topic == REMOTE_LOG_METADATA
+        internal_topics::is_checked_at_creation(topic)
     }
 
     fn check_deletion(&self, image: &MetadataImage, topic: &str) -> Result<(), ApiError> {
-        schemas_topic::check_deletion(image, topic)?;
-        if topic == REMOTE_LOG_METADATA { remote_log_metadata::check_deletion(image) } else { Ok(()) }
+        internal_topics::check_deletion(&self.config, image, topic)
     }
 
     fn check_growth(&self, image: &MetadataImage, topic: &str) -> Result<(), ApiError> {
-        schemas_topic::check_growth(image, topic)?;
-        if topic == REMOTE_LOG_METADATA { remote_log_metadata::check_growth() } else { Ok(()) }
+        internal_topics::check_growth(image, topic)
     }
 
     fn topic_rules(&self, image: &MetadataImage, topic: &str) -> TopicRules {

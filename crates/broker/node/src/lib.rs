@@ -20,6 +20,7 @@ pub mod delegation_tokens;
 pub mod descriptors;
 pub mod end_offsets;
 pub mod http;
+pub mod internal_topics;
 pub mod leader_offsets;
 pub mod live_configs;
 pub mod log_tail;

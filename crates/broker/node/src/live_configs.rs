@@ -19,9 +19,9 @@ use crate::authorization::audit::AuditTrail;
 use crate::client_quotas::ClientQuotas;
 use crate::client_telemetry::ClientTelemetry;
 use crate::delegation_tokens::DelegationTokens;
+use crate::internal_topics;
 use crate::peers::Peers;
-use crate::remote_log_metadata;
-use crate::topics::{REMOTE_LOG_METADATA, may_be_tiered, may_validate_schemas};
+use crate::topics::{may_be_tiered, may_validate_schemas};
 
 /// The configuration of this broker and of its topics, as of the current image.
 #[derive(Debug)]
@@ -116,9 +116,7 @@ impl TopicConfigs for LiveConfigs {
         config.tiered = config.tiered.filter(|_| may_be_tiered(topic));
         config.schema_validation =
             config.schema_validation.filter(|_| may_validate_schemas(&self.config, topic));
-        if topic == REMOTE_LOG_METADATA {
-            remote_log_metadata::force_infinite_retention(&mut config);
-        }
+        internal_topics::force_log_config(&self.config, topic, &mut config);
         config
     }
 

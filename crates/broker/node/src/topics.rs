@@ -35,12 +35,15 @@ pub fn may_be_tiered(name: &str) -> bool {
     name != REMOTE_LOG_METADATA && !is_internal(name)
 }
 
+/// Returns whether this node writes its audit log to the topic.
+pub(crate) fn is_audit_topic(config: &Config, name: &str) -> bool {
+    config.get_str(keys::OTTLA_AUDIT) == "topic" && config.get_str(keys::OTTLA_AUDIT_TOPIC) == name
+}
+
 /// Returns whether a topic may validate its records against the schema registry. Those that brokers write to may not.
 #[must_use]
 pub fn may_validate_schemas(config: &Config, name: &str) -> bool {
-    let is_audit_log =
-        config.get_str(keys::OTTLA_AUDIT) == "topic" && config.get_str(keys::OTTLA_AUDIT_TOPIC) == name;
-    !is_audit_log
+    !is_audit_topic(config, name)
         && !is_internal(name)
         && ![SCHEMAS, REMOTE_LOG_METADATA, CRUISE_CONTROL_METRICS].contains(&name)
 }
