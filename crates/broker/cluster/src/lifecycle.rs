@@ -13,7 +13,7 @@ use std::time::Duration;
 use config::keys;
 use controller::{BrokerHeartbeat, BrokerRegistration, HeartbeatReply};
 use metadata::{MetadataDelta, MetadataImage};
-use model::{ApiError, BrokerId, ErrorCode, Uuid};
+use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Uuid};
 use node::Node;
 use node::cordons;
 use parking_lot::Mutex;
@@ -94,6 +94,9 @@ impl Lifecycle {
         if has_new_cordons || is_other_leaving(self.node.node_id, image, delta) {
             self.request_heartbeat();
         }
+        if was_decommissioned(self.node.node_id, self.node.broker_epoch(), image, delta) {
+            self.give_up_epoch();
+        }
         self.follow_decommission(image);
     }
 
@@ -103,10 +106,7 @@ impl Lifecycle {
         let node = &self.node;
         let Some(own) = &node.registration else { return };
         match image.broker(node.node_id) {
-            None if node.is_registered() && node.is_decommissioned(image) => {
-                node.registered_epoch.store(-1, Ordering::Release);
-                self.request_heartbeat();
-            }
+            None if node.is_registered() && node.is_decommissioned(image) => self.give_up_epoch(),
             Some(broker) if !node.is_registered() && broker.incarnation_id == own.incarnation_id => {
                 node.registered_epoch.store(broker.epoch.0, Ordering::Release);
             }
@@ -116,6 +116,11 @@ impl Lifecycle {
             )),
             _ => {}
         }
+    }
+
+    fn give_up_epoch(&self) {
+        self.node.registered_epoch.store(-1, Ordering::Release);
+        self.request_heartbeat();
     }
 
     /// Waits until the decommission of this broker is cancelled, and registers it again.
@@ -291,17 +296,51 @@ fn is_other_leaving(node_id: BrokerId, image: &MetadataImage, delta: &MetadataDe
     others.filter_map(|id| image.broker(*id)).any(|broker| broker.in_controlled_shutdown && !broker.fenced)
 }
 
+/// Returns whether a decommission ended the registration with `epoch` in this step. If the same step cancelled the decommission,
+/// the image has no trace of it. A broker that an operator merely unregistered stays out until it is restarted.
+fn was_decommissioned(
+    id: BrokerId,
+    epoch: BrokerEpoch,
+    image: &MetadataImage,
+    delta: &MetadataDelta,
+) -> bool {
+    let is_removed = delta.brokers_changed.contains(&id) && image.broker(id).is_none();
+    is_removed && (0..=image.offset().0).contains(&epoch.0) && delta.may_change_node_states()
+}
+
 #[cfg(test)]
 mod tests {
-    use metadata::MetadataRecord;
-    use model::Offset;
+    use metadata::{MetadataRecord, NodeState, node_state_record};
+    use model::{Millis, Offset};
     use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
+    use protocol::records::metadata::unregister_broker_record::UnregisterBrokerRecord;
 
     use super::*;
 
     fn register(broker_id: i32, in_controlled_shutdown: bool) -> MetadataRecord {
         let fenced = false;
         RegisterBrokerRecord { broker_id, fenced, in_controlled_shutdown, ..Default::default() }.into()
+    }
+
+    #[test]
+    fn a_decommission_that_is_cancelled_as_it_finishes_ends_the_registration() {
+        let (id, epoch) = (BrokerId(1), BrokerEpoch(0));
+        let is_ended_by = |records: &[MetadataRecord]| {
+            let mut image = MetadataImage::default();
+            image.apply(&[register(1, false)], Offset(0)).unwrap();
+            let delta = image.apply(records, Offset(3)).unwrap();
+            was_decommissioned(id, epoch, &image, &delta)
+        };
+        let unregister =
+            || UnregisterBrokerRecord { broker_id: 1, broker_epoch: 0, ..Default::default() }.into();
+        let finished = NodeState::Decommissioned { since: Millis(0), directories: vec![Uuid([1; 16])] };
+        assert!(is_ended_by(&[
+            unregister(),
+            node_state_record(id, Some(&finished)),
+            node_state_record(id, None)
+        ]));
+        assert!(!is_ended_by(&[unregister()]));
+        assert!(!is_ended_by(&[node_state_record(id, None)]));
     }
 
     #[test]
