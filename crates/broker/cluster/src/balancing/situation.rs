@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use balancer::BrokerState;
+use controller::without_leaving_additions;
 use metadata::MetadataImage;
 use model::{BrokerEpoch, BrokerId};
 use timebase::Monotonic;
@@ -66,7 +67,12 @@ impl Situation {
         let (mut with_replicas, mut manual_moves) = (BTreeSet::<BrokerId>::new(), 0);
         for (_, _, partition) in partitions(image) {
             with_replicas.extend(&partition.replicas);
-            manual_moves += usize::from(partition.is_moving() && !partition.is_moved_by_controller());
+            // An internal topic that grows onto a broker that is down waits for that broker, not for an operator.
+            let is_stalled = || {
+                without_leaving_additions(partition, |id| state_of(image, id) == BrokerState::Down).is_some()
+            };
+            manual_moves +=
+                usize::from(partition.is_moving() && !partition.is_moved_by_controller() && !is_stalled());
         }
         let ids = image.brokers().map(|broker| broker.id).chain(with_replicas.iter().copied());
         let mut states: BTreeMap<BrokerId, BrokerState> = ids.map(|id| (id, state_of(image, id))).collect();

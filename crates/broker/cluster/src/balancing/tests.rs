@@ -302,3 +302,19 @@ fn a_replica_that_is_being_added_to_an_internal_topic_need_not_move() {
     cluster.apply(&[grows.into()]);
     assert_eq!(cluster.refusal(&[2]), "");
 }
+
+#[test]
+fn an_internal_topic_that_grows_onto_a_dead_broker_is_no_manual_reassignment() {
+    let mut cluster = Cluster::new(4, &[&[1]]);
+    let (replicas, adding_replicas) = (Some(vec![1, 2]), Some(vec![2]));
+    cluster.apply(&[PartitionChangeRecord {
+        topic_id: TOPIC,
+        partition_id: 0,
+        replicas,
+        adding_replicas,
+        ..Default::default()
+    }
+    .into()]);
+    cluster.register(2, true, 0);
+    assert_eq!([cluster.waiting_for(99), cluster.waiting_for(100)], ["broker 2 is down", ""]);
+}

@@ -60,12 +60,21 @@ pub(crate) fn drop_leaving_additions(
     rules: &dyn ConfigRules,
     wanted: &[InternalTopic],
 ) -> Decision<usize> {
-    let is_leaving = |id| image.is_leaving(id) || image.broker(id).is_none();
+    drop_additions(image, rules, wanted, |id| image.is_leaving(id) || image.broker(id).is_none())
+}
+
+/// Stops adding replicas on the brokers for which `is_given_up` holds. Returns the number of changed partitions.
+pub(crate) fn drop_additions(
+    image: &MetadataImage,
+    rules: &dyn ConfigRules,
+    wanted: &[InternalTopic],
+    is_given_up: impl Fn(BrokerId) -> bool,
+) -> Decision<usize> {
     let mut records = Vec::new();
     for topic in wanted.iter().filter_map(|internal| image.topic(internal.name)) {
         // In a partition without a leader, a new replica may be the only one that has all records.
         for (index, partition) in (0..).zip(&topic.partitions).filter(|(_, it)| it.leader.is_some()) {
-            let Some(replicas) = without_leaving_additions(partition, is_leaving) else { continue };
+            let Some(replicas) = without_leaving_additions(partition, &is_given_up) else { continue };
             let adding = partition.adding.iter().copied().filter(|id| replicas.contains(id)).collect();
             let topic_rules = rules.topic_rules(image, &topic.name);
             let change = PartitionChange::of(image, topic_rules, (topic.id, index), partition);

@@ -6,8 +6,8 @@ use model::{ApiError, BrokerId};
 
 use super::Controller;
 use crate::commands::change_node_state::{self, NodeChange};
-use crate::commands::finish_decommission;
 use crate::commands::move_replicas::{self, PlannedMove};
+use crate::commands::{finish_decommission, raise_internal_topics};
 use crate::voters::Voter;
 
 impl Controller {
@@ -43,8 +43,8 @@ impl Controller {
         self.command(|image| move_replicas::start(image, self.rules(), moves, default_rate)).await
     }
 
-    /// Abandons the controller's own moves that cannot finish, such as those to a `lost` broker, and returns their number. Updates the
-    /// throttles of the others.
+    /// Abandons the controller's own moves that cannot finish, such as those to a `lost` broker, including the growth of internal topics. Returns
+    /// their number, and updates the throttles of the others.
     ///
     /// # Errors
     /// The records could not be committed.
@@ -53,7 +53,14 @@ impl Controller {
         lost: &BTreeSet<BrokerId>,
         default_rate: i64,
     ) -> Result<usize, ApiError> {
-        self.command(|image| move_replicas::supervise(image, self.rules(), lost, default_rate)).await
+        let internal = &self.options.duties.internal_topics;
+        let dropped = self.command(|image| {
+            raise_internal_topics::drop_additions(image, self.rules(), internal, |id| lost.contains(&id))
+        });
+        let dropped = dropped.await?;
+        let abandoned =
+            self.command(|image| move_replicas::supervise(image, self.rules(), lost, default_rate));
+        Ok(dropped + abandoned.await?)
     }
 
     /// Unregisters the decommissioning nodes that have no replicas left, and returns them. They may still be voters.
