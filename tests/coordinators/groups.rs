@@ -90,3 +90,25 @@ fn empty_offsets_topic_has_no_files() {
     let partitions = files.filter(|name| name.to_string_lossy().starts_with("__consumer_offsets-")).count();
     assert_eq!(partitions, 1, "only the partition of the group");
 }
+
+#[test]
+fn changes_that_would_lose_committed_offsets_are_refused() {
+    let cluster = tests::cluster::Cluster::start(1, &["offsets.topic.num.partitions=2"]);
+    cluster.create_topic(testkit::requests::topic("orders", 1, 1));
+    cluster.ottla(&["produce", "orders"]).stdin("a\n").succeeds();
+    cluster.ottla(&["consume", "orders", "-g", "readers", "-n", "1"]).succeeds();
+    let delete = ["topic", "delete", "__consumer_offsets", "--yes"];
+    for (change, reason) in [
+        (&["topic", "add-partitions", "__consumer_offsets", "--by", "1", "--yes"][..], "wrong partition"),
+        (
+            &["config", "set", "topic:__consumer_offsets", "cleanup.policy=delete"],
+            "Set cleanup.policy=compact",
+        ),
+        (&delete, "first run `ottla config unset topic:__consumer_offsets cleanup.policy`"),
+    ] {
+        let refused = cluster.ottla(change).fails();
+        assert!(refused.stderr.contains(reason), "{refused}");
+    }
+    cluster.ottla(&["config", "unset", "topic:__consumer_offsets", "cleanup.policy"]).succeeds();
+    cluster.ottla(&delete).succeeds();
+}
