@@ -17,7 +17,7 @@ use model::{BrokerEpoch, BrokerId, LeaderEpoch, Uuid};
 use protocol::unclean_election::{LogEnd, PARTITIONS_MAX, ReplicaLog};
 use timebase::Monotonic;
 
-use crate::partition_change::is_locating_log;
+use crate::partition_change::{is_locating_log, is_online};
 
 /// Time that an automatic election waits for offline replicas, so that the first broker of a starting cluster does not win.
 pub(crate) const OFFLINE_GRACE_MS: i64 = 5_000;
@@ -200,12 +200,6 @@ impl LogSurvey {
             partition.is_some_and(|partition| partition.partition_epoch == survey.partition_epoch)
         });
     }
-}
-
-/// Returns whether the broker is active and the directory that holds its replica is online.
-pub(crate) fn is_online(image: &MetadataImage, partition: &PartitionImage, id: BrokerId) -> bool {
-    let directory = partition.directory(id).unwrap_or(Uuid::UNASSIGNED_DIR);
-    image.broker(id).is_some_and(|broker| broker.is_active() && broker.has_online(directory))
 }
 
 fn is_active(image: &MetadataImage, id: BrokerId) -> bool {

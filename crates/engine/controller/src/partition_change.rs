@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! leader       the current one, if still valid ▶ the first replica in the ISR ▶ an eligible leader replica, once the ISR
-//!              is empty ▶ the last known leader, once those are gone too ▶ any replica, if the topic allows it ▶ none
+//!              is empty ▶ in an unclean election, the replica that `log_survey` chose ▶ none
 //!              A broker in maintenance or being decommissioned leads only if no other replica with free space can
 //! ISR          fenced, stopping or lagging brokers leave it. Without a leader the last members stay, or become eligible
 //!              leader replicas if the cluster has them enabled (KIP-966)
@@ -32,8 +32,8 @@ pub(crate) enum Election {
     Any,
     /// Elects the first replica if it has all committed records.
     Preferred,
-    /// Like `Any`, but falls back to a replica that may have lost records.
-    Unclean,
+    /// Like `Any`, but falls back to this replica, which may have lost records or its whole disk.
+    Unclean(BrokerId),
 }
 
 /// A builder for the change of one partition.
@@ -62,8 +62,6 @@ pub(crate) struct PartitionChange<'a> {
     is_placed_by_operator: bool,
     /// New terms for the reassignment that runs after this change.
     move_terms: Option<MoveTerms>,
-    /// Brokers that an unclean election may choose although their replica's directory is gone.
-    may_start_empty: &'a [BrokerId],
 }
 
 impl<'a> PartitionChange<'a> {
@@ -80,7 +78,7 @@ impl<'a> PartitionChange<'a> {
             before,
             topic_id,
             index,
-            election: if rules.unclean_leader_election { Election::Unclean } else { Election::Any },
+            election: Election::Any,
             successor: None,
             is_new_leadership: false,
             distrusted: None,
@@ -93,7 +91,6 @@ impl<'a> PartitionChange<'a> {
             recovery: before.leader_recovery_state,
             is_placed_by_operator: false,
             move_terms: None,
-            may_start_empty: &[],
         }
     }
 
@@ -108,14 +105,6 @@ impl<'a> PartitionChange<'a> {
     #[must_use]
     pub(crate) fn election(mut self, election: Election) -> Self {
         self.election = election;
-        self
-    }
-
-    /// Lets an unclean election choose one of `brokers` as a last resort, even if the disk with its replica was replaced. Only an
-    /// operator may ask for this: the other replicas will truncate their logs to that of the empty leader.
-    #[must_use]
-    pub(crate) fn may_start_empty(mut self, brokers: &'a [BrokerId]) -> Self {
-        self.may_start_empty = brokers;
         self
     }
 
@@ -198,9 +187,12 @@ impl<'a> PartitionChange<'a> {
 
     /// Elects the leader and returns the change record, or `None` if nothing changes.
     pub(crate) fn build(mut self) -> Option<MetadataRecord> {
-        self.complete_move();
+        if !matches!(self.election, Election::Unclean(_)) {
+            // An unclean election replaces the ISR, and its choice may be a replica that the move would remove.
+            self.complete_move();
+        }
         self.track_eligible();
-        if self.isr.is_empty() && !self.keeps_eligible && self.election != Election::Unclean {
+        if self.isr.is_empty() && !self.keeps_eligible {
             // The last ISR members stay and may lead: no other replica is known to have more records.
             let stays = |id: &&BrokerId| self.replicas.contains(id) && self.disqualified != Some(**id);
             self.isr = self.before.isr.iter().filter(stays).copied().collect();
@@ -218,8 +210,7 @@ impl<'a> PartitionChange<'a> {
         if is_new {
             record.leader = leader.map_or(NO_LEADER, |leader| leader.0);
         }
-        let may_be_empty = self.keeps_eligible || self.disqualified.is_some();
-        if self.isr != self.before.isr && (may_be_empty || !self.isr.is_empty()) {
+        if self.isr != self.before.isr {
             record.isr = Some(numbers(&self.isr));
         }
         if self.elr != self.before.elr {
@@ -230,7 +221,7 @@ impl<'a> PartitionChange<'a> {
         }
         self.note_last_leader(&mut record, leader);
         self.note_replicas(&mut record);
-        if let Some(empty) = leader.filter(|leader| !self.is_replica_online(*leader)) {
+        if let Some(empty) = leader.filter(|leader| !is_online(self.image, self.before, *leader)) {
             let directory = |id: &BrokerId| {
                 if *id == empty { default_directory(self.image, empty) } else { self.directory(*id) }
             };
@@ -324,7 +315,7 @@ impl<'a> PartitionChange<'a> {
     fn elected(&self) -> (Option<BrokerId>, bool) {
         let has_everything = |id: &BrokerId| {
             let is_eligible = self.keeps_eligible && self.isr.is_empty() && self.elr.contains(id);
-            (self.isr.contains(id) || is_eligible) && self.is_replica_online(*id)
+            (self.isr.contains(id) || is_eligible) && is_online(self.image, self.before, *id)
         };
         let first = self.replicas.first().copied().filter(|_| self.election == Election::Preferred);
         let has_space = |id: &BrokerId| !self.image.is_replica_full(self.before, *id);
@@ -340,53 +331,18 @@ impl<'a> PartitionChange<'a> {
             .or(current)
             .or_else(|| self.replicas.iter().copied().filter(has_everything).find(has_space))
             .or_else(|| self.replicas.iter().copied().find(has_everything));
-        if clean.is_some() {
-            return (clean, false);
+        match (clean, self.election) {
+            (None, Election::Unclean(chosen)) => (Some(chosen), true),
+            _ => (clean, false),
         }
-        let last_known = self.last_known_leader();
-        let any = || {
-            let with_log = self.replicas.iter().copied().find(|id| self.is_replica_online(*id));
-            with_log.or_else(|| self.replicas.iter().copied().find(|id| self.can_start_empty(*id)))
-        };
-        let may_lose = self.election == Election::Unclean && !self.complete_replica_may_return();
-        let unclean = last_known.or_else(|| any().filter(|_| may_lose));
-        (unclean, unclean.is_some())
-    }
-
-    fn last_known_leader(&self) -> Option<BrokerId> {
-        let recorded = match self.before.last_known_elr.as_slice() {
-            [last] => Some(*last),
-            _ => None,
-        };
-        // A leader that is distrusted by this very change is not recorded yet.
-        let last = self.before.leader.or(recorded).filter(|last| self.disqualified != Some(*last))?;
-        let is_last_resort = self.keeps_eligible && self.isr.is_empty() && self.elr.is_empty();
-        (is_last_resort && self.replicas.contains(&last) && self.is_replica_online(last)).then_some(last)
-    }
-
-    /// Returns whether a live replica that was complete when the topic was deleted is still searching for its
-    /// files.
-    fn complete_replica_may_return(&self) -> bool {
-        let is_up = |id: &BrokerId| self.image.broker(*id).is_some_and(|broker| broker.is_active());
-        let mut had_everything = self.before.isr.iter().chain(&self.before.elr);
-        had_everything.any(|id| is_locating_log(self.before, *id) && is_up(id))
-    }
-
-    /// Returns whether the broker is active and the directory that holds its replica is online.
-    fn is_replica_online(&self, id: BrokerId) -> bool {
-        let directory = self.before.directory(id).unwrap_or(Uuid::UNASSIGNED_DIR);
-        self.image.broker(id).is_some_and(|broker| broker.is_active() && broker.has_online(directory))
-    }
-
-    fn can_start_empty(&self, id: BrokerId) -> bool {
-        self.may_start_empty.contains(&id)
-            && self.image.broker(id).is_some_and(|broker| broker.is_active())
-            && self.image.is_directory_missing(self.before, id)
     }
 
     fn note_last_leader(&self, record: &mut PartitionChangeRecord, leader: Option<BrokerId>) {
         let known = &self.before.last_known_elr;
-        let last_leader = self.before.leader.filter(|last| self.disqualified != Some(*last));
+        let last_leader = self
+            .before
+            .leader
+            .filter(|last| self.disqualified != Some(*last) && self.replicas.contains(last));
         if let (Some([]), Some(last)) = (record.isr.as_deref(), last_leader) {
             if **known != [last] {
                 record.last_known_elr = Some(vec![last.0]);
@@ -413,6 +369,12 @@ impl<'a> PartitionChange<'a> {
     fn directory(&self, id: BrokerId) -> Uuid {
         self.before.directory(id).unwrap_or_else(|| default_directory(self.image, id))
     }
+}
+
+/// Returns whether the broker is active and the directory that holds its replica is online.
+pub(crate) fn is_online(image: &MetadataImage, partition: &PartitionImage, id: BrokerId) -> bool {
+    let directory = partition.directory(id).unwrap_or(Uuid::UNASSIGNED_DIR);
+    image.broker(id).is_some_and(|broker| broker.is_active() && broker.has_online(directory))
 }
 
 /// Returns whether the broker is still searching for the log of a deleted topic that is being restored.

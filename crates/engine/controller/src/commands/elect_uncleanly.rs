@@ -7,8 +7,8 @@ use timebase::Monotonic;
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::log_survey::{Choice, LogSurvey, Trigger, is_online};
-use crate::partition_change::{Election, PartitionChange};
+use crate::log_survey::{Choice, LogSurvey, Trigger};
+use crate::partition_change::{Election, PartitionChange, is_online};
 
 /// The response is the number of partitions that got a leader.
 pub(crate) fn decide(
@@ -65,9 +65,7 @@ pub(super) fn elect(
         .collect();
     tracing::warn!(topic = %topic.name, partition = index, %leader, ?log_ends, "unclean leader election; records that the new leader lacks are lost");
     let rules = rules.topic_rules(image, &topic.name);
-    let change = PartitionChange::of(image, rules, id, partition).election(Election::Unclean);
-    let change = change.isr(vec![leader]).recovery(metadata::LeaderRecoveryState::Recovering);
-    change.may_start_empty(&[leader]).build()
+    PartitionChange::of(image, rules, id, partition).election(Election::Unclean(leader)).build()
 }
 
 /// Returns whether waiting for further replicas is pointless: none is known to be complete, and the last leader is online. Only

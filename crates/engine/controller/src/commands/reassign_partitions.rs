@@ -4,7 +4,7 @@
 //! into the ISR. A reassignment that lowers the replication factor also waits until all remaining replicas are in
 //! the ISR. If there is nothing to wait for, it completes immediately.
 
-use metadata::{LeaderRecoveryState, MetadataImage, MetadataRecord, MoveReason, MoveTerms};
+use metadata::{MetadataImage, MetadataRecord, MoveReason, MoveTerms};
 use model::{ApiError, BrokerId, ErrorCode};
 
 use super::create_topics::check_assignment;
@@ -107,17 +107,12 @@ fn cancel(change: PartitionChange<'_>, name: &str, index: i32) -> Result<Option<
         return Err(ErrorCode::NoReassignmentInProgress.into());
     }
     let replicas = partition.original_replicas();
-    if partition.isr.iter().any(|id| replicas.contains(id)) {
-        return Ok(change.replicas(replicas, Vec::new(), Vec::new()).build());
-    }
-    // Only new replicas are in sync, so an old one would have to lead with incomplete data.
-    if !change.rules().unclean_leader_election {
+    // If only new replicas are in sync, the partition loses its leader until an unclean election has compared the old ones.
+    if !partition.isr.iter().any(|id| replicas.contains(id)) && !change.rules().unclean_leader_election {
         let message = format!(
             "Unable to revert partition assignment for {name}:{index} because it would require an unclean leader election."
         );
         return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
     }
-    let first = replicas.iter().take(1).copied().collect();
-    let change = change.replicas(replicas, Vec::new(), Vec::new()).isr(first);
-    Ok(change.recovery(LeaderRecoveryState::Recovering).build())
+    Ok(change.replicas(replicas, Vec::new(), Vec::new()).build())
 }

@@ -92,8 +92,15 @@ fn reassignment_does_not_complete_with_an_empty_isr() {
 
 #[test]
 fn recovered_leader_updates_the_recovery_state() {
-    let mut image = image();
-    let unclean = applied(&image, |change| change.isr(Vec::new()).election(Election::Unclean));
+    let emptied = PartitionChangeRecord {
+        topic_id: TOPIC,
+        partition_id: 0,
+        leader: NO_LEADER,
+        isr: Some(Vec::new()),
+        ..PartitionChangeRecord::default()
+    };
+    let mut image = image_with(&image(), &[emptied.into()]);
+    let unclean = applied(&image, |change| change.election(Election::Unclean(BrokerId(1))));
     let unclean = unclean.unwrap();
     assert_eq!(
         (unclean.isr, unclean.leader_recovery_state),
@@ -101,27 +108,8 @@ fn recovered_leader_updates_the_recovery_state() {
     );
     let before = partition(&image);
     let change = PartitionChange::of(&image, RULES, (TOPIC, 0), &before).isr(Vec::new());
-    let record = change.election(Election::Unclean).build().unwrap();
+    let record = change.election(Election::Unclean(BrokerId(1))).build().unwrap();
     image = image_with(&image, &[record]);
     let recovered = applied(&image, |change| change.recovery(LeaderRecoveryState::Recovered)).unwrap();
     assert_eq!(recovered.leader_recovery_state, LeaderRecoveryState::Recovered);
-}
-
-#[test]
-fn no_unclean_election_while_a_complete_replica_locates_its_log() {
-    let directories = vec![Uuid::DELETED_DIR, Uuid::UNASSIGNED_DIR, Uuid::UNASSIGNED_DIR];
-    let change = PartitionChangeRecord {
-        topic_id: TOPIC,
-        partition_id: 0,
-        leader: NO_LEADER,
-        isr: Some(vec![1]),
-        directories: Some(directories),
-        ..PartitionChangeRecord::default()
-    };
-    let image = image_with(&image(), &[change.into()]);
-    let unclean = |image: &MetadataImage| applied(image, |change| change.election(Election::Unclean));
-    assert_eq!(unclean(&image), None);
-    let away = RegisterBrokerRecord { broker_id: 1, fenced: true, ..Default::default() };
-    let after = unclean(&image_with(&image, &[away.into()])).unwrap();
-    assert_eq!((after.leader, after.isr), (Some(BrokerId(2)), vec![BrokerId(2)]));
 }

@@ -74,6 +74,11 @@ impl World {
     pub(super) fn restarts(&mut self, id: i32, previous_epoch: Option<BrokerEpoch>) {
         let id = u8::try_from(id).unwrap();
         let incarnation = u8::try_from(self.image.offset().0 % 100).unwrap() + 100;
+        let is_taken = self
+            .image
+            .broker(BrokerId(id.into()))
+            .is_some_and(|it| it.incarnation_id == broker(id, incarnation, None).incarnation_id);
+        let incarnation = incarnation + u8::from(is_taken);
         let again = BrokerRegistration { previous_epoch, is_fenced: true, ..broker(id, incarnation, None) };
         self.register(&again).unwrap();
     }
@@ -156,6 +161,7 @@ fn unclean_shutdown_removes_replica_from_elr() {
     world.restarts(1, None);
     assert_eq!(world.state(), "none/1 isr  elr  last 1");
     world.catches_up(1);
+    world.elect_automatically(&[]);
     assert_eq!(world.state(), "1!/2 isr 1 elr  last ", "the last leader is the best that is left");
 }
 
@@ -207,7 +213,8 @@ fn last_isr_member_keeps_leadership_after_unclean_shutdown() {
     let mut world = World::with_elr("cached", &[1, 2]);
     world.silent(&[2]);
     world.register(&broker(1, 99, None)).unwrap();
-    assert_eq!(world.state(), "1!/1 isr 1 elr  last ");
+    world.elect_automatically(&[]);
+    assert_eq!(world.state(), "1!/2 isr 1 elr  last ");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use model::BrokerId;
 use super::World;
 use crate::ConfigRules as _;
 use crate::commands::reassign_partitions::{self, Reassignment};
-use crate::partition_change::PartitionChange;
+use crate::partition_change::{PartitionChange, is_online};
 use crate::test_rules::TestRules;
 
 /// A seeded random number generator (xorshift).
@@ -79,8 +79,21 @@ impl Run {
             11 => self.reassign(),
             _ => return,
         }
+        self.elect_uncleanly();
         self.log.push(format!("broker {id}: {} committed {}", self.world.state(), self.committed));
         self.check();
+    }
+
+    /// Runs the controller's unclean elections, and checks that no online replica had more records than the winner.
+    fn elect_uncleanly(&mut self) {
+        let logs: Vec<_> =
+            self.records.iter().map(|(id, count)| (id.0, 0, i64::try_from(*count).unwrap())).collect();
+        if self.world.elect_automatically(&logs) > 0 {
+            let partition = self.partition();
+            let online =
+                partition.replicas.iter().filter(|id| is_online(&self.world.image, &partition, **id));
+            assert_eq!(online.map(|id| self.records[id]).max(), partition.leader.map(|id| self.records[&id]));
+        }
     }
 
     /// Commits a record if the partition has a leader and enough in-sync replicas.
@@ -184,6 +197,7 @@ fn run(name: &'static str, keeps_eligible: bool) -> usize {
             run.world.restarts(id, Some(run.world.epoch(id)));
             run.world.catches_up(id);
         }
+        run.elect_uncleanly();
         assert!(run.partition().leader.is_some(), "seed {seed}: {}", run.log.join("\n"));
         run.check();
         losses += run.losses;

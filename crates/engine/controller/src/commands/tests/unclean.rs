@@ -1,12 +1,14 @@
 //! Unclean elections compare the logs of the replicas.
 
-use model::{BrokerId, ErrorCode};
+use model::{BrokerId, ErrorCode, Uuid};
+use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::unclean_election::LogEnd;
 use timebase::Monotonic;
 
 use super::World;
 use crate::commands::elect_leaders::UncleanElection;
 use crate::commands::elect_uncleanly;
+use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::log_survey::{LogSurvey, OFFLINE_GRACE_MS, REPORT_TIMEOUT_MS};
 use crate::test_rules::TestRules;
 
@@ -121,5 +123,77 @@ fn a_report_expires_when_its_broker_restarts() {
     world.force_at(0, &mut survey, &[]).unwrap_err();
     world.report_all(&mut survey, &[(1, 0, 10), (2, 0, 50)]);
     world.force_at(0, &mut survey, &[]).unwrap();
+    assert_eq!(world.leader_id(), Some(2));
+}
+
+#[test]
+fn a_topic_that_allows_unclean_elections_gets_the_longest_log() {
+    let mut world = leaderless("unclean");
+    assert_eq!(world.leader_id(), None);
+    assert_eq!(world.elect_automatically(&[(1, 0, 10), (2, 0, 110)]), 1);
+    assert_eq!(world.leader_id(), Some(2));
+}
+
+#[test]
+fn an_automatic_election_gives_offline_replicas_time_to_return() {
+    let (mut world, mut survey) = (leaderless("unclean"), LogSurvey::default());
+    world.elect_at(0, &mut survey);
+    world.report_all(&mut survey, &[(1, 0, 10), (2, 0, 10)]);
+    assert_eq!(world.elect_at(OFFLINE_GRACE_MS - 1, &mut survey), 0);
+    world.catches_up(3);
+    assert_eq!(world.state(), "3/3 isr 3 elr  last ");
+}
+
+#[test]
+fn the_last_leader_does_not_win_against_a_longer_log() {
+    let mut world = World::with_elr("cached-min2", &[1, 2]);
+    world.silent(&[2]);
+    world.silent(&[1]);
+    for id in [2, 1] {
+        world.restarts(id, None);
+        world.catches_up(id);
+    }
+    assert_eq!(world.elect_automatically(&[(1, 0, 10), (2, 0, 110)]), 1);
+    assert_eq!(world.leader_id(), Some(2));
+}
+
+#[test]
+fn cancelling_a_move_whose_new_replica_leads_alone_elects_the_longest_old_log() {
+    let mut world = World::of("unclean", &[1, 2, 3]);
+    let topic_id = world.image.topic("unclean").unwrap().id;
+    let (isr, adding_replicas) = (Some(vec![3]), Some(vec![3]));
+    let moving = PartitionChangeRecord {
+        topic_id,
+        partition_id: 0,
+        leader: 3,
+        isr,
+        adding_replicas,
+        ..Default::default()
+    };
+    world.apply(&[moving.into()]);
+    let cancel = Reassignment { topic: "unclean".into(), partition: 0, replicas: None, throttle: None };
+    world.run(|image| reassign_partitions::decide(image, &TestRules, &[cancel], true)).remove(0).unwrap();
+    assert_eq!(world.state(), "none/2 isr  elr  last ");
+    world.elect_automatically(&[(1, 0, 10), (2, 0, 110)]);
+    assert_eq!(world.state(), "2!/3 isr 2 elr  last ");
+}
+
+#[test]
+fn no_unclean_election_while_a_complete_replica_locates_its_log() {
+    let mut world = World::of("t", &[1, 2]);
+    let topic_id = world.image.topic("t").unwrap().id;
+    let (isr, directories) = (Some(vec![1]), Some(vec![Uuid::DELETED_DIR, Uuid::UNASSIGNED_DIR]));
+    world.apply(&[PartitionChangeRecord {
+        topic_id,
+        partition_id: 0,
+        leader: -1,
+        isr,
+        directories,
+        ..Default::default()
+    }
+    .into()]);
+    assert_eq!(world.force_election(&[], &[]), Err(ErrorCode::EligibleLeadersNotAvailable));
+    world.silent(&[1]);
+    world.force_election(&[], &[]).unwrap();
     assert_eq!(world.leader_id(), Some(2));
 }
