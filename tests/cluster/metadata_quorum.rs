@@ -65,3 +65,14 @@ fn dead_active_controller_is_replaced_regardless_of_the_fetch_timeout() {
     cluster.submit_topic(2, topic("after", 3, 1));
     assert_ne!(cluster.active_controller(), 1);
 }
+
+#[test]
+fn a_request_that_was_forwarded_to_a_hung_controller_goes_to_its_successor() {
+    let cluster = Cluster::start(3, &[]);
+    let active = cluster.active_controller();
+    let other = cluster.ids().find(|id| *id != active).unwrap();
+    // This opens the connection for forwarded requests.
+    cluster.submit_topic(other, topic("before", 1, 1));
+    cluster.signal(active, "STOP");
+    cluster.submit_topic(other, topic("after", 1, 1));
+}

@@ -96,6 +96,8 @@ pub struct MetadataFetcher {
     /// Tried in addition to the voters while the leader or its address is unknown.
     bootstrap_servers: Vec<(String, u16)>,
     client: Option<((String, u16), PeerClient)>,
+    /// The address of the last failed fetch. Another one is tried first, because a dead host costs a timeout.
+    failed: Option<(String, u16)>,
     peers: Peers,
     snapshot_bytes_max: i32,
     /// Index of the controller to try next while the leader is unknown.
@@ -123,6 +125,7 @@ impl MetadataFetcher {
             controller,
             bootstrap_servers,
             client: None,
+            failed: None,
             peers,
             snapshot_bytes_max,
             next: 0,
@@ -131,12 +134,19 @@ impl MetadataFetcher {
 
     /// Follows the log for as long as it is polled.
     pub async fn run(mut self) {
+        let mut was_redirected = false;
         loop {
-            if let Err(error) = self.fetch().await {
+            let fetched = self.fetch().await;
+            let is_redirected = matches!(fetched, Ok(true));
+            // During an election, two controllers can name each other.
+            if std::mem::replace(&mut was_redirected, is_redirected) && is_redirected {
+                tokio::time::sleep(RETRY_INTERVAL).await;
+            }
+            if let Err(error) = fetched {
                 tracing::debug!(%error, "failed to fetch metadata from the controller");
                 self.controller.record_reported_leader(None);
                 // The address may have led to another node: the next connection resolves it again.
-                self.client = None;
+                self.failed = self.client.take().map(|(server, _)| server);
                 self.next = self.next.wrapping_add(1);
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
@@ -151,11 +161,14 @@ impl MetadataFetcher {
             let voters = self.controller.voters();
             let mut targets: Vec<_> = voters.iter().filter_map(|voter| known(voter.id)).collect();
             targets.extend(self.bootstrap_servers.iter().map(|server| (server.clone(), None)));
-            targets.get(self.next % targets.len().max(1)).cloned()
+            let in_turn = targets.iter().cycle().skip(self.next % targets.len().max(1));
+            let other = in_turn.take(targets.len()).find(|(server, _)| Some(server) != self.failed.as_ref());
+            other.or(targets.first()).cloned()
         })
     }
 
-    async fn fetch(&mut self) -> io::Result<()> {
+    /// Returns whether the controller redirected this node to another one.
+    async fn fetch(&mut self) -> io::Result<bool> {
         let (server, id) = self.next_target().ok_or_else(|| io::Error::other("no controller is known"))?;
         let request = request(self.node_id, self.directory_id, &self.controller);
         let known = self.client.take().filter(|(known, _)| *known == server);
@@ -181,7 +194,7 @@ impl MetadataFetcher {
             let snapshot = SnapshotId { end_offset: Offset(end_offset), epoch: LeaderEpoch(epoch) };
             self.fetch_snapshot(snapshot).await?;
         }
-        Ok(())
+        Ok(partition.error_code == ErrorCode::NotLeaderOrFollower.code())
     }
 
     /// Fetches a snapshot in chunks. After a failure it starts over, because another controller's snapshot of

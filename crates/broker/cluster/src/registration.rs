@@ -14,6 +14,8 @@ const VERSION: i16 = 4;
 /// The error with which the controller refuses a decommissioned broker.
 const DECOMMISSIONED: ErrorCode = ErrorCode::BrokerIdNotRegistered;
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// Allows for a new connection and a commit over a slow link.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(4);
 /// Between attempts while the previous broker with this id still has a session. The controller logs each refusal.
 const DUPLICATE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// Time that a registration gets to appear in this node's metadata, once that has reached the broker epoch.
@@ -75,7 +77,9 @@ async fn request_epoch(
         } else {
             let request = request(&controller.image().cluster_id().clone(), registration);
             let rest = deadline.saturating_duration_since(Instant::now());
-            match channel.send(rest.min(RETRY_INTERVAL * 20), VERSION, &request).await {
+            // Without a leader nothing is sent, and this node may become the active controller meanwhile.
+            let timeout = if controller.leader().is_some() { ATTEMPT_TIMEOUT } else { RETRY_INTERVAL * 20 };
+            match channel.send(rest.min(timeout), VERSION, &request).await {
                 Ok(response) => match ErrorCode::from_code(response.error_code) {
                     ErrorCode::None => break BrokerEpoch(response.broker_epoch),
                     code @ ErrorCode::DuplicateBrokerRegistration => {

@@ -31,6 +31,10 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Timeout of one attempt.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
+/// Interval at which an attempt checks whether another controller has become active.
+const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// Time that a replaced controller has left to respond. It may have committed the request, and a retry would then fail.
+const REPLACED_GRACE: Duration = Duration::from_secs(1);
 /// Longest wait for this node to apply a change that it forwarded to another node.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Number of cached connections to current or former controller addresses.
@@ -148,9 +152,28 @@ impl ControllerChannel {
         if self.controller.is_active() {
             return self.send_in_process(version, request).await;
         }
-        let client = self.client(Purpose::of::<Q>())?;
-        let sent = client.send_within(ATTEMPT_TIMEOUT, version, request).await;
-        sent.map_err(|error| Failed::Retriable(error.to_string()))
+        self.send_remote(Purpose::of::<Q>(), version, request).await.map_err(Failed::Retriable)
+    }
+
+    /// Sends a request to the active controller on another node. Gives up when that controller is replaced, because it may hang.
+    async fn send_remote<Q: Request>(
+        &self,
+        purpose: Purpose,
+        version: i16,
+        request: &Q,
+    ) -> Result<Q::Response, String> {
+        let (leader, client) = self.client(purpose)?;
+        let replaced = async {
+            while self.controller.leader().is_none_or(|(current, _)| current == leader) {
+                tokio::time::sleep(LEADER_CHECK_INTERVAL).await;
+            }
+            tokio::time::sleep(REPLACED_GRACE).await;
+        };
+        tokio::select! {
+            biased;
+            sent = client.send_within(ATTEMPT_TIMEOUT, version, request) => sent.map_err(|error| error.to_string()),
+            () = replaced => Err(format!("controller {leader} was replaced before it responded")),
+        }
     }
 
     async fn send_in_process<Q: Request>(&self, version: i16, request: &Q) -> Result<Q::Response, Failed> {
@@ -166,25 +189,21 @@ impl ControllerChannel {
         decode_response::<Q>(answer, version).map_err(unreadable)
     }
 
-    /// Returns the client for the active controller on another node.
-    fn client(&self, purpose: Purpose) -> Result<Arc<PeerClient>, Failed> {
+    /// Returns the id of the active controller on another node, and the client for it.
+    fn client(&self, purpose: Purpose) -> Result<(BrokerId, Arc<PeerClient>), String> {
         let Some((leader, _)) = self.controller.leader() else {
-            return Err(Failed::Retriable("no controller is active".to_owned()));
+            return Err("no controller is active".to_owned());
         };
         if leader == self.node_id {
-            return Err(Failed::Retriable(
-                "this controller is the quorum leader but is not active".to_owned(),
-            ));
+            return Err("this controller is the quorum leader but is not active".to_owned());
         }
         let Some(endpoint) = self.controller.address_of(leader) else {
-            return Err(Failed::Retriable(format!(
-                "controller {leader} is active, but its address is unknown"
-            )));
+            return Err(format!("controller {leader} is active, but its address is unknown"));
         };
         let route = (endpoint, leader, purpose);
         let mut clients = self.clients.lock();
         if let Some(client) = clients.get(&route) {
-            return Ok(Arc::clone(client));
+            return Ok((leader, Arc::clone(client)));
         }
         if clients.len() >= CLIENTS_MAX {
             clients.clear();
@@ -196,7 +215,7 @@ impl ControllerChannel {
         };
         let client = Arc::new(PeerClient::new(options));
         clients.insert(route, Arc::clone(&client));
-        Ok(client)
+        Ok((leader, client))
     }
 
     /// Forwards a client's request to the active controller on another node, and returns the response without
@@ -213,14 +232,13 @@ impl ControllerChannel {
         client_address: IpAddr,
         principal: &Principal,
     ) -> Forwarded {
-        let Ok(client) = self.client(purpose) else { return Forwarded::Failed };
         let request = EnvelopeRequest {
             request_data: frame.clone(),
             request_principal: principal_data(principal),
             client_host_address: octets(client_address),
             ..EnvelopeRequest::default()
         };
-        let response = match client.send_within(ATTEMPT_TIMEOUT, 0, &request).await {
+        let response = match self.send_remote(purpose, 0, &request).await {
             Ok(response) => response,
             Err(error) => {
                 tracing::debug!(%error, "failed to forward a request to the controller");

@@ -8,7 +8,7 @@ use config::keys::topic;
 use config::{Config, DynamicBrokerConfigs, TopicConfig, Value, broker_value, keys, topic_log_config};
 use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage};
 use model::{BrokerEpoch, BrokerId};
-use network::peer::PeerPool;
+use network::peer::{PeerPool, PeerPools};
 use network::tls::ServerTls;
 use parking_lot::Mutex;
 use replication::{Brokers, ThrottledReplicas, TopicConfigs, TopicThrottles};
@@ -37,6 +37,7 @@ pub struct LiveConfigs {
     pub listener_tls: Mutex<Vec<Arc<ServerTls>>>,
     /// Security settings for connections to other nodes.
     pub peers: Peers,
+    pub(crate) pools: PeerPools,
     /// `None` if delegation tokens are disabled.
     pub delegation_tokens: Option<DelegationTokens>,
     /// `None` if `ottla.audit` is off.
@@ -61,6 +62,7 @@ impl LiveConfigs {
             listeners_changed,
             listener_tls,
             peers,
+            pools: PeerPools::default(),
             delegation_tokens,
             audit,
             client_quotas,
@@ -93,7 +95,9 @@ impl LiveConfigs {
             // On a controller-only node. As in Kafka, the listener name defaults to the protocol name.
             self.config.get_str(keys::SECURITY_INTER_BROKER_PROTOCOL).clone_into(&mut listener_name);
         }
-        PeerPool::new(&listener_name, client_id, timeout, self.peers.brokers.clone())
+        let pool = PeerPool::new(&listener_name, client_id, timeout, self.peers.brokers.clone());
+        self.pools.register(&pool);
+        pool
     }
 
     /// Returns the current value of an integer broker setting.

@@ -104,6 +104,9 @@ impl BrokerPublisher {
             self.update_cordons(image);
         }
         self.services.get().iter().for_each(|service| service.apply(image, delta));
+        let is_live = |image: &MetadataImage, id| image.broker(id).is_some_and(|broker| !broker.fenced);
+        let fenced = delta.brokers_changed.iter().filter(|id| is_live(before, **id) && !is_live(image, **id));
+        fenced.for_each(|id| self.live.pools.disconnect(*id));
         if delta.client_quotas_changed {
             self.live.client_quotas.update(image);
             self.update_connection_limits(image);

@@ -84,7 +84,7 @@ impl TransactionCoordinator {
             min_insync_replicas: config.get_int(keys::TRANSACTION_STATE_LOG_MIN_ISR),
             segment_bytes: config.get_int(keys::TRANSACTION_STATE_LOG_SEGMENT_BYTES),
         };
-        let remote = Remote::new(config, &host.live.peers.brokers);
+        let remote = Remote::new(&host.live);
         Self {
             shard_loader,
             runtime: Arc::new(Runtime::new(TRANSACTION_STATE, Compression::None)),

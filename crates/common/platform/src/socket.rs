@@ -4,6 +4,7 @@
 
 use std::io;
 use std::os::fd::AsFd;
+use std::time::Duration;
 
 use rustix::net::{RecvFlags, Shutdown};
 
@@ -28,6 +29,12 @@ pub fn send(socket: impl AsFd, bytes: &[u8], has_more: bool) -> io::Result<usize
 #[inline]
 pub fn send_file(socket: impl AsFd, file: impl AsFd, position: u64, len: usize) -> io::Result<usize> {
     Selected::send_file(socket.as_fd(), file.as_fd(), position, len)
+}
+
+/// Makes the connection fail once the peer's host has acknowledged nothing for `timeout`. An idle connection is probed.
+/// Only Linux does this; elsewhere the call has no effect.
+pub fn fail_when_silent(socket: impl AsFd, timeout: Duration) -> io::Result<()> {
+    Selected::fail_when_silent(socket.as_fd(), timeout)
 }
 
 /// Shuts down both directions.

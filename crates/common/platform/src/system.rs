@@ -14,6 +14,7 @@ use std::io;
 use std::os::fd::BorrowedFd;
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use memmap2::MmapRaw;
 use rustix::io::Errno;
@@ -53,6 +54,7 @@ pub(crate) trait System {
     fn send(socket: BorrowedFd<'_>, bytes: &[u8], has_more: bool) -> io::Result<usize>;
     fn send_file(socket: BorrowedFd<'_>, file: BorrowedFd<'_>, at: u64, len: usize) -> io::Result<usize>;
     fn unsent_bytes(socket: BorrowedFd<'_>) -> Option<usize>;
+    fn fail_when_silent(socket: BorrowedFd<'_>, timeout: Duration) -> io::Result<()>;
     fn abstract_socket(name: &[u8]) -> io::Result<SocketAddr>;
     /// Returns the ID and the name of the process that listens on `port`.
     fn port_holder(port: u16) -> Option<(u32, String)>;

@@ -7,6 +7,9 @@
 //!
 //! A client has one connection, and a node answers the requests on a connection in order. Requests that may
 //! block for long (fetches) or must not be delayed (heartbeats) therefore need a client of their own.
+//!
+//! A connection is closed when a request on it times out, when it only holds overdue requests whose callers have cancelled, and,
+//! between nodes, when the peer's host stops acknowledging packets.
 
 mod client;
 mod connection;
@@ -54,6 +57,11 @@ pub enum PeerError {
 pub async fn is_refused(host: &str, port: u16) -> bool {
     let connected = tokio::time::timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await;
     matches!(connected, Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused)
+}
+
+/// Returns whether the host accepts connections to the port.
+pub async fn is_accepted(host: &str, port: u16) -> bool {
+    matches!(tokio::time::timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await, Ok(Ok(_)))
 }
 
 #[cfg(test)]

@@ -27,5 +27,5 @@ pub use transport::{buffer, frame, kerberos, stream, tls, web};
 pub mod peer {
     pub use transport::peer::*;
 
-    pub use crate::peer_pool::PeerPool;
+    pub use crate::peer_pool::{PeerPool, PeerPools};
 }

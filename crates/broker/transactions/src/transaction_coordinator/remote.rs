@@ -6,11 +6,12 @@ use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::{Config, keys};
+use config::keys;
 use coordinator::txn::Producer;
 use metadata::MetadataImage;
 use model::{BrokerId, ErrorCode, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker};
-use network::peer::{PeerClient, PeerPool, PeerSecurity};
+use network::peer::{PeerClient, PeerPool};
+use node::live_configs::LiveConfigs;
 use node::request_batcher::RequestBatcher;
 use parking_lot::Mutex;
 use protocol::messages::add_partitions_to_txn::{
@@ -53,12 +54,9 @@ pub(super) struct VerifyRequest {
 }
 
 impl Remote {
-    pub(super) fn new(config: &Config, security: &PeerSecurity) -> Self {
-        let timeout_ms = u64::try_from(config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0);
-        let pool = |client_id: &str| {
-            let listener_name = config.inter_broker_listener_name();
-            PeerPool::new(&listener_name, client_id, Duration::from_millis(timeout_ms), security.clone())
-        };
+    pub(super) fn new(live: &LiveConfigs) -> Self {
+        let timeout_ms = u64::try_from(live.config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0);
+        let pool = |client_id: &str| live.broker_pool(client_id, Duration::from_millis(timeout_ms));
         Self {
             marker_clients: pool("transaction-markers"),
             coordinator_clients: pool("transaction-partitions"),

@@ -14,12 +14,13 @@ use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use memmap2::MmapRaw;
 use rustix::fs::{Advice, CWD, FallocateFlags, MemfdFlags, OFlags, RenameFlags};
 use rustix::io::{Errno, ReadWriteFlags, preadv2, retry_on_intr};
 use rustix::ioctl::{Getter, Opcode, ioctl};
-use rustix::net::SendFlags;
+use rustix::net::{SendFlags, sockopt};
 use rustix::time::{ClockId, clock_gettime};
 
 use super::System;
@@ -123,6 +124,13 @@ impl System for Linux {
         // SAFETY: the kernel answers TIOCOUTQ with one int.
         let answer = unsafe { ioctl(socket, Getter::<TIOCOUTQ, libc::c_int>::new()) };
         usize::try_from(answer.ok()?).ok()
+    }
+
+    fn fail_when_silent(socket: BorrowedFd<'_>, timeout: Duration) -> io::Result<()> {
+        sockopt::set_tcp_user_timeout(socket, u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX))?;
+        sockopt::set_tcp_keepidle(socket, timeout / 2)?;
+        sockopt::set_tcp_keepintvl(socket, timeout / 4)?;
+        Ok(sockopt::set_socket_keepalive(socket, true)?)
     }
 
     fn abstract_socket(name: &[u8]) -> io::Result<SocketAddr> {

@@ -13,6 +13,7 @@ use std::fs::{self, File};
 use std::os::fd::BorrowedFd;
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use std::{io, mem};
 
 use memmap2::MmapRaw;
@@ -108,6 +109,10 @@ impl System for Portable {
 
     fn unsent_bytes(socket: BorrowedFd<'_>) -> Option<usize> {
         variant::unsent_bytes(socket)
+    }
+
+    fn fail_when_silent(_: BorrowedFd<'_>, _: Duration) -> io::Result<()> {
+        Ok(())
     }
 
     fn abstract_socket(_: &[u8]) -> io::Result<SocketAddr> {

@@ -182,6 +182,14 @@ impl PeerClient {
         }
     }
 
+    /// Closes the connection, which fails the requests in flight with `reason`. The next request opens a new one.
+    pub fn disconnect(&self, reason: &str) {
+        let connection = self.state.lock().connection.take();
+        if let Some(connection) = connection {
+            connection.close(reason);
+        }
+    }
+
     fn unreachable(&self, reason: String) -> PeerError {
         PeerError::Unreachable { address: self.address.clone(), reason }
     }
@@ -189,7 +197,10 @@ impl PeerClient {
     /// Returns the current connection if it is usable, or the last error during a backoff.
     fn current(&self) -> Result<Option<Arc<Connection>>, PeerError> {
         let mut state = self.state.lock();
-        state.connection.take_if(|connection| connection.is_closed() || connection.retires());
+        state.connection.take_if(|connection| {
+            connection.close_if_abandoned();
+            connection.is_closed() || connection.retires()
+        });
         if let Some(connection) = &state.connection {
             return Ok(Some(Arc::clone(connection)));
         }
@@ -235,8 +246,6 @@ impl PeerClient {
 
 impl Drop for PeerClient {
     fn drop(&mut self) {
-        if let Some(connection) = self.state.lock().connection.take() {
-            connection.close("the client was closed");
-        }
+        self.disconnect("the client was closed");
     }
 }

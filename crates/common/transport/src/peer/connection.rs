@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::introduction::Introducer;
-use super::options::{CONNECT_TIMEOUT, PeerOptions};
+use super::options::{CONNECT_TIMEOUT, PeerOptions, SILENCE_TIMEOUT};
 use super::verification::verify;
 use crate::frame::{FrameLens, FrameReader};
 use crate::stream::Stream;
@@ -26,6 +26,8 @@ const CORRELATION_ID_LEN: usize = 4;
 const SESSION_EXPIRING: &str = "the SASL session is about to expire";
 /// Lifetime of a connection whose ticket was not accepted. Its replacement presents a new one.
 const UNINTRODUCED_LIFETIME: Duration = Duration::from_secs(30);
+/// Age at which a cancelled request without a response counts as timed out. A younger one says nothing about the connection.
+const CANCELLED_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) const TIMED_OUT: &str = "timed out while connecting";
 
 #[derive(Debug)]
@@ -58,6 +60,7 @@ struct Waiting {
 struct Sent {
     correlation_id: i32,
     answer: oneshot::Sender<Bytes>,
+    at: Instant,
     timeouts: ResponseTimeouts,
 }
 
@@ -76,6 +79,11 @@ impl Connection {
             tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect((&*options.host, options.port)));
         let socket = connected.await.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, TIMED_OUT))??;
         socket.set_nodelay(true)?;
+        if options.expected.is_some()
+            && let Err(error) = platform::socket::fail_when_silent(&socket, SILENCE_TIMEOUT)
+        {
+            tracing::debug!(%error, "failed to set the TCP timeout of a connection to another node");
+        }
         let entered = options.security.secure(socket, &options.host, &options.client_id).await?;
         let (stream, mut reader, session, unaccepted) = entered;
         verify(options, &stream, &mut reader).await?;
@@ -120,6 +128,19 @@ impl Connection {
         retires
     }
 
+    /// Closes the connection if the oldest request is overdue and no caller waits for any response. A caller with a timeout of its own
+    /// cancels before the request's deadline, and its retry must not queue behind the request that got no response.
+    pub(super) fn close_if_abandoned(&self) {
+        let is_abandoned = {
+            let requests = &self.waiting.lock().requests;
+            requests.front().is_some_and(|oldest| oldest.at.elapsed() >= CANCELLED_TIMEOUT)
+                && requests.iter().all(|sent| sent.answer.is_closed())
+        };
+        if is_abandoned {
+            self.close("a cancelled request got no response");
+        }
+    }
+
     /// Returns the time at which the request times out unless more data arrives.
     pub(super) fn deadline(&self, timeouts: ResponseTimeouts) -> Instant {
         let received = Duration::from_millis(self.received_ms.load(Ordering::Relaxed));
@@ -160,7 +181,7 @@ impl Connection {
             self.close("an earlier request timed out");
         }
         let (answer, answered) = oneshot::channel();
-        self.write(&frame, Sent { correlation_id, answer, timeouts }).await?;
+        self.write(&frame, Sent { correlation_id, answer, at: Instant::now(), timeouts }).await?;
         answered.await.map_err(|_| self.waiting.lock().closed.clone().unwrap_or_default())
     }
 

@@ -10,13 +10,16 @@ use super::traffic::PeerTraffic;
 
 /// Time limit for the TCP connection alone.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// A connection to an expected node fails when its host acknowledges nothing for this long. Unlike a request timeout, it does not
+/// depend on how long the node may take to respond.
+pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The address of a node, and the limits and security settings for connecting to it.
 #[derive(Clone, Debug)]
 pub struct PeerOptions {
     pub host: String,
     pub port: u16,
-    /// The node that must answer at this address; `None` accepts any.
+    /// The node that must answer at this address; `None` accepts any. With a node, a few seconds of packet loss end the connection.
     pub expected: Option<ExpectedNode>,
     /// The client id in request headers, which appears in the node's log.
     pub client_id: String,

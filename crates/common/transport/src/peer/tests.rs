@@ -111,6 +111,17 @@ async fn timeout_closes_the_connection() {
 }
 
 #[tokio::test]
+async fn retry_of_a_cancelled_request_uses_a_new_connection() {
+    let (port, _node) = node().await;
+    let client = client(port);
+    client.send(VERSION, &ask(1)).await.unwrap();
+    tokio::time::pause();
+    tokio::time::timeout(Duration::from_secs(2), client.send(VERSION, &ask(SILENT))).await.unwrap_err();
+    tokio::time::resume();
+    assert_eq!(client.send(VERSION, &ask(3)).await.unwrap().throttle_time_ms, 3);
+}
+
+#[tokio::test]
 async fn unreachable_node_is_reconnected_once_it_listens() {
     let (port, node) = node().await;
     node.abort();
