@@ -79,3 +79,12 @@ fn dead_broker_process_is_detected_before_its_session_expires() {
         wait::until("it is back", || partitions(&cluster, by).iter().all(|(_, isr)| isr.contains(&killed)));
     }
 }
+
+#[test]
+fn a_dedicated_controller_detects_a_dead_broker_process() {
+    let mut cluster = Cluster::start_with_separate_roles(2, 1, &["broker.session.timeout.ms=600000"]);
+    let reached = || cluster.log(3).matches("the broker accepts connections from this controller").count();
+    wait::until("the controller has reached both brokers", || reached() == 2);
+    cluster.kill(1);
+    wait::until("it is fenced", || cluster.live_brokers(2) == 1);
+}

@@ -44,6 +44,9 @@ impl Service for Membership {
 
     fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
         self.lifecycle.apply(image, delta);
+        if !delta.brokers_changed.is_empty() {
+            self.failure_detector.note_brokers_changed();
+        }
     }
 
     fn run(self: Arc<Self>, tasks: &Tasks) {
@@ -67,6 +70,11 @@ impl Service for Membership {
             task::spawn(Arc::new(IsrUpdater { node: Arc::clone(node) }).maintain_isrs());
             let (disk_usage, shutdown) = (Arc::clone(&self.disk_usage), node.shutdown.clone());
             task::spawn(async move { shutdown.run_until_cancelled(disk_usage.send_reports()).await });
+        } else {
+            let (detector, shutdown) = (Arc::clone(&self.failure_detector), node.shutdown.clone());
+            tasks.spawn_control(async move {
+                shutdown.run_until_cancelled(detector.reach_brokers()).await;
+            });
         }
     }
 }
