@@ -46,6 +46,8 @@ pub struct ControllerOptions {
     pub node_id: BrokerId,
     pub cluster_id: String,
     pub directory_id: Uuid,
+    /// Whether the metadata log directory is a copy, such as a restored backup. See [`Controller::vote_regained`].
+    pub is_copy: bool,
     pub quorum: QuorumOptions,
     pub metadata_log_dir: PathBuf,
     pub fs: Arc<dyn Fs>,
@@ -137,6 +139,7 @@ impl Controller {
         let node = NodeOptions {
             node_id: options.node_id,
             directory_id: options.directory_id,
+            is_copy: options.is_copy,
             cluster_id: Arc::from(&*options.cluster_id),
             quorum: options.quorum.clone(),
             dir: options.metadata_log_dir.clone(),

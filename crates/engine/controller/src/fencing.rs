@@ -11,7 +11,8 @@
 //! Pure: time is an argument. The state is not replicated, so a new active controller gives every broker a
 //! new session.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use metadata::{BrokerImage, MetadataImage};
 use model::{BrokerEpoch, BrokerId, Offset, Uuid};
@@ -46,6 +47,14 @@ pub(crate) enum Transition {
     StartControlledShutdown,
     /// Fence the broker and let it stop.
     ShutDown,
+}
+
+/// More than half of the unfenced brokers, whose heartbeats are all overdue. The fault may be the controller's own.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct SilentMajority {
+    pub(crate) brokers: BTreeSet<BrokerId>,
+    /// Lower bound on the time since any of them sent a heartbeat.
+    pub(crate) silence: Duration,
 }
 
 /// The brokers' sessions with this controller while it is active.
@@ -163,6 +172,19 @@ impl Sessions {
         let offset = session.shutdown_offset.unwrap_or_else(|| image.offset());
         let mut others = image.brokers().filter(|other| !other.fenced && other.id != id);
         others.all(|other| self.brokers.get(&other.id).is_some_and(|other| other.metadata_offset >= offset))
+    }
+
+    /// Returns the brokers that have been silent for half a session, if they are a majority. Sessions that are cut off together expire
+    /// up to a heartbeat interval apart, so the expired ones alone would be fenced one by one.
+    pub(crate) fn silent_majority(&self, now: Monotonic, image: &MetadataImage) -> Option<SilentMajority> {
+        let silence_ms = self.session_timeout_ms / 2;
+        let is_silent = |id: &BrokerId| {
+            self.brokers.get(id).is_some_and(|session| now.ms_since(session.last_contact) >= silence_ms)
+        };
+        let unfenced = || image.brokers().filter(|broker| !broker.fenced).map(|broker| broker.id);
+        let brokers: BTreeSet<BrokerId> = unfenced().filter(is_silent).collect();
+        let silence = Duration::from_millis(silence_ms.unsigned_abs());
+        (brokers.len() > unfenced().count() / 2).then_some(SilentMajority { brokers, silence })
     }
 
     /// Returns the brokers whose sessions have expired, with their epochs. A long gap since the previous call does not count

@@ -65,6 +65,11 @@ impl QuorumOptions {
         }
     }
 
+    /// Returns a tenth of the fetch timeout, within bounds. The quorum's other timers are multiples of it.
+    pub(crate) fn heartbeat_interval(&self) -> Duration {
+        (self.fetch_timeout / 10).clamp(Duration::from_millis(20), Duration::from_secs(60))
+    }
+
     /// `controller.quorum.voters`
     pub(crate) fn static_voters(&self) -> &[(BrokerId, String, u16)] {
         match &self.origin {

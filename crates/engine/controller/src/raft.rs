@@ -22,6 +22,7 @@ mod first_voters;
 mod followers;
 mod formation;
 mod generation;
+mod heartbeats;
 mod last_state;
 mod log_store;
 mod log_thread;

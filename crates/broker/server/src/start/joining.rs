@@ -38,6 +38,8 @@ pub(super) async fn join(
         Some(own) => register(&config, &controller, &channel, own).await.map_err(StartError::Registration)?,
         None => None,
     };
+    // Until then, a restart must find the directories marked as copies again.
+    controller.vote_regained().await;
     run_blocking(|| log_manager.clear_restored());
     controller.go_live();
     let node = Arc::new(Node {
@@ -69,6 +71,10 @@ pub(super) async fn join(
 }
 
 fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogManager) -> BrokerRegistration {
+    // A dedicated controller probes the first endpoint.
+    let inter_broker = config.inter_broker_listener_name();
+    let mut endpoints: Vec<_> = listeners.iter().map(|bound| bound.endpoint.clone()).collect();
+    endpoints.sort_by_key(|endpoint| !endpoint.listener_name.eq_ignore_ascii_case(&inter_broker));
     BrokerRegistration {
         id: BrokerId(config.node_id()),
         incarnation_id: if log_manager.is_restored() {
@@ -76,7 +82,7 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
         } else {
             model::Uuid::generate(rand::random)
         },
-        endpoints: listeners.iter().map(|bound| bound.endpoint.clone()).collect(),
+        endpoints,
         features: metadata::supported_features(config.feature_levels()),
         rack: config.get_optional_str(keys::BROKER_RACK).map(Arc::from),
         log_dirs: log_manager.dirs().iter().filter(|dir| !dir.is_offline()).map(|dir| dir.id()).collect(),

@@ -122,11 +122,16 @@ impl Controller {
         // The broker in this process lives as long as the controller, so it is exempt. The exception is a
         // registration from an earlier process: after a disk replacement, the new broker cannot register
         // until that session expires.
-        let expired = self.with_sessions(term, &image, |sessions| {
+        let (expired, silent) = self.with_sessions(term, &image, |sessions| {
             let mut expired = sessions.expired(now, &image);
             expired.retain(|(id, _)| *id != me || !sessions.has_heartbeated(*id));
-            expired
+            (expired, sessions.silent_majority(now, &image))
         });
+        if let (Some(silent), Some(node)) = (silent, self.node.voter())
+            && Box::pin(node.yield_to_witness(&silent)).await
+        {
+            return;
+        }
         if expired.is_empty() {
             return;
         }

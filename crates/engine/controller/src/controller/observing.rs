@@ -103,6 +103,7 @@ impl Controller {
     ) -> io::Result<Option<FetchedMetadata>> {
         let Node::Voter(node) = &self.node else { return Ok(None) };
         if !self.is_active() {
+            node.note_redirected(observer.0);
             return Ok(None);
         }
         let high_watermark = Offset(self.published.image().offset().0 + 1);

@@ -90,6 +90,15 @@ impl Controller {
         first_commit.is_some_and(|offset| self.published.applied_offset() >= *offset) || self.is_active()
     }
 
+    /// Waits until a controller that started from a copy can be trusted with a vote again. Returns at once on any other node.
+    pub fn vote_regained(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Some(node) = self.node.voter() {
+                node.vote_regained().await;
+            }
+        })
+    }
+
     /// Returns the last known active controller and its epoch, which may be out of date.
     #[must_use]
     pub fn leader(&self) -> Option<(BrokerId, LeaderEpoch)> {

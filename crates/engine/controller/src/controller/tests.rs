@@ -14,6 +14,7 @@ use crate::test_rules::TestRules;
 
 mod export;
 mod snapshots;
+mod unreachable;
 
 #[derive(Default)]
 struct RecordingPublisher(Mutex<Vec<(Offset, usize, usize)>>);
@@ -65,6 +66,7 @@ fn options(fs: Arc<dyn Fs>, dir: &Path) -> ControllerOptions {
         node_id: BrokerId(1),
         cluster_id: "c".to_owned(),
         directory_id: Uuid([4; 16]),
+        is_copy: false,
         quorum: crate::QuorumOptions {
             origin: crate::QuorumOrigin::Alone,
             listeners: Vec::new(),

@@ -1,11 +1,14 @@
 //! Signs of a working quorum, which `node/contact.rs` monitors.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
+use std::time::Duration;
 
 use openraft::alias::InstantOf;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::types::{Meta, Vote};
+use super::types::{Meta, ReplicaKey, Vote};
 
 /// This node's contact with the rest of the quorum.
 #[derive(Debug, Default)]
@@ -14,6 +17,12 @@ pub(super) struct Contact {
     pub(super) leader_messages: AtomicU64,
     /// The last activity, once it is older than the timeout.
     pub(super) expired: watch::Sender<Option<Activity>>,
+    /// The time at which a majority last acknowledged this leader, as of the last tick. `None` if it needs no other voter.
+    pub(super) quorum_acked: Mutex<Option<InstantOf<Meta>>>,
+    /// The vote of a leader to which this follower cannot connect.
+    pub(super) unreachable_leader: Mutex<Option<Vote>>,
+    /// The members that cannot connect to this leader, according to their last responses.
+    pub(super) unreachable_from: Mutex<BTreeSet<ReplicaKey>>,
 }
 
 /// A value that changes with every sign of a working quorum.
@@ -25,6 +34,11 @@ pub(super) struct Activity {
 }
 
 impl Contact {
+    /// Returns whether another leader may have been elected. Unlike [`Self::has_expired`], this counts pauses of the process.
+    pub(super) fn may_be_deposed(&self, fetch_timeout: Duration) -> bool {
+        self.quorum_acked.lock().is_some_and(|at| openraft::Instant::elapsed(&at) > fetch_timeout)
+    }
+
     /// Returns whether the timeout had expired at the last tick.
     pub(super) fn has_expired(&self) -> bool {
         self.expired.borrow().is_some()

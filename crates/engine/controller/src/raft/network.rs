@@ -22,6 +22,7 @@ use protocol::quorum::{Hello, HelloAnswer, QuorumRequest, kind};
 use super::activity::Contact;
 use super::addresses::Addresses;
 use super::generation::Generation;
+use super::heartbeats::Heartbeats;
 use super::messages::{OnWire, listeners_to_wire, transfer_to_wire};
 use super::snapshot::{Chunk, ImageSnapshot, StateSnapshot, answer_from_wire, pieces};
 use super::types::{Meta, ReplicaKey, Vote, VoterInfo};
@@ -34,6 +35,10 @@ const OPINION_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Empty tagged field of `QuorumRequest`: the sender has lost contact with the quorum. Its heartbeats do not show a working leader.
 pub(super) const ISOLATED_TAG: u32 = 20_101;
+/// Empty tagged field of `QuorumRequest`: the sender's lease as the leader has expired.
+pub(super) const LEASE_EXPIRED_TAG: u32 = 20_102;
+/// Empty tagged field of `QuorumResponse`: the sender cannot connect to its leader.
+pub(super) const UNREACHABLE_TAG: u32 = 20_101;
 
 /// Creates connections to other controllers.
 #[derive(Clone, Debug)]
@@ -47,11 +52,16 @@ pub(super) struct Network {
 }
 
 impl RaftNetworkFactory<Meta> for Network {
-    type Network = Peer;
+    type Network = Client;
 
-    async fn new_client(&mut self, target: ReplicaKey, info: &VoterInfo) -> Peer {
+    async fn new_client(&mut self, target: ReplicaKey, info: &VoterInfo) -> Client {
         self.addresses.record_uncommitted(target, info);
-        self.peer(target)
+        Client { peer: Arc::new(self.peer(target)), heartbeats: None }
+    }
+
+    async fn new_heartbeat_client(&mut self, target: ReplicaKey, info: &VoterInfo) -> Client {
+        let heartbeats = Some(Heartbeats::new(self.options.heartbeat_interval()));
+        Client { heartbeats, ..self.new_client(target, info).await }
     }
 }
 
@@ -69,6 +79,13 @@ impl Network {
     pub(super) fn address(&self, of: ReplicaKey) -> Option<(String, u16)> {
         self.addresses.of(of, self.options.listener_name(), self.options.static_voters())
     }
+}
+
+/// The [`Peer`] of one of openraft's tasks.
+pub(super) struct Client {
+    peer: Arc<Peer>,
+    /// Present if the task sends nothing but heartbeats.
+    heartbeats: Option<Heartbeats>,
 }
 
 /// A client for one controller.
@@ -126,12 +143,23 @@ impl Peer {
         if contact.has_expired() {
             request.unknown_tags.push(ISOLATED_TAG, Bytes::new());
         }
+        if contact.may_be_deposed(self.network.options.heartbeat_interval() * 10) {
+            request.unknown_tags.push(LEASE_EXPIRED_TAG, Bytes::new());
+        }
         let sent = self.connection()?.send(request, timeout).await;
         let response = sent.map_err(io::Error::other)?;
         generation.check(self.to.id.0, &response.unknown_tags).map_err(refused)?;
         if response.error_code != ErrorCode::None.code() {
             let message = response.error_message.as_deref().unwrap_or_default();
             return Err(refused(message.to_owned()));
+        }
+        if kind == kind::APPEND {
+            let mut unreachable_from = contact.unreachable_from.lock();
+            if response.unknown_tags.get(UNREACHABLE_TAG).is_some() {
+                unreachable_from.insert(self.to);
+            } else {
+                unreachable_from.remove(&self.to);
+            }
         }
         Ok(response.body)
     }
@@ -176,6 +204,13 @@ impl Peer {
         self.exchange_within(kind::REPLACE_LEADER, body, OPINION_TIMEOUT).await.map(drop)
     }
 
+    /// Returns the vote and the last entry of controller `key`, which has answered a hello at this peer's address. They are part of the
+    /// response to any pre-vote, which changes nothing.
+    pub(super) async fn vote_and_log(self, key: ReplicaKey) -> io::Result<VoteResponse<Meta>> {
+        let request = VoteRequest::<Meta>::new(Vote::new(0, self.network.me), None);
+        Self { to: key, ..self }.ask(kind::PRE_VOTE, &request).await
+    }
+
     /// Sends this node's address to the controller, which responds with its identity and its leader. A
     /// `PermissionDenied` error carries the reason why it rejects this node.
     pub(super) async fn hello(&self) -> io::Result<HelloAnswer> {
@@ -191,7 +226,7 @@ fn unreachable(error: io::Error) -> RPCError<Meta> {
     RPCError::Unreachable(Unreachable::new(&error))
 }
 
-impl RaftNetworkV2<Meta> for Peer {
+impl RaftNetworkV2<Meta> for Client {
     type SnapshotData = ImageSnapshot;
 
     async fn append_entries(
@@ -200,7 +235,12 @@ impl RaftNetworkV2<Meta> for Peer {
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<Meta>, RPCError<Meta>> {
         // The follower responds only after flushing, so the heartbeat interval is not a suitable timeout.
-        self.ask(kind::APPEND, &request).await.map_err(unreachable)
+        let (peer, matching) = (Arc::clone(&self.peer), request.prev_log_id);
+        let exchange = async move { peer.ask(kind::APPEND, &request).await };
+        match &mut self.heartbeats {
+            Some(heartbeats) => heartbeats.send(matching, exchange).await.map_err(unreachable),
+            None => exchange.await.map_err(unreachable),
+        }
     }
 
     async fn vote(
@@ -208,7 +248,7 @@ impl RaftNetworkV2<Meta> for Peer {
         request: VoteRequest<Meta>,
         _: RPCOption,
     ) -> Result<VoteResponse<Meta>, RPCError<Meta>> {
-        self.ask(kind::VOTE, &request).await.map_err(unreachable)
+        self.peer.ask(kind::VOTE, &request).await.map_err(unreachable)
     }
 
     /// Overrides openraft's default, which grants every pre-vote.
@@ -217,7 +257,7 @@ impl RaftNetworkV2<Meta> for Peer {
         request: VoteRequest<Meta>,
         _: RPCOption,
     ) -> Result<VoteResponse<Meta>, RPCError<Meta>> {
-        self.ask(kind::PRE_VOTE, &request).await.map_err(unreachable)
+        self.peer.ask(kind::PRE_VOTE, &request).await.map_err(unreachable)
     }
 
     async fn full_snapshot(
@@ -230,7 +270,7 @@ impl RaftNetworkV2<Meta> for Peer {
         let failed = |error: io::Error| StreamingError::Unreachable(Unreachable::new(&error));
         tokio::select! {
             closed = cancel => Err(StreamingError::Closed(closed)),
-            sent = self.send_snapshot(&vote, &snapshot) => sent.map_err(failed),
+            sent = self.peer.send_snapshot(&vote, &snapshot) => sent.map_err(failed),
         }
     }
 
@@ -239,8 +279,12 @@ impl RaftNetworkV2<Meta> for Peer {
         request: TransferLeaderRequest<Meta>,
         _: RPCOption,
     ) -> Result<TransferLeaderResponse<Meta>, RPCError<Meta>> {
+        // openraft notifies every voter, but each receiver of this message starts an election, which would split the vote.
+        if *request.to_node_id() != self.peer.to {
+            return Ok(Ok(()));
+        }
         let body = transfer_to_wire(&request).map_err(unreachable)?;
-        let sent = self.exchange(kind::TRANSFER_LEADER, body).await;
+        let sent = self.peer.exchange(kind::TRANSFER_LEADER, body).await;
         sent.map(|_| Ok(())).map_err(unreachable)
     }
 }

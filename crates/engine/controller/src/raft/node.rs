@@ -1,11 +1,15 @@
 //! This controller's Raft node: start-up, appends and shutdown.
 
+mod abstention;
 mod contact;
+mod elections;
 mod leader_failover;
+mod reachability;
 mod restored;
 mod snapshot_maintenance;
 mod ticks;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::path::PathBuf;
@@ -22,7 +26,7 @@ use openraft::impls::ProgressResponder;
 use openraft::{Config, Raft, ServerState, SnapshotPolicy};
 use parking_lot::Mutex;
 use storage::fs::Fs;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, Semaphore, watch};
 
 use super::addresses::Addresses;
 use super::batch::MetadataBatch;
@@ -35,7 +39,9 @@ use super::state_machine::StateMachine;
 use super::types::{Meta, ReplicaKey};
 use crate::published::Published;
 use crate::quorum::QuorumOptions;
+use abstention::Trust;
 use leader_failover::LeaderFailover;
+use reachability::Redirected;
 use restored::StartState;
 use snapshot_maintenance::SnapshotTask;
 
@@ -49,6 +55,8 @@ const CHANNEL_SIZE: u64 = 4096;
 pub(crate) struct NodeOptions {
     pub(crate) node_id: BrokerId,
     pub(crate) directory_id: Uuid,
+    /// Whether `dir` is a copy, which may lack entries and votes that this node has acknowledged.
+    pub(crate) is_copy: bool,
     pub(crate) cluster_id: Arc<str>,
     pub(crate) quorum: QuorumOptions,
     pub(crate) dir: PathBuf,
@@ -95,6 +103,8 @@ pub(crate) struct RaftNode {
     /// before this node started.
     pub(crate) first_commit: Arc<OnceLock<Offset>>,
     pub(super) leader_failover: Arc<LeaderFailover>,
+    trust: watch::Sender<Trust>,
+    redirected: Arc<Redirected>,
     pub(super) stopping: Arc<Notify>,
     /// Serialises voter changes.
     pub(super) voter_changes: Arc<Semaphore>,
@@ -131,12 +141,17 @@ impl RaftNode {
         }
         if is_alone {
             node.wait_until_active().await?;
+            node.trust.send_replace(Trust::Full);
         }
         let (in_touch, watching) = (node.clone().run_discovery(), node.clone().run_leader_failover());
         let ticking = node.clone().tick_while_needed();
         let (contact, voters) = (node.clone().monitor_contact(), Box::pin(node.clone().sync_voters()));
+        let elections = Box::pin(node.clone().run_elections());
+        let reachability = Box::pin(node.clone().monitor_reachability());
         tokio::spawn(async move {
             tokio::select! {
+                () = elections => {}
+                () = reachability => {}
                 () = in_touch => {}
                 () = watching => {}
                 () = ticking => {}
@@ -169,7 +184,7 @@ impl RaftNode {
         }
         let addresses = Addresses::default();
         let state_machine = StateMachine::new(published, clock, files.clone(), snapshot, addresses.clone());
-        let config = Arc::new(config(options.quorum.fetch_timeout)?);
+        let config = Arc::new(config(options.quorum.heartbeat_interval())?);
         let network = Network {
             me: key,
             generation: Arc::new(Generation::new(state_machine.clone(), Arc::clone(fs), dir)),
@@ -187,6 +202,8 @@ impl RaftNode {
             heard: Arc::default(),
             first_commit: Arc::default(),
             leader_failover: Arc::default(),
+            trust: watch::Sender::new(if options.is_copy { Trust::None } else { Trust::Full }),
+            redirected: Arc::default(),
             stopping: Arc::default(),
             voter_changes: Arc::new(Semaphore::new(1)),
             snapshot_task: SnapshotTask::new(files, snapshots, clock),
@@ -220,19 +237,18 @@ impl RaftNode {
 
     /// Transfers leadership to the most up-to-date other voter, if there is one. May fail silently.
     pub(crate) async fn resign(&self) {
+        let key = |member: &VoterProgress| ReplicaKey { id: member.id, directory_id: member.directory_id };
+        let others = self.members().into_iter().filter(|member| member.is_voter && key(member) != self.key());
+        // Of two with the same log, one may have just stopped.
+        let closest = others.max_by_key(|voter| (voter.next_offset, voter.acked_ago_ms.map(Reverse)));
+        if let Some(closest) = closest {
+            self.transfer_leadership(key(&closest)).await;
+        }
+    }
+
+    async fn transfer_leadership(&self, to: ReplicaKey) {
         let me = self.key();
-        let voters: BTreeSet<ReplicaKey> = self.raft.voter_ids().collect();
-        let others = {
-            let metrics = self.raft.metrics();
-            let metrics = metrics.borrow_watched();
-            metrics.replication.clone().unwrap_or_default()
-        };
-        let closest = others
-            .into_iter()
-            .filter(|(key, _)| *key != me && voters.contains(key))
-            .max_by_key(|(_, matched)| matched.as_ref().map(|id| id.index()));
-        let Some((closest, _)) = closest else { return };
-        if self.raft.trigger().transfer_leader(closest).await.is_ok() {
+        if self.raft.trigger().transfer_leader(to).await.is_ok() {
             let wait = self.raft.wait(Some(RESIGN_TIMEOUT));
             let changed = wait.metrics(
                 |metrics| metrics.current_leader.is_some_and(|leader| leader != me),
@@ -263,7 +279,11 @@ impl RaftNode {
     /// can have come in between.
     pub(crate) fn term(&self) -> Result<LeaderEpoch, RaftError> {
         let leader = self.raft.as_leader().map_err(|_| RaftError::NotController)?;
-        if self.state_machine.applied_term() != Some(leader.term()) || self.is_isolated() {
+        // After a restart, `as_leader` still succeeds for the term in which this node last led.
+        if !self.raft.is_leader()
+            || self.state_machine.applied_term() != Some(leader.term())
+            || self.is_isolated()
+        {
             return Err(RaftError::NotController);
         }
         let term = i32::try_from(leader.term()).map_err(|error| RaftError::Raft(error.to_string()))?;
@@ -366,20 +386,22 @@ impl RaftNode {
     }
 }
 
-/// A follower starts an election once its lease (the longest election timeout) plus an election timeout have
-/// passed without contact from the leader. With the default of 2 s, that is after 1.8 to 2.4 s.
-fn config(fetch_timeout: Duration) -> Result<Config, RaftError> {
-    let tenth = u64::try_from(fetch_timeout.as_millis() / 10).unwrap_or(u64::MAX).clamp(20, 60_000);
+/// openraft's shortest election timeout is also the timeout of a vote request, and its longest one is the leader's lease. Both are
+/// set to the fetch timeout, so that any shorter round trip works; `elections` decides when to campaign.
+fn config(heartbeat_interval: Duration) -> Result<Config, RaftError> {
+    let tenth = u64::try_from(heartbeat_interval.as_millis()).map_err(raft_error)?;
     let config = Config {
         cluster_name: "ottla".to_owned(),
         heartbeat_interval: tenth,
         heartbeat_min_interval: Some(tenth * 3 / 4),
-        election_timeout_min: tenth * 3,
-        election_timeout_max: tenth * 6,
-        quorum_loss_probe_interval: Some(tenth * 15),
+        election_timeout_min: tenth * 10 - 1,
+        election_timeout_max: tenth * 10,
+        quorum_loss_probe_interval: Some(tenth * 20),
+        enable_elect: false,
         enable_pre_vote: Some(true),
         enable_leader_restore: Some(false),
-        // A follower that was restored from an older backup is sent the missing entries again.
+        // A follower that was restored from an older backup is sent the missing entries again. The danger is that follower's vote,
+        // which `abstention` withholds. Without this, it would keep its gap while the leader counts it as caught up.
         allow_log_reversion: Some(true),
         // `snapshot_maintenance` decides when to snapshot and when to purge.
         snapshot_policy: SnapshotPolicy::Never,

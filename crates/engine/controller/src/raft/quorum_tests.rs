@@ -21,7 +21,9 @@ use crate::quorum::{
 use crate::voters::{Voter, VoterListener};
 
 mod adopted;
+mod links;
 mod operations;
+mod restored;
 
 const CLUSTER: &str = "cluster";
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -40,6 +42,8 @@ struct Topology {
     cut_off: BTreeSet<u16>,
     /// The `(from, to)` port pairs whose connections are refused, even if a node listens there.
     refused: BTreeSet<(u16, u16)>,
+    /// The delay of each request and each response.
+    latency: Duration,
 }
 
 /// The network as seen from one port.
@@ -72,9 +76,18 @@ impl QuorumConnection for NodeTransport {
             || topology.cut_off.contains(&self.to)
             || topology.refused.contains(&(self.from, self.to));
         let node = topology.nodes.get(&self.to).filter(|_| !is_cut).cloned();
+        let latency = topology.latency;
+        let travel = move || async move {
+            if !latency.is_zero() {
+                tokio::time::sleep(latency).await;
+            }
+        };
         Box::pin(async move {
             let node = node.ok_or_else(|| QuorumUnreachable("nobody is there".to_owned()))?;
-            Ok(node.handle(request).await)
+            travel().await;
+            let response = node.handle(request).await;
+            travel().await;
+            Ok(response)
         })
     }
 }
@@ -100,6 +113,7 @@ fn options(world: &World, me: &Voter, origin: QuorumOrigin, disk: &SimFs) -> Nod
     NodeOptions {
         node_id: me.id,
         directory_id: me.directory_id,
+        is_copy: false,
         cluster_id: CLUSTER.into(),
         quorum: QuorumOptions {
             origin,

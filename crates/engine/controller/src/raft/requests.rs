@@ -18,7 +18,7 @@ use super::members::voter;
 use super::messages::{
     OnWire, listeners_from_wire, listeners_to_wire, transfer_from_wire, vote_from_wire, vote_to_wire,
 };
-use super::network::ISOLATED_TAG;
+use super::network::{ISOLATED_TAG, LEASE_EXPIRED_TAG, UNREACHABLE_TAG};
 use super::types::{Meta, ReplicaKey, VoterInfo};
 
 /// The reason why a message is rejected.
@@ -41,6 +41,9 @@ impl RaftNode {
         };
         if is_own_cluster {
             self.network.generation.stamp(&mut response.unknown_tags);
+            if self.cannot_reach_leader() {
+                response.unknown_tags.push(UNREACHABLE_TAG, Bytes::new());
+            }
         }
         response
     }
@@ -69,31 +72,35 @@ impl RaftNode {
         self.check(&request)?;
         let from = ReplicaKey { id: BrokerId(request.from_id), directory_id: request.from_directory };
         let QuorumRequest { kind, body, unknown_tags, .. } = request;
+        let is_sender_isolated = unknown_tags.get(ISOLATED_TAG).is_some();
+        let may_be_deposed = is_sender_isolated || unknown_tags.get(LEASE_EXPIRED_TAG).is_some();
+        if matches!(kind, kind::APPEND | kind::SNAPSHOT) && may_be_deposed && !self.knows_latest_term() {
+            let message = format!(
+                "controller {} was restored from a copy, and waits for a leader with a majority or for all voters",
+                self.key().id
+            );
+            return Err(Refused(ErrorCode::UnknownLeaderEpoch, message));
+        }
         let answered = match kind {
             kind::HELLO => self.hello(from, body).await?,
-            kind::VOTE => {
+            kind::VOTE | kind::PRE_VOTE => {
                 let request = VoteRequest::<Meta>::from_wire(body).map_err(malformed)?;
-                self.raft.vote(request).await.map_err(failed)?.to_wire()
-            }
-            kind::PRE_VOTE => {
-                let request = VoteRequest::<Meta>::from_wire(body).map_err(malformed)?;
-                self.raft.pre_vote(request).await.map_err(failed)?.to_wire()
+                let may_grant = self.may_vote_for(request.last_log_id);
+                let answer = if kind == kind::VOTE && may_grant {
+                    self.raft.vote(request).await
+                } else {
+                    self.raft.pre_vote(request).await
+                };
+                let mut answer = answer.map_err(failed)?;
+                answer.vote_granted &= may_grant;
+                answer.to_wire()
             }
             kind::APPEND => {
                 let request = AppendEntriesRequest::<Meta>::from_wire(body).map_err(malformed)?;
-                if unknown_tags.get(ISOLATED_TAG).is_none() {
+                if !is_sender_isolated {
                     self.note_leader_message(request.vote);
                 }
-                // A new leader may not know all earlier commits until it commits in its own term.
-                let commit = request.leader_commit.filter(|id| term(id) == request.vote.leader_id.term);
-                let answer = self.raft.append_entries(request).await.map_err(failed)?;
-                if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
-                    self.heard.fetch_add(1, Ordering::Relaxed);
-                    if let Some(index) = commit.and_then(|id| i64::try_from(id.index()).ok()) {
-                        self.first_commit.get_or_init(|| Offset(index));
-                    }
-                }
-                answer.to_wire()
+                self.append_entries(request).await?.to_wire()
             }
             kind::SNAPSHOT => self.receive_snapshot_chunk(body).await,
             kind::TRANSFER_LEADER => {
@@ -117,6 +124,26 @@ impl RaftNode {
             }
         };
         answered.map_err(failed)
+    }
+
+    async fn append_entries(
+        &self,
+        request: AppendEntriesRequest<Meta>,
+    ) -> Result<AppendEntriesResponse<Meta>, Refused> {
+        // A new leader may not know all earlier commits until it commits in its own term.
+        let commit = request.leader_commit.filter(|id| term(id) == request.vote.leader_id.term);
+        let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
+        let answer = self.raft.append_entries(request).await.map_err(failed)?;
+        if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
+            self.heard.fetch_add(1, Ordering::Relaxed);
+            if let Some(index) = commit.and_then(|id| i64::try_from(id.index()).ok()) {
+                self.first_commit.get_or_init(|| Offset(index));
+            }
+        }
+        if matches!(answer, AppendEntriesResponse::Success) && commit.is_some() && last >= commit {
+            self.regain_vote();
+        }
+        Ok(answer)
     }
 
     fn check(&self, request: &QuorumRequest) -> Result<(), Refused> {
@@ -196,6 +223,8 @@ impl RaftNode {
             ..HelloAnswer::default()
         };
         self.report_configured_voters(&mut answer.unknown_tags);
+        self.report_if_learner(&mut answer.unknown_tags);
+        self.report_redirected(&mut answer.unknown_tags);
         Ok(answer.to_bytes(0).map_err(io::Error::other))
     }
 }

@@ -248,6 +248,7 @@ fn controller_options(id: BrokerId, disk: &SimFs, settings: Settings) -> Control
         node_id: id,
         cluster_id: CLUSTER_ID.to_owned(),
         directory_id: Uuid::ZERO,
+        is_copy: false,
         quorum: QuorumOptions {
             origin: QuorumOrigin::Alone,
             listeners: Vec::new(),

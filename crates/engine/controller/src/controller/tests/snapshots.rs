@@ -203,7 +203,7 @@ async fn power_cut_leaves_a_snapshot_and_the_log_after_it() {
 
 /// In-process connections between controllers.
 #[derive(Clone, Default)]
-struct Wires(Arc<Mutex<BTreeMap<BrokerId, Arc<Controller>>>>);
+pub(super) struct Wires(Arc<Mutex<BTreeMap<BrokerId, Arc<Controller>>>>);
 
 struct Wire(Wires, BrokerId);
 
@@ -230,8 +230,17 @@ impl QuorumConnection for Wire {
 
 impl Wires {
     async fn start(&self, id: i32, dir: &Path) -> Arc<Controller> {
+        self.start_with_clock(id, dir, || Monotonic(0)).await
+    }
+
+    pub(super) async fn start_with_clock(
+        &self,
+        id: i32,
+        dir: &Path,
+        monotonic_clock: fn() -> Monotonic,
+    ) -> Arc<Controller> {
         let dir = dir.join(id.to_string());
-        let base = options(Arc::new(RealFs::default()), &dir);
+        let base = ControllerOptions { monotonic_clock, ..options(Arc::new(RealFs::default()), &dir) };
         let quorum = crate::QuorumOptions {
             origin: crate::QuorumOrigin::Voters(
                 (1..=3).map(|id| (BrokerId(id.into()), "h".to_owned(), id)).collect(),
@@ -247,14 +256,14 @@ impl Wires {
         controller
     }
 
-    async fn active(&self) -> Arc<Controller> {
+    pub(super) async fn active(&self) -> Arc<Controller> {
         let active = || self.0.lock().values().find(|controller| controller.is_active()).cloned();
         until("a controller is active", || active().is_some()).await;
         active().unwrap()
     }
 }
 
-fn broker(id: i32) -> BrokerRegistration {
+pub(super) fn broker(id: i32) -> BrokerRegistration {
     BrokerRegistration {
         id: BrokerId(id),
         incarnation_id: Uuid([9; 16]),

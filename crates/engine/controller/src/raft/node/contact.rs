@@ -53,6 +53,8 @@ impl RaftNode {
                 return;
             }
             let activity = self.activity();
+            *self.network.contact.quorum_acked.lock() =
+                activity.quorum_acked.filter(|_| !self.is_only_voter());
             if activity != last || self.is_only_voter() {
                 (last, silence) = (activity, Duration::ZERO);
                 expired.send_if_modified(|expired| expired.take().is_some());

@@ -84,7 +84,7 @@ impl RaftNode {
     pub(in crate::raft) async fn maybe_replace(&self, leader: Vote) -> io::Result<()> {
         let me = self.key();
         let voters: Vec<ReplicaKey> = self.raft.voter_ids().collect();
-        if !voters.contains(&me) || !self.is_gone(leader).await {
+        if !voters.contains(&me) || !self.may_campaign() || !self.is_gone(leader).await {
             return Ok(());
         }
         let request = TransferLeaderRequest::new(leader, me, self.last_log_id());
@@ -122,7 +122,7 @@ impl RaftNode {
         is_suspected() && self.network.options.transport.is_refused(&host, port).await && is_suspected()
     }
 
-    fn last_log_id(&self) -> Option<LogId> {
+    pub(super) fn last_log_id(&self) -> Option<LogId> {
         self.raft.data_metrics().borrow_watched().last_log
     }
 }

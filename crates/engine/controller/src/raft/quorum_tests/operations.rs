@@ -10,13 +10,18 @@ use super::*;
 use crate::raft::{METADATA_LOG_DIR, QUORUM_STATE, QuorumRecovery, generation_of};
 
 /// Starts controller `id` on port `id`, with `listed` as its `controller.quorum.voters`.
-async fn start_static(world: &World, (id, directory): (u8, u8), listed: &[u8], disk: &SimFs) -> RaftNode {
+pub(super) async fn start_static(
+    world: &World,
+    (id, directory): (u8, u8),
+    listed: &[u8],
+    disk: &SimFs,
+) -> RaftNode {
     let listed = listed.iter().map(|id| (BrokerId((*id).into()), "host".to_owned(), (*id).into()));
     let me = voter(id.into(), directory, id.into());
     run(world, options(world, &me, QuorumOrigin::Voters(listed.collect()), disk)).await
 }
 
-async fn static_three(world: &World) -> (Vec<RaftNode>, [SimFs; 3]) {
+pub(super) async fn static_three(world: &World) -> (Vec<RaftNode>, [SimFs; 3]) {
     let (mut nodes, disks) = (Vec::new(), [disk(), disk(), disk()]);
     for (id, disk) in (1..).zip(&disks) {
         nodes.push(start_static(world, (id, id), &[1, 2, 3], disk).await);
@@ -25,12 +30,12 @@ async fn static_three(world: &World) -> (Vec<RaftNode>, [SimFs; 3]) {
     (nodes, disks)
 }
 
-fn active(world: &World) -> Option<RaftNode> {
+pub(super) fn active(world: &World) -> Option<RaftNode> {
     world.0.lock().nodes.values().find(|node| node.term().is_ok()).cloned()
 }
 
 /// Commits an entry through any leader, and waits until every running node has applied it.
-async fn commit_everywhere(world: &World) -> Offset {
+pub(super) async fn commit_everywhere(world: &World) -> Offset {
     let written = loop {
         until("a node leads", || active(world).is_some()).await;
         if let Some(leader) = active(world)
@@ -56,7 +61,7 @@ async fn until_voters(world: &World, directories: &[u8]) {
     commit_everywhere(world).await;
 }
 
-async fn stop(world: &World, node: &RaftNode) {
+pub(super) async fn stop(world: &World, node: &RaftNode) {
     world.0.lock().nodes.remove(&u16::try_from(node.key().id.0).unwrap());
     node.shutdown().await.unwrap();
 }

@@ -1,0 +1,37 @@
+//! Slow links, and links that work in one direction only.
+
+use super::operations::{active, commit_everywhere, start_static, static_three};
+use super::*;
+
+#[tokio::test]
+async fn a_leader_that_the_majority_cannot_connect_to_hands_over() {
+    let world = World::default();
+    let (nodes, _) = static_three(&world).await;
+    until("a node leads", || active(&world).is_some()).await;
+    let blocked = nodes.iter().find(|node| node.raft.is_leader()).unwrap().key();
+    let port = u16::try_from(blocked.id.0).unwrap();
+    world.0.lock().refused.extend((1..=3).map(|from| (from, port)));
+    until("another leads", || nodes.iter().any(|node| node.key() != blocked && node.term().is_ok())).await;
+}
+
+#[tokio::test]
+async fn a_leader_is_elected_and_stays_in_contact_over_slow_links() {
+    let world = World::default();
+    // A round trip takes four heartbeat intervals.
+    world.0.lock().latency = FETCH_TIMEOUT / 5;
+    for id in 1..=3 {
+        start_static(&world, (id, id), &[1, 2, 3], &disk()).await;
+    }
+    commit_everywhere(&world).await;
+    // Replication accounts for a few acknowledgements in each term. The rest are those of heartbeats.
+    let acknowledgements = Mutex::new(BTreeMap::<u64, BTreeSet<_>>::new());
+    until("heartbeats are acknowledged", || {
+        let Some(leader) = active(&world) else { return false };
+        let metrics = leader.raft.metrics().borrow_watched().clone();
+        let mut all = acknowledgements.lock();
+        let of_term = all.entry(metrics.current_term).or_default();
+        of_term.extend(metrics.last_quorum_acked.map(|at| at.into_inner()));
+        of_term.len() >= 10
+    })
+    .await;
+}
