@@ -5,6 +5,8 @@ use std::io::Write as _;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, ChildStdin, Command, Stdio};
 
+use model::ErrorCode;
+use protocol::messages::init_producer_id::InitProducerIdRequest;
 use serde_json::{Value, json};
 use tests::broker_process::binary;
 use tests::tool::{Finished, Tool, signal};
@@ -244,4 +246,28 @@ fn json_of_kcat_is_loaded_exactly() {
     fixture.tool(&["produce", "to", "--json"]).stdin(export.wait_with_output().unwrap().stdout).succeeds();
     let read = |topic| fixture.stdout_of(&["consume", topic, "-o", "json"]);
     assert_eq!(read("to"), read("from").replace("\"from\"", "\"to\""));
+}
+
+#[test]
+fn termination_of_an_earlier_transaction_spares_the_open_one() {
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "t"]);
+    let mut producer = fixture.tool(&["produce", "t", "--txn", "loader"]).spawn_with_input();
+    let mut input = producer.stdin.take().unwrap();
+    writeln!(input, "kept").unwrap();
+    wait::until("the transaction is open", || fixture.stdout_of(&["consume", "t"]) == "kept\n");
+    let shown = fixture.json(&["txn", "describe", "loader"]).0["items"][0].take();
+    // What `txn terminate` sends for a transaction of the same producer and epoch that started long ago.
+    let mut request = InitProducerIdRequest {
+        transactional_id: Some("loader".into()),
+        transaction_timeout_ms: 60_000,
+        producer_id: shown["producer_id"].as_i64().unwrap(),
+        producer_epoch: shown["epoch"].as_i64().unwrap().try_into().unwrap(),
+        ..InitProducerIdRequest::default()
+    };
+    request.unknown_tags.push(20_000, 1_i64.to_be_bytes().to_vec().into());
+    assert_eq!(fixture.broker.connect().answer(&request, 4).error_code, ErrorCode::InvalidTxnState.code());
+    drop(input);
+    assert!(producer.wait().unwrap().success());
+    assert_eq!(fixture.stdout_of(&["consume", "t", "--committed"]), "kept\n");
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use model::ErrorCode;
 use protocol::messages::describe_transactions::TransactionState;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
@@ -13,6 +14,8 @@ use crate::{ClientError, Cluster, CoordinatorKind};
 /// The states of a transaction that has begun and is not complete.
 pub const IN_PROGRESS: [&str; 3] = ["Ongoing", "PrepareCommit", "PrepareAbort"];
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Tagged field of InitProducerId with the transaction's start time. See `docs/formats.md`.
+const STARTED_TAG: u32 = 20_000;
 
 /// Identifies one transaction among the successive ones of a transactional id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,6 +60,9 @@ pub async fn describe(cluster: &Cluster, id: &str) -> Result<TransactionState, C
 /// Aborts `open` if it is still the open transaction of `id`, and waits until the markers are written. This needs the Write permission
 /// on the transactional id.
 ///
+/// Ottla's coordinator checks that atomically. Kafka's cannot, and aborts the producer's next transaction if that begins just
+/// before the request arrives.
+///
 /// # Errors
 /// The coordinator refuses, or does not complete the abort within the request timeout.
 pub async fn terminate(
@@ -69,8 +75,7 @@ pub async fn terminate(
     loop {
         let state = describe(cluster, id).await?;
         if OpenTransaction::of(&state) == Some(open) {
-            fence(cluster, id, &state).await?;
-            is_sent = true;
+            is_sent |= fence(cluster, id, &state).await?;
         } else {
             // Unlike a producer, this does not repeat the request until it succeeds, which would fence the producer's successor.
             match &*state.transaction_state {
@@ -93,18 +98,23 @@ pub async fn terminate(
     }
 }
 
-async fn fence(cluster: &Cluster, id: &str, state: &TransactionState) -> Result<(), ClientError> {
-    let request = InitProducerIdRequest {
+/// Returns false if the coordinator has changed nothing, because the transaction in `state` has ended.
+async fn fence(cluster: &Cluster, id: &str, state: &TransactionState) -> Result<bool, ClientError> {
+    let mut request = InitProducerIdRequest {
         transactional_id: Some(id.into()),
         transaction_timeout_ms: state.transaction_timeout_ms,
         producer_id: state.producer_id,
         producer_epoch: state.producer_epoch,
         ..InitProducerIdRequest::default()
     };
+    request
+        .unknown_tags
+        .push(STARTED_TAG, Bytes::copy_from_slice(&state.transaction_start_time_ms.to_be_bytes()));
     let response = cluster.send_to_coordinator(CoordinatorKind::Transaction, id, &request).await?;
     match ErrorCode::from_code(response.error_code) {
         // The first means that the abort has begun, and the second that another producer has taken over.
-        ErrorCode::ConcurrentTransactions | ErrorCode::ProducerFenced => Ok(()),
-        _ => ClientError::check(response.error_code, None, || format!("transaction {id}")),
+        ErrorCode::ConcurrentTransactions | ErrorCode::ProducerFenced => Ok(true),
+        ErrorCode::InvalidTxnState => Ok(false),
+        _ => ClientError::check(response.error_code, None, || format!("transaction {id}")).map(|()| true),
     }
 }

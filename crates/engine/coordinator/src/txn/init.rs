@@ -23,6 +23,16 @@ impl TxnShard {
         }
         let timeout_ms = request.timeout_ms;
         let transactional_id = self.id(&request.transactional_id);
+        if let Some(started_at) = request.only_abort {
+            let is_meant = |it: &Transaction| {
+                it.state == TransactionState::Ongoing
+                    && it.started_at == Some(started_at)
+                    && Some(it.producer()) == request.expected
+            };
+            if !self.transactions.get(&transactional_id).is_some_and(is_meant) {
+                return refused(ErrorCode::InvalidTxnState);
+            }
+        }
         let Some(current) = self.transactions.get(&transactional_id) else {
             return self.init_new(now, ticket, &transactional_id, timeout_ms);
         };

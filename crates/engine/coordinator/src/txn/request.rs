@@ -61,6 +61,8 @@ pub struct InitProducerId {
     pub timeout_ms: i32,
     /// KIP-360: the producer's current id and epoch.
     pub expected: Option<Producer>,
+    /// If set, the request only aborts the open transaction of `expected` that started at this time, and otherwise changes nothing.
+    pub only_abort: Option<Millis>,
 }
 
 /// A transaction must match every filter that is set.

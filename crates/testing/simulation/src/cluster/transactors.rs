@@ -170,6 +170,7 @@ impl World {
                 transactional_id,
                 timeout_ms: TRANSACTION_TIMEOUT_MS,
                 expected: None,
+                only_abort: None,
             }),
         };
         let partition = transactor.partition;

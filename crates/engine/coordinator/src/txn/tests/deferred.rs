@@ -45,7 +45,8 @@ impl World {
 /// Aborts a transaction in `OLD`, and returns the request that defers its markers because that topic is deleted.
 fn aborted() -> (World, TxnRequest) {
     let mut world = World::new(TxnConfig::default(), 1);
-    let init = InitProducerId { transactional_id: "app".into(), timeout_ms: 1000, expected: None };
+    let init =
+        InitProducerId { transactional_id: "app".into(), timeout_ms: 1000, expected: None, only_abort: None };
     world.response(TxnRequest::InitProducerId(init));
     world.add_orders();
     let markers = world.end_and_collect(false).remove(0);

@@ -140,6 +140,7 @@ impl Run {
             transactional_id: client.id.into(),
             timeout_ms: 1 + self.rng.below(60_000),
             expected,
+            only_abort: None,
         };
         if let Some(TxnResponse::InitProducerId(Ok(producer))) = self.ask(TxnRequest::InitProducerId(request))
         {

@@ -199,6 +199,7 @@ impl Script {
                 transactional_id,
                 timeout_ms: command.number("timeout", 60_000) as i32,
                 expected: command.options.get("expect").map(|text| self::producer(text)),
+                only_abort: None,
             }),
             "add" => TxnRequest::AddPartitions {
                 transactional_id,
