@@ -2,7 +2,7 @@
 
 mod controllers;
 mod coordinators;
-pub(crate) mod cut_off;
+mod cut_off;
 mod erased_request;
 mod node;
 mod topics;
@@ -21,7 +21,7 @@ use protocol::{ApiKey, Request};
 use tokio::time::Instant;
 
 use super::error::DEPARTED;
-use super::metadata::{Metadata, Topic, Topics};
+use super::metadata::{Metadata, Topic, Topics, is_cut_off};
 use super::{ClientError, ClientOptions};
 
 use erased_request::{ErasedRequest, PendingRequest};
@@ -166,7 +166,7 @@ impl Cluster {
             _ => (topics, &[][..]),
         };
         let mut response = self.send_any(&first.request(may_create)).await?;
-        if cut_off::is_reported(&response.unknown_tags) {
+        if is_cut_off(&response.unknown_tags) {
             let outdated = Metadata::from(MetadataResponse {
                 brokers: response.brokers.clone(),
                 cluster_id: response.cluster_id.clone(),
@@ -382,7 +382,7 @@ impl Cluster {
                         errors.push(error);
                         continue;
                     }
-                    Ok(versions) if may_switch && cut_off::is_reported(&versions.unknown_tags) => {
+                    Ok(versions) if may_switch && is_cut_off(&versions.unknown_tags) => {
                         may_switch = false;
                         self.prefer(&node);
                         Box::pin(self.metadata(Topics::None)).await?;

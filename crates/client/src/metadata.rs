@@ -1,12 +1,24 @@
 //! Cluster metadata.
 
 use model::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
-use protocol::Str;
 use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponsePartition, MetadataResponseTopic,
 };
+use protocol::{Bytes, Str, UnknownTags};
 
-use crate::cluster::cut_off;
+/// Tagged field of ApiVersions and Metadata, always empty. A broker that is cut off from the active controller repeats it.
+const CUT_OFF_TAG: u32 = 20_010;
+
+/// Returns the tagged fields of a request that asks whether the broker is cut off.
+pub(crate) fn cut_off_query() -> UnknownTags {
+    let mut tags = UnknownTags::default();
+    tags.push(CUT_OFF_TAG, Bytes::new());
+    tags
+}
+
+pub(crate) fn is_cut_off(response_tags: &UnknownTags) -> bool {
+    response_tags.get(CUT_OFF_TAG).is_some()
+}
 
 /// The topics to request metadata for.
 #[derive(Clone, Copy, Debug)]
@@ -91,7 +103,7 @@ impl Topics<'_> {
         MetadataRequest {
             topics,
             allow_auto_topic_creation: may_create,
-            unknown_tags: cut_off::request_tags(),
+            unknown_tags: cut_off_query(),
             ..MetadataRequest::default()
         }
     }

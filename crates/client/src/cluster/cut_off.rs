@@ -8,30 +8,17 @@ use std::time::Duration;
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use protocol::{Bytes, Str, UnknownTags};
+use protocol::Str;
 use tokio::time::{Instant, timeout};
 
 use super::erased_request::PendingRequest;
 use super::{CallOptions, Cluster, Lane, Node};
-use crate::Topics;
+use crate::metadata::{Topics, is_cut_off};
 
-/// Empty in a request; a broker that is cut off repeats it. See `docs/formats.md`.
-const CUT_OFF_TAG: u32 = 20_010;
 /// Time in which another broker must respond.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(2);
 /// Pause after a search that found no better broker.
 const SEARCH_BACKOFF: Duration = Duration::from_secs(5);
-
-/// Returns the tagged fields of a request that asks whether the broker is cut off.
-pub(crate) fn request_tags() -> UnknownTags {
-    let mut tags = UnknownTags::default();
-    tags.push(CUT_OFF_TAG, Bytes::new());
-    tags
-}
-
-pub(super) fn is_reported(response_tags: &UnknownTags) -> bool {
-    response_tags.get(CUT_OFF_TAG).is_some()
-}
 
 impl Cluster {
     /// Asks all other known brokers at once, and prefers the first of this cluster that is not cut off. Returns whether
@@ -76,6 +63,6 @@ impl Cluster {
             .await
             .ok()?;
         let response = pending.response?;
-        (!is_reported(&response.unknown_tags) && response.cluster_id.as_ref() == cluster_id).then_some(node)
+        (!is_cut_off(&response.unknown_tags) && response.cluster_id.as_ref() == cluster_id).then_some(node)
     }
 }

@@ -10,10 +10,11 @@ use protocol::schema_registry::{self, SCHEMA_REGISTRY_API_KEY, Support};
 use tokio::sync::OnceCell;
 use transport::peer::{PeerClient, PeerError, PeerOptions};
 
+use super::CallOptions;
 use super::erased_request::ErasedRequest;
-use super::{CallOptions, cut_off};
 use crate::ClientError;
 use crate::ClientOptions;
+use crate::metadata::cut_off_query;
 
 /// ApiVersions versions to try, newest first. A broker that does not support the requested one responds in
 /// version 0.
@@ -125,7 +126,7 @@ impl Node {
     }
 
     async fn ask_versions(&self) -> Result<ApiVersionsResponse, ClientError> {
-        let request = ApiVersionsRequest { unknown_tags: cut_off::request_tags(), ..versions_request() };
+        let request = ApiVersionsRequest { unknown_tags: cut_off_query(), ..versions_request() };
         let mut failed = None;
         for version in API_VERSIONS_TRIED {
             match self.quick.send(version, &request).await {
