@@ -45,6 +45,8 @@ pub(super) struct MetricAlias {
     pub only: &'static [(&'static str, &'static str)],
     /// Whether aggregate samples are omitted, because the dialect's users compute sums themselves.
     pub(super) has_no_sums: bool,
+    /// Whether the metric is 0 rather than absent on a node that does not collect it.
+    pub(super) is_zero_if_absent: bool,
 }
 
 /// A row of a dialect's table: the name and labels for one catalog metric.
@@ -57,6 +59,7 @@ struct Row {
     only: &'static [(&'static str, &'static str)],
     /// Help text. If empty, the metric's own is used.
     help: &'static str,
+    is_zero_if_absent: bool,
 }
 
 /// A metric that is always 0 in Ottla. Its help text says why.
@@ -99,12 +102,13 @@ impl MetricAlias {
             factor: 1.0,
             only: &[],
             has_no_sums: false,
+            is_zero_if_absent: false,
         }
     }
 }
 
 const fn row(name: &'static str, metric: &'static Metric, labels: &'static [&'static str]) -> Row {
-    Row { name, metric, labels, constant: &[], factor: 1.0, only: &[], help: "" }
+    Row { name, metric, labels, constant: &[], factor: 1.0, only: &[], help: "", is_zero_if_absent: false }
 }
 
 impl Row {
@@ -124,6 +128,10 @@ impl Row {
         Self { factor, ..self }
     }
 
+    const fn or_zero(self) -> Self {
+        Self { is_zero_if_absent: true, ..self }
+    }
+
     fn alias(&self) -> MetricAlias {
         MetricAlias {
             name: self.name.into(),
@@ -132,6 +140,7 @@ impl Row {
             factor: self.factor,
             only: self.only,
             has_no_sums: true,
+            is_zero_if_absent: self.is_zero_if_absent,
             help: if self.help.is_empty() { self.metric.help } else { self.help },
             ..MetricAlias::of(self.metric)
         }

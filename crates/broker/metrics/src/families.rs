@@ -31,6 +31,7 @@ struct Family {
     /// The family's metadata, without its samples.
     metadata: MetricFamily,
     kind: Kind,
+    is_zero_if_absent: bool,
     samples: Vec<Sample>,
 }
 
@@ -43,7 +44,7 @@ impl Families {
                 let known = names.iter().position(|name| *name == alias.name);
                 let slot = known.unwrap_or_else(|| {
                     names.push(alias.name.clone());
-                    families.push(Family::new(&alias.name, alias.kind, alias.help));
+                    families.push(Family::new(&alias.name, alias.kind, alias.help, alias.is_zero_if_absent));
                     families.len() - 1
                 });
                 (alias, slot)
@@ -51,9 +52,7 @@ impl Families {
             aliased.push(aliases.collect());
         }
         for zero in dialect.zeros() {
-            let mut family = Family::new(zero.name, Kind::Gauge, zero.help);
-            family.samples.push(plain(Vec::new(), Kind::Gauge, 0.0));
-            families.push(family);
+            families.push(Family::new(zero.name, Kind::Gauge, zero.help, true));
         }
         Self { aliased, families }
     }
@@ -141,7 +140,10 @@ impl Families {
     }
 
     /// Renders the Prometheus text format. Metrics without samples are omitted.
-    pub fn encode(self) -> String {
+    pub fn encode(mut self) -> String {
+        for family in self.families.iter_mut().filter(|it| it.is_zero_if_absent && it.samples.is_empty()) {
+            family.samples.push(plain(Vec::new(), family.kind, 0.0));
+        }
         let metadata =
             self.families.into_iter().filter(|family| !family.samples.is_empty()).map(|mut family| {
                 family.metadata.set_metric(family.samples);
@@ -156,7 +158,7 @@ impl Families {
 }
 
 impl Family {
-    fn new(name: &str, kind: Kind, help: &str) -> Self {
+    fn new(name: &str, kind: Kind, help: &str, is_zero_if_absent: bool) -> Self {
         let mut metadata = MetricFamily::default();
         metadata.set_name(name.to_owned());
         metadata.set_help(help.trim().to_owned());
@@ -165,7 +167,7 @@ impl Family {
             Kind::Gauge => MetricType::GAUGE,
             Kind::Histogram => MetricType::HISTOGRAM,
         });
-        Self { metadata, kind, samples: Vec::new() }
+        Self { metadata, kind, is_zero_if_absent, samples: Vec::new() }
     }
 }
 
@@ -233,6 +235,15 @@ mod tests {
             "{text}"
         );
         assert_eq!(text.matches("# TYPE").count(), 3);
+    }
+
+    #[test]
+    fn confluents_tier_metrics_follow_ours_and_are_zero_without_tiering() {
+        let mut families = Families::new(Dialect::Confluent);
+        families.set(catalog::REMOTE_COPY_LAG_BYTES, &[], 7u64);
+        let text = families.encode();
+        assert!(text.contains("\nkafka_tier_tasks_archive_tierarchiver_totallag 7\n"), "{text}");
+        assert!(text.contains("\nkafka_tier_tasks_tiertasks_numpartitionsinerror 0\n"), "{text}");
     }
 
     #[test]

@@ -29,6 +29,8 @@ impl Collector for TieringCollector {
             families.set(metric, &[], counter.get());
         }
         families.set(catalog::REMOTE_UNKNOWN_OBJECTS, &[], tiering.unknown_objects());
+        let failing = tiering.lag_warning.lock().failing_partitions();
+        families.set(catalog::REMOTE_FAILING_PARTITIONS, &[], failing);
         let (bytes, segments) = tiering.copy_lag();
         families.set(catalog::REMOTE_COPY_LAG_BYTES, &[], bytes);
         families.set(catalog::REMOTE_COPY_LAG_SEGMENTS, &[], segments);

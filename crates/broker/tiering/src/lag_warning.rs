@@ -28,6 +28,11 @@ impl LagWarning {
         Some(self.partitions.len())
     }
 
+    /// Returns the number of partitions whose last attempt failed.
+    pub(super) fn failing_partitions(&self) -> usize {
+        self.partitions.len()
+    }
+
     pub(super) fn caught_up(&mut self, partition: &Key) {
         self.partitions.remove(partition);
         if self.partitions.is_empty() {

@@ -25,6 +25,8 @@ metrics! {
     REMOTE_COPY_LAG_BYTES = Gauge "kafka_server_brokertopicmetrics_remotecopylagbytes" [];
     /// Closed segments that this broker leads and that are not in remote storage yet.
     REMOTE_COPY_LAG_SEGMENTS = Gauge "kafka_server_brokertopicmetrics_remotecopylagsegments" [];
+    /// Partitions that this broker leads and whose last attempt to upload or expire segments failed.
+    REMOTE_FAILING_PARTITIONS = Gauge "ottla_remote_failing_partitions" [];
     /// Objects in remote storage whose segment or topic the cluster does not know, as of this broker's last daily scan. Sum it over
     /// all brokers; `ottla remote list-unknown` lists them.
     REMOTE_UNKNOWN_OBJECTS = Gauge "ottla_remote_unknown_objects" [];

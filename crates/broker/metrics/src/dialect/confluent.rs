@@ -37,6 +37,10 @@ const EXTRA_ALIASES: &[Row] = &[
     row("kafka_consumer_group_lag_ratio", catalog::GROUP_LAG, &["group", "topic", "partition"]),
     row("kafka_consumer_group_lag_sum_ratio", catalog::GROUP_LAG_SUM, &["group", "topic"]),
     row("kafka_partition_replicas", catalog::PARTITION_REPLICAS, &["topic", "partition"]),
+    row("kafka_tier_tasks_archive_tierarchiver_bytespersec", catalog::REMOTE_COPY_BYTES, &[]).or_zero(),
+    row("kafka_tier_tasks_archive_tierarchiver_retriespersec", catalog::REMOTE_COPY_ERRORS, &[]).or_zero(),
+    row("kafka_tier_tasks_archive_tierarchiver_totallag", catalog::REMOTE_COPY_LAG_BYTES, &[]).or_zero(),
+    row("kafka_tier_tasks_tiertasks_numpartitionsinerror", catalog::REMOTE_FAILING_PARTITIONS, &[]).or_zero(),
     row("kafka_log_log_tiersize", catalog::TOPIC_SIZE, &["topic"])
         .times(0.0)
         .meaning("Always 0. For tiered storage, use the remote storage metrics on /metrics."),
@@ -58,22 +62,6 @@ pub(super) const ZEROS: &[Zero] = &[
     Zero {
         name: "kafka_server_replicamanager_straypartitionstotalsize",
         help: "Always 0: stray logs are renamed when the broker starts.",
-    },
-    Zero {
-        name: "kafka_tier_tasks_archive_tierarchiver_bytespersec",
-        help: "Always 0. Use the remote storage metrics on /metrics.",
-    },
-    Zero {
-        name: "kafka_tier_tasks_archive_tierarchiver_retriespersec",
-        help: "Always 0. Use the remote storage metrics on /metrics.",
-    },
-    Zero {
-        name: "kafka_tier_tasks_archive_tierarchiver_totallag",
-        help: "Always 0. Use the remote storage metrics on /metrics.",
-    },
-    Zero {
-        name: "kafka_tier_tasks_tiertasks_numpartitionsinerror",
-        help: "Always 0. Use the remote storage metrics on /metrics.",
     },
 ];
 
