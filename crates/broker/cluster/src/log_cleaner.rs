@@ -216,7 +216,8 @@ impl LogCleaning {
                 }
                 let Some(closed) = self.log_manager.closed(partition.id()) else { continue };
                 let ratio = self.log_manager.closed_dirty_ratio(partition.id(), &closed).unwrap_or(0.0);
-                let must_be_timely = config.max_compaction_lag_ms < i64::MAX && ratio > 0.0;
+                // The active segment or a tombstone can become due although no sealed segment is dirty.
+                let must_be_timely = config.max_compaction_lag_ms < i64::MAX;
                 if ratio > config.min_cleanable_dirty_ratio || must_be_timely {
                     // The callee logs an error, and the next user of the log gets it again.
                     drop(partition.with_log(LeaderEpoch::NONE, clock::now(), |_, _| Ok(())));

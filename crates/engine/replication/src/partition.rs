@@ -5,6 +5,7 @@
 //! few resources.
 
 mod committed;
+mod compaction;
 mod copying;
 mod deleting;
 mod error;

@@ -16,6 +16,7 @@
 //! reads and writes no data under it.
 
 mod batch_reader;
+mod copies;
 mod filter;
 mod groups;
 mod key_file;
@@ -55,7 +56,7 @@ pub trait Pace {
 pub(crate) enum CleanError {
     #[error(transparent)]
     Storage(#[from] StorageError),
-    #[error("a segment was removed or truncated")]
+    #[error("a segment was removed or truncated, or a new copy needs its tombstones")]
     Changed,
     #[error("the log was deleted")]
     Gone,

@@ -41,6 +41,7 @@ mod segment;
 pub mod sim_fs;
 pub mod stored_records;
 mod time_index;
+mod tombstones;
 mod txn_index;
 pub mod validate;
 pub mod wakeups;
@@ -51,4 +52,5 @@ pub use log::{
     StorageError, TimestampOffset, first_record_at,
 };
 pub use log_manager::{LogListener, LogManager, ManagedLog};
+pub use tombstones::CopyPosition;
 pub use txn_index::AbortedTxn;

@@ -36,6 +36,7 @@ pub(crate) struct Segment {
     pub(crate) time_index: TimeIndex,
     pub(crate) txn_index: TxnIndex,
     bytes_since_index_entry: u64,
+    /// Time of the first append. Until then, and for a recovered segment, the time at which it was created or opened.
     pub(crate) created: Millis,
     /// The largest timestamp, or `None` if it has not been loaded yet.
     max_timestamp: Option<MaxTimestamp>,
@@ -94,6 +95,10 @@ impl Segment {
             first_timestamp: self.first_timestamp,
             ..Self::existing(location, self.base_offset, self.size, self.created)
         }
+    }
+
+    pub(crate) fn location(&self) -> &LogLocation {
+        &self.location
     }
 
     pub(crate) fn is_at(&self, location: &Arc<LogLocation>) -> bool {
@@ -375,6 +380,11 @@ impl Segment {
             self.max_timestamp = Some(max);
             return Ok(Millis(max.timestamp));
         }
+        self.modified()
+    }
+
+    /// Returns the file's modification time, which is no earlier than the last append.
+    pub(crate) fn modified(&self) -> Result<Millis, StorageError> {
         self.location.fs.modified(&self.path()).map_err(|error| self.failed(error))
     }
 

@@ -215,6 +215,10 @@ impl Partition {
         let offset = truncation_offset(&*log, diverging);
         let end_before = log.log_end_offset();
         drop(log);
+        if self.discard_if_incomplete(open, diverging, offset, now)? {
+            limit(open, Offset(0));
+            return Ok(());
+        }
         let end = open.log.truncate_to(offset).map_err(|error| failed(&open.log, error))?;
         let high_watermark = open.high_watermark();
         tracing::info!(partition = %self.id, %leader_epoch, from = %end_before, to = %end, "truncated a log that diverged from the leader's");

@@ -6,8 +6,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{Millis, Offset};
+use storage::CopyPosition;
 use storage::log::{Log, LogSlice, StorageError};
 use storage::log_manager::{FutureLog, LogGone, ManagedLog};
+use timebase::Monotonic;
 
 use super::{Closed, Partition, PartitionError, State, failed};
 use crate::follower::truncation_offset;
@@ -15,6 +17,8 @@ use crate::leader::Event;
 
 /// Maximum number of copy rounds while writes to the log are blocked.
 const LAST_ROUNDS: u32 = 4;
+/// Identifies the copy among the log's readers. The others are brokers.
+const READER: i32 = -1;
 
 /// The result of one copy round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +54,7 @@ impl Partition {
     pub fn copy_some(&self, max_bytes: usize, now: Millis) -> Result<Copied, PartitionError> {
         let log = self.open_local(now)?;
         let future = self.future(&log, now)?;
-        copy_round(&log, &future, max_bytes, now)
+        copy_round(&log, &future, max_bytes, (now, (self.host.monotonic_clock)()))
     }
 
     /// Replaces the log with its copy, if the remainder is small enough to copy while writes are blocked.
@@ -63,7 +67,7 @@ impl Partition {
         let log = Arc::clone(self.opened(&mut state, now)?);
         let future = self.future(&log, now)?;
         let mut rounds = 0;
-        while !copy_round(&log, &future, max_bytes, now)?.is_complete {
+        while !copy_round(&log, &future, max_bytes, (now, (self.host.monotonic_clock)()))?.is_complete {
             rounds += 1;
             if rounds == LAST_ROUNDS {
                 return Ok(false);
@@ -116,13 +120,13 @@ fn copy_round(
     log: &ManagedLog,
     future: &FutureLog,
     max_bytes: usize,
-    now: Millis,
+    (now, monotonic): (Millis, Monotonic),
 ) -> Result<Copied, PartitionError> {
     let of_copy = |error: StorageError| {
         future.check_disk(&error);
         PartitionError::Storage(error)
     };
-    let next = next(log, future, max_bytes)?;
+    let next = next(log, future, max_bytes, monotonic)?;
     let mut copied = Copied { bytes: 0, is_complete: false };
     match next {
         Next::Nothing(start) => {
@@ -150,11 +154,19 @@ fn copy_round(
     Ok(copied)
 }
 
-fn next(log: &ManagedLog, future: &FutureLog, max_bytes: usize) -> Result<Next, PartitionError> {
-    let (copy, original) = (locked(future)?, log.lock()?);
+fn next(
+    log: &ManagedLog,
+    future: &FutureLog,
+    max_bytes: usize,
+    now: Monotonic,
+) -> Result<Next, PartitionError> {
+    let copy = locked(future)?;
+    let (offset, is_empty) = (copy.log_end_offset(), Log::latest_epoch(&copy).is_none());
+    let is_admitted =
+        log.admit_copy(CopyPosition { reader: READER, session: (0, 0), offset, is_empty }, now)?;
+    let original = log.lock()?;
     let (start, end) = (original.log_start_offset(), original.log_end_offset());
-    let offset = copy.log_end_offset();
-    if offset < start {
+    if offset < start || !is_admitted {
         return Ok(Next::RestartAt(start));
     }
     if let Some(epoch) = Log::latest_epoch(&copy) {

@@ -79,6 +79,10 @@ impl Partition {
         if let Some(read) = diverging {
             return Ok(read);
         }
+        if let Some(refetch) = self.check_tombstones(&state, replica, request)? {
+            return Ok(refetch);
+        }
+        let open = self.open_mut(&mut state)?;
         let fetch = FollowerFetch {
             id: replica.id,
             log_end_offset: request.offset,

@@ -10,7 +10,7 @@
 //!
 //! When the cleaner first retains a tombstone, or a marker whose transaction has no data left, it gives the
 //! batch a delete horizon: attribute bit 6 is set and the horizon replaces the base timestamp. Once the
-//! horizon has passed, these records are removed.
+//! horizon has passed, these records are removed, unless a copy of the log in progress has yet to read them.
 
 use std::collections::HashMap;
 
@@ -26,11 +26,16 @@ use super::offset_map::Fingerprint;
 use super::transactions::Transactions;
 use crate::log::LastOfProducer;
 
+/// Delay before a tombstone that was retained past its horizon causes another run.
+const RETRY_MS: i64 = 60_000;
+
 /// The filter's parameters for one run on a log.
 #[derive(Debug)]
 pub(crate) struct FilterRules {
     pub(crate) now: Millis,
     pub(crate) delete_retention_ms: i64,
+    /// Tombstones and markers from this offset on are retained past their horizon.
+    pub(crate) held_from: Offset,
     pub(crate) last_of_producers: HashMap<ProducerId, LastOfProducer>,
     /// The topic's codec and compression level. Other codecs use their default level.
     pub(crate) level_of: Option<(Compression, Option<i32>)>,
@@ -70,6 +75,10 @@ pub(crate) struct Filter<'a> {
     newest: &'a Newest,
     pub(crate) transactions: Transactions,
     pub(crate) counts: Counts,
+    /// End offset of the current group's last batch that lost a marker, or a tombstone that was the newest record of its key.
+    pub(crate) removed_below: Offset,
+    /// The earliest time at which a retained tombstone can be removed.
+    pub(crate) next_horizon: Millis,
     scratch: Scratch,
 }
 
@@ -97,7 +106,15 @@ struct ScannedRecord {
 
 impl<'a> Filter<'a> {
     pub(crate) fn new(rules: FilterRules, newest: &'a Newest, transactions: Transactions) -> Self {
-        Self { rules, newest, transactions, counts: Counts::default(), scratch: Scratch::default() }
+        Self {
+            rules,
+            newest,
+            transactions,
+            counts: Counts::default(),
+            removed_below: Offset(0),
+            next_horizon: Millis(i64::MAX),
+            scratch: Scratch::default(),
+        }
     }
 
     /// Filters `batch`, whose checksum must have been verified. With `keep_header`, the header is retained
@@ -140,15 +157,25 @@ impl<'a> Filter<'a> {
         };
         let horizon = header.attributes.has_delete_horizon().then_some(header.base_timestamp);
         let is_past_horizon = horizon.is_some_and(|horizon| horizon <= self.rules.now.0);
-        let discards_all = discardable && (!is_control || is_past_horizon);
+        let is_expired = is_past_horizon && header.last_offset() < self.rules.held_from;
+        let discards_all = discardable && (!is_control || is_expired);
+        if discards_all && is_control {
+            self.removed_below = header.next_offset();
+        }
         self.see(header, plain, records, discards_all || is_control)?;
-        self.select_records(header, records, (discards_all, is_control), horizon);
+        self.select_records(header, records, (discards_all, is_control), is_expired);
 
         let kept = records.iter().filter(|record| record.is_retained).count();
         let has_tombstone = records.iter().any(|record| record.is_retained && record.is_tombstone);
         self.counts.read += records.len() as u64;
         self.counts.kept += kept as u64;
         let needs_horizon = horizon.is_none() && (has_tombstone && !is_control || discardable && is_control);
+        let new_horizon = self.rules.now.0.saturating_add(self.rules.delete_retention_ms);
+        if has_tombstone && !is_control {
+            let retry_at = self.rules.now.0.saturating_add(RETRY_MS);
+            let due = if is_past_horizon { retry_at } else { horizon.unwrap_or(new_horizon) };
+            self.next_horizon = self.next_horizon.min(Millis(due));
+        }
         if kept == 0 {
             let is_needed = keep_header || self.is_last_of_producer(header);
             let empty = is_needed.then(|| empty_batch(header, out));
@@ -157,7 +184,7 @@ impl<'a> Filter<'a> {
         if kept == records.len() && !needs_horizon {
             return Ok(Decision::Unchanged);
         }
-        let horizon = needs_horizon.then(|| self.rules.now.0.saturating_add(self.rules.delete_retention_ms));
+        let horizon = needs_horizon.then_some(new_horizon);
         self.rewrite(header, (codec, plain), records, horizon, (block, out)).map(Decision::Rewritten)
     }
 
@@ -193,7 +220,7 @@ impl<'a> Filter<'a> {
         header: &BatchHeader,
         seen: &mut [ScannedRecord],
         (discards_all, is_control): (bool, bool),
-        horizon: Option<i64>,
+        is_expired: bool,
     ) {
         if discards_all || is_control {
             seen.iter_mut().for_each(|record| record.is_retained = !discards_all);
@@ -207,17 +234,18 @@ impl<'a> Filter<'a> {
         let touched =
             seen.iter().filter_map(|record| record.key).fold(0, |sum, key| sum ^ self.newest.touch(key));
         std::hint::black_box(touched);
-        let keeps_tombstones = horizon.is_none_or(|horizon| self.rules.now.0 < horizon);
         for (records_before, record) in (self.counts.read..).zip(seen) {
             let offset = Offset(header.base_offset.0.saturating_add(i64::from(record.offset_delta)));
             if offset >= end_offset {
                 continue;
             }
             record.is_retained = match record.key {
-                Some(key) => {
-                    !self.newest.is_superseded(key, offset, records_before)
-                        && (!record.is_tombstone || keeps_tombstones)
+                Some(key) if self.newest.is_superseded(key, offset, records_before) => false,
+                Some(_) if record.is_tombstone && is_expired => {
+                    self.removed_below = header.next_offset();
+                    false
                 }
+                Some(_) => true,
                 None => {
                     self.counts.without_key += 1;
                     false

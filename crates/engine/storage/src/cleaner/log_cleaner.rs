@@ -11,6 +11,7 @@ use timebase::Monotonic;
 
 use super::run::{Run, RunOptions, RunOutcome, RunStats};
 use super::{CleanError, Pace};
+use crate::flush::FlushTarget;
 use crate::log::Candidate;
 use crate::log_manager::{LogManager, ManagedLog};
 
@@ -181,7 +182,7 @@ impl LogCleaner {
     }
 
     /// Returns the log's candidate and its minimum dirty ratio, or `None` if the log is not compacted or has
-    /// nothing to compact.
+    /// nothing to compact. First rolls an overdue active segment, which a later scan finds once it is synced.
     fn candidate(&self, log: &Arc<ManagedLog>, now: Millis) -> Option<(Candidate, f64)> {
         let cleaned_up_to = log.dir().cleaned_up_to(log.partition());
         let high_watermark = log.high_watermark();
@@ -190,7 +191,17 @@ impl LogCleaner {
             return None;
         }
         let min_ratio = locked.config().min_cleanable_dirty_ratio;
-        match locked.cleaning_candidate(cleaned_up_to, high_watermark, now) {
+        let has_rolled = locked.roll_if_overdue(now).unwrap_or_else(|error| {
+            // On a full disk, compacting the other segments may free the space.
+            tracing::warn!(partition = %log.partition(), %error, "failed to roll a segment that is due for compaction; will retry");
+            false
+        });
+        let candidate = locked.cleaning_candidate(cleaned_up_to, high_watermark, now);
+        drop(locked);
+        if has_rolled {
+            log.dir().flusher().request_sync(Arc::clone(log) as Arc<dyn FlushTarget>);
+        }
+        match candidate {
             Ok(candidate) => candidate.map(|candidate| (candidate, min_ratio)),
             Err(error) => {
                 let (topic, partition) = (&log.partition().topic, log.partition().partition);

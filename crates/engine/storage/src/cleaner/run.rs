@@ -72,9 +72,10 @@ impl<'a> Run<'a> {
     /// # Errors
     /// See `CleanError`. Groups that were completed before the error stay in place.
     pub(super) fn clean(&mut self, candidate: &Candidate) -> Result<RunOutcome, CleanError> {
-        let (config, plan) = {
+        let (config, plan, held_from) = {
             let log = self.log.lock()?;
-            (log.config().clone(), log.cleaning_plan(candidate.first_uncleanable_offset)?)
+            let held_from = log.tombstones_held_from(self.pace.monotonic());
+            (log.config().clone(), log.cleaning_plan(candidate.first_uncleanable_offset)?, held_from)
         };
         let CleaningPlan { segments, last_of_producers, aborted } = plan;
         let newest = self.find_newest(&segments, candidate.first_dirty_offset, &aborted)?;
@@ -85,7 +86,8 @@ impl<'a> Run<'a> {
             TopicCompression::Codec { codec, level } => Some((codec, level)),
         };
         let delete_retention_ms = config.delete_retention_ms;
-        let rules = FilterRules { now: self.now, delete_retention_ms, last_of_producers, level_of };
+        let rules =
+            FilterRules { now: self.now, delete_retention_ms, held_from, last_of_producers, level_of };
         let mut filter = Filter::new(rules, &newest, Transactions::new(aborted));
         let count = segments.partition_point(|segment| segment.base_offset < end_offset);
         let segments = segments.get(..count).unwrap_or_default();
@@ -94,6 +96,7 @@ impl<'a> Run<'a> {
         for group in groups(segments, segment_bytes, index_bytes) {
             self.clean_group(group, &mut filter, &config)?;
         }
+        self.log.lock()?.set_next_delete_horizon(filter.next_horizon)?;
         self.stats.records_read = filter.counts.read;
         self.stats.records_kept = filter.counts.kept;
         self.stats.records_without_key = filter.counts.without_key;
@@ -121,7 +124,13 @@ impl<'a> Run<'a> {
         }
         let new = output.finish(&filter.transactions.take_kept())?;
         self.stats.bytes_written += new.size;
-        self.pending_deletes.append(&mut swap(self.log, group, &new)?);
+        self.pending_deletes.append(&mut swap(
+            self.log,
+            group,
+            &new,
+            std::mem::replace(&mut filter.removed_below, Offset(0)),
+            self.pace,
+        )?);
         Ok(())
     }
 

@@ -2,7 +2,8 @@
 //! readable log.
 //!
 //! ```text
-//! X.*.cleaned written, synced, their names synced; the checkpoint counts what they replace as durable
+//! X.*.cleaned written, synced, their names synced; the checkpoint counts what they replace as durable,
+//!                                                  and `tombstone-checkpoint` covers the tombstones that they lack
 //!   ─▶ lock: renamed to X.*.swap, readers find it from here on ─▶ names synced     until here a crash undoes it,
 //!   ─▶ old files renamed to *.deleted ─▶ names synced                              from here on it is completed
 //!   ─▶ lock: X.*.swap renamed to X.* ─▶ names synced ─▶ *.deleted removed after file.delete.delay.ms
@@ -20,28 +21,37 @@ use std::sync::Arc;
 
 use model::Offset;
 
-use super::CleanError;
 use super::output::discard;
+use super::{CleanError, Pace};
 use crate::error::StorageError;
 use crate::location::{LogLocation, SWAP_SUFFIX};
-use crate::log::SegmentShape;
+use crate::log::{CleaningChanged, SegmentShape};
 use crate::log_manager::ManagedLog;
 use crate::segment::Segment;
 
-/// Replaces `old` with `new`. Returns the paths of the files to delete later.
+/// Replaces `old` with `new`, which lacks tombstones or markers only below `removed_below`. Returns the paths of the
+/// files to delete later.
 pub(super) fn swap(
     log: &ManagedLog,
     old: &[SegmentShape],
     new: &Segment,
+    removed_below: Offset,
+    pace: &dyn Pace,
 ) -> Result<Vec<PathBuf>, CleanError> {
     let _structure = log.structure();
-    if let Err(error) = log.store_recovery_point(end_of(old)) {
+    if let Err(error) = store_checkpoints(log, end_of(old), removed_below) {
         discard(new);
-        return Err(error.into());
+        return Err(error);
     }
     let location = Arc::clone(log.lock()?.location());
     sync_names(&location)?;
-    let replaced = match log.lock()?.replace_segments(old, new) {
+    let replaced = {
+        let mut log = log.lock()?;
+        // A copy that began during this run may have read a record whose tombstone `new` lacks.
+        let is_held = log.tombstones_held_from(pace.monotonic()) < removed_below;
+        if is_held { Ok(Err(CleaningChanged)) } else { log.replace_segments(old, new, removed_below) }
+    };
+    let replaced = match replaced {
         Ok(Ok(replaced)) => replaced,
         Ok(Err(changed)) => {
             discard(new);
@@ -67,6 +77,13 @@ pub(super) fn swap(
     }
     sync_names(&location)?;
     Ok(pending_deletes)
+}
+
+fn store_checkpoints(log: &ManagedLog, end: Offset, removed_below: Offset) -> Result<(), CleanError> {
+    log.store_recovery_point(end)?;
+    let file = log.lock()?.prepare_tombstone_removal(removed_below)?;
+    let synced = file.iter().try_for_each(|file| file.sync_data());
+    Ok(synced.map_err(|error| StorageError::io(log.dir().path(), error))?)
 }
 
 fn sync_names(location: &LogLocation) -> Result<(), StorageError> {

@@ -218,6 +218,7 @@ impl Log {
         } else if self.must_roll(headers, bytes, now)? && (self.may_roll() || !self.has_room(last, bytes)) {
             run_blocking(|| self.roll(first.base_offset, now))?;
         }
+        self.note_compacted_batches(headers)?;
         let epochs_before = self.assign_epochs(headers);
         let written = self.write_in_segment(headers, (parts, bytes), now);
         if let Some(epochs) = epochs_before.filter(|_| written.is_err()) {
@@ -266,6 +267,9 @@ impl Log {
             stored.held = Some(file);
         }
         stored.file_len = stored.file_len.max(position + bytes + padding_bytes);
+        if position == 0 {
+            stored.active_mut().created = now;
+        }
         stored.unflushed_bytes += bytes;
         stored.bytes_since_snapshot += bytes;
         let mut next = self.log_end_offset;

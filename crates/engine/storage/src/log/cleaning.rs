@@ -2,6 +2,7 @@
 //! under the log's lock.
 
 mod candidate;
+mod tombstones;
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -25,6 +26,9 @@ pub(crate) struct SealedFile {
     pub(crate) path: PathBuf,
     pub(crate) bytes: u64,
 }
+
+/// Time without appends after which record timestamps alone can make the active segment overdue.
+const IDLE_MS: i64 = 60_000;
 
 /// The log state that a compaction run works from.
 #[derive(Debug)]
@@ -60,6 +64,30 @@ pub(crate) enum LastOfProducer {
 pub(crate) struct Changed;
 
 impl Log {
+    /// Rolls the active segment if its first record has waited for `max.compaction.lag.ms`, so that it can be
+    /// compacted. An append would do so too, but none may come. Returns whether it rolled.
+    ///
+    /// # Errors
+    /// `Corrupt`, `Io`.
+    pub(crate) fn roll_if_overdue(&mut self, now: Millis) -> Result<bool, StorageError> {
+        let max_lag = self.config.max_compaction_lag_ms;
+        let may_roll = max_lag < i64::MAX && !self.failed && self.may_roll();
+        let Some(stored) = self.stored.as_mut().filter(|stored| may_roll && stored.active().size > 0) else {
+            return Ok(false);
+        };
+        let age = |time: Millis| now.0.saturating_sub(time.0);
+        // After a restart, only the timestamps tell the age. A backfill must not roll at every check because of them.
+        let is_idle = stored.appended.is_none_or(|appended| age(appended) > IDLE_MS);
+        let active = stored.active_mut();
+        let is_old = |timestamp: i64| timestamp >= 0 && age(Millis(timestamp)) > max_lag;
+        let is_overdue =
+            age(active.created) > max_lag || is_idle && active.first_timestamp()?.is_some_and(is_old);
+        if is_overdue {
+            self.roll(self.log_end_offset, now)?;
+        }
+        Ok(is_overdue)
+    }
+
     /// Returns the log's compaction candidate, or `None` if it has no segments. `cleaned_up_to` comes from
     /// the cleaner checkpoint.
     ///
@@ -72,6 +100,10 @@ impl Log {
         now: Millis,
     ) -> Result<Option<Candidate>, StorageError> {
         let last_stable_offset = self.first_unstable_offset(high_watermark).unwrap_or(high_watermark);
+        let location = Arc::clone(&self.location);
+        let Some(tombstones) = self.tombstones(|| cleaned_up_to) else { return Ok(None) };
+        tombstones.close_end(&location)?;
+        let next_delete_horizon = tombstones.next_horizon();
         let Some(stored) = &mut self.stored else { return Ok(None) };
         let active_base_offset = stored.active().base_offset;
         let (min_lag, max_lag) = (self.config.min_compaction_lag_ms, self.config.max_compaction_lag_ms);
@@ -84,7 +116,12 @@ impl Log {
                 max_timestamp: if min_lag > 0 { segment.max_timestamp()?.timestamp } else { -1 },
                 first_timestamp: match max_lag {
                     i64::MAX => -1,
-                    _ => segment.first_timestamp()?.unwrap_or(-1),
+                    // A timestamp in the future, or none, must not postpone compaction.
+                    _ => segment
+                        .first_timestamp()?
+                        .filter(|first| *first > 0)
+                        .unwrap_or(i64::MAX)
+                        .min(segment.created.0),
                 },
             });
         }
@@ -95,6 +132,7 @@ impl Log {
             recovery_point: self.recovery_point,
             active_base_offset,
             cleaned_up_to,
+            next_delete_horizon,
         };
         Ok(Some(Candidate::of(&facts, &bounds, &self.config, now)))
     }
@@ -160,7 +198,8 @@ impl Log {
     }
 
     /// Replaces the sealed segments `old` with `new`, whose files keep temporary names for now. Readers see
-    /// `new` from here on. Returns the old segments, whose files are untouched.
+    /// `new` from here on. Returns the old segments, whose files are untouched. The tombstones and markers that `new`
+    /// lacks lie below `removed_below`.
     ///
     /// # Errors
     /// `Changed` if the segments no longer match `old`; `Io` if a file cannot be renamed. Nothing was
@@ -169,6 +208,7 @@ impl Log {
         &mut self,
         old: &[SegmentShape],
         new: &Segment,
+        removed_below: Offset,
     ) -> Result<Result<Vec<Segment>, Changed>, StorageError> {
         let Some(stored) = &mut self.stored else { return Ok(Err(Changed)) };
         let Some(first) = old.first() else { return Ok(Err(Changed)) };
@@ -186,6 +226,7 @@ impl Log {
         }
         let swap = self.location.staged(SWAP_SUFFIX);
         new.rename_files(&swap)?;
+        stored.tombstones.removed(removed_below);
         let replaced = stored.segments.splice(start..start + old.len(), [new.at(&swap)]).collect();
         self.check();
         Ok(Ok(replaced))

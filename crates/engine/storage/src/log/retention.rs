@@ -56,12 +56,18 @@ pub(super) struct Limits {
     pub(super) bytes: i64,
     /// Segments that end after this offset are kept.
     pub(super) up_to: Offset,
+    /// Age also counts from a segment's last append, so that timestamps in the future do not keep it. Only for limits that
+    /// delete no record, because the segment is in remote storage.
+    pub(super) counts_from_append: bool,
 }
 
-/// Returns whether every record in the segment is older than `retention_ms`. The time index may have been
+/// Returns whether every record in the segment is older than the limit. The time index may have been
 /// truncated by Apache Kafka or in a restored backup, so it is verified before records are deleted.
-fn is_older(segment: &mut Segment, now: Millis, retention_ms: i64) -> Result<bool, StorageError> {
-    let is_older = |written: Millis| now.0.saturating_sub(written.0) > retention_ms;
+fn is_older(segment: &mut Segment, now: Millis, limits: Limits) -> Result<bool, StorageError> {
+    let is_older = |written: Millis| now.0.saturating_sub(written.0) > limits.ms;
+    if limits.counts_from_append && is_older(segment.modified()?) {
+        return Ok(true);
+    }
     if !is_older(segment.last_written()?) {
         return Ok(false);
     }
@@ -89,7 +95,12 @@ impl Log {
         let has_earlier = self.earliest_offset() < self.log_start_offset;
         let retention_ms = if has_earlier { -1 } else { self.config.retention_ms };
         let retention_bytes = self.config.retention_bytes;
-        let limits = Limits { ms: retention_ms, bytes: retention_bytes, up_to: Offset(i64::MAX) };
+        let limits = Limits {
+            ms: retention_ms,
+            bytes: retention_bytes,
+            up_to: Offset(i64::MAX),
+            counts_from_append: false,
+        };
         let (mut expired, new_start) = self.expired(limits, high_watermark, now)?;
         if expired.segments() == 0 {
             return Ok(local);
@@ -131,7 +142,7 @@ impl Log {
             }
             if excess.is_some_and(|excess| excess >= segment.size) {
                 expired.by_size += 1;
-            } else if retention_ms >= 0 && is_older(segment, now, retention_ms)? {
+            } else if retention_ms >= 0 && is_older(segment, now, limits)? {
                 expired.by_time += 1;
             } else {
                 break;

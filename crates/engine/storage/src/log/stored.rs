@@ -12,6 +12,7 @@ use super::zeros::{Floor, Padding};
 use crate::fs::File;
 use crate::recovery::LoadedFiles;
 use crate::segment::Segment;
+use crate::tombstones::Tombstones;
 use crate::txn_index::AbortedTxn;
 
 /// A log's segments and the state of their files.
@@ -53,6 +54,7 @@ pub(crate) struct Stored {
     pub(crate) bytes_since_snapshot: u64,
     /// Offset of the last producer snapshot.
     pub(crate) snapshot_offset: Offset,
+    pub(super) tombstones: Tombstones,
 }
 
 impl Stored {
@@ -78,6 +80,7 @@ impl Stored {
             flushing_position: Mutex::new(None),
             bytes_since_snapshot: 0,
             snapshot_offset: Offset::NONE,
+            tombstones: Tombstones::default(),
         }
     }
 
@@ -86,6 +89,7 @@ impl Stored {
         let LoadedFiles { segments, snapshot_offset, epochs_changed, unsynced } = files;
         let file_len = segments.last().map_or(0, |active| active.size);
         let mut stored = Self { snapshot_offset, epochs_changed, ..Self::new(segments, file_len) };
+        stored.tombstones = Tombstones::load(stored.active().location(), log_end_offset);
         if let Some(files) = unsynced {
             // Use the offset of the last record: it exists, so the next flush covers all these files.
             let needed_from = Offset(log_end_offset.0 - 1);

@@ -182,6 +182,7 @@ impl Log {
             ms: config.local_retention_ms,
             bytes: config.local_retention_bytes,
             up_to: tiered.copied_up_to.min(active),
+            counts_from_append: true,
         };
         let (expired, new_start) = self.expired(limits, high_watermark, now)?;
         if expired.segments() > 0 {
@@ -244,7 +245,8 @@ impl Log {
         // Verify the timestamp: remote retention has nothing else to determine the copy's age from.
         segment.find_max_timestamp()?;
         let last_written = segment.last_written()?;
-        if !is_due(config, now.0.saturating_sub(last_written.0), newer_bytes) {
+        let age_ms = now.0.saturating_sub(last_written.min(segment.modified()?).0);
+        if !is_due(config, age_ms, newer_bytes) {
             return Ok(None);
         }
         let (base_offset, size_bytes, file) = (segment.base_offset, segment.size, segment.file()?);

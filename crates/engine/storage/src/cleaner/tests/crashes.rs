@@ -31,7 +31,7 @@ fn write_some(world: &mut World, rounds: u32, salt: u32) {
 }
 
 /// Returns the crash images of the disk after every change that `work` makes.
-fn images(fs: &SimFs, work: impl FnOnce()) -> Vec<SimFs> {
+pub(super) fn images(fs: &SimFs, work: impl FnOnce()) -> Vec<SimFs> {
     let images = Arc::new(Mutex::new(Vec::new()));
     let seen = Arc::clone(&images);
     fs.observe(move |fs| {

@@ -16,7 +16,7 @@ pub(crate) struct SegmentFacts {
     pub(crate) bytes: u64,
     /// Looked up only if `min.compaction.lag.ms` is set.
     pub(crate) max_timestamp: i64,
-    /// Timestamp of the first batch. Looked up only if `max.compaction.lag.ms` is set.
+    /// Timestamp of the first batch, or the time of its append if that is earlier. Looked up only if `max.compaction.lag.ms` is set.
     pub(crate) first_timestamp: i64,
 }
 
@@ -33,6 +33,8 @@ pub(crate) struct Bounds {
     pub(crate) active_base_offset: Offset,
     /// The offset in the cleaner checkpoint.
     pub(crate) cleaned_up_to: Option<Offset>,
+    /// The earliest time at which a tombstone in the compacted part can be removed.
+    pub(crate) next_delete_horizon: Millis,
 }
 
 /// The range and size of a possible compaction run on a log.
@@ -47,6 +49,8 @@ pub struct Candidate {
     pub dirty_bytes: u64,
     /// The amount by which the age of the oldest dirty record exceeds `max.compaction.lag.ms`.
     pub overdue_ms: i64,
+    /// The topic has a `max.compaction.lag.ms`, and a tombstone has outlived `delete.retention.ms`.
+    pub has_expired_tombstones: bool,
     /// The checkpointed offset lies outside the log.
     pub is_checkpoint_invalid: bool,
 }
@@ -62,7 +66,8 @@ impl Candidate {
     /// Returns whether the log should be compacted now.
     #[must_use]
     pub fn is_due(&self, min_cleanable_dirty_ratio: f64) -> bool {
-        self.cleanable_bytes > 0 && (self.overdue_ms > 0 || self.dirty_ratio() > min_cleanable_dirty_ratio)
+        let is_dirty = self.overdue_ms > 0 || self.dirty_ratio() > min_cleanable_dirty_ratio;
+        self.cleanable_bytes > 0 && is_dirty || self.clean_bytes > 0 && self.has_expired_tombstones
     }
 
     /// Computes the candidate. `segments` excludes the active segment.
@@ -106,6 +111,8 @@ impl Candidate {
             cleanable_bytes: bytes(segments.get(holding..whole).unwrap_or_default()),
             dirty_bytes: bytes(segments.get(holding..).unwrap_or_default()),
             overdue_ms: oldest.map_or(0, |oldest| clean_until.saturating_sub(oldest).max(0)),
+            has_expired_tombstones: config.max_compaction_lag_ms < i64::MAX
+                && bounds.next_delete_horizon <= now,
             is_checkpoint_invalid,
         }
     }
@@ -136,6 +143,7 @@ mod tests {
         recovery_point: Offset(50),
         active_base_offset: Offset(40),
         cleaned_up_to: None,
+        next_delete_horizon: Millis(i64::MAX),
     };
 
     fn of(bounds: Bounds, config: &LogConfig) -> Candidate {

@@ -32,6 +32,7 @@ fn config(tiered: TieredConfig) -> LogConfig {
 
 fn log_of(fs: &SimFs, records: i64, config: &LogConfig) -> Log {
     fs.create_dir_all(Path::new("/data")).unwrap();
+    fs.set_time(NOW);
     let mut log = new_log(fs, config);
     for offset in 0..records {
         let epoch = LeaderEpoch(if offset < 2 { 3 } else { 5 });
@@ -70,6 +71,24 @@ fn local_retention_deletes_only_uploaded_segments_and_keeps_the_log_start() {
     let log = open(&fs, &config(tiered()), hint(Offset(6), Offset(0), true));
     assert_eq!(starts(&log), (0, 4), "the first segment says where the disk begins");
     assert_eq!(log.epoch_for_offset(Offset(0)), Some(LeaderEpoch(3)));
+}
+
+#[test]
+fn timestamps_in_the_future_delay_neither_the_upload_nor_local_retention() {
+    let fs = SimFs::new();
+    let mut log = log_of(&fs, 0, &config(TieredConfig { copy_lag_ms: 5, copy_lag_bytes: -1, ..tiered() }));
+    let batch = BatchOf { first_timestamp: LATER.0, ..BatchOf::default() };
+    for _ in 0..2 {
+        log.append_as_leader(&batch.valid(), LeaderEpoch(0), NOW).unwrap();
+    }
+    flush(&fs, &mut log);
+    assert!(log.next_to_copy(Offset(0), END, Millis(NOW.0 + 4)).unwrap().is_none());
+    let copy = log.next_to_copy(Offset(0), END, Millis(NOW.0 + 5)).unwrap().unwrap();
+    assert_eq!(copy.last_written, LATER, "retention.ms still counts from the timestamps");
+    log.set_copied_up_to(Offset(1));
+    assert_eq!(log.enforce_retention(END, Millis(NOW.0 + 10)).unwrap().by_time, 0);
+    assert_eq!(log.enforce_retention(END, Millis(NOW.0 + 11)).unwrap().by_time, 1);
+    assert_eq!((starts(&log), log.segment_count()), ((0, 1), 3), "the active segment is rolled too");
 }
 
 #[test]

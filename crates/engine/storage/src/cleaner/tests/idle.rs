@@ -1,0 +1,54 @@
+//! `max.compaction.lag.ms` on a log that receives no more records.
+
+use model::{BatchBuilder, Compression, LeaderEpoch};
+
+use super::world::{World, compacted, valid};
+use crate::log::LogConfig;
+
+const MAX_LAG_MS: i64 = 5_000;
+
+fn world() -> World {
+    World::new(LogConfig { max_compaction_lag_ms: MAX_LAG_MS, min_cleanable_dirty_ratio: 1.0, ..compacted() })
+}
+
+/// Lets time pass, runs the cleaner until it has nothing to do, and returns the number of records.
+fn records_after(world: &mut World, ms: i64) -> usize {
+    world.pass(ms);
+    for _ in 0..2 {
+        world.clean();
+        world.settle();
+    }
+    assert!(world.clean().is_none(), "the cleaner does not rest");
+    world.all().len()
+}
+
+#[test]
+fn a_deleted_value_and_then_its_tombstone_are_erased_without_further_writes() {
+    for restarts in [false, true] {
+        let mut world = world();
+        let restart = |world: &mut World| {
+            if restarts {
+                world.restart_from(world.fs.crash_of_process());
+            }
+        };
+        world.write(&[(1, Some(1)), (2, Some(2)), (1, None)], Compression::None);
+        restart(&mut world);
+        assert_eq!(records_after(&mut world, MAX_LAG_MS), 3);
+        assert_eq!(records_after(&mut world, 3), 2);
+        restart(&mut world);
+        assert_eq!(records_after(&mut world, 999), 2);
+        assert_eq!(records_after(&mut world, 1), 1);
+        world.check();
+    }
+}
+
+#[test]
+fn timestamps_in_the_future_do_not_postpone_compaction() {
+    let mut world = world();
+    let mut batch = BatchBuilder::new();
+    (0..2).for_each(|_| batch.push(1 << 40, Some(&[1]), Some(&[0; 4]), &[]));
+    world.log.lock().unwrap().append_as_leader(&valid(batch.build()), LeaderEpoch(1), world.now()).unwrap();
+    world.settle();
+    assert_eq!(records_after(&mut world, MAX_LAG_MS), 2);
+    assert_eq!(records_after(&mut world, 1), 1);
+}
