@@ -1,17 +1,18 @@
 use std::sync::Arc;
 
 use metadata::PartitionImage;
-use model::{BatchBuilder, Batches, BrokerEpoch, BrokerId, Records, TopicPartition};
+use model::{BatchBuilder, Batches, BrokerEpoch, BrokerId, Millis, Records, TopicPartition};
 use storage::cleaner::{CleanerOptions, LogCleaner, Pace};
 use storage::fs::Fs;
 use storage::log::{CleanupPolicy, LogConfig};
+use storage::log_manager::{LogManager, LogManagerOptions, Random};
 use storage::sim_fs::SimFs;
 use storage::validate::{ValidationRules, validate};
 use timebase::Monotonic;
 
 use super::*;
 use crate::partition::LeaderOffsets;
-use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+use crate::testing::{NOW, TOPIC_ID, host};
 
 const EPOCH: LeaderEpoch = LeaderEpoch(0);
 
@@ -44,6 +45,27 @@ fn config() -> LogConfig {
         flush_messages: i64::MAX,
         ..LogConfig::default()
     }
+}
+
+#[derive(Debug)]
+struct Counting(u128);
+
+impl Random for Counting {
+    fn next_u128(&mut self) -> u128 {
+        self.0 += 1 << 100;
+        self.0
+    }
+}
+
+fn log_manager(fs: &SimFs) -> Arc<LogManager> {
+    let options = LogManagerOptions {
+        log_dirs: vec!["/one".into(), "/two".into()],
+        metadata_log_dir: None,
+        node_id: BrokerId(1),
+        cluster_id: None,
+        random: &mut Counting(0),
+    };
+    Arc::new(LogManager::open(Arc::new(fs.clone()), options).unwrap())
 }
 
 struct Replica {
@@ -146,12 +168,24 @@ fn leader_of(keys: &str) -> Replica {
 #[test]
 fn a_follower_that_missed_a_tombstone_fetches_the_log_again() {
     let (leader, follower) = (leader_of("abc"), Replica::new(2, &[2]));
-    // It stops in the middle of its first copy.
-    assert!(follower.fetch_from(&leader) && follower.fetch_from(&leader));
+    // It stops in the middle of its first copy, which it takes from another replica.
+    let earlier_leader = leader_of("abc");
+    assert!(follower.fetch_from(&earlier_leader) && follower.fetch_from(&earlier_leader));
     leader.erase(b'a');
     assert_eq!((leader.keys().as_str(), follower.keys().as_str()), ("bc", "ab"));
     follower.catch_up_with(&leader);
     assert_eq!(follower.keys(), "bc");
+}
+
+#[test]
+fn a_move_between_directories_that_missed_a_tombstone_starts_over() {
+    let replica = leader_of("abc");
+    let (partition, logs) = (&replica.partition, &replica.partition.host.log_manager);
+    assert!(logs.dirs().iter().any(|dir| logs.begin_move(partition.id(), dir).unwrap()));
+    assert!(!partition.copy_some(1, NOW).unwrap().is_complete);
+    replica.erase(b'a');
+    assert!((0..50).any(|_| partition.finish_move(1, NOW).unwrap()));
+    assert_eq!(replica.keys(), "bc");
 }
 
 #[test]
