@@ -2,7 +2,7 @@
 //! transaction markers after `delete.retention.ms`. A follower that was away may hold the records that they cancelled, and
 //! can no longer fetch them. The leader answers it with [`REFETCH`], so that it starts over.
 
-use model::{LeaderEpoch, Offset};
+use model::{LeaderEpoch, Millis, Offset};
 use storage::CopyPosition;
 
 use super::open::OpenPartition;
@@ -51,6 +51,7 @@ impl Partition {
         open: &OpenPartition,
         diverging: (LeaderEpoch, Offset),
         offset: Offset,
+        now: Millis,
     ) -> Result<bool, PartitionError> {
         let reason = if diverging == REFETCH && open.log.lock()?.latest_epoch().is_some() {
             "the leader has removed tombstones or transaction markers that this replica may lack"
@@ -60,7 +61,7 @@ impl Partition {
             return Ok(false);
         };
         tracing::warn!(partition = %self.id, reason, "discarding a compacted log to fetch it again from the leader");
-        open.log.truncate_to(Offset(0)).map_err(|error| failed(&open.log, error))?;
+        open.log.restart_at(Offset(0), now).map_err(|error| failed(&open.log, error))?;
         Ok(true)
     }
 }

@@ -215,7 +215,7 @@ impl Partition {
         let offset = truncation_offset(&*log, diverging);
         let end_before = log.log_end_offset();
         drop(log);
-        if self.discard_if_incomplete(open, diverging, offset)? {
+        if self.discard_if_incomplete(open, diverging, offset, now)? {
             limit(open, Offset(0));
             return Ok(());
         }
