@@ -152,7 +152,7 @@ fn a_restored_last_in_sync_replica_waits_for_an_election() {
         let elect = |option| cluster.ottla_via(2, &["partition", "elect", TOPIC, "--unclean", option]);
         let preview = elect("--dry-run").stdout();
         assert!(
-            preview.starts_with("orders-0: broker 2 would lead; its log ends at offset 10\n"),
+            preview.starts_with("orders-0: broker 2 would lead; its log ends at offset 20\n"),
             "{preview}"
         );
         elect("--yes").succeeds();
