@@ -8,7 +8,7 @@
 //! |---|---|
 //! | log start advances (DeleteRecords, following the leader) | log start checkpoint, then the acknowledgement. It may lie in batches that only the journal has. |
 //! | retention | log start checkpoint, then the segments are renamed (`log/retention.rs`) |
-//! | truncation | all four checkpoints lowered, then the files are cut and synced, then appends |
+//! | truncation | checkpoints lowered, and the log start checkpointed if no record remains; then the files are cut and synced; then appends |
 //! | restart at another offset (follower, import, truncation before the start) | checkpoints lowered, log start checkpoint, then the files are replaced and synced |
 //! | restart after remote storage | as a restart, with the producer snapshot and epochs; then the recovery point is raised to the first segment |
 //! | first batch contains the log start offset | the empty segment is replaced; the checkpoints stay, and the next flush syncs the files |
@@ -17,7 +17,7 @@
 //! | local deletion of a tiered segment | recovery point raised past it, then one synced rename per segment (`tiered.rs`) |
 //! | move to another directory | copy synced, its checkpoints written, then two synced renames (`future_log.rs`) |
 //! | deletion | if restorable, journaled records and the log start offset are synced in its directory; then the rename. Its checkpoint entries are removed before the name is reused. |
-//! | undelete | checkpoints written, then the rename (`undeleted.rs`) |
+//! | undelete | stale checkpoint entries removed and the saved ones written, then the rename (`undeleted.rs`) |
 //! | restored backup | every batch verified and synced, then the checkpoints (`short_logs.rs`) |
 //!
 //! No change edits the journal. Replay recognizes outdated batches itself (`log/journaled.rs`), and the first flush after a
@@ -60,8 +60,8 @@ impl ManagedLog {
             self.log_start_written(self.durable_start(end));
             self.lock().map_err(gone)?.truncate_to(offset)
         };
-        if is_shortened && Offset(0) < end && end <= start {
-            // Only deleted records remain, and recovery must not compare their epochs with those of new ones.
+        if is_shortened && Offset(0) < start && end <= start {
+            // Only deleted records remain. The new ones start at `end`, which may lie below the checkpointed start.
             return self.dir().store_log_start_while(self.dir().fs(), self.partition(), end, truncate);
         }
         self.dir().lower_offsets_while(self.dir().fs(), self.partition(), end, truncate)

@@ -211,6 +211,7 @@ impl LogManager {
         let Some((dir, path, offsets)) = self.find_deleted(partition, topic_id) else {
             return Ok(self.was_never_created(partition, topic_id));
         };
+        dir.forget_durably(&*self.fs, partition)?;
         dir.add_log(partition)?;
         if let Some(offsets) = offsets {
             dir.store_offsets_of(&*self.fs, partition, &offsets)

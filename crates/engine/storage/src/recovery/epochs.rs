@@ -35,6 +35,30 @@ pub(super) fn epochs_of_batches(segments: &[Segment]) -> Result<LeaderEpochCache
     Ok(epochs)
 }
 
+/// Adds the epochs of the records from `log_start_offset` up to the first known epoch. The epoch checkpoint forgets deleted
+/// records at once, but a crash brings them back if the log start offset was not checkpointed yet.
+pub(super) fn with_earlier_epochs(
+    known: LeaderEpochCache,
+    segments: &[Segment],
+    log_start_offset: Offset,
+) -> Result<LeaderEpochCache, StorageError> {
+    let known_from = known.entries().first().map_or(Offset(i64::MAX), |first| first.start_offset);
+    if known_from <= log_start_offset {
+        return Ok(known);
+    }
+    let mut epochs = LeaderEpochCache::default();
+    for segment in segments.iter().take_while(|segment| segment.base_offset < known_from) {
+        let Some(first) = segment.find(log_start_offset.max(segment.base_offset))? else { continue };
+        let (file, path) = (segment.file()?, segment.path());
+        let mut scan = segment.scan(&*file, &path, first.position, segment.size);
+        while let Some((_, header)) = scan.next()?.filter(|(_, header)| header.base_offset < known_from) {
+            note_epoch(&mut epochs, header.partition_leader_epoch, header.base_offset);
+        }
+    }
+    known.entries().iter().for_each(|entry| note_epoch(&mut epochs, entry.epoch, entry.start_offset));
+    Ok(epochs)
+}
+
 pub(super) fn note_epoch(epochs: &mut LeaderEpochCache, epoch: LeaderEpoch, offset: Offset) {
     if epochs.latest() < Some(epoch) {
         epochs.assign(epoch, offset);

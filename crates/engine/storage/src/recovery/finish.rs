@@ -2,6 +2,7 @@
 
 use model::Offset;
 
+use super::epochs::with_earlier_epochs;
 use super::files::Files;
 use super::{Loaded, LoadedFiles, Recovery, Trust};
 use crate::epoch_cache::LeaderEpochCache;
@@ -51,6 +52,9 @@ impl Recovery {
         // timestamps that the time index lacks.
         if let Some(active) = segments.last_mut().filter(|_| self.trust == Trust::Flushed) {
             self.scanned.extend(active.complete_time_index()?);
+        }
+        if self.trust != Trust::Closed {
+            epochs = with_earlier_epochs(epochs, &segments, log_start_offset)?;
         }
         // A tiered log keeps the epochs of its records in remote storage.
         let epochs_from =

@@ -134,7 +134,7 @@ impl LogDir {
     }
 
     /// Runs `truncate`, which removes the records from `end` on, after lowering the checkpoints so that the records written in
-    /// their place do not count as durable, committed, compacted or deleted. Checkpoint writes are blocked until it finishes,
+    /// their place do not count as durable, committed or compacted. Checkpoint writes are blocked until it finishes,
     /// since they would count the records that the log still has.
     pub(in crate::log_manager) fn lower_offsets_while<T>(
         &self,
@@ -148,7 +148,7 @@ impl LogDir {
         truncate()
     }
 
-    /// Like [`Self::lower_offsets_while`], for a `restart` that replaces all records by an empty log that starts at `start`.
+    /// Like [`Self::lower_offsets_while`], for a `restart` that leaves an empty log that starts at `start`.
     pub(in crate::log_manager) fn store_log_start_while<T>(
         &self,
         fs: &dyn Fs,
@@ -172,8 +172,8 @@ impl LogDir {
         partition: &TopicPartition,
         end: Offset,
     ) -> Result<(), TextFileError> {
-        // Lowering the last two can make recovery discard a log, which must then not appear to have lost records.
-        for checkpoint in [HIGH_WATERMARKS, CLEANED_UP_TO, RECOVERY_POINTS, LOG_STARTS] {
+        // Lowering the recovery point can make recovery discard a log, which must then not appear to have lost records.
+        for checkpoint in [HIGH_WATERMARKS, CLEANED_UP_TO, RECOVERY_POINTS] {
             let offset = checkpoint.1(&mut self.checkpoints.lock()).get(partition).copied();
             if offset > Some(end) {
                 self.store_entries(fs, checkpoint, &[(partition, end)])?;

@@ -11,6 +11,7 @@ use model::LeaderEpoch;
 
 use super::journal::Dice;
 use super::*;
+use crate::checkpoint::CLEANER_OFFSET_CHECKPOINT;
 use crate::log::{CleanupPolicy, TieredConfig};
 use crate::log_manager::Redundancy;
 use promise::{DIRS, subject};
@@ -54,7 +55,11 @@ fn journaled(config: LogConfig, seed: u64) -> World {
 
 /// Runs the steps on a journaled log, several times for different crash images.
 fn survives(config: &LogConfig, steps: &[Step]) {
-    (0..4).for_each(|seed| journaled(config.clone(), seed).run(steps));
+    for seed in 0..4 {
+        let mut world = journaled(config.clone(), seed);
+        world.run(steps);
+        (0..30).for_each(|_| world.check_power_cut());
+    }
 }
 
 #[test]
@@ -121,6 +126,24 @@ fn truncated_batches_do_not_return_behind_new_ones() {
 fn older_epoch_after_deleted_records() {
     let emptied = [Step::Epoch(5), APPEND, APPEND, Step::Flush, Step::AdvanceStart(18), Step::Truncate(18)];
     survives(&plain(), &[&emptied[..], &[Step::Epoch(3), APPEND, Step::Flush, APPEND, Step::Flush]].concat());
+}
+
+#[test]
+fn records_whose_deletion_was_not_checkpointed_return_with_their_epochs() {
+    let mut world = journaled(plain(), 0);
+    world.run(&[Step::Epoch(2), APPEND, Step::Flush, Step::Checkpoint, Step::AdvanceStart(16), Step::Kill]);
+    let log = world.log.lock().unwrap();
+    assert_eq!(log.log_start_offset(), Offset(0));
+    assert_eq!(log.end_offset_for_epoch(LeaderEpoch(1)), (LeaderEpoch(1), Offset(15)));
+}
+
+#[test]
+fn undelete_leaves_no_cleaner_offset_that_a_truncation_would_miss() {
+    let mut world = World::new(compacted(), 0);
+    (0..8).for_each(|_| world.run(&[APPEND, Step::Flush]));
+    world.run(&[Step::Compact, Step::DeleteAndUndelete]);
+    let cleaned = load_offsets(&world.power_cut(), &Path::new("/a").join(CLEANER_OFFSET_CHECKPOINT));
+    assert_eq!(cleaned.unwrap(), Offsets::new());
 }
 
 /// Without its topic ID, a deleted log cannot be found again.

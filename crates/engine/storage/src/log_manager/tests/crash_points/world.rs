@@ -188,7 +188,11 @@ impl World {
         }
         self.strengthen_promise();
         // The stronger promise holds from here on, not only from the next file operation.
-        self.shared.check("power cut", &self.shared.power_cut(&self.fs));
+        self.check_power_cut();
+    }
+
+    pub(super) fn check_power_cut(&self) {
+        self.shared.check("power cut", &self.power_cut());
     }
 
     fn strengthen_promise(&self) {
