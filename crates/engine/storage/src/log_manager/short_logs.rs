@@ -100,8 +100,13 @@ impl LogManager {
         };
         let (mut log, report) = opened.map_err(failed)?;
         log.set_checkpointed(hint.recovery_point.is_some() && hint.log_start_offset.is_some());
-        if origin == Origin::Own && !hint.clean_shutdown && log.recovery_point() <= log.log_start_offset() {
+        let may_be_unflushed = hint.recovery_point <= Some(log.log_start_offset());
+        if origin == Origin::Own && !hint.clean_shutdown && may_be_unflushed {
             log.restore_topic_id().map_err(failed)?;
+            // After a replay of the journal the records are synced, so no flush is due.
+            if !journaled.is_empty() {
+                log.sync_files().map_err(failed)?;
+            }
         }
         // The next checkpoint must cover these gaps: after a power cut, recovery ends a log at the first gap above its recovery point.
         let has_old_gaps = hint.recovery_point.is_none() && log.has_gaps();

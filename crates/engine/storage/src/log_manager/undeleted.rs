@@ -140,8 +140,8 @@ impl LogManager {
         }
     }
 
-    /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The note is synced only if
-    /// records were deleted: otherwise its loss just means that the log is verified from its beginning.
+    /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. Unless records were deleted,
+    /// the note need not be synced: without it, the log is verified from its beginning.
     pub(super) fn save_offsets(&self, entry: &Entry, state: &State, partition: &TopicPartition, dir: &Path) {
         if self.kept.lock().topics.is_empty() {
             return;
@@ -165,10 +165,12 @@ impl LogManager {
         let TopicPartition { topic, partition } = partition;
         let note = format!("{topic} {partition} {log_start_offset} {recovery_point} {high_watermark}\n");
         let path = dir.join(NOTE);
+        // A power loss after an earlier restore may have left its note, which must not return.
+        let needs_sync = log_start_offset > Offset(0) || self.fs.exists(&path);
         let written = remove_if_exists(&*self.fs, &path).and_then(|()| {
             let file = self.fs.open(&path, Open::CreateNew)?;
             file.write_at(&[IoSlice::new(note.as_bytes())], 0)?;
-            if log_start_offset > Offset(0) {
+            if needs_sync {
                 file.sync_data()?;
                 self.fs.sync_dir(dir)?;
             }
