@@ -6,8 +6,9 @@
 //! ```
 //!
 //! Events (INFO lines whose target ends in `::events`) are all distinct, so only their number is limited.
+//! Other INFO lines have looser limits than warnings, which only a loop or a change of very many partitions reaches.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::fmt::{self, Write as _};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
@@ -24,6 +25,9 @@ use tracing_subscriber::layer::Context;
 const INTERVAL: Duration = Duration::from_secs(10);
 /// Limit on distinct lines per call site and interval. One failed disk affects thousands of partitions.
 const LINES_MAX: usize = 20;
+/// The same limit for INFO lines, and how often each of them may be logged.
+const INFO_LINES_MAX: usize = 1_000;
+const INFO_REPEATS_MAX: u32 = 10;
 /// Events that one call site may log in that time.
 const EVENTS_MAX: u32 = 100;
 const EVENT_TARGET_SUFFIX: &str = "::events";
@@ -41,7 +45,8 @@ static BURSTS: Mutex<Option<HashMap<Identifier, Burst>>> = Mutex::new(None);
 #[derive(Debug)]
 struct Burst {
     since: Instant,
-    lines: HashSet<u64>,
+    /// How often each line was logged, by its hash.
+    lines: HashMap<u64, u32>,
     events: u32,
     /// Lines that were not told, and the first of them.
     again: u64,
@@ -58,7 +63,7 @@ impl<S: Subscriber> Layer<S> for RepeatFilter {
         let metadata = event.metadata();
         let is_exempt = || metadata.target() == OWN_TARGET || EXEMPT_TARGETS.contains(&metadata.target());
         let is_event = *metadata.level() == Level::INFO && metadata.target().ends_with(EVENT_TARGET_SUFFIX);
-        if (*metadata.level() > Level::WARN && !is_event) || is_exempt() {
+        if *metadata.level() > Level::INFO || is_exempt() {
             return true;
         }
         let mut line = Line::default();
@@ -66,7 +71,7 @@ impl<S: Subscriber> Layer<S> for RepeatFilter {
         let mut bursts = BURSTS.lock();
         let bursts = bursts.get_or_insert_with(HashMap::new);
         let burst = bursts.entry(metadata.callsite()).or_insert_with(|| Burst::new(*metadata.level()));
-        if is_event { burst.admits_event(line) } else { burst.is_new(line) }
+        if is_event { burst.admits_event(line) } else { burst.admits(line) }
     }
 }
 
@@ -74,7 +79,7 @@ impl Burst {
     fn new(level: Level) -> Self {
         Self {
             since: Instant::now(),
-            lines: HashSet::new(),
+            lines: HashMap::new(),
             events: 0,
             again: 0,
             message: String::new(),
@@ -82,9 +87,12 @@ impl Burst {
         }
     }
 
-    fn is_new(&mut self, line: Line) -> bool {
+    fn admits(&mut self, line: Line) -> bool {
+        let (lines_max, repeats_max) =
+            if self.level == Level::INFO { (INFO_LINES_MAX, INFO_REPEATS_MAX) } else { (LINES_MAX, 1) };
         let hash = line.hash.finish();
-        if self.lines.len() < LINES_MAX && self.lines.insert(hash) {
+        if self.lines.len() < lines_max && self.lines.get(&hash).is_none_or(|count| *count < repeats_max) {
+            *self.lines.entry(hash).or_default() += 1;
             return true;
         }
         self.suppress(line);
@@ -163,11 +171,32 @@ mod tests {
     }
 
     #[test]
+    fn a_loop_cannot_flood_the_log_with_info_lines() {
+        use std::sync::Arc;
+        use std::sync::atomic::{AtomicU32, Ordering};
+
+        use tracing_subscriber::layer::SubscriberExt as _;
+
+        struct Count(Arc<AtomicU32>);
+        impl<S: Subscriber> Layer<S> for Count {
+            fn on_event(&self, _: &Event<'_>, _: Context<'_, S>) {
+                self.0.fetch_add(1, Ordering::Relaxed);
+            }
+        }
+        let logged = Arc::default();
+        let subscriber = tracing_subscriber::registry().with(Count(Arc::clone(&logged))).with(RepeatFilter);
+        tracing::subscriber::with_default(subscriber, || {
+            (0..500).for_each(|round| tracing::info!(partition = round % 2, "truncated"));
+        });
+        assert_eq!(logged.load(Ordering::Relaxed), 2 * INFO_REPEATS_MAX);
+    }
+
+    #[test]
     fn repeats_are_suppressed_and_distinct_lines_are_bounded() {
         let mut burst = Burst::new(Level::WARN);
-        assert!(burst.is_new(line("a")) && burst.is_new(line("b")));
-        assert!(!burst.is_new(line("a")) && !burst.is_new(line("b")));
-        let new = (0..100).filter(|n| burst.is_new(line(&n.to_string()))).count();
+        assert!(burst.admits(line("a")) && burst.admits(line("b")));
+        assert!(!burst.admits(line("a")) && !burst.admits(line("b")));
+        let new = (0..100).filter(|n| burst.admits(line(&n.to_string()))).count();
         assert_eq!((new, burst.again, &*burst.message), (LINES_MAX - 2, 2 + 100 - new as u64, "a"));
     }
 }
