@@ -6,6 +6,7 @@ mod decommission;
 mod dev;
 mod faults;
 mod growth;
+mod handover;
 mod metadata_quorum;
 mod operations;
 mod quorum_operations;

@@ -118,6 +118,13 @@ impl Cluster {
         }
     }
 
+    /// Like [`Self::set_link`], but leaves the link to the controller listener as it is.
+    pub fn set_replication_link(&self, from: i32, to: i32, link: Link) {
+        if let Some(proxies) = &self.node(to).proxies {
+            proxies.internal_proxy.set(from, link);
+        }
+    }
+
     /// Sends new connections that are meant for node `id` to node `to`, as a stale DNS entry would. Needs a cluster with links.
     ///
     /// # Panics

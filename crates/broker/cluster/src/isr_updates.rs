@@ -1,12 +1,15 @@
-//! ISR maintenance: checks for lagging replicas and sends the partitions' ISR proposals to the controller.
+//! ISR maintenance: checks for lagging and silent replicas, and sends the partitions' ISR proposals to the controller.
 //! One request is in flight at a time; it carries all proposals made since the previous one.
 
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use config::keys;
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Uuid};
 use node::{Node, clock};
+use protocol::UnknownTags;
 use protocol::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, BrokerState, RequestPartitionData, RequestTopicData,
     ResponsePartitionData,
@@ -20,8 +23,14 @@ pub(crate) const HAND_OVER_TAG: u32 = 20_000;
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// AlterPartition version.
 const VERSION: i16 = 3;
-/// Delay before unsent proposals are retried.
-const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// Pause after a request in which a proposal failed. It doubles with each further one.
+const BACKOFF_MIN: Duration = Duration::from_millis(100);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// Interval of the check for followers that are fenced or cannot reach this broker.
+const CONTACT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The proposals of one request, by topic id and partition index.
+type Proposals = BTreeMap<(Uuid, i32), (Arc<Partition>, IsrProposal)>;
 
 /// Proposes the ISR changes of the partitions that this broker leads.
 #[derive(Debug)]
@@ -34,6 +43,7 @@ impl IsrUpdater {
     pub(crate) async fn maintain_isrs(self: Arc<Self>) {
         tokio::select! {
             () = self.check_lagging_followers() => {}
+            () = self.check_contacts() => {}
             () = self.propose() => {}
             () = self.node.shutdown.cancelled() => {}
         }
@@ -49,30 +59,42 @@ impl IsrUpdater {
         }
     }
 
+    async fn check_contacts(&self) {
+        loop {
+            tokio::time::sleep(CONTACT_CHECK_INTERVAL).await;
+            self.node.replicas.check_contacts(clock::monotonic());
+        }
+    }
+
     async fn propose(&self) {
         let changes = &self.node.replicas.host().isr_changes;
+        let mut backoff = BACKOFF_MIN;
         loop {
             let partitions = changes.next().await;
             let with_proposals = partitions.into_iter().filter_map(|partition| {
                 let proposal = partition.isr_proposal()?;
-                Some((partition, proposal))
+                Some(((proposal.topic_id, proposal.partition), (partition, proposal)))
             });
-            let with_proposals: Vec<(Arc<Partition>, IsrProposal)> = with_proposals.collect();
+            let with_proposals: Proposals = with_proposals.collect();
             if with_proposals.is_empty() {
                 continue;
             }
             let request = self.request(&with_proposals);
-            let to_repeat = match self.send_to_controller(&request).await {
+            let (to_repeat, is_any_refused) = match self.send_to_controller(&request).await {
                 Ok(response) => deliver(with_proposals, &response),
                 Err(error) => {
                     tracing::warn!(%error, "failed to send ISR changes to the controller");
-                    with_proposals.into_iter().map(|(partition, _)| partition).collect()
+                    (with_proposals.into_values().map(|(partition, _)| partition).collect(), false)
                 }
             };
-            if !to_repeat.is_empty() {
-                tokio::time::sleep(RETRY_INTERVAL).await;
-                changes.submit_again(&to_repeat);
+            if to_repeat.is_empty() && !is_any_refused {
+                backoff = BACKOFF_MIN;
+                continue;
             }
+            // A follower's next fetch renews a refused proposal, so a refusal needs a pause too.
+            tokio::time::sleep(backoff).await;
+            backoff = (backoff * 2).min(BACKOFF_MAX);
+            changes.submit_again(&to_repeat);
         }
     }
 
@@ -83,11 +105,11 @@ impl IsrUpdater {
         self.node.controller_channel.send(ATTEMPT_TIMEOUT, VERSION, request).await
     }
 
-    fn request(&self, proposals: &[(Arc<Partition>, IsrProposal)]) -> AlterPartitionRequest {
+    fn request(&self, proposals: &Proposals) -> AlterPartitionRequest {
         let mut topics: Vec<RequestTopicData> = Vec::new();
-        for (_, proposal) in proposals {
+        for (_, proposal) in proposals.values() {
             let data = self.partition_data(proposal);
-            match topics.iter_mut().find(|topic| topic.topic_id == proposal.topic_id) {
+            match topics.last_mut().filter(|topic| topic.topic_id == proposal.topic_id) {
                 Some(topic) => topic.partitions.push(data),
                 None => topics.push(RequestTopicData {
                     topic_id: proposal.topic_id,
@@ -110,7 +132,12 @@ impl IsrUpdater {
             broker_epoch: if *id == self.node.node_id { self.node.broker_epoch().0 } else { epoch.0 },
             ..BrokerState::default()
         };
+        let mut unknown_tags = UnknownTags::default();
+        if proposal.may_hand_over {
+            unknown_tags.push(HAND_OVER_TAG, Bytes::new());
+        }
         RequestPartitionData {
+            unknown_tags,
             partition_index: proposal.partition,
             leader_epoch: proposal.leader_epoch.0,
             new_isr_with_epochs: proposal.isr.iter().map(state).collect(),
@@ -120,15 +147,17 @@ impl IsrUpdater {
     }
 }
 
-/// Passes the controller's response to the partitions. Returns those whose outcome is unknown.
-fn deliver(
-    proposals: Vec<(Arc<Partition>, IsrProposal)>,
-    response: &AlterPartitionResponse,
-) -> Vec<Arc<Partition>> {
+/// Passes the controller's response to the partitions. Returns those whose outcome is unknown, and whether any proposal
+/// was refused.
+fn deliver(proposals: Proposals, response: &AlterPartitionResponse) -> (Vec<Arc<Partition>>, bool) {
     let top_level_error = ErrorCode::from_code(response.error_code);
-    let mut to_repeat = Vec::new();
-    for (partition, proposal) in proposals {
-        let found = find(response, proposal.topic_id, proposal.partition);
+    let results = response.topics.iter().flat_map(|topic| {
+        topic.partitions.iter().map(move |result| ((topic.topic_id, result.partition_index), result))
+    });
+    let results: HashMap<(Uuid, i32), &ResponsePartitionData> = results.collect();
+    let (mut to_repeat, mut is_any_refused) = (Vec::new(), false);
+    for (key, (partition, proposal)) in proposals {
+        let found = results.get(&key).copied();
         let error = match found {
             _ if top_level_error.is_error() => top_level_error,
             Some(found) => ErrorCode::from_code(found.error_code),
@@ -139,6 +168,7 @@ fn deliver(
             (ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted, _) => {
                 tracing::info!(partition = %partition.id(), isr = ?proposal.isr, "failed to change the ISR: {error}");
                 partition.apply_isr_response(&proposal, IsrResponse::Refused);
+                is_any_refused = true;
             }
             (
                 ErrorCode::UnknownTopicOrPartition
@@ -158,13 +188,7 @@ fn deliver(
             }
         }
     }
-    to_repeat
-}
-
-fn find(response: &AlterPartitionResponse, topic: Uuid, index: i32) -> Option<&ResponsePartitionData> {
-    let mut topics = response.topics.iter();
-    let topic = topics.find(|answer| answer.topic_id == topic)?;
-    topic.partitions.iter().find(|answer| answer.partition_index == index)
+    (to_repeat, is_any_refused)
 }
 
 fn agreed(found: &ResponsePartitionData) -> IsrResponse {

@@ -4,9 +4,11 @@
 //! long as it keeps its leader. Assignments follow the metadata image.
 
 mod endpoint;
+mod keepalive;
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use config::{Config, keys};
@@ -38,9 +40,16 @@ pub(crate) struct ReplicaFetchers {
 struct State {
     /// This broker's epoch. `None` until it is registered; nothing is fetched before that.
     broker_epoch: Option<BrokerEpoch>,
-    fetchers: HashMap<FetcherId, Arc<Mailbox>>,
+    fetchers: HashMap<FetcherId, FetcherHandle>,
     followed: HashMap<PartitionKey, (FetcherId, LeaderEpoch)>,
     is_stopped: bool,
+}
+
+#[derive(Debug)]
+struct FetcherHandle {
+    mailbox: Arc<Mailbox>,
+    /// Number of partitions that are assigned to the fetcher.
+    partition_count: Arc<AtomicUsize>,
 }
 
 /// The leader broker, and a number below `num.replica.fetchers`.
@@ -108,7 +117,7 @@ impl ReplicaFetchers {
     #[must_use]
     pub(crate) fn answered(&self) -> Vec<(FetcherId, u64)> {
         let state = self.state.lock();
-        state.fetchers.iter().map(|(id, mailbox)| (*id, mailbox.answered.get())).collect()
+        state.fetchers.iter().map(|(id, fetcher)| (*id, fetcher.mailbox.answered.get())).collect()
     }
 
     fn follow(&self, state: &mut State, partition: &Arc<Partition>) {
@@ -123,32 +132,37 @@ impl ReplicaFetchers {
         }
         state.leave(key);
         let (Some((id, leader_epoch)), Some(broker_epoch)) = (wanted, state.broker_epoch) else { return };
-        let mailbox = state.fetchers.entry(id).or_insert_with(|| self.spawn(id, broker_epoch));
-        mailbox.follow(partition, leader_epoch);
+        let fetcher = state.fetchers.entry(id).or_insert_with(|| self.spawn(id, broker_epoch));
+        fetcher.mailbox.follow(partition, leader_epoch);
+        fetcher.partition_count.fetch_add(1, Ordering::Relaxed);
         state.followed.insert(key, (id, leader_epoch));
     }
 
-    fn spawn(&self, (leader, number): FetcherId, broker_epoch: BrokerEpoch) -> Arc<Mailbox> {
+    fn spawn(&self, (leader, number): FetcherId, broker_epoch: BrokerEpoch) -> FetcherHandle {
         let mailbox = Arc::new(Mailbox::default());
         let replica = (self.replicas.host().node_id, broker_epoch);
         let endpoint =
-            PeerEndpoint::new(replica, (leader, number), self.settings.clone(), Arc::clone(&self.live));
-        let fetcher = Fetcher::new(endpoint, Arc::clone(&mailbox), clock::now, self.backoff_max);
+            || PeerEndpoint::new(replica, (leader, number), self.settings.clone(), Arc::clone(&self.live));
+        let fetcher = Fetcher::new(endpoint(), Arc::clone(&mailbox), clock::now, self.backoff_max);
         task::spawn(fetcher.run());
-        mailbox
+        let partition_count = Arc::default();
+        let (second, watched, count) = (endpoint(), Arc::clone(&mailbox), Arc::downgrade(&partition_count));
+        task::spawn(async move { keepalive::run(second, &watched, count).await });
+        FetcherHandle { mailbox, partition_count }
     }
 }
 
 impl State {
     fn stop_fetchers(&mut self) {
-        self.fetchers.drain().for_each(|(_, mailbox)| mailbox.stop());
+        self.fetchers.drain().for_each(|(_, fetcher)| fetcher.mailbox.stop());
         self.followed.clear();
     }
 
     fn leave(&mut self, key: PartitionKey) {
         let Some((id, _)) = self.followed.remove(&key) else { return };
-        if let Some(mailbox) = self.fetchers.get(&id) {
-            mailbox.leave(key);
+        if let Some(fetcher) = self.fetchers.get(&id) {
+            fetcher.mailbox.leave(key);
+            fetcher.partition_count.fetch_sub(1, Ordering::Relaxed);
         }
     }
 }

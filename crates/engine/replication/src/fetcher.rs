@@ -31,6 +31,8 @@ use crate::throttle::Rate;
 
 /// Backoff after the first error. It doubles with each further error, up to `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
+/// Number of truncations and restarts in a row after which a partition backs off. A diverged log may need a few.
+const CORRECTIONS_MAX: u32 = 3;
 /// How long new partitions wait for the fetch in progress before it is abandoned.
 const NEW_PARTITION_WAIT: Duration = Duration::from_millis(15);
 
@@ -480,11 +482,11 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 Answer::Diverging { epoch: shared, end_offset } => {
                     let now = clock();
                     let cut = move || partition.truncate_as_follower(epoch, (shared, end_offset), now);
-                    self.note(key, run_on_blocking_pool(cut).await);
+                    self.note_correction(key, run_on_blocking_pool(cut).await);
                 }
                 Answer::OutOfRange { log_start_offset } => {
                     let now = clock();
-                    self.note(
+                    self.note_correction(
                         key,
                         run_on_blocking_pool(move || partition.restart_at(epoch, log_start_offset, now))
                             .await,
@@ -508,6 +510,17 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         } else {
             // The next fetch reports how much has been fsynced by then.
             self.dirty.extend(self.unflushed.ends.keys());
+        }
+    }
+
+    /// Records the result of a truncation or restart. The leader answers a position that it rejects at once, so a correction
+    /// that does not help would repeat in a tight loop.
+    fn note_correction(&mut self, key: PartitionKey, done: Result<(), PartitionError>) {
+        self.dirty.push(key);
+        match (done, self.partitions.get_mut(&key)) {
+            (Err(error), _) => self.refused(key, &error),
+            (Ok(()), Some(followed)) if followed.failures < CORRECTIONS_MAX => followed.failures += 1,
+            (Ok(()), _) => self.delay(key),
         }
     }
 

@@ -9,7 +9,12 @@
 //! Between a proposal and its response, the controller may elect from either the old or the new ISR. A record
 //! is therefore committed only when both have it, so the larger set counts.
 //!
+//! A member leaves when it has lagged for `replica.lag.time.max.ms`. If its broker cannot reach the leader at all, it leaves
+//! as soon as a dead broker would be fenced. The controller may answer that proposal by electing such a member instead.
+//!
 //! Pure: no clock, no lock, no I/O.
+
+use std::collections::BTreeMap;
 
 use model::{BrokerEpoch, BrokerId, Offset};
 use timebase::Monotonic;
@@ -25,6 +30,8 @@ pub struct Follower {
     pub log_start_offset: Offset,
     /// The broker epoch in the follower's last fetch, or −1 if it sent none.
     pub broker_epoch: BrokerEpoch,
+    /// The time from which the follower is expected to fetch from this leader.
+    expected_since: Monotonic,
     /// The last time at which the follower had all of the leader's records.
     caught_up_at: Monotonic,
     /// The leader's log end offset at an earlier fetch, and its time. A follower that reaches the offset
@@ -57,8 +64,30 @@ pub struct FollowerFetch {
 /// An ISR change that awaits the controller's response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Proposal {
-    Expand(BrokerId),
+    /// The broker epoch is that of the fetch which showed the replica to be in sync. A later process may have lost records.
+    Expand(BrokerId, BrokerEpoch),
     Shrink(Vec<BrokerId>),
+    /// Like `Shrink`, for members that cannot reach the leader.
+    DropSilent(Vec<BrokerId>),
+}
+
+/// The last contact of other brokers with this one, for any partition.
+#[derive(Clone, Debug)]
+pub(crate) struct Contacts {
+    pub(crate) heard_at: BTreeMap<BrokerId, Monotonic>,
+    /// Earlier silence does not count, because this broker was not running.
+    pub(crate) listening_since: Monotonic,
+    /// Silence after which a follower counts as unable to reach this broker.
+    pub(crate) timeout_ms: i64,
+    pub(crate) now: Monotonic,
+}
+
+impl Contacts {
+    fn silence_ms(&self, follower: &Follower) -> i64 {
+        let since = self.listening_since.max(follower.expected_since);
+        let last = self.heard_at.get(&follower.id).map_or(since, |heard_at| since.max(*heard_at));
+        self.now.0.saturating_sub(last.0)
+    }
 }
 
 /// A partition's followers and its ISR.
@@ -91,6 +120,7 @@ impl Follower {
             durable_end: Offset::NONE,
             log_start_offset: Offset::NONE,
             broker_epoch: BrokerEpoch(-1),
+            expected_since: now,
             // An in-sync follower gets the full lag time to fetch from the new leader.
             caught_up_at: if is_in_sync { now } else { Monotonic(i64::MIN / 2) },
             mark: (log_end_offset, now),
@@ -179,7 +209,7 @@ impl Isr {
     /// Returns the size of the maximal ISR.
     #[must_use]
     pub fn maximal_len(&self) -> usize {
-        self.committed.len() + usize::from(matches!(self.proposal, Some(Proposal::Expand(_))))
+        self.committed.len() + usize::from(matches!(self.proposal, Some(Proposal::Expand(..))))
     }
 
     #[must_use]
@@ -192,17 +222,27 @@ impl Isr {
         self.proposal.is_some()
     }
 
+    /// Returns whether the proposal removes members that cannot reach the leader.
+    pub(crate) fn is_dropping_silent(&self) -> bool {
+        matches!(self.proposal, Some(Proposal::DropSilent(_)))
+    }
+
     /// Returns the proposed ISR with its broker epochs. The leader's own epoch is −1 here.
     #[must_use]
     pub fn proposed(&self) -> Option<Vec<(BrokerId, BrokerEpoch)>> {
         let mut ids: Vec<BrokerId> = match self.proposal.as_ref()? {
-            Proposal::Expand(id) => self.committed.iter().copied().chain([*id]).collect(),
-            Proposal::Shrink(gone) => {
+            Proposal::Expand(id, _) => self.committed.iter().copied().chain([*id]).collect(),
+            Proposal::Shrink(gone) | Proposal::DropSilent(gone) => {
                 self.committed.iter().filter(|id| !gone.contains(id)).copied().collect()
             }
         };
         ids.sort_unstable(); // the order that Apache Kafka reports and tools show
         let epoch = |id: BrokerId| {
+            if let Some(Proposal::Expand(joining, epoch)) = self.proposal
+                && joining == id
+            {
+                return epoch;
+            }
             let follower = self.followers.iter().find(|follower| follower.id == id);
             follower.map_or(BrokerEpoch(-1), |follower| follower.broker_epoch)
         };
@@ -212,7 +252,7 @@ impl Isr {
     /// Returns whether the replica counts for the high watermark.
     pub(crate) fn counts(&self, follower: &Follower) -> bool {
         follower.is_joining
-            || self.proposal == Some(Proposal::Expand(follower.id))
+            || matches!(self.proposal, Some(Proposal::Expand(id, _)) if id == follower.id)
             || self.committed.contains(&follower.id)
     }
 
@@ -223,6 +263,8 @@ impl Isr {
             return false;
         };
         follower.note(fetch, leader);
+        // Withdrawing a shrink is safe even if the controller accepts it: the larger ISR keeps counting.
+        self.proposal.take_if(|it| matches!(it, Proposal::DropSilent(silent) if silent.contains(&fetch.id)));
         // Producers must not wait for a follower that its throttle still holds back.
         let may_join = !is_member && fetch.is_eligible && (follower.is_near || !fetch.is_throttled);
         follower.is_joining = may_join && follower.is_caught_up(leader, fetch.now);
@@ -231,7 +273,7 @@ impl Isr {
         if is_member || !fetch.is_eligible || !is_in_sync || self.proposal.is_some() {
             return false;
         }
-        self.proposal = Some(Proposal::Expand(fetch.id));
+        self.proposal = Some(Proposal::Expand(fetch.id, fetch.broker_epoch));
         true
     }
 
@@ -258,6 +300,34 @@ impl Isr {
         let is_new = !lagging.is_empty();
         self.proposal = is_new.then_some(Proposal::Shrink(lagging));
         is_new
+    }
+
+    /// Stops waiting for followers that are gone, and returns whether that led to a new proposal. `is_eligible` returns
+    /// whether a broker may join an ISR.
+    pub(crate) fn check_contacts(
+        &mut self,
+        contacts: &Contacts,
+        is_eligible: impl Fn(BrokerId, BrokerEpoch) -> bool,
+    ) -> bool {
+        let is_silent = |follower: &Follower| contacts.silence_ms(follower) > contacts.timeout_ms;
+        for follower in self.followers.iter_mut().filter(|follower| follower.is_joining) {
+            follower.is_joining = !is_silent(follower) && is_eligible(follower.id, follower.broker_epoch);
+        }
+        // One fault silences its followers at slightly different times. The controller must see all of them at once, to
+        // decide between a smaller ISR and another leader.
+        let suspects: Vec<BrokerId> = self.suspects(contacts).map(|follower| follower.id).collect();
+        self.proposal.take_if(|it| matches!(it, Proposal::DropSilent(silent) if *silent != suspects));
+        let is_new = self.proposal.is_none() && self.suspects(contacts).any(is_silent);
+        if is_new {
+            self.proposal = Some(Proposal::DropSilent(suspects));
+        }
+        is_new
+    }
+
+    /// Returns the members that have been silent for half the timeout.
+    pub(crate) fn suspects<'a>(&'a self, contacts: &'a Contacts) -> impl Iterator<Item = &'a Follower> {
+        let members = self.followers.iter().filter(|follower| self.committed.contains(&follower.id));
+        members.filter(|follower| contacts.silence_ms(follower) > contacts.timeout_ms / 2)
     }
 
     /// Applies a new ISR or replica set from the metadata. Returns `false` if it is not newer than the

@@ -19,7 +19,7 @@
 use model::{BrokerEpoch, BrokerId, Offset};
 use timebase::Monotonic;
 
-use crate::isr::{FollowerFetch, Isr, LeaderView};
+use crate::isr::{Contacts, Follower, FollowerFetch, Isr, LeaderView};
 
 /// Bytes written before a flush is requested even though no client waits for one.
 pub const UNFLUSHED_BYTES_MAX: u64 = 4 << 20;
@@ -208,6 +208,24 @@ impl Leader {
         let view = self.view();
         self.isr.changed(leader_id, replicas, view.log_end_offset, now);
         self.after_isr()
+    }
+
+    /// Stops waiting for followers that are fenced or cannot reach this broker.
+    pub(crate) fn check_contacts(
+        &mut self,
+        contacts: &Contacts,
+        is_eligible: impl Fn(BrokerId, BrokerEpoch) -> bool,
+    ) -> Effects {
+        let alter_isr = self.isr.check_contacts(contacts, is_eligible);
+        Effects { alter_isr, ..self.after_isr() }
+    }
+
+    /// Returns whether followers may be holding up records, or a member of the ISR has yet to fetch from this leader.
+    pub(crate) fn may_wait_for_followers(&self) -> bool {
+        let is_awaited = |follower: &Follower| {
+            self.high_watermark < self.log_end_offset || follower.log_end_offset == Offset::NONE
+        };
+        self.isr.followers().iter().any(|follower| is_awaited(follower) && self.isr.counts(follower))
     }
 
     /// Applies an ISR that the controller accepted.
@@ -472,6 +490,57 @@ mod tests {
         let effects = leader.isr_accepted(&[BrokerId(1), BrokerId(2)], 1);
         assert_eq!(effects.collect::<Vec<_>>(), [Effect::AdvanceHighWatermark(Offset(10))]);
         assert!(!leader.is_under_min_isr());
+    }
+
+    /// Checks the contacts at `now`, with a timeout of 100 ms. `heard_at` is for brokers 2 and 3.
+    fn check_contacts(leader: &mut Leader, heard_at: [i64; 2], now: i64, is_eligible: bool) -> Vec<Effect> {
+        let heard_at = ALL[1..].iter().copied().zip(heard_at.map(Monotonic)).collect();
+        let contacts =
+            Contacts { heard_at, listening_since: Monotonic(0), timeout_ms: 100, now: Monotonic(now) };
+        leader.check_contacts(&contacts, |_, _| is_eligible).collect()
+    }
+
+    fn proposed_ids(leader: &Leader) -> Vec<i32> {
+        leader.isr().proposed().unwrap_or_default().iter().map(|(id, _)| id.0).collect()
+    }
+
+    #[test]
+    fn silent_follower_leaves_the_isr_early_but_a_lagging_one_does_not() {
+        let mut leader = of_three(i64::MAX, 2);
+        fetched(&mut leader, 2, 10, 1);
+        fetched(&mut leader, 3, 5, 1);
+        assert_eq!(check_contacts(&mut leader, [500, 500], 500, true), [], "3 only lags");
+        assert_eq!(check_contacts(&mut leader, [600, 500], 600, true), []);
+        assert_eq!(check_contacts(&mut leader, [600, 500], 601, true), [Effect::AlterIsr]);
+        assert_eq!((proposed_ids(&leader), leader.high_watermark()), (vec![1, 2], Offset(5)));
+        fetched(&mut leader, 3, 5, 602);
+        assert!(!leader.isr().is_change_proposed(), "it is back");
+        assert_eq!(check_contacts(&mut leader, [640, 602], 703, true), [Effect::AlterIsr]);
+        assert_eq!(proposed_ids(&leader), [1], "both fell silent at about the same time");
+    }
+
+    #[test]
+    fn high_watermark_does_not_wait_for_a_joining_replica_that_is_fenced_or_silent() {
+        for (heard_at, is_eligible) in [(500, false), (3, true)] {
+            let mut leader = of_three(i64::MAX, 1);
+            let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
+            append(&mut leader, 20, true);
+            fetched(&mut leader, 2, 10, 3);
+            assert_eq!(append(&mut leader, 30, true), [], "it is about to join");
+            assert_eq!(check_contacts(&mut leader, [3, 3], 50, true), []);
+            let effects = check_contacts(&mut leader, [heard_at; 2], 500, is_eligible);
+            assert_eq!(effects, [Effect::AdvanceHighWatermark(Offset(30))]);
+        }
+    }
+
+    #[test]
+    fn pending_expansion_does_not_vouch_for_a_restarted_follower() {
+        let mut leader = of_three(i64::MAX, 1);
+        let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
+        assert_eq!(fetched(&mut leader, 2, 10, 2), [Effect::AlterIsr]);
+        let emptied = FollowerFetch { broker_epoch: BrokerEpoch(21), ..fetch(2, 0, 3) };
+        let _ = leader.step(Event::FollowerFetched(emptied));
+        assert_eq!(leader.isr().proposed().unwrap()[1], (BrokerId(2), BrokerEpoch(20)));
     }
 
     #[test]

@@ -15,6 +15,7 @@ mod seen_deletions;
 pub mod throttle;
 
 pub use fetcher::{Fetched, Fetcher, LeaderEndpoint, PartitionFetch};
+pub use partition::contacts::FollowerContacts;
 pub use partition::isr_changes::IsrChanges;
 pub use partition::unflushed_partitions::UnflushedPartitions;
 pub use partition::watch::{Watch, WatchCallback, Watching};

@@ -6,6 +6,7 @@
 
 mod committed;
 mod compaction;
+pub mod contacts;
 mod copying;
 mod deleting;
 mod error;
@@ -38,6 +39,7 @@ use timebase::Monotonic;
 use crate::counters::PartitionCounters;
 use crate::leader::{Effect, Effects, Event, Leader};
 use crate::throttle::{ReplicationThrottles, TopicThrottles};
+use contacts::FollowerContacts;
 pub use error::PartitionError;
 pub use following::LeaderOffsets;
 use isr_changes::IsrChanges;
@@ -64,6 +66,7 @@ pub struct Host {
     /// Queue of partitions with written records that still need a flush request.
     pub unflushed_partitions: UnflushedPartitions,
     pub throttles: ReplicationThrottles,
+    pub follower_contacts: FollowerContacts,
     /// `replica.lag.time.max.ms`
     pub lag_time_max_ms: i64,
     /// Measures replica lag. The `now` arguments of a partition are wall-clock times for its log.
@@ -117,6 +120,10 @@ struct State {
     throttles: Arc<TopicThrottles>,
     /// The partition is queued in the host's `unflushed_partitions`.
     is_queued_for_flush: bool,
+    /// The partition is queued in the host's `follower_contacts`.
+    is_queued_for_contacts: bool,
+    /// End offset of the records that this leader acknowledged without waiting for their commit (`acks=0` or `acks=1`).
+    early_acknowledged_end: Offset,
 }
 
 impl State {
@@ -163,6 +170,8 @@ impl Partition {
             closed: None,
             throttles,
             is_queued_for_flush: false,
+            is_queued_for_contacts: false,
+            early_acknowledged_end: Offset(0),
         };
         Arc::new_cyclic(|this| Self {
             id,
@@ -268,6 +277,9 @@ impl Partition {
             open.log.request_flush();
         }
         let effects = open.step(Event::Appended { log_end_offset, bytes, is_awaited: is_commit_awaited });
+        if !is_awaited {
+            state.early_acknowledged_end = log_end_offset;
+        }
         self.apply_effects(&mut state, effects);
         state.waiters.watchers.moved(FetchIsolation::LogEnd, log_end_offset);
         Ok((info, bytes))
@@ -450,6 +462,9 @@ impl Partition {
         if !state.is_queued_for_flush && leader.is_some_and(Leader::needs_flush_request) {
             state.is_queued_for_flush = true;
             self.host.unflushed_partitions.add(&self.this);
+        }
+        if !state.is_queued_for_contacts && leader.is_some_and(Leader::may_wait_for_followers) {
+            self.queue_for_contact_check(state);
         }
     }
 

@@ -10,6 +10,7 @@ use model::{BrokerId, Millis, TopicPartition, Uuid};
 use parking_lot::{Mutex, RwLock};
 use storage::log::LogConfig;
 use storage::log_manager::{LogManagerError, Redundancy};
+use timebase::Monotonic;
 
 use crate::counters::Traffic;
 use crate::partition::{Host, Partition};
@@ -268,6 +269,17 @@ impl ReplicaManager {
         for topic in self.topics() {
             topic.partitions().iter().for_each(|partition| partition.check_lagging_followers(now));
         }
+    }
+
+    /// Checks for followers that are fenced or cannot reach this broker. Call this several times per follower timeout.
+    pub fn check_contacts(&self, now: Monotonic) {
+        let all = || {
+            // In a fixed order, so that a simulation repeats.
+            let mut topics = self.topics();
+            topics.sort_unstable_by_key(|topic| topic.id);
+            topics.iter().flat_map(|topic| topic.partitions()).collect()
+        };
+        self.host.follower_contacts.check(now, all);
     }
 
     /// Returns whether a replica was removed from this broker.

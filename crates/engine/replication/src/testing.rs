@@ -10,6 +10,7 @@ use storage::log_manager::{LogManager, LogManagerOptions, Random};
 use storage::sim_fs::SimFs;
 use timebase::Monotonic;
 
+use crate::partition::contacts::FollowerContacts;
 use crate::partition::isr_changes::IsrChanges;
 use crate::partition::unflushed_partitions::UnflushedPartitions;
 use crate::partition::{Brokers, Host, TopicConfigs};
@@ -73,6 +74,7 @@ pub(crate) fn host(log_manager: Arc<LogManager>, config: &LogConfig) -> Arc<Host
         isr_changes: IsrChanges::default(),
         unflushed_partitions: UnflushedPartitions::default(),
         throttles: ReplicationThrottles::default(),
+        follower_contacts: FollowerContacts::new(9_000),
         lag_time_max_ms: 30_000,
         monotonic_clock: || Monotonic(0),
     })

@@ -16,7 +16,7 @@
 //!
 //! Followers fetch like consumers, but up to the log end offset. A private tagged field carries the end of
 //! their fsynced log (docs/formats.md). Their fetch offset is an acknowledgement, and is recorded before the
-//! partition is read.
+//! partition is read. Any fetch, even an empty one, shows that the follower can reach this broker.
 //!
 //! Requesting records that are only in remote storage starts their download. The request waits for them as
 //! for new records, for at least `remote.fetch.max.wait.ms` (the `tiering` crate). Until the client has read
@@ -50,6 +50,7 @@ use protocol::{Str, UnknownTags};
 use replication::{FetchIsolation, Partition, PartitionRead, Watch};
 use security::acl;
 use storage::log::LogSlice;
+use timebase::Monotonic;
 use tokio::time::Instant;
 
 use crate::fetch_session::{FetchContext, FetchKey, FetchMetadata, FetchParams};
@@ -160,17 +161,23 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
         topic.partitions.iter().map(key)
     });
     let forgotten: Vec<FetchKey> = forgotten.collect();
+    let follower = replica(request).filter(|_| context.may_on_cluster(acl::Operation::ClusterAction));
+    let (image, now) = (context.node.image(), clock::monotonic());
+    if let Some((id, _)) = follower.filter(|(id, _)| image.broker(*id).is_some()) {
+        let until = Monotonic(now.0.saturating_add(request.max_wait_ms.max(0).into()));
+        context.node.replicas.host().follower_contacts.heard_from(id, until);
+    }
     let metadata = FetchMetadata {
         session_id: request.session_id,
         epoch: request.session_epoch,
         uses_topic_ids: context.api_version >= TOPIC_IDS_SINCE,
         // A follower's session may evict those of consumers.
-        is_from_follower: replica(request).is_some() && context.may_on_cluster(acl::Operation::ClusterAction),
+        is_from_follower: follower.is_some(),
         isolation: isolation(request),
-        partitions_max: context.node.image().partition_count() + UNKNOWN_PARTITIONS_MAX,
+        partitions_max: image.partition_count() + UNKNOWN_PARTITIONS_MAX,
     };
     let next_id = || rand::random::<i32>() & i32::MAX;
-    context.service.fetch_sessions.begin(metadata, partition_params, &forgotten, clock::monotonic(), next_id)
+    context.service.fetch_sessions.begin(metadata, partition_params, &forgotten, now, next_id)
 }
 
 /// Returns whether `level` is read uncommitted or read committed.

@@ -15,6 +15,7 @@ use protocol::messages::fetch::{
 use protocol::{Records, UnknownTags};
 use replication::fetcher::{Answer, EndpointError, PartitionKey};
 use replication::{Fetched, LeaderEndpoint, LeaderOffsets, PartitionFetch};
+use tokio::time::Instant;
 
 use super::DURABLE_END_TAG;
 use crate::fetch_session::{FINAL_EPOCH, INITIAL_EPOCH};
@@ -23,6 +24,8 @@ use crate::fetch_session::{FINAL_EPOCH, INITIAL_EPOCH};
 const VERSION: i16 = 17;
 /// Allowance for response overhead and for a first batch that exceeds the requested size.
 const RESPONSE_SLACK_BYTES: usize = 128 << 20;
+/// Silence beyond the fetch's wait time after which a connection is replaced, if the leader has been responding quickly.
+const SILENCE_MIN: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Debug)]
 pub(super) struct FetchSettings {
@@ -31,7 +34,8 @@ pub(super) struct FetchSettings {
     min_bytes: i32,
     max_bytes: i32,
     partition_max_bytes: i32,
-    timeout: Duration,
+    /// `replica.socket.timeout.ms`
+    silence_max: Duration,
 }
 
 impl FetchSettings {
@@ -44,9 +48,18 @@ impl FetchSettings {
             min_bytes: config.get_int(keys::REPLICA_FETCH_MIN_BYTES),
             max_bytes: config.get_int(keys::REPLICA_FETCH_RESPONSE_MAX_BYTES),
             partition_max_bytes: config.get_int(keys::REPLICA_FETCH_MAX_BYTES),
-            timeout: Duration::from_millis(max_wait_ms.unsigned_abs().into())
-                + Duration::from_millis(timeout_ms.unsigned_abs().into()),
+            silence_max: Duration::from_millis(timeout_ms.unsigned_abs().into()),
         }
+    }
+
+    /// Returns how long a fetch may receive nothing, given the duration of the previous one.
+    ///
+    /// A connection that drops packets looks like a slow leader. A short timeout replaces the connection soon, and doubling it
+    /// lets a slow leader respond in the end. A response that keeps arriving never times out.
+    fn timeout_after(&self, previous: Duration) -> Duration {
+        let max_wait = Duration::from_millis(self.max_wait_ms.unsigned_abs().into());
+        let silence = previous.saturating_sub(max_wait).saturating_mul(2);
+        max_wait + silence.max(SILENCE_MIN).min(self.silence_max)
     }
 }
 
@@ -57,6 +70,8 @@ pub(super) struct PeerEndpoint {
     settings: FetchSettings,
     live: Arc<LiveConfigs>,
     client: Option<PeerClient>,
+    /// Duration of the last fetch, whether or not it succeeded.
+    last_duration: Duration,
     session_id: i32,
     /// How long the next request waits for records.
     max_wait_ms: i32,
@@ -81,6 +96,7 @@ impl PeerEndpoint {
             settings,
             live,
             client: None,
+            last_duration: Duration::ZERO,
             session_id: 0,
             session_epoch: INITIAL_EPOCH,
             requested: IndexMap::new(),
@@ -107,7 +123,6 @@ impl PeerEndpoint {
             let max_bytes = usize::try_from(self.settings.max_bytes).unwrap_or(0);
             let client_id = format!("broker-{}-fetcher-{number}", self.replica.0);
             self.client = Some(PeerClient::new(PeerOptions {
-                request_timeout: self.settings.timeout,
                 expected: Some(ExpectedNode::new(image.cluster_id(), leader)),
                 in_flight_max: 1,
                 security: self.live.peers.brokers.clone(),
@@ -116,6 +131,17 @@ impl PeerEndpoint {
             }));
         }
         self.client.as_ref().ok_or_else(|| failed("no client".to_owned()))
+    }
+
+    /// Sends a fetch without partitions, which shows the leader that this broker can reach it.
+    pub(super) async fn ping(&mut self) -> Result<(), EndpointError> {
+        let request = FetchRequest { session_epoch: FINAL_EPOCH, max_wait_ms: 0, ..self.request(&[], &[]) };
+        let response = self.client()?.send_within(SILENCE_MIN, VERSION, &request).await;
+        response.map(drop).map_err(|error| failed(error.to_string()))
+    }
+
+    pub(super) fn disconnect(&mut self) {
+        self.client = None;
     }
 
     fn request(&self, changed: &[PartitionFetch], forgotten: &[(PartitionKey, Arc<str>)]) -> FetchRequest {
@@ -216,8 +242,9 @@ impl LeaderEndpoint for PeerEndpoint {
             self.requested.insert(fetch.key, fetch.clone());
         }
         let request = self.request(&changed, &forgotten);
+        let (began, timeout) = (Instant::now(), self.settings.timeout_after(self.last_duration));
         let response = match self.client() {
-            Ok(client) => match client.send_until(interrupted, VERSION, &request).await {
+            Ok(client) => match client.send_until(interrupted, timeout, VERSION, &request).await {
                 Some(response) => response.map_err(|error| failed(error.to_string())),
                 None => {
                     self.forget_session();
@@ -227,6 +254,7 @@ impl LeaderEndpoint for PeerEndpoint {
             },
             Err(error) => Err(error),
         };
+        self.last_duration = began.elapsed();
         let response = response.inspect_err(|_| self.forget_session())?;
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => {}
@@ -282,3 +310,24 @@ fn answer(data: PartitionData) -> Answer {
 
 // A session is closed by opening a new one, not by sending the final epoch.
 const _: () = assert!(FINAL_EPOCH != INITIAL_EPOCH);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn silent_connection_is_noticed_in_seconds_and_a_slow_leader_gets_more_time() {
+        let settings = FetchSettings {
+            listener_name: String::new(),
+            max_wait_ms: 500,
+            min_bytes: 1,
+            max_bytes: 1,
+            partition_max_bytes: 1,
+            silence_max: Duration::from_secs(30),
+        };
+        let idle = Duration::from_millis(501);
+        let timeouts = std::iter::successors(Some(idle), |previous| Some(settings.timeout_after(*previous)));
+        let timeouts: Vec<u128> = timeouts.skip(1).take(6).map(|timeout| timeout.as_millis()).collect();
+        assert_eq!(timeouts, [3_500, 6_500, 12_500, 24_500, 30_500, 30_500]);
+    }
+}

@@ -20,7 +20,9 @@ use node::memory::memory_budget;
 use node::peers::Peers;
 use node::publisher::BrokerPublisher;
 use parking_lot::Mutex;
-use replication::{Host, IsrChanges, ReplicaManager, ReplicationThrottles, UnflushedPartitions};
+use replication::{
+    FollowerContacts, Host, IsrChanges, ReplicaManager, ReplicationThrottles, UnflushedPartitions,
+};
 use storage::fs::serving::run_blocking;
 use storage::fs::{Fs, RealFs};
 use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, Random};
@@ -173,6 +175,9 @@ fn open_logs(
     LogManager::open_and_take_over(Arc::clone(fs), options, &mut take_over(config, fs))
 }
 
+/// Lower bound on the time for which a follower may be silent. A follower that is busy makes contact about once a second.
+const FOLLOWER_TIMEOUT_MS_MIN: i64 = 4_000;
+
 fn replica_manager(
     config: &Config,
     log_manager: &Arc<LogManager>,
@@ -188,6 +193,9 @@ fn replica_manager(
         isr_changes: IsrChanges::default(),
         unflushed_partitions: UnflushedPartitions::default(),
         throttles: ReplicationThrottles::default(),
+        follower_contacts: FollowerContacts::new(
+            i64::from(config.get_int(keys::BROKER_SESSION_TIMEOUT_MS)).max(FOLLOWER_TIMEOUT_MS_MIN),
+        ),
         lag_time_max_ms: config.get_long(keys::REPLICA_LAG_TIME_MAX_MS),
     }))
 }

@@ -13,7 +13,7 @@ config_keys! {
     DEFAULT_REPLICATION_FACTOR = "default.replication.factor", int().default("1").medium();
     /// A follower that has not caught up for this long is removed from the ISR.
     REPLICA_LAG_TIME_MAX_MS = "replica.lag.time.max.ms", long().default("30000").high();
-    /// How long a follower waits for a fetch response, in addition to replica.fetch.wait.max.ms.
+    /// Longest wait of a follower for a fetch response, in addition to replica.fetch.wait.max.ms.
     REPLICA_SOCKET_TIMEOUT_MS = "replica.socket.timeout.ms", int().default("30000").high();
     /// Receive buffer of a follower's connection to its leader.
     REPLICA_SOCKET_RECEIVE_BUFFER_BYTES = "replica.socket.receive.buffer.bytes",

@@ -90,15 +90,16 @@ impl PeerClient {
         self.send_within(self.options.request_timeout, version, request).await
     }
 
-    /// Like [`Self::send`], but returns `None` if `interrupted` resolves before any part of the response has
+    /// Like [`Self::send_within`], but returns `None` if `interrupted` resolves before any part of the response has
     /// arrived.
     pub async fn send_until<Q: Request>(
         &self,
         interrupted: impl Future<Output = ()>,
+        timeout: Duration,
         version: i16,
         request: &Q,
     ) -> Option<Result<Q::Response, PeerError>> {
-        let sent = self.send(version, request);
+        let sent = self.send_within(timeout, version, request);
         tokio::pin!(sent);
         tokio::select! {
             biased;

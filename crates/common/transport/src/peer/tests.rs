@@ -157,9 +157,11 @@ async fn partially_received_response_is_not_interrupted() {
     let (port, _node) = node().await;
     let client = client(port);
     let after = |seconds| tokio::time::sleep(Duration::from_secs(seconds));
-    assert!(client.send_until(after(10), VERSION, &ask(SILENT)).await.is_none());
+    assert!(
+        client.send_until(after(10), client.options().request_timeout, VERSION, &ask(SILENT)).await.is_none()
+    );
     let slow = PeerClient::new(client.options().clone());
-    let answer = slow.send_until(after(60), VERSION, &ask(SLOWLY)).await;
+    let answer = slow.send_until(after(60), slow.options().request_timeout, VERSION, &ask(SLOWLY)).await;
     assert_eq!(answer.unwrap().unwrap().throttle_time_ms, SLOWLY);
 }
 

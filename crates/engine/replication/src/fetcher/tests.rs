@@ -1,11 +1,14 @@
 use metadata::{MoveTerms, PartitionImage};
 use model::{
-    BatchBuilder, BrokerId, EndTxnMarker, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker,
+    BatchBuilder, BrokerEpoch, BrokerId, EndTxnMarker, ProducerEpoch, ProducerId, TopicPartition,
+    TransactionMarker,
 };
 use storage::log::LogConfig;
 use storage::sim_fs::SimFs;
+use storage::validate::{ValidationRules, validate};
 
 use super::*;
+use crate::partition::{Host, ReadRequest, ReplicaState};
 use crate::testing::{NOW, TOPIC_ID, host, log_manager};
 
 /// A leader that returns no records.
@@ -181,4 +184,109 @@ async fn follower_throttle_keeps_its_rate_with_few_or_many_partitions() {
 async fn replica_in_the_isr_or_at_the_high_watermark_is_not_throttled() {
     assert!(moved_bytes(1, &[BrokerId(1)], 1_000).await > 10 * RATE);
     assert!(moved_bytes(1, &[], 1).await > 10 * RATE);
+}
+
+/// A leader that gives the same answer to every fetch.
+struct Repeating(Answer);
+
+impl LeaderEndpoint for Repeating {
+    async fn fetch(
+        &mut self,
+        _: Vec<PartitionFetch>,
+        _: Vec<(PartitionKey, Arc<str>)>,
+        _: impl Future<Output = ()> + Send,
+    ) -> Result<Option<Vec<Fetched>>, EndpointError> {
+        Ok(Some(vec![Fetched { key: (TOPIC_ID, 0), answer: self.0.clone() }]))
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn corrections_that_do_not_help_back_off() {
+    let diverging = Answer::Diverging { epoch: LeaderEpoch(0), end_offset: Offset(9) };
+    for answer in [diverging, Answer::OutOfRange { log_start_offset: Offset(0) }] {
+        let (fs, config) = (SimFs::new(), LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
+        let partition = follower(&fs, &TopicPartition::new("orders", 0), config);
+        fs.set_flushes_manually(false);
+        let mailbox = Arc::new(Mailbox::default());
+        mailbox.follow(&partition, LeaderEpoch(0));
+        let mut fetcher = Fetcher::new(Repeating(answer), mailbox, || NOW, Duration::from_secs(1));
+        let began = Instant::now();
+        while fetcher.mailbox.answered.get() < 20 {
+            assert!(!fetcher.step().await);
+        }
+        assert!(began.elapsed() > Duration::from_secs(10), "{:?}", began.elapsed());
+    }
+}
+
+/// A real leader of one partition, called directly.
+struct Direct(Arc<Partition>, Option<FetchPosition>);
+
+impl LeaderEndpoint for Direct {
+    async fn fetch(
+        &mut self,
+        changed: Vec<PartitionFetch>,
+        _: Vec<(PartitionKey, Arc<str>)>,
+        _: impl Future<Output = ()> + Send,
+    ) -> Result<Option<Vec<Fetched>>, EndpointError> {
+        self.1 = changed.first().map(|fetch| fetch.position).or(self.1);
+        let FetchPosition { offset, last_fetched_epoch, log_start_offset, durable_end, .. } = self.1.unwrap();
+        let replica =
+            ReplicaState { id: BrokerId(1), broker_epoch: BrokerEpoch(1), log_start_offset, durable_end };
+        let request = ReadRequest { last_fetched_epoch, ..ReadRequest::by_leader(offset, 1 << 20) };
+        let read = self.0.read_for_replica(replica, request, NOW).unwrap();
+        let mut records = Vec::new();
+        if let Some(slice) = read.slice {
+            slice.read_to(&mut records).unwrap();
+        }
+        let offsets =
+            LeaderOffsets { high_watermark: read.high_watermark, log_start_offset: read.log_start_offset };
+        let answer = match read.diverging_epoch {
+            Some((epoch, end_offset)) => Answer::Diverging { epoch, end_offset },
+            None => Answer::Records { records: records.into(), offsets },
+        };
+        Ok(Some(vec![Fetched { key: (TOPIC_ID, 0), answer }]))
+    }
+}
+
+/// As after an unclean election. The leader's log may also have grown past the follower's start since.
+#[tokio::test(start_paused = true)]
+async fn follower_whose_log_starts_too_late_fetches_the_whole_log() {
+    for leader_end in [3, 12] {
+        let config = Arc::new(LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
+        let image = Arc::new(PartitionImage {
+            replicas: vec![BrokerId(1), BrokerId(2)],
+            isr: vec![BrokerId(2)],
+            leader: Some(BrokerId(2)),
+            ..PartitionImage::default()
+        });
+        let [follower, leader] = [1, 2].map(|id| {
+            let host = Arc::into_inner(host(log_manager(&SimFs::new()), &config)).unwrap();
+            let host = Arc::new(Host { node_id: BrokerId(id), ..host });
+            Partition::new(
+                TopicPartition::new("t", 0),
+                TOPIC_ID,
+                host,
+                Arc::clone(&image),
+                Arc::clone(&config),
+            )
+        });
+        let mut batch = BatchBuilder::new();
+        batch.push(NOW.0, None, Some(b"x"), &[]);
+        let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
+        for _ in 0..leader_end {
+            leader.append_as_leader(&batch, false, NOW).unwrap();
+        }
+        follower.restart_at(LeaderEpoch(0), Offset(10), NOW).unwrap();
+
+        let mailbox = Arc::new(Mailbox::default());
+        mailbox.follow(&follower, LeaderEpoch(0));
+        let endpoint = Direct(Arc::clone(&leader), None);
+        let mut fetcher = Fetcher::new(endpoint, mailbox, || NOW, Duration::from_secs(1));
+        for _ in 0..5 {
+            assert!(!fetcher.step().await);
+        }
+        let position = follower.fetch_position(LeaderEpoch(0), NOW).unwrap();
+        assert_eq!((position.log_start_offset, position.offset), (Offset(0), Offset(leader_end)));
+        assert_eq!(leader.isr_proposal().unwrap().isr.len(), 2);
+    }
 }

@@ -72,6 +72,9 @@ impl Partition {
             return;
         }
         let host = &self.host;
+        if image.leader != Some(host.node_id) {
+            state.early_acknowledged_end = Offset(0);
+        }
         if let Some(mut open) = state.open.take() {
             let known = (open.high_watermark(), self.leader_config(&state));
             // If the log was deleted meanwhile, its next use reports that.

@@ -1,7 +1,7 @@
 //! The leader's handling of followers, whose fetches acknowledge records and determine the ISR.
 
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, Uuid};
-use storage::log::LogSlice;
+use storage::log::{Log, LogSlice};
 
 use super::open::{OpenPartition, Role};
 use super::read::{check_replica, offsets};
@@ -30,6 +30,8 @@ pub struct IsrProposal {
     pub partition_epoch: i32,
     /// The members with their broker epochs. The leader's is −1, since it knows its own.
     pub isr: Vec<(BrokerId, BrokerEpoch)>,
+    /// The removed members cannot reach this broker, and they have every acknowledged record, so one of them may lead instead.
+    pub may_hand_over: bool,
 }
 
 /// The controller's response to a proposal.
@@ -66,6 +68,7 @@ impl Partition {
         let is_listed = state.throttles.leader.contains(self.id.partition, self.host.node_id);
         let rate = self.host.throttles.leader.rate(is_listed, state.image.move_throttle(replica.id));
         let is_throttled = rate.is_some() || state.throttles.follower.contains(self.id.partition, replica.id);
+        let is_eligible_leader = state.image.elr.contains(&replica.id);
         let open = self.open_mut(&mut state)?;
         let leader = open.leader().ok_or(PartitionError::Deleted)?;
         let known = leader.follower_epoch(replica.id).ok_or(PartitionError::NotReplica(replica.id))?;
@@ -74,7 +77,10 @@ impl Partition {
         }
         let is_member = leader.isr().committed().contains(&replica.id);
         let mut log = open.log.lock()?;
-        let diverging = check_replica(&mut log, open.high_watermark(), request)?;
+        let mut diverging = check_replica(&mut log, open.high_watermark(), request)?;
+        if !is_member && !is_eligible_leader {
+            diverging = check_empty_replica(&mut log, open.high_watermark(), replica, request).or(diverging);
+        }
         drop(log);
         if let Some(read) = diverging {
             return Ok(read);
@@ -152,13 +158,16 @@ impl Partition {
     pub fn isr_proposal(&self) -> Option<IsrProposal> {
         let state = self.lock();
         self.check_leading(&state).ok()?;
-        let isr = state.open.as_ref()?.leader()?.isr();
+        let leader = state.open.as_ref()?.leader()?;
+        let isr = leader.isr();
         Some(IsrProposal {
             topic_id: self.topic_id,
             partition: self.id.partition,
             leader_epoch: state.leader_epoch(),
             partition_epoch: isr.partition_epoch(),
             isr: isr.proposed()?,
+            may_hand_over: isr.is_dropping_silent()
+                && state.early_acknowledged_end <= leader.high_watermark(),
         })
     }
 
@@ -192,4 +201,19 @@ impl Partition {
     fn isr_len(&self, open: &Option<OpenPartition>) -> usize {
         open.as_ref().and_then(OpenPartition::leader).map_or(0, |leader| leader.isr().committed().len())
     }
+}
+
+/// Sends a follower back to this log's start if its own log is empty and starts later. Without an epoch, its offset proves
+/// nothing: after an unclean election, this log may have other records before it, which the follower would never get.
+fn check_empty_replica(
+    log: &mut Log,
+    high_watermark: Offset,
+    replica: ReplicaState,
+    request: ReadRequest,
+) -> Option<PartitionRead> {
+    let is_empty =
+        request.last_fetched_epoch == LeaderEpoch::NONE && replica.log_start_offset == request.offset;
+    let start = log.earliest_offset();
+    (is_empty && request.offset > start)
+        .then(|| PartitionRead::empty(offsets(log, high_watermark), Some((LeaderEpoch::NONE, start))))
 }

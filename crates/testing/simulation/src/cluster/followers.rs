@@ -10,7 +10,7 @@ use replication::follower::FetchPosition;
 use replication::{FetchIsolation, LeaderOffsets, Partition, PartitionError, ReadRequest, ReplicaState};
 
 use super::process::Followed;
-use super::rng::clock;
+use super::rng::{clock, clocks};
 use super::wire::{Message, PartitionKey};
 use super::{ProcessId, World};
 
@@ -75,6 +75,7 @@ impl World {
         position: FetchPosition,
     ) -> Answer {
         let process = self.process(node);
+        process.replicas.host().follower_contacts.heard_from(id, clocks().monotonic);
         let Some(partition) = process.partition(key).filter(|_| process.is_live) else {
             return Answer::Refused("no such partition".to_owned());
         };

@@ -228,6 +228,7 @@ impl World {
             return None;
         }
         process.replicas.flush_unrequested();
+        process.replicas.check_contacts(super::rng::clocks().monotonic);
         process.log_manager.remove_deleted();
         process.placed.extend(process.log_manager.take_placements());
         process.transactions.expire(super::rng::clocks());
@@ -430,7 +431,7 @@ impl World {
                 .map(|(of, known)| (*of, if *of == id { epoch } else { *known }))
                 .collect(),
             recovery: LeaderRecoveryState::Recovered,
-            may_hand_over: false,
+            may_hand_over: proposal.may_hand_over,
         });
         let changes = changes.collect();
         process.altering = Some((number, now, proposals));

@@ -21,8 +21,8 @@ use model::{
 };
 use parking_lot::Mutex;
 use replication::{
-    Brokers, Host, IsrChanges, IsrProposal, Partition, PartitionError, ReplicaManager, ReplicationThrottles,
-    TopicConfigs, TopicThrottles, UnflushedPartitions,
+    Brokers, FollowerContacts, Host, IsrChanges, IsrProposal, Partition, PartitionError, ReplicaManager,
+    ReplicationThrottles, TopicConfigs, TopicThrottles, UnflushedPartitions,
 };
 use storage::flush::FlushRound;
 use storage::log::LogConfig;
@@ -42,6 +42,8 @@ use super::wire::{PartitionKey, Reply};
 pub(super) const LOG_DIR: &str = "/data";
 pub(super) const SESSION_TIMEOUT_MS: i64 = 2_000;
 pub(super) const LAG_TIME_MAX_MS: i64 = 1_500;
+/// Shorter than the lag time, so that leaders hand over.
+const FOLLOWER_TIMEOUT_MS: i64 = 900;
 const CLUSTER_ID: &str = "simulated";
 
 /// Settings shared by all topics.
@@ -133,6 +135,7 @@ impl Process {
             isr_changes: IsrChanges::default(),
             unflushed_partitions: UnflushedPartitions::default(),
             throttles: ReplicationThrottles::default(),
+            follower_contacts: FollowerContacts::new(FOLLOWER_TIMEOUT_MS),
             lag_time_max_ms: LAG_TIME_MAX_MS,
         })));
         let publisher = Publisher {

@@ -1,0 +1,161 @@
+//! Detects followers that cannot reach this broker.
+//!
+//! Contact is tracked per broker, because a fetch lists only the partitions that have changed, and a follower that is busy
+//! sends empty fetches. A partition is checked while it waits for a follower. Idle ones cost nothing until a broker falls
+//! silent. They matter too, because a transaction's coordinator may be unable to deliver a marker to them.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use model::BrokerId;
+use parking_lot::Mutex;
+use timebase::Monotonic;
+
+use super::open::{OpenPartition, Role};
+use super::{Partition, State};
+use crate::isr::Contacts;
+
+/// The last contact of each follower, and the partitions that may be waiting for one.
+#[derive(Debug)]
+pub struct FollowerContacts {
+    /// The state as of the last check, with the contacts since.
+    contacts: Mutex<Contacts>,
+    waiting: Mutex<Vec<Weak<Partition>>>,
+}
+
+impl FollowerContacts {
+    /// Creates the tracker. A follower that is silent for `timeout_ms` counts as unable to reach this broker.
+    #[must_use]
+    pub fn new(timeout_ms: i64) -> Self {
+        let never = Monotonic(i64::MIN);
+        let contacts = Contacts { heard_at: BTreeMap::new(), listening_since: never, timeout_ms, now: never };
+        Self { contacts: Mutex::new(contacts), waiting: Mutex::default() }
+    }
+
+    /// Records a fetch from the registered broker `id`, which may wait for records `until` this time.
+    pub fn heard_from(&self, id: BrokerId, until: Monotonic) {
+        let mut contacts = self.contacts.lock();
+        let heard_at = contacts.heard_at.entry(id).or_insert(until);
+        *heard_at = until.max(*heard_at);
+    }
+
+    /// Makes the partitions stop waiting for followers that are fenced or silent. Call this several times per timeout: a
+    /// long gap means that this broker was stalled, which does not count against the followers.
+    /// `all` returns all partitions.
+    pub(crate) fn check(&self, now: Monotonic, all: impl FnOnce() -> Vec<Arc<Partition>>) {
+        let (contacts, previous) = {
+            let mut contacts = self.contacts.lock();
+            if now.0.saturating_sub(contacts.now.0) > contacts.timeout_ms / 2 {
+                contacts.listening_since = now;
+            }
+            let previous = std::mem::replace(&mut contacts.now, now);
+            (contacts.clone(), previous)
+        };
+        let waiting = std::mem::take(&mut *self.waiting.lock());
+        let is_newly_suspect = |heard_at: &Monotonic| {
+            let since = contacts.listening_since.max(*heard_at);
+            (previous.0..now.0).contains(&since.0.saturating_add(contacts.timeout_ms / 2))
+        };
+        let partitions = if contacts.heard_at.values().any(is_newly_suspect) {
+            all()
+        } else {
+            waiting.iter().filter_map(Weak::upgrade).collect()
+        };
+        partitions.iter().for_each(|partition| partition.check_contacts(&contacts));
+    }
+}
+
+impl Partition {
+    pub(super) fn queue_for_contact_check(&self, state: &mut State) {
+        if !std::mem::replace(&mut state.is_queued_for_contacts, true) {
+            self.host.follower_contacts.waiting.lock().push(Weak::clone(&self.this));
+        }
+    }
+
+    fn check_contacts(&self, contacts: &Contacts) {
+        let mut state = self.lock();
+        state.is_queued_for_contacts = false;
+        let Some(OpenPartition { role: Role::Leader(leader), .. }) = &mut state.open else { return };
+        let was_proposed = leader.isr().is_change_proposed();
+        let effects = leader.check_contacts(contacts, |id, epoch| self.host.brokers.is_eligible(id, epoch));
+        if !was_proposed && let Some(proposed) = leader.isr().proposed() {
+            let mut followers = leader.isr().committed().to_vec();
+            followers.retain(|id| proposed.iter().all(|(member, _)| member != id));
+            tracing::warn!(partition = %self.id, ?followers, "in-sync followers stopped fetching; check that they can reach this broker");
+        }
+        if leader.isr().suspects(contacts).next().is_some() {
+            self.queue_for_contact_check(&mut state);
+        }
+        // This queues the partition again if it still waits.
+        self.apply_effects(&mut state, effects);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metadata::PartitionImage;
+    use model::{BatchBuilder, BrokerEpoch, Offset, TopicPartition};
+    use storage::log::LogConfig;
+    use storage::sim_fs::SimFs;
+    use storage::validate::{ValidationRules, validate};
+
+    use super::*;
+    use crate::partition::{ReadRequest, ReplicaState};
+    use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+
+    /// Creates a leader with one uncommitted record and a follower that never fetches.
+    fn leader(is_awaited: bool) -> Arc<Partition> {
+        let config = LogConfig { flush_messages: i64::MAX, ..LogConfig::default() };
+        let replicas = vec![BrokerId(1), BrokerId(2)];
+        let image = PartitionImage {
+            isr: replicas.clone(),
+            replicas,
+            leader: Some(BrokerId(1)),
+            ..Default::default()
+        };
+        let mut batch = BatchBuilder::new();
+        batch.push(NOW.0, None, Some(b"x"), &[]);
+        let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
+        let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&SimFs::new()), &config));
+        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+        partition.append_as_leader(&batch, is_awaited, NOW).unwrap();
+        partition
+    }
+
+    /// Checks the contacts in each of these seconds, and returns whether the resulting proposal offers a handover.
+    fn offer_after(partition: &Arc<Partition>, seconds: impl IntoIterator<Item = i64>) -> Option<bool> {
+        seconds.into_iter().for_each(|second| {
+            partition.host.follower_contacts.check(Monotonic(second * 1_000), || vec![Arc::clone(partition)])
+        });
+        partition.isr_proposal().map(|proposal| proposal.may_hand_over)
+    }
+
+    #[test]
+    fn leader_offers_a_handover_only_if_no_acknowledged_record_would_be_lost() {
+        assert_eq!(offer_after(&leader(true), 0..=9), None);
+        assert_eq!(offer_after(&leader(true), 0..=10), Some(true));
+        assert_eq!(offer_after(&leader(false), 0..=10), Some(false), "the record was written with acks=1");
+    }
+
+    #[test]
+    fn idle_partition_is_handed_over_too() {
+        let partition = leader(false);
+        let (id, end) = (BrokerId(2), Offset(1));
+        let replica =
+            ReplicaState { id, broker_epoch: BrokerEpoch(1), log_start_offset: Offset(0), durable_end: end };
+        partition.read_for_replica(replica, ReadRequest::by_leader(end, 1), NOW).unwrap();
+        partition.host.follower_contacts.heard_from(id, Monotonic(2_000));
+        assert_eq!(offer_after(&partition, 0..=3), None);
+        assert!(!partition.lock().is_queued_for_contacts, "an idle partition is not checked");
+        assert_eq!(offer_after(&partition, 4..=12), Some(true));
+        partition.host.follower_contacts.heard_from(id, Monotonic(12_500));
+        assert_eq!(offer_after(&partition, [13]), None, "the follower is back");
+    }
+
+    #[test]
+    fn a_stall_of_the_leader_does_not_count_against_its_followers() {
+        let partition = leader(true);
+        assert_eq!(offer_after(&partition, [0, 1].into_iter().chain(20..=29)), None);
+        assert_eq!(offer_after(&partition, [30]), Some(true));
+    }
+}
