@@ -102,12 +102,15 @@ fn alter(
 ) -> Result<Option<MetadataRecord>, ApiError> {
     let topic = image.topic_by_id(change.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
     let topic_rules = rules.topic_rules(image, &topic.name);
-    match hand_over::decide(image, topic_rules, (change, partition), candidates) {
-        Handover::Declined => {}
-        Handover::Postponed => return Err(ErrorCode::OperationNotAttempted.into()),
-        Handover::Elected(record) => return Ok(Some(record)),
+    let key = (topic.id, change.partition);
+    if change.may_hand_over {
+        match hand_over::decide(image, topic_rules, (key, partition), &change.isr, candidates) {
+            Handover::Declined => {}
+            Handover::Postponed => return Err(ErrorCode::OperationNotAttempted.into()),
+            Handover::Elected(record) => return Ok(Some(record)),
+        }
     }
-    let started = PartitionChange::of(image, topic_rules, (topic.id, change.partition), partition);
+    let started = PartitionChange::of(image, topic_rules, key, partition);
     let isr = change.isr.iter().map(|(id, _)| *id).collect();
     Ok(started.isr(isr).recovery(change.recovery).build())
 }

@@ -15,9 +15,8 @@
 //! successor is left, the ISR shrinks as requested.
 
 use metadata::{MetadataImage, MetadataRecord, PartitionImage};
-use model::BrokerId;
+use model::{BrokerEpoch, BrokerId, Uuid};
 
-use super::alter_partition::IsrChange;
 use crate::handovers::Candidates;
 use crate::partition_change::PartitionChange;
 use crate::topic_rules::TopicRules;
@@ -31,19 +30,21 @@ pub(super) enum Handover {
     Elected(MetadataRecord),
 }
 
+/// Decides on the offer of a leader that asks for the ISR `proposed`.
 pub(super) fn decide(
     image: &MetadataImage,
     rules: TopicRules,
-    (change, partition): (&IsrChange, &PartitionImage),
+    (key, partition): ((Uuid, i32), &PartitionImage),
+    proposed: &[(BrokerId, BrokerEpoch)],
     candidates: &Candidates,
 ) -> Handover {
     let minimum = partition.effective_min_isr(rules.min_insync_replicas);
-    let stops_writes = change.isr.len() < minimum && partition.isr.len() >= minimum;
-    let Some(leader) = partition.leader.filter(|_| change.may_hand_over && stops_writes) else {
+    let stops_writes = proposed.len() < minimum && partition.isr.len() >= minimum;
+    let Some(leader) = partition.leader.filter(|_| stops_writes) else {
         return Handover::Declined;
     };
     let elect = |id: BrokerId| {
-        let change = PartitionChange::of(image, rules, (change.topic_id, change.partition), partition);
+        let change = PartitionChange::of(image, rules, key, partition);
         // The old leader may be unable to reach its successor, who would then wait for it. Otherwise it rejoins at once.
         let change = if partition.isr.len() > minimum { change.without(leader) } else { change };
         let record = change.successor(id).build()?;
@@ -56,7 +57,7 @@ pub(super) fn decide(
         return Handover::Declined;
     }
     // A follower that still reaches the old leader is the most likely to be reached by all.
-    successors.sort_by_key(|(id, _)| change.isr.iter().all(|(member, _)| member != id));
+    successors.sort_by_key(|(id, _)| proposed.iter().all(|(member, _)| member != id));
     let is_alive = |id: &BrokerId| *id == leader || candidates.alive.contains(id);
     let can_write = partition.isr.iter().filter(|id| is_alive(id)).count() >= minimum;
     match successors.into_iter().find(|(id, _)| can_write && is_alive(id)) {
