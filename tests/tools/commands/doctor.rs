@@ -1,7 +1,9 @@
 //! `ottla doctor` and `ottla cluster health`: real findings, working remedies, and no false alarms.
 
 use serde_json::Value;
+use testkit::requests::{assigned_topic, with_configs};
 use tests::cluster::Cluster;
+use tests::proxy::Link;
 use tests::tool::{Tool, end};
 use tests::wait::until;
 
@@ -55,6 +57,26 @@ fn a_dead_broker_is_named_and_the_remedy_restores_writes() {
 
     cluster.restart(3);
     until("no finding is left", || doctor(&brokers) == (Vec::new(), Some(0)));
+}
+
+#[test]
+fn blocked_replication_is_found_and_no_replica_is_safe_to_stop() {
+    let cluster = Cluster::start_subject(3, &[], &[], |_, _| {});
+    // The link between these two carries no controller traffic.
+    let active = cluster.active_controller();
+    let others: Vec<i32> = cluster.ids().filter(|id| *id != active).collect();
+    cluster.create_topic(with_configs(assigned_topic("t", &[&others]), &[("min.insync.replicas", "1")]));
+    cluster.await_safe_to_stop(others[0]);
+    let refused = Link { is_refused: true, ..Link::default() };
+    cluster.set_link(others[0], others[1], refused);
+    cluster.set_link(others[1], others[0], refused);
+    let (_, code) = await_finding(&cluster.bootstrap(), "KafkaBrokerCutOff");
+    assert_eq!(code, Some(1));
+    until("the leader is needed", || {
+        let leader = cluster.partitions(others[0], "t")[0].leader_id;
+        leader > 0
+            && cluster.health(leader, &["--safe-to-stop"]).run().stdout.contains("cannot fetch from a leader")
+    });
 }
 
 #[test]

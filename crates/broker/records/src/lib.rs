@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use config::keys;
 use futures_util::future::BoxFuture;
+use health::{Finding, checks};
 use metadata::{MetadataDelta, MetadataImage};
 use metrics::Collector;
 use network::buffer::BufferPool;
@@ -109,6 +110,16 @@ impl Service for Records {
 
     fn stop(&self) {
         self.fetchers.stop();
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        let me = self.node.node_id;
+        let finding = |leader| {
+            let message =
+                format!("Broker {me} cannot reach broker {leader}, and does not replicate its partitions");
+            checks::BROKER_CUT_OFF.finding(format!("broker {me}"), message)
+        };
+        self.fetchers.unreachable_leaders().into_iter().map(finding).collect()
     }
 
     fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {

@@ -6,7 +6,7 @@
 mod endpoint;
 mod keepalive;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -25,6 +25,8 @@ use endpoint::{FetchSettings, PeerEndpoint};
 
 /// Tagged field of a partition in a follower's fetch: the end of its fsynced log, as an INT64.
 pub(crate) const DURABLE_END_TAG: u32 = 20_001;
+/// Consecutive failed pings after which the health checks report a leader as unreachable.
+const FAILED_PINGS_MAX: usize = 2;
 
 #[derive(Debug)]
 pub(crate) struct ReplicaFetchers {
@@ -50,6 +52,8 @@ struct FetcherHandle {
     mailbox: Arc<Mailbox>,
     /// Number of partitions that are assigned to the fetcher.
     partition_count: Arc<AtomicUsize>,
+    /// Consecutive pings of the leader that have failed.
+    failed_pings: Arc<AtomicUsize>,
 }
 
 /// The leader broker, and a number below `num.replica.fetchers`.
@@ -120,6 +124,21 @@ impl ReplicaFetchers {
         state.fetchers.iter().map(|(id, fetcher)| (*id, fetcher.mailbox.answered.get())).collect()
     }
 
+    /// Returns the leaders from which this broker should fetch, but that it cannot reach.
+    pub(crate) fn unreachable_leaders(&self) -> BTreeSet<BrokerId> {
+        let is_cut_off = |fetcher: &FetcherHandle| {
+            fetcher.partition_count.load(Ordering::Relaxed) > 0
+                && fetcher.failed_pings.load(Ordering::Relaxed) >= FAILED_PINGS_MAX
+        };
+        let state = self.state.lock();
+        state
+            .fetchers
+            .iter()
+            .filter(|(_, fetcher)| is_cut_off(fetcher))
+            .map(|((leader, _), _)| *leader)
+            .collect()
+    }
+
     fn follow(&self, state: &mut State, partition: &Arc<Partition>) {
         let key = (partition.topic_id(), partition.id().partition);
         let wanted = partition.followed_leader().map(|(leader, epoch)| {
@@ -147,8 +166,10 @@ impl ReplicaFetchers {
         task::spawn(fetcher.run());
         let partition_count = Arc::default();
         let (second, watched, count) = (endpoint(), Arc::clone(&mailbox), Arc::downgrade(&partition_count));
-        task::spawn(async move { keepalive::run(second, &watched, count).await });
-        FetcherHandle { mailbox, partition_count }
+        let failed_pings = Arc::<AtomicUsize>::default();
+        let failures = Arc::clone(&failed_pings);
+        task::spawn(async move { keepalive::run(second, &watched, count, &failures).await });
+        FetcherHandle { mailbox, partition_count, failed_pings }
     }
 }
 

@@ -15,14 +15,22 @@ use super::endpoint::PeerEndpoint;
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Pings the leader after each interval in which the fetcher got no response. `partition_count` is the number of partitions
-/// that the fetcher follows; the task ends when that is dropped.
-pub(super) async fn run(mut endpoint: PeerEndpoint, mailbox: &Mailbox, partition_count: Weak<AtomicUsize>) {
+/// that the fetcher follows; the task ends when that is dropped. `failures` counts consecutive pings that failed.
+pub(super) async fn run(
+    mut endpoint: PeerEndpoint,
+    mailbox: &Mailbox,
+    partition_count: Weak<AtomicUsize>,
+    failures: &AtomicUsize,
+) {
     while let Some(is_stalled) = watch_interval(mailbox, &partition_count).await {
         if !is_stalled {
             endpoint.disconnect();
         } else if let Err(error) = endpoint.ping().await {
             tracing::debug!(%error, "failed to reach the leader");
+            failures.fetch_add(1, Ordering::Relaxed);
+            continue;
         }
+        failures.store(0, Ordering::Relaxed);
     }
 }
 

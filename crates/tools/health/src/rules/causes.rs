@@ -139,6 +139,10 @@ impl<'a> Failures<'a> {
         } else if is(finding, checks::CONTROLLER_DOWN) {
             let id = leading_id(&finding.message, "Controller ")?;
             self.stopped.contains(&id).then(|| BTreeSet::from([id]))
+        } else if is(finding, checks::BROKER_CUT_OFF) {
+            let (_, leader) = finding.message.split_once(" cannot reach ")?;
+            let id = leading_id(leader.split(',').next()?, "broker ")?;
+            self.stopped.contains(&id).then(|| BTreeSet::from([id]))
         } else if is(finding, checks::NO_ACTIVE_CONTROLLER) {
             // Without a leader the voters cannot be listed. Where brokers are the voters, it takes half of them to lose the quorum.
             let running =
