@@ -107,7 +107,7 @@ fn alter(
         match hand_over::decide(image, topic_rules, (key, partition), &change.isr, candidates) {
             Handover::Declined => {}
             Handover::Postponed => return Err(ErrorCode::OperationNotAttempted.into()),
-            Handover::Elected(record) => return Ok(Some(record)),
+            Handover::Elected(record) => return Ok(Some(*record)),
         }
     }
     let started = PartitionChange::of(image, topic_rules, key, partition);

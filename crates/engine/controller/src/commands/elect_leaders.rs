@@ -69,8 +69,8 @@ impl<'a> UncleanElection<'a> {
         match self.choose(name, index) {
             Ok((_, leader)) => preview.leader = leader.0,
             Err(error) => {
-                (preview.error_code, preview.error_message) =
-                    (error.code.code(), error.message.map(Into::into))
+                preview.error_code = error.code.code();
+                preview.error_message = error.message.map(Into::into);
             }
         }
         if let Ok((topic, partition)) = find(self.image, name, index) {

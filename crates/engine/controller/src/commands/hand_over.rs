@@ -27,7 +27,7 @@ pub(super) enum Handover {
     Declined,
     /// The followers may be dead. They will soon either send a heartbeat or be fenced.
     Postponed,
-    Elected(MetadataRecord),
+    Elected(Box<MetadataRecord>),
 }
 
 /// Decides on the offer of a leader that asks for the ISR `proposed`.
@@ -61,7 +61,7 @@ pub(super) fn decide(
     let is_alive = |id: &BrokerId| *id == leader || candidates.alive.contains(id);
     let can_write = partition.isr.iter().filter(|id| is_alive(id)).count() >= minimum;
     match successors.into_iter().find(|(id, _)| can_write && is_alive(id)) {
-        Some((_, record)) => Handover::Elected(record),
+        Some((_, record)) => Handover::Elected(Box::new(record)),
         None => Handover::Postponed,
     }
 }

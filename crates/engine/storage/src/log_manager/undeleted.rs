@@ -140,8 +140,8 @@ impl LogManager {
         }
     }
 
-    /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. Unless records were deleted,
-    /// the note need not be synced: without it, the log is verified from its beginning.
+    /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The note is synced, because
+    /// it also tells this directory from older copies that a move has left behind.
     pub(super) fn save_offsets(&self, entry: &Entry, state: &State, partition: &TopicPartition, dir: &Path) {
         if self.kept.lock().topics.is_empty() {
             return;
@@ -165,16 +165,12 @@ impl LogManager {
         let TopicPartition { topic, partition } = partition;
         let note = format!("{topic} {partition} {log_start_offset} {recovery_point} {high_watermark}\n");
         let path = dir.join(NOTE);
-        // A power loss after an earlier restore may have left its note, which must not return.
-        let needs_sync = log_start_offset > Offset(0) || self.fs.exists(&path);
+        // A power loss after an earlier restore may have left its note.
         let written = remove_if_exists(&*self.fs, &path).and_then(|()| {
             let file = self.fs.open(&path, Open::CreateNew)?;
             file.write_at(&[IoSlice::new(note.as_bytes())], 0)?;
-            if needs_sync {
-                file.sync_data()?;
-                self.fs.sync_dir(dir)?;
-            }
-            Ok(())
+            file.sync_data()?;
+            self.fs.sync_dir(dir)
         });
         if let Err(error) = written {
             tracing::debug!(path = %path.display(), %error, "failed to record the state of a deleted log; it will be verified in full if the topic is restored");

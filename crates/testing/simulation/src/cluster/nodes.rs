@@ -348,11 +348,8 @@ impl World {
                 self.serve_sharer(to, (partition, asks), (client, number));
             }
             Message::Mark { id, markers } => self.mark(to, from, id, &markers),
-            Message::Marked { id, markers, is_done } => {
-                if is_done {
-                    self.marked(node, &id, &markers);
-                }
-            }
+            Message::Marked { id, markers, is_done: true } => self.marked(node, &id, &markers),
+            Message::Marked { is_done: false, .. } => {}
         }
         self.settle(node);
     }

@@ -55,6 +55,31 @@ fn restored_log_keeps_its_records_and_start_offset() {
 }
 
 #[test]
+fn older_copy_is_not_restored_after_a_power_cut() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = open(&fs, &["/a"]);
+    logs.keep_deleted(id(7));
+    // The replica moves away with one record, returns, and is deleted with three.
+    for records in [1, 3] {
+        let log = create(&logs, &tp, 7);
+        for _ in 0..records {
+            log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW).unwrap();
+        }
+        log.lock().unwrap().sync_files().unwrap();
+        log.set_high_watermark(Offset(records));
+        assert!(logs.delete_later(&tp));
+        logs.finish_deletions();
+    }
+    crate::fs::Fs::sync_dir(&fs, std::path::Path::new("/a")).unwrap();
+    for seed in 0..20 {
+        let logs = open(&fs.crash(seed), &["/a"]);
+        logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+        retention_scan(&logs);
+        assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_end_offset(), Offset(3), "seed {seed}");
+    }
+}
+
+#[test]
 fn log_without_files_is_offline_until_allowed_to_restart_empty() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = deleted(&fs, &tp);
