@@ -21,7 +21,7 @@ use node::clock;
 use node::controller_channel::ControllerChannel;
 use node::shards::placement::partition_of;
 use node::shards::{self, ShardLoader};
-use node::topics::CONSUMER_OFFSETS;
+use node::topics::{self, CONSUMER_OFFSETS};
 use parking_lot::Mutex;
 
 use crate::group_cluster as cluster;
@@ -172,7 +172,7 @@ impl GroupCoordinator {
         let set = |name: &str, value: &dyn ToString| (name.to_owned(), Some(value.to_string()));
         let topic = NewTopic {
             partitions: self.topic.partitions,
-            replication_factor: shards::replication_factor(image, self.topic.replication_factor),
+            replication_factor: topics::replication_factor(image, self.topic.replication_factor),
             configs: vec![
                 set(keys::topic::CLEANUP_POLICY, &"compact"),
                 set(keys::topic::COMPRESSION_TYPE, &"producer"),

@@ -9,8 +9,7 @@ use controller::NewTopic;
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode};
 
-use crate::shards;
-use crate::topics::SCHEMAS;
+use crate::topics::{self, SCHEMAS};
 
 /// The controller adds replicas up to this number as brokers join.
 pub const REPLICATION_FACTOR: i16 = 3;
@@ -24,7 +23,7 @@ pub fn new_topic(image: &MetadataImage) -> NewTopic {
     let setting = |name: &str, value: &dyn ToString| (name.to_owned(), Some(value.to_string()));
     NewTopic {
         partitions: 1,
-        replication_factor: shards::replication_factor(image, REPLICATION_FACTOR),
+        replication_factor: topics::replication_factor(image, REPLICATION_FACTOR),
         configs: vec![
             setting(topic::CLEANUP_POLICY, &COMPACT),
             setting(topic::UNCLEAN_LEADER_ELECTION_ENABLE, &false),

@@ -6,7 +6,7 @@ pub mod placement;
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use controller::{NewTopic, accepts_replicas};
+use controller::NewTopic;
 use coordinator::Shard;
 use coordinator::runtime::{Load, Runtime};
 use metadata::{MetadataDelta, MetadataImage, TopicImage};
@@ -78,12 +78,6 @@ impl ShardLoader {
     }
 }
 
-/// Returns `wanted`, capped at the number of unfenced brokers that accept new replicas.
-pub fn replication_factor(image: &MetadataImage, wanted: i16) -> i16 {
-    let alive = image.brokers().filter(|broker| !broker.fenced && accepts_replicas(image, broker)).count();
-    wanted.min(i16::try_from(alive.max(1)).unwrap_or(i16::MAX))
-}
-
 /// Creates an internal topic unless it already exists.
 pub async fn create(controller: &ControllerChannel, topic: NewTopic) -> Result<(), ApiError> {
     match controller.create_topics(vec![topic]).await.pop() {
@@ -118,26 +112,5 @@ fn load_in_background<S: Shard>(
             }
         };
         file_work::begin(load);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use metadata::{NodeState, node_state_record};
-    use model::{Millis, Offset};
-    use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
-
-    use super::*;
-
-    #[test]
-    fn a_decommissioning_broker_does_not_count_towards_the_replication_factor() {
-        let mut image = MetadataImage::default();
-        let register = |broker_id| RegisterBrokerRecord { broker_id, fenced: false, ..Default::default() };
-        image.apply(&[1, 2, 3].map(|id| register(id).into()), Offset(1)).unwrap();
-        assert_eq!(replication_factor(&image, 3), 3);
-        let state =
-            NodeState::Decommissioning { since: Millis(0), replicas_at_start: 0, bytes_per_second: None };
-        image.apply(&[node_state_record(BrokerId(3), Some(&state))], Offset(2)).unwrap();
-        assert_eq!(replication_factor(&image, 3), 2);
     }
 }

@@ -1,6 +1,8 @@
-//! Topic name validation, and the names of internal topics.
+//! Topic name validation, and the names and replication factor of internal topics.
 
 use config::{Config, keys};
+use controller::accepts_replicas;
+use metadata::MetadataImage;
 
 /// Longest topic name, in bytes: with `-<partition>` and a suffix it must fit into a file name.
 const TOPIC_NAME_LEN_MAX: usize = 249;
@@ -33,6 +35,13 @@ pub fn is_internal(name: &str) -> bool {
 #[must_use]
 pub fn may_be_tiered(name: &str) -> bool {
     name != REMOTE_LOG_METADATA && !is_internal(name)
+}
+
+/// Returns `wanted`, capped at the number of unfenced brokers that accept new replicas.
+#[must_use]
+pub fn replication_factor(image: &MetadataImage, wanted: i16) -> i16 {
+    let alive = image.brokers().filter(|broker| !broker.fenced && accepts_replicas(image, broker)).count();
+    wanted.min(i16::try_from(alive.max(1)).unwrap_or(i16::MAX))
 }
 
 /// Returns whether this node writes its audit log to the topic.
@@ -72,7 +81,23 @@ pub fn validate_topic_name(name: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::validate_topic_name;
+    use metadata::{NodeState, node_state_record};
+    use model::{BrokerId, Millis, Offset};
+    use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
+
+    use super::*;
+
+    #[test]
+    fn a_decommissioning_broker_does_not_count_towards_the_replication_factor() {
+        let mut image = MetadataImage::default();
+        let register = |broker_id| RegisterBrokerRecord { broker_id, fenced: false, ..Default::default() };
+        image.apply(&[1, 2, 3].map(|id| register(id).into()), Offset(1)).unwrap();
+        assert_eq!(replication_factor(&image, 3), 3);
+        let state =
+            NodeState::Decommissioning { since: Millis(0), replicas_at_start: 0, bytes_per_second: None };
+        image.apply(&[node_state_record(BrokerId(3), Some(&state))], Offset(2)).unwrap();
+        assert_eq!(replication_factor(&image, 3), 2);
+    }
 
     #[test]
     fn names_are_checked_as_kafka_checks_them() {

@@ -22,7 +22,7 @@ use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
 use node::shards::placement::partition_of;
 use node::shards::{self, ShardLoader};
-use node::topics::SHARE_GROUP_STATE;
+use node::topics::{self, SHARE_GROUP_STATE};
 use tokio::sync::Semaphore;
 
 #[derive(Debug)]
@@ -127,7 +127,7 @@ impl ShareCoordinator {
     }
 
     fn new_topic(&self, image: &MetadataImage) -> NewTopic {
-        let replication_factor = shards::replication_factor(image, self.topic.replication_factor);
+        let replication_factor = topics::replication_factor(image, self.topic.replication_factor);
         let min_insync_replicas = self.topic.min_insync_replicas.min(replication_factor.into());
         let set = |name: &str, value: &dyn ToString| (name.to_owned(), Some(value.to_string()));
         NewTopic {

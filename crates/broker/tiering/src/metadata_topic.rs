@@ -4,8 +4,7 @@
 use config::{Config, keys};
 use controller::NewTopic;
 use metadata::MetadataImage;
-use node::shards;
-use node::topics::REMOTE_LOG_METADATA;
+use node::topics::{self, REMOTE_LOG_METADATA};
 
 /// Prefix of that plug-in's topic settings.
 const PREFIX: &str = "rlmm.config.remote.log.metadata.topic.";
@@ -17,7 +16,7 @@ pub(super) fn new_topic(config: &Config, image: &MetadataImage) -> NewTopic {
     let setting = |name: &str, value: &dyn ToString| (name.to_owned(), Some(value.to_string()));
     NewTopic {
         partitions: set(config, "num.partitions").and_then(|count| i32::try_from(count).ok()).unwrap_or(50),
-        replication_factor: shards::replication_factor(image, replication_factor(config)),
+        replication_factor: topics::replication_factor(image, replication_factor(config)),
         configs: vec![
             // The plug-in's `retention.ms` is ignored: see `remote_log_metadata.rs`.
             setting(keys::topic::RETENTION_MS, &-1),

@@ -24,7 +24,7 @@ use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
 use node::shards::placement::partition_of;
 use node::shards::{self, ShardLoader};
-use node::topics::TRANSACTION_STATE;
+use node::topics::{self, TRANSACTION_STATE};
 
 use crate::producer_ids::ProducerIds;
 use markers::LoadedPartitions;
@@ -152,7 +152,7 @@ impl TransactionCoordinator {
         controller: &ControllerChannel,
         image: &MetadataImage,
     ) -> Result<(), ApiError> {
-        let replication_factor = shards::replication_factor(image, self.topic.replication_factor);
+        let replication_factor = topics::replication_factor(image, self.topic.replication_factor);
         let min_insync_replicas = self.topic.min_insync_replicas.min(replication_factor.into());
         let set = |name: &str, value: &dyn ToString| (name.to_owned(), Some(value.to_string()));
         let topic = NewTopic {

@@ -7,6 +7,7 @@ use model::BrokerId;
 
 use crate::image::MetadataImage;
 use crate::image::config::ConfigResource;
+use crate::image::node_state::holds_node_states;
 use crate::image::topic::TopicImage;
 
 /// The difference between two images. A topic appears in only one of `topics_created`, `topics_changed` and
@@ -54,6 +55,12 @@ impl MetadataDelta {
             && !self.scram_credentials_changed
             && !self.delegation_tokens_changed
             && !self.features_changed
+    }
+
+    /// Returns whether a node's state may have changed in this step, even if it has changed back.
+    #[must_use]
+    pub fn may_change_node_states(&self) -> bool {
+        self.is_from_snapshot || self.configs_changed.iter().any(holds_node_states)
     }
 }
 

@@ -13,7 +13,7 @@ use protocol::records::metadata::config_record::ConfigRecord;
 
 use super::MetadataImage;
 use super::config::{ConfigResource, ConfigResourceKind};
-use crate::{MetadataDelta, MetadataRecord};
+use crate::MetadataRecord;
 
 const RESOURCE_NAME: &str = "ottla.node.states";
 
@@ -86,14 +86,9 @@ pub fn node_state_record(id: BrokerId, state: Option<&NodeState>) -> MetadataRec
     record.into()
 }
 
-impl MetadataDelta {
-    /// Returns whether a node's state may have changed in this step, even if it has changed back.
-    #[must_use]
-    pub fn may_change_node_states(&self) -> bool {
-        let is_node_states =
-            |it: &ConfigResource| it.kind == ConfigResourceKind::Broker && &*it.name == RESOURCE_NAME;
-        self.is_from_snapshot || self.configs_changed.iter().any(is_node_states)
-    }
+/// Returns whether the resource holds the nodes' states.
+pub(crate) fn holds_node_states(resource: &ConfigResource) -> bool {
+    resource.kind == ConfigResourceKind::Broker && &*resource.name == RESOURCE_NAME
 }
 
 impl MetadataImage {
