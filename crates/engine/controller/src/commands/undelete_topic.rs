@@ -8,8 +8,8 @@
 use std::sync::Arc;
 
 use metadata::{
-    MetadataImage, MetadataRecord, PartitionImage, TopicImage, forget_topics, topic_config_records,
-    topic_records,
+    ELIGIBLE_LEADER_REPLICAS_VERSION, MetadataImage, MetadataRecord, PartitionImage, TopicImage,
+    forget_topics, topic_config_records, topic_records,
 };
 use model::{ApiError, BrokerId, ErrorCode, Millis, Uuid};
 
@@ -57,6 +57,12 @@ fn next(image: &MetadataImage, last: &PartitionImage) -> PartitionImage {
         next.elr.retain(is_trusted);
     }
     next.leader = None;
+    // If all replicas crash before one of them leads, only the return of the last leader brings the partition back.
+    if let Some(leader) = last.leader.filter(is_trusted)
+        && image.feature_level(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0
+    {
+        next.last_known_elr = vec![leader];
+    }
     next.leader_epoch.0 += 1;
     next.partition_epoch += 1;
     next.directories = vec![Uuid::DELETED_DIR; next.replicas.len()];

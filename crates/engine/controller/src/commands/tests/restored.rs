@@ -116,3 +116,26 @@ fn a_broker_that_was_restored_while_a_topic_was_deleted_does_not_lead_it() {
     }
     assert_eq!(world.image.topic("kept").unwrap().partitions[0].leader, Some(BrokerId(2)));
 }
+
+#[test]
+fn an_undeleted_topic_gets_a_leader_although_all_replicas_crash_before_its_first_election() {
+    for mut world in [World::of("kept", &[1, 2]), World::with_elr("kept", &[1, 2])] {
+        let topic_id = world.image.topic("kept").unwrap().id;
+        world
+            .run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id]))
+            .remove(0)
+            .unwrap();
+        world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+        world.restarts(1, None);
+        world.restarts(2, None);
+        for id in [1, 2] {
+            world.catches_up(id.into());
+            let assignment = DirectoryAssignment { topic_id, partition: 0, directory: Uuid([id; 16]) };
+            world.run(|image| {
+                assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id.into()), &[assignment])
+            });
+        }
+        world.elect_automatically(&[(1, 0, 10), (2, 0, 10)]);
+        assert!(world.image.topic("kept").unwrap().partitions[0].leader.is_some());
+    }
+}
