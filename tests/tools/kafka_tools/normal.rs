@@ -79,6 +79,10 @@ fn words(line: &str, rules: Rules) -> String {
     static CLIENT: LazyLock<Regex> = LazyLock::new(|| regex("(clientId=[A-Za-z0-9._-]*-)[0-9]+"));
     // The features epoch, which is an offset in the metadata log.
     static EPOCH: LazyLock<Regex> = LazyLock::new(|| regex("( |\\t)Epoch: [0-9]+"));
+    // The JVM lists the getters of the verifiable producer's events in no fixed order.
+    static GETTERS: LazyLock<Regex> = LazyLock::new(|| {
+        regex(r#"("name":"producer_send_success".*,)("partition":[0-9]+),("topic":"[^"]*")"#)
+    });
     static NUMBER: LazyLock<Regex> = LazyLock::new(|| regex("-?[0-9]+([.,][0-9]+)*(E-?[0-9]+)?|NaN"));
     static SPACES: LazyLock<Regex> = LazyLock::new(|| regex(" {2,}"));
     let line = HMAC.replace_all(line, "{hmac}");
@@ -96,6 +100,7 @@ fn words(line: &str, rules: Rules) -> String {
     let line = PORT.replace_all(&line, "127.0.0.1:{port}");
     let line = CLIENT.replace_all(&line, "${1}N");
     let line = EPOCH.replace_all(&line, "${1}Epoch: N");
+    let line = GETTERS.replace_all(&line, "${1}${3},${2}");
     let line = if rules.numbers { NUMBER.replace_all(&line, "N") } else { line };
     let line = if rules.columns { SPACES.replace_all(line.trim_end(), " ") } else { line };
     configs_in_order(&line)
