@@ -9,7 +9,7 @@ use std::sync::Arc;
 use controller::NewTopic;
 use coordinator::Shard;
 use coordinator::runtime::{Load, Runtime};
-use metadata::{MetadataDelta, MetadataImage, TopicImage};
+use metadata::{MetadataDelta, TopicImage};
 use model::{ApiError, BrokerId, ErrorCode, LeaderEpoch};
 use network::file_work;
 use parking_lot::Mutex;
