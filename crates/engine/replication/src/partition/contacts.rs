@@ -125,7 +125,7 @@ mod tests {
     /// Checks the contacts in each of these seconds, and returns whether the resulting proposal offers a handover.
     fn offer_after(partition: &Arc<Partition>, seconds: impl IntoIterator<Item = i64>) -> Option<bool> {
         seconds.into_iter().for_each(|second| {
-            partition.host.follower_contacts.check(Monotonic(second * 1_000), || vec![Arc::clone(partition)])
+            partition.host.follower_contacts.check(Monotonic(second * 1_000), || vec![Arc::clone(partition)]);
         });
         partition.isr_proposal().map(|proposal| proposal.may_hand_over)
     }
