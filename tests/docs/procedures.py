@@ -91,13 +91,16 @@ def daily_use(s: Session) -> None:
     s.run(block("topics.md#compaction"))
     s.run(block("queues.md#queues"), "^10$", replace={"ottla topic create orders": ""})
     s.run(block("queues.md#read-a-queue-from-the-command-line"), "^3$")
+    (s.directory / "worker.py").write_text(s.localize(block("queues.md#write-a-worker").text), encoding="utf-8")
+    s.run("printf '%s\\n' invalid 77 | ottla produce orders")
+    s.start(f"{shlex.quote(sys.executable)} -u worker.py").expect("packed order 77\n").kill()
     s.run(block("queues.md#key-ordering"))
     s.run(block("queues.md#retry-delay"))
     s.run(block("queues.md#dead-letters"))
-    s.run(block("quotas.md#client-quotas"), "alice")
+    s.run(block("overload.md#client-quotas"), "alice")
     s.run(block("administration.md#change-settings-without-a-restart"), "259200000")
-    s.run(block("troubleshooting.md#nodes-and-data"))
-    s.run(block("metrics.md#monitoring-and-metrics"), "^ottla_")
+    s.run(block("troubleshooting.md#troubleshooting"))
+    s.run(block("monitoring.md#monitoring"), "^ottla_")
     s.run(block("health.md#health-checks"), "healthy")
     s.run(block("configuration.md#configuration"), replace={"ottla serve -c ottla.toml": ""})
 
@@ -225,7 +228,7 @@ def set_up_cluster(s: Session, format_options: str = "") -> dict[int, Terminal]:
 def maintenance(s: Session) -> None:
     """Sets up a dynamic quorum, replaces a disk, restarts a node, raises a feature, and adds and removes a broker."""
     nodes = set_up_cluster(s, "--release-version 4.3")  # Leaves a level to upgrade to.
-    s.run(block("production.md#checklist"), host="host-1")
+    s.run(block("cluster.md#production-checklist"), host="host-1")
 
     nodes[3].stop()
     s.run("rm -r /var/lib/ottla; mkdir /var/lib/ottla", host="host-3")
@@ -233,10 +236,10 @@ def maintenance(s: Session) -> None:
     s.run(block(REPLACE_DISK, "add-controller"), confirm=True)
     s.run(block(REPLACE_DISK, "cluster health"), "healthy: 3 brokers")
 
-    s.run(block("scaling.md#rolling-restart", "--safe-to-stop"), "^safe to stop", host="host-2", replace=with_probes(2))
+    s.run(block("administration.md#rolling-restart", "--safe-to-stop"), "^safe to stop", host="host-2", replace=with_probes(2))
     nodes[2].stop()
     nodes[2] = start_node(s, 2)
-    s.run(block("scaling.md#rolling-restart", "--caught-up"), "^caught up", host="host-2", replace=with_probes(2))
+    s.run(block("administration.md#rolling-restart", "--caught-up"), "^caught up", host="host-2", replace=with_probes(2))
 
     features = s.run("ottla feature list -o csv").lower().splitlines()
     level = next(row["highest"] for row in csv.DictReader(features) if "metadata.version" in row.values())
@@ -244,13 +247,13 @@ def maintenance(s: Session) -> None:
 
     configure_node(s, 4, roles="broker")
     added = start_node(s, 4).expect(READY)
-    s.run(block("scaling.md#add-brokers"), confirm=True)
+    s.run(block("administration.md#add-brokers"), confirm=True)
     s.run("ottla partition list orders", r"^orders-\d +\d +[\d,]*4")
-    s.run(block("scaling.md#maintenance"), "leads no partition", "no longer in maintenance")
-    s.run(block("scaling.md#throttles"), confirm=True)
-    s.run(block("scaling.md#remove-brokers"), "4 is decommissioned", replace={" 4 5": " 4"}, confirm=True)
+    s.run(block("administration.md#maintenance"), "leads no partition", "no longer in maintenance")
+    s.run(block("administration.md#throttles"), confirm=True)
+    s.run(block("administration.md#remove-brokers"), "4 is decommissioned", replace={" 4 5": " 4"}, confirm=True)
     added.stop()
-    s.run(block("scaling.md#self-balancing"), "would move")
+    s.run(block("administration.md#self-balancing"), "would move")
     s.run("ottla cluster health --wait 2m; ottla consume orders", "healthy: 3 brokers", "^hello$")
 
 
