@@ -11,6 +11,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("display-more", &[]),
     ("model", &[]),
     ("platform", &[]),
+    ("supervisor", &[]),
     ("timebase", &["model"]),
     ("protocol-derive", &[]),
     ("protocol", &["model", "protocol-derive"]),
@@ -20,15 +21,25 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("balancer", &["model"]),
     ("schema-formats", &[]),
     ("schema-store", &["security", "schema-formats"]),
-    ("storage", &["model", "platform", "timebase", "log-config"]),
-    ("remote", &["model", "protocol", "storage"]),
+    ("storage", &["model", "platform", "timebase", "log-config", "supervisor"]),
+    ("remote", &["model", "protocol", "storage", "supervisor"]),
     ("metadata", &["model", "protocol", "security"]),
     ("security", &["model", "timebase"]),
     ("config", &["model", "metadata", "log-config", "security"]),
-    ("transport", &["model", "platform", "protocol", "security", "config"]),
+    ("transport", &["model", "platform", "protocol", "security", "config", "supervisor"]),
     (
         "network",
-        &["model", "platform", "timebase", "protocol", "storage", "metadata", "security", "transport"],
+        &[
+            "model",
+            "platform",
+            "timebase",
+            "protocol",
+            "storage",
+            "metadata",
+            "security",
+            "transport",
+            "supervisor",
+        ],
     ),
     ("client", &["model", "protocol", "security", "config", "transport"]),
     ("health", &["model", "protocol", "client"]),
@@ -52,9 +63,9 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("telemetry", &["model", "timebase"]),
-    ("controller", &["model", "timebase", "protocol", "metadata", "security", "storage"]),
-    ("replication", &["model", "timebase", "metadata", "storage"]),
-    ("coordinator", &["model", "timebase", "metadata", "protocol", "topic-pattern"]),
+    ("controller", &["model", "timebase", "protocol", "metadata", "security", "storage", "supervisor"]),
+    ("replication", &["model", "timebase", "metadata", "storage", "supervisor"]),
+    ("coordinator", &["model", "timebase", "metadata", "protocol", "topic-pattern", "supervisor"]),
     ("logging", &["platform"]),
     ("metrics", &[]),
     ("node", &["metrics"]),
@@ -126,6 +137,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "config",
             "transport",
             "client",
+            "supervisor",
             "history",
             "health",
             "query",
@@ -146,6 +158,7 @@ fn crates() -> BTreeMap<String, PathBuf> {
     let top: Vec<PathBuf> = children(&tests::dir().join("../crates"));
     top.into_iter()
         .flat_map(|dir| if dir.join("Cargo.toml").exists() { vec![dir] } else { children(&dir) })
+        .filter(|dir| dir.is_dir())
         .map(|dir| (dir.file_name().unwrap().to_str().unwrap().to_owned(), dir))
         .collect()
 }
@@ -203,6 +216,16 @@ fn client_tools_do_not_depend_on_the_engine_even_indirectly() {
                 pending.extend(next.map(|next| (format!("{path} -> {next}"), next)));
             }
         }
+    }
+}
+
+/// Clippy does not merge its files, so the one that forbids unsupervised tasks must repeat the rules of the workspace.
+#[test]
+fn node_crates_keep_the_clippy_rules_of_the_workspace() {
+    let read = |path: &str| std::fs::read_to_string(tests::dir().join("..").join(path)).unwrap();
+    let stricter = read("crates/broker/clippy.toml");
+    for line in read("clippy.toml").lines() {
+        assert!(stricter.lines().any(|other| other == line), "crates/broker/clippy.toml lacks {line}");
     }
 }
 

@@ -46,6 +46,7 @@ use protocol::messages::{
     update_features::UpdateFeaturesRequest, write_txn_markers::WriteTxnMarkersRequest,
 };
 use protocol::{ApiKey, Decoder};
+use supervisor::Task;
 use tokio::runtime::Handle;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -287,7 +288,7 @@ impl Drop for RunToEnd {
     fn drop(&mut self) {
         let Some(response) = self.response.take() else { return };
         let scheduler = self.scheduler.clone();
-        self.runtime.spawn(async move {
+        Task::isolated("abandoned-request").spawn_on(&self.runtime, async move {
             settle(scheduler.continue_after(Lane::Heavy, Reply::Exclusive(response))).await;
         });
     }

@@ -9,6 +9,8 @@
 //!                               └── re-authentication before the session expires (KIP-368) ───┘
 //! ```
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 mod auth_log;
 mod credentials;
 mod encrypted;

@@ -6,6 +6,7 @@ use config::{Config, TlsConfig};
 use network::file_work;
 use network::tls::{ServerTls, Tls};
 use node::clock;
+use supervisor::Task;
 use tokio::time::Instant;
 
 use super::serving::Authenticator;
@@ -30,7 +31,9 @@ impl Authenticator {
                     .for_each(|tls| warn_of_expiry(tls, clock::now().0 / 1000));
             }
             let authenticator = self.clone();
-            drop(file_work::begin(move || authenticator.renew()).await);
+            drop(
+                file_work::begin(Task::restarted("certificate-reload"), move || authenticator.renew()).await,
+            );
             tokio::select! {
                 () = tokio::time::sleep(CHECK_INTERVAL) => {}
                 () = self.live.listeners_changed.notified() => {}

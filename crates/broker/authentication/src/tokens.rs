@@ -9,12 +9,12 @@ mod tests;
 use std::sync::Arc;
 
 use config::TokenConfig;
-use network::task;
 use node::clock;
 use security::sasl::bearer_token;
 use security::token::{TokenFault, TokenOwner, TokenRules};
 use security::{Refusal, Refused};
 use storage::fs::serving::run_blocking;
+use supervisor::Task;
 use tokio_util::task::AbortOnDropHandle;
 
 use cache::KeyCache;
@@ -47,11 +47,15 @@ impl Tokens {
             .map_err(|error| format!("failed to set up OAUTHBEARER on listener {listener}: {error}"))?;
         let (source, cache) = (Arc::new(source), Arc::new(KeyCache::new(keys)));
         let (name, schedule) = (source.name(), source.schedule(config.schedule));
-        let refresher = Arc::clone(&cache).refresh(name, schedule, move || Arc::clone(&source).load());
+        let load = move || {
+            let loaded = Task::restarted("oauth-key-load").catch_async(Arc::clone(&source).load());
+            async { loaded.await.unwrap_or_else(|| Err("internal error".to_owned())) }
+        };
+        let refresher = Arc::clone(&cache).refresh(name, schedule, load);
         Ok(Self {
             rules: config.rules.clone(),
             cache,
-            _refresher: AbortOnDropHandle::new(task::spawn(refresher)),
+            _refresher: AbortOnDropHandle::new(Task::critical("oauth-keys").spawn(refresher)),
         })
     }
 

@@ -28,7 +28,7 @@ use config::{CONTROLLER, DynamicBrokerConfigs, Value, broker_value, keys};
 use metadata::{ConfigResourceKind, MetadataDelta, MetadataImage, PartitionImage};
 use metrics::Collector;
 use model::BrokerId;
-use network::{file_work, task};
+use network::file_work;
 use node::service::{Service, Tasks};
 use node::{Node, clock};
 use parking_lot::Mutex;
@@ -145,8 +145,7 @@ impl Service for Balancing {
 
     fn run(self: Arc<Self>, _: &Tasks) {
         if self.node.config.has_role(CONTROLLER) {
-            let shutdown = self.node.shutdown.clone();
-            task::spawn(async move { shutdown.run_until_cancelled(Box::pin(driver::run(self))).await });
+            self.node.spawn_until_shutdown("balancing", Arc::clone(&self), driver::run);
         }
     }
 

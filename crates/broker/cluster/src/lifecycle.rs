@@ -110,7 +110,7 @@ impl Lifecycle {
             Some(broker) if !node.is_registered() && broker.incarnation_id == own.incarnation_id => {
                 node.registered_epoch.store(broker.epoch.0, Ordering::Release);
             }
-            Some(_) if !node.is_registered() => node.fail(format!(
+            Some(_) if !node.is_registered() => node.supervisor.fail(format!(
                 "this broker is decommissioned, and another process has registered as broker {}; do not start this one again",
                 node.node_id
             )),

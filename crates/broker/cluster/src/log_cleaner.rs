@@ -22,6 +22,7 @@ use parking_lot::{Condvar, Mutex};
 use replication::ReplicaManager;
 use storage::cleaner::{CleanedLog, CleanerOptions, CleanerReport, LogCleaner, Pace, Uncleanable};
 use storage::log_manager::LogManager;
+use supervisor::Task;
 use timebase::Monotonic;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -160,7 +161,7 @@ impl LogCleaning {
             let _ended = ThreadExitGuard { of: Arc::clone(&this), index };
             this.work(index);
         };
-        thread::Builder::new().name(format!("log-cleaner-{index}")).spawn(work).map(drop)
+        Task::restarted("log-cleaner").spawn_thread(thread::Builder::new(), work).map(drop)
     }
 
     fn work(&self, index: usize) {

@@ -16,6 +16,7 @@ use protocol::messages::assign_replicas_to_dirs::{
     RequestPartitionData as PartitionData, RequestTopicData as TopicData,
 };
 use storage::log_manager::LogPlacement;
+use supervisor::Task;
 
 use crate::lifecycle::Lifecycle;
 use crate::retention::known_log;
@@ -53,7 +54,7 @@ impl LogDirMonitor {
     /// is retried by the next call.
     pub(super) async fn check_log_dirs(&self, watch: &mut LogDirWatch) {
         if let Some(reason) = self.fatal_error().or_else(|| self.replaced()) {
-            self.node.fail(reason);
+            self.node.supervisor.fail(reason);
             return;
         }
         let dirs = self.node.log_manager.dirs().iter();
@@ -80,7 +81,7 @@ impl LogDirMonitor {
                 };
                 log_manager.retry_unreadable(&known, clock::now());
             };
-            drop(file_work::begin(retry).await);
+            drop(file_work::begin(Task::restarted("unreadable-logs"), retry).await);
         }
         watch.note(&self.node.log_manager.take_placements());
         let image = self.node.image();

@@ -7,7 +7,6 @@ use futures_util::future::BoxFuture;
 use metadata::MetadataImage;
 use metrics::Collector;
 use network::file_work;
-use network::task;
 use node::Node;
 use node::api::Api;
 use node::clock;
@@ -15,6 +14,7 @@ use node::service::ServiceRegistry;
 use node::service::{Service, Tasks, Tick};
 use parking_lot::Mutex;
 use replication::TopicConfigs as _;
+use supervisor::{Task, spawn_restarting};
 
 use crate::cleaner_metrics::CleanerCollector;
 use crate::log_cleaner::LogCleaning;
@@ -47,12 +47,15 @@ impl LogMaintenance {
         if node.log_manager.refuses_records() {
             let log_manager = Arc::clone(&node.log_manager);
             // The callee logs the outcome.
-            drop(file_work::begin(move || log_manager.make_room()).await);
+            drop(file_work::begin(Task::restarted("make-room"), move || log_manager.make_room()).await);
         }
         if tick.every(CHECKPOINT_TICKS) {
             let log_manager = Arc::clone(&node.log_manager);
             // A failure takes the directory offline, which the callee logs.
-            drop(file_work::begin(move || log_manager.write_checkpoints()).await);
+            drop(
+                file_work::begin(Task::restarted("checkpoints"), move || log_manager.write_checkpoints())
+                    .await,
+            );
         }
         // Ticks never overlap, so no other task misses the state meanwhile.
         let mut watch = std::mem::take(&mut *self.log_dir_watch.lock());
@@ -69,7 +72,8 @@ impl LogMaintenance {
         let now = clock::expiry_time(self.node.live.log_config("").producer_id_expiration_ms);
         let log_manager = Arc::clone(&self.node.log_manager);
         // It takes the lock of each log in turn.
-        drop(file_work::begin(move || log_manager.remove_expired_producers(now)).await);
+        let expire = move || log_manager.remove_expired_producers(now);
+        drop(file_work::begin(Task::restarted("producer-expiry"), expire).await);
     }
 }
 
@@ -84,10 +88,11 @@ impl Service for LogMaintenance {
 
     fn run(self: Arc<Self>, _: &Tasks) {
         let retention = Arc::new(Retention { node: Arc::clone(&self.node) });
-        task::spawn(Arc::clone(&self.log_cleaning).supervise_threads());
-        task::spawn(Arc::clone(&retention).enforce_retention());
-        task::spawn(retention.maintain_files());
-        task::spawn(Arc::clone(&self.mover).move_replicas());
+        spawn_restarting("log-cleaner-pool", Arc::clone(&self.log_cleaning), LogCleaning::supervise_threads);
+        spawn_restarting("retention", Arc::clone(&retention), Retention::enforce_retention);
+        spawn_restarting("log-files", retention, Retention::maintain_files);
+        // A restart would forget the moves that are running, and start them a second time.
+        Task::critical("replica-mover").spawn(Arc::clone(&self.mover).move_replicas());
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use config::CONTROLLER;
+use controller::Controller;
 use metadata::{MetadataDelta, MetadataImage};
-use network::task;
 use node::Node;
 use node::api::Api;
 use node::service::{Service, Tasks};
+use supervisor::{Task, spawn_restarting};
 
 use crate::disk_usage::DiskUsage;
 use crate::failure_detector::FailureDetector;
@@ -51,30 +52,47 @@ impl Service for Membership {
 
     fn run(self: Arc<Self>, tasks: &Tasks) {
         let node = &self.node;
-        if node.config.has_role(CONTROLLER) {
-            tasks.spawn_control(Arc::clone(&self.failure_detector).fence_dead_brokers());
-            let (duties, shutdown) = (Arc::clone(&node.controller).run_duties(), node.shutdown.clone());
-            tasks.spawn_control(async move {
-                shutdown.run_until_cancelled(duties).await;
+        if node.is_broker() {
+            node.spawn_until_shutdown(
+                "log-end-reports",
+                Arc::clone(&self.lifecycle),
+                |lifecycle| async move {
+                    lifecycle.report_log_ends().await;
+                },
+            );
+            // A restart would lose the proposals in flight, and their partitions make no others until they have a response.
+            Task::critical("isr-updates")
+                .spawn(Arc::new(IsrUpdater { node: Arc::clone(node) }).maintain_isrs());
+            node.spawn_until_shutdown("disk-usage", Arc::clone(&self.disk_usage), |usage| async move {
+                usage.send_reports().await;
             });
-            let voter = VoterRegistration { node: Arc::clone(node) };
-            tasks.spawn_control(async move {
-                voter.node.shutdown.run_until_cancelled(voter.maintain_registration()).await;
+        }
+        // The other tasks keep the node in its cluster, so they must not wait behind clients.
+        let _control = tasks.control.enter();
+        if node.config.has_role(CONTROLLER) {
+            let detector = Arc::clone(&self.failure_detector);
+            spawn_restarting("failure-detector", detector, FailureDetector::fence_dead_brokers);
+            node.spawn_until_shutdown(
+                "controller-duties",
+                Arc::clone(&node.controller),
+                Controller::run_duties,
+            );
+            node.spawn_until_shutdown("voter-registration", Arc::clone(node), |node| async move {
+                VoterRegistration { node }.maintain_registration().await;
             });
         }
         if node.is_broker() {
-            let lifecycle = Arc::clone(&self.lifecycle);
-            tasks.spawn_control(async move { lifecycle.send_heartbeats().await });
-            let (lifecycle, shutdown) = (Arc::clone(&self.lifecycle), node.shutdown.clone());
-            task::spawn(async move { shutdown.run_until_cancelled(lifecycle.report_log_ends()).await });
-            task::spawn(Arc::new(IsrUpdater { node: Arc::clone(node) }).maintain_isrs());
-            let (disk_usage, shutdown) = (Arc::clone(&self.disk_usage), node.shutdown.clone());
-            task::spawn(async move { shutdown.run_until_cancelled(disk_usage.send_reports()).await });
-        } else {
-            let (detector, shutdown) = (Arc::clone(&self.failure_detector), node.shutdown.clone());
-            tasks.spawn_control(async move {
-                shutdown.run_until_cancelled(detector.reach_brokers()).await;
+            spawn_restarting("heartbeats", Arc::clone(&self.lifecycle), |lifecycle| async move {
+                lifecycle.send_heartbeats().await;
             });
+        } else {
+            node.spawn_until_shutdown(
+                "broker-probes",
+                Arc::clone(&self.failure_detector),
+                |detector| async move {
+                    detector.reach_brokers().await;
+                },
+            );
         }
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use config::keys;
 use network::file_work;
 use node::{Node, clock};
+use supervisor::Task;
 
 use crate::retention::known_log;
 
@@ -32,5 +33,5 @@ pub(crate) fn recover_in_background(node: &Node) {
             );
         }
     };
-    file_work::begin(recover);
+    file_work::begin(Task::isolated("background-recovery"), recover);
 }

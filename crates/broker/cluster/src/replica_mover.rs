@@ -6,13 +6,15 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use config::keys;
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 use model::{ErrorCode, TopicPartition};
+use network::file_work;
 use node::{Node, clock};
 use replication::{Partition, PartitionError};
-use storage::fs::serving::allow_blocking;
 use storage::log_manager::{FutureLog, LogDir, LogManagerError};
+use supervisor::Task;
 use tokio::sync::Notify;
-use tokio::task::JoinSet;
 
 use crate::throttle::Throttle;
 
@@ -79,7 +81,7 @@ impl ReplicaMover {
         let configured = self.node.config.get_optional_long(keys::NUM_REPLICA_ALTER_LOG_DIRS_THREADS);
         let threads = configured.and_then(|threads| usize::try_from(threads).ok());
         let threads = threads.unwrap_or(self.node.log_manager.dirs().len()).max(1);
-        let (mut running, mut busy) = (JoinSet::new(), HashSet::new());
+        let (mut running, mut busy) = (FuturesUnordered::new(), HashSet::new());
         loop {
             for id in self.node.log_manager.moving() {
                 if busy.len() < threads && busy.insert(id.clone()) {
@@ -88,16 +90,17 @@ impl ReplicaMover {
                         this.move_one(&id);
                         id
                     };
-                    running.spawn_blocking(allow_blocking(work));
+                    running.push(file_work::begin(Task::isolated("replica-move"), work));
                 }
             }
             tokio::select! {
                 () = self.wake.notified() => {}
-                Some(ended) = running.join_next() => match ended {
-                    Ok(id) => drop(busy.remove(&id)),
+                Some(ended) = running.next() => {
                     // A move that panicked is not retried.
-                    Err(error) => tracing::error!(%error, "a replica move between log directories ended unexpectedly"),
-                },
+                    if let Ok(id) = ended {
+                        busy.remove(&id);
+                    }
+                }
                 () = self.node.shutdown.cancelled() => return,
             }
         }

@@ -11,6 +11,7 @@ use replication::ReplicaManager;
 use storage::log::LogConfig;
 use storage::log_manager::RetentionPass;
 use storage::retention_clock::RetentionClock;
+use supervisor::Task;
 
 /// Interval between retention passes while some logs are still unchecked.
 const INCOMPLETE_PASS_INTERVAL: Duration = Duration::from_secs(1);
@@ -47,7 +48,7 @@ impl Retention {
             let pass = move || {
                 this.node.log_manager.enforce_retention(&|id| known_log(&this.node.replicas, id), now)
             };
-            let pass = file_work::begin(pass).await.unwrap_or_default();
+            let pass = file_work::begin(Task::restarted("retention"), pass).await.unwrap_or_default();
             self.node.metrics.retention.add(&pass.expired);
             wait = if pass.is_cut_short { INCOMPLETE_PASS_INTERVAL.min(interval) } else { interval };
             if pass != RetentionPass::default() {
@@ -65,7 +66,12 @@ impl Retention {
             if self.node.log_manager.has_old_files() {
                 let log_manager = Arc::clone(&self.node.log_manager);
                 // What cannot be removed is logged where it happens.
-                drop(file_work::begin(move || log_manager.remove_old_files(clock::monotonic())).await);
+                drop(
+                    file_work::begin(Task::restarted("log-files"), move || {
+                        log_manager.remove_old_files(clock::monotonic())
+                    })
+                    .await,
+                );
             }
         }
     }

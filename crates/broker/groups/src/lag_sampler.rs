@@ -9,6 +9,7 @@ use network::file_work;
 use node::slot_timer::SlotTimer;
 use node::{Node, clock};
 use parking_lot::Mutex;
+use supervisor::Task;
 
 use crate::group_coordinator::GroupCoordinator;
 use crate::lag::{LagMeter, Lookups};
@@ -50,7 +51,9 @@ impl LagSampler {
             self.first_timer.is_due(now) && self.recorder.try_lock().is_some_and(|it| it.is_empty());
         if self.timer.is_due(now) || is_first_due {
             let (sampler, node, coordinator) = (Arc::clone(self), Arc::clone(node), Arc::clone(coordinator));
-            drop(file_work::begin(move || sampler.sample(&node, &coordinator)));
+            drop(file_work::begin(Task::restarted("lag-sampler"), move || {
+                sampler.sample(&node, &coordinator);
+            }));
         }
     }
 

@@ -17,12 +17,12 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use metadata::{MetadataDelta, MetadataImage};
 use metrics::Collector;
-use network::task;
 use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
 use node::shards::{self, ShardLoader};
+use supervisor::spawn_restarting;
 
 use collector::GroupCollector;
 use group_coordinator::GroupCoordinator;
@@ -66,7 +66,7 @@ impl Service for Groups {
     }
 
     fn run(self: Arc<Self>, _: &Tasks) {
-        task::spawn(Arc::clone(&self.coordinator).run_timers());
+        spawn_restarting("group-timers", Arc::clone(&self.coordinator), GroupCoordinator::run_timers);
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {

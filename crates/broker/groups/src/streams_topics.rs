@@ -8,10 +8,10 @@ use std::sync::Arc;
 use controller::NewTopic;
 use coordinator::group::InternalTopic;
 use model::{ApiError, ErrorCode};
-use network::task;
 use node::clock;
 use node::controller_channel::Requester;
 use parking_lot::Mutex;
+use supervisor::spawn_restarting;
 use timebase::Monotonic;
 
 use crate::Groups;
@@ -77,17 +77,24 @@ impl Groups {
         let (new, errors) = self.streams_topics.0.lock().begin(topics, clock::monotonic());
         if !new.is_empty() {
             let this = Arc::clone(self);
-            task::spawn(async move {
-                let names: Vec<Arc<str>> = new.iter().map(|topic| Arc::clone(&topic.name)).collect();
-                let mut created = Vec::with_capacity(names.len());
-                for request in split_into_requests(new) {
-                    let topics: Vec<_> = request.into_iter().map(new_topic).collect();
-                    created.extend(this.node.controller_channel.create_topics_for(&requester, &topics).await);
-                }
-                let until = clock::monotonic().plus_ms(retry_ms);
-                let mut topics = this.streams_topics.0.lock();
-                names.iter().zip(created).for_each(|(name, result)| topics.end(name, result, until));
-            });
+            // Topics stay in flight until this task ends them, so it starts over after a panic.
+            spawn_restarting(
+                "streams-topics",
+                (this, Arc::new(requester), new),
+                move |(this, requester, new)| async move {
+                    let names: Vec<Arc<str>> = new.iter().map(|topic| Arc::clone(&topic.name)).collect();
+                    let mut created = Vec::with_capacity(names.len());
+                    for request in split_into_requests(new) {
+                        let topics: Vec<_> = request.into_iter().map(new_topic).collect();
+                        created.extend(
+                            this.node.controller_channel.create_topics_for(&requester, &topics).await,
+                        );
+                    }
+                    let until = clock::monotonic().plus_ms(retry_ms);
+                    let mut topics = this.streams_topics.0.lock();
+                    names.iter().zip(created).for_each(|(name, result)| topics.end(name, result, until));
+                },
+            );
         }
         errors
     }

@@ -14,6 +14,7 @@ use model::{BatchBuilder, BrokerId, Compression};
 use network::file_work;
 use node::clock;
 use node::topic_writer::TopicWriter;
+use supervisor::Task;
 use tokio::runtime::Handle;
 
 use crate::Monitoring;
@@ -41,7 +42,7 @@ pub(crate) async fn report(monitoring: Arc<Monitoring>) {
         let runtime = Handle::current();
         let now = clock::read();
         let scrape = move || scraping.scrape(Dialect::CruiseControl, Some(&source), &runtime, now);
-        if let Ok(text) = file_work::begin(scrape).await {
+        if let Ok(text) = file_work::begin(Task::restarted("cruise-control"), scrape).await {
             write(&writer, node.node_id, &reporter.records(&text, now.wall), now.wall.0).await;
         }
         tokio::select! {

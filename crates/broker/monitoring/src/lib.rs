@@ -8,20 +8,23 @@ mod audit_log;
 mod clients;
 mod cruise_control;
 mod handlers;
+mod panics;
 mod sampler;
 mod scrape;
 
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use network::task;
+use health::Finding;
 use node::Node;
 use node::api::Api;
 use node::service::ServiceRegistry;
 use node::service::{Service, Tasks, Tick};
+use supervisor::spawn_restarting;
 
 use audit_log::AuditLog;
 pub use clients::clients;
+pub use panics::panic_findings;
 pub use sampler::Sampler;
 pub use scrape::Scraper;
 
@@ -49,9 +52,10 @@ impl Service for Monitoring {
     }
 
     fn run(self: Arc<Self>, tasks: &Tasks) {
-        tasks.spawn_tracked(AuditLog { node: Arc::clone(&self.node) }.write_audit());
+        let state = (Arc::clone(&self.node), tasks.tracker.token());
+        spawn_restarting("audit-log", state, |(node, _)| AuditLog { node }.write_audit());
         if self.node.is_broker() {
-            task::spawn(cruise_control::report(self));
+            spawn_restarting("cruise-control", self, cruise_control::report);
         }
     }
 
@@ -60,5 +64,9 @@ impl Service for Monitoring {
             self.history.tick(&self.node);
         }
         Box::pin(async {})
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        panic_findings(&self.node)
     }
 }

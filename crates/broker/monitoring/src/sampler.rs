@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use protocol::ApiKey;
 use replication::counters::Traffic;
 use replication::{LogSize, Topic};
+use supervisor::Task;
 use timebase::Now;
 
 /// A topic without traffic is measured once in this many samples, because retention and compaction still shrink it.
@@ -68,7 +69,7 @@ impl Sampler {
     pub(crate) fn tick(self: &Arc<Self>, node: &Arc<Node>) {
         if self.timer.is_due(clock::now()) {
             let (sampler, node) = (Arc::clone(self), Arc::clone(node));
-            drop(file_work::begin(move || sampler.sample(&node)));
+            drop(file_work::begin(Task::restarted("history-sampler"), move || sampler.sample(&node)));
         }
     }
 

@@ -4,6 +4,8 @@
 //! and reaches everything else through the [`Node`]: configuration, metadata image, replicas, the channel to
 //! the controller, authorization and quotas. This crate knows none of the features.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 pub mod api;
 pub mod authorization;
 pub mod caller;

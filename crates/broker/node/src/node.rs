@@ -11,7 +11,7 @@ use network::compute::ComputePool;
 use network::limits::ConnectionRegistry;
 use replication::ReplicaManager;
 use storage::log_manager::LogManager;
-use tokio::sync::watch;
+use supervisor::{Supervisor, spawn_restarting};
 use tokio_util::sync::CancellationToken;
 
 use crate::authorization::Authorization;
@@ -50,8 +50,8 @@ pub struct Node {
     pub metrics: Arc<NodeCounters>,
 
     pub shutdown: CancellationToken,
-    /// The fatal error that forces the node to stop, if there is one.
-    pub failure: watch::Sender<Option<String>>,
+    /// Records the panics of the node's tasks, and the fatal error that forces it to stop.
+    pub supervisor: Arc<Supervisor>,
 }
 
 /// Upper bound for `full_scan_interval_ms`, so that consumers learn of deletions by retention within this time.
@@ -123,19 +123,19 @@ impl Node {
         self.live.image()
     }
 
-    /// Stops the broker because of a fatal error. Only the first reason is kept.
-    pub fn fail(&self, reason: String) {
-        self.failure.send_if_modified(|failure| {
-            let is_first = failure.is_none();
-            failure.get_or_insert(reason);
-            is_first
+    /// Spawns a background loop that is restarted after a panic, and cancelled at shutdown.
+    pub fn spawn_until_shutdown<S, F>(
+        &self,
+        name: &'static str,
+        state: S,
+        run: impl Fn(S) -> F + Send + 'static,
+    ) where
+        S: Clone + Send + 'static,
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let shutdown = self.shutdown.clone();
+        spawn_restarting(name, state, move |state| {
+            shutdown.clone().run_until_cancelled_owned(Box::pin(run(state)))
         });
-    }
-
-    /// Waits for a fatal error and returns its reason.
-    pub async fn failed(&self) -> String {
-        let mut failure = self.failure.subscribe();
-        let failed = failure.wait_for(Option::is_some).await.ok().and_then(|reason| reason.clone());
-        failed.unwrap_or_default()
     }
 }

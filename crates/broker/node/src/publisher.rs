@@ -15,12 +15,13 @@ use metadata::{
     ConfigResourceKind, METADATA_VERSION, MetadataDelta, MetadataImage, MetadataVersion, TopicImage,
 };
 use model::BrokerId;
+use network::file_work;
 use network::limits::ConnectionRegistry;
-use network::{file_work, task};
 use parking_lot::Mutex;
 use replication::ReplicaManager;
 use storage::fs::serving::run_blocking;
 use storage::log_manager::LogManager;
+use supervisor::Task;
 use tokio::runtime::Handle;
 
 use crate::connection_limits::{connection_limits, creation_limits};
@@ -166,12 +167,13 @@ impl BrokerPublisher {
 
     fn remove_deleted_later(&self, delay: Duration) {
         let log_manager = Arc::clone(&self.log_manager);
-        task::spawn(async move {
+        const TASK: Task = Task::isolated("log-deletion");
+        TASK.spawn(async move {
             let renaming = Arc::clone(&log_manager);
-            drop(file_work::begin(move || renaming.finish_deletions()).await);
+            drop(file_work::begin(TASK, move || renaming.finish_deletions()).await);
             tokio::time::sleep(delay).await;
             // The result is ignored: the next start finds any leftovers.
-            drop(file_work::begin(move || log_manager.remove_deleted()).await);
+            drop(file_work::begin(TASK, move || log_manager.remove_deleted()).await);
         });
     }
 }

@@ -4,8 +4,8 @@
 use std::future::Future;
 use std::sync::Arc;
 
-use network::task;
 use parking_lot::Mutex;
+use supervisor::spawn_restarting;
 use tokio::sync::oneshot;
 
 /// Most items per request.
@@ -36,7 +36,7 @@ impl<Item: Send + 'static, Answer: Send + 'static> RequestBatcher<Item, Answer> 
     pub async fn ask<F>(
         self: &Arc<Self>,
         item: Item,
-        send: impl Fn(Vec<Item>) -> F + Send + 'static,
+        send: impl Fn(Vec<Item>) -> F + Clone + Send + 'static,
     ) -> Option<Answer>
     where
         F: Future<Output = Vec<Answer>> + Send + 'static,
@@ -48,7 +48,7 @@ impl<Item: Send + 'static, Answer: Send + 'static> RequestBatcher<Item, Answer> 
             std::mem::replace(&mut state.is_sending, true)
         };
         if !is_sending {
-            task::spawn(Arc::clone(self).run(send));
+            spawn_restarting("request-batcher", (Arc::clone(self), send), |(this, send)| this.run(send));
         }
         receiver.await.ok()
     }

@@ -8,7 +8,6 @@ use futures_util::future::BoxFuture;
 use health::Finding;
 use metadata::{MetadataDelta, MetadataImage};
 use metrics::Collector;
-use network::task;
 use tokio::runtime::Handle;
 use tokio_util::task::TaskTracker;
 
@@ -48,7 +47,7 @@ pub trait Service: fmt::Debug + Send + Sync {
     /// Applies a metadata change. The partitions have already applied it. Calls never overlap.
     fn apply(&self, _image: &Arc<MetadataImage>, _delta: &MetadataDelta) {}
 
-    /// Starts the service's background tasks.
+    /// Starts the service's background tasks, through the `supervisor` crate.
     fn run(self: Arc<Self>, _tasks: &Tasks) {}
 
     /// Does periodic work. One timer serves all services, so that an idle node wakes only once a second.
@@ -88,26 +87,13 @@ impl Tick {
     }
 }
 
-/// Spawns background tasks that have special needs. Others use [`task::spawn`].
+/// The resources for background tasks that have special needs.
 #[derive(Debug)]
 pub struct Tasks {
-    /// The control runtime.
+    /// The control runtime, for tasks that keep the node in its cluster and so must not wait behind clients.
     pub control: Handle,
-    /// The tasks that the node waits for before it closes its logs.
+    /// The tasks that the node waits for before it closes its logs. They must end by themselves at shutdown.
     pub tracker: TaskTracker,
-}
-
-impl Tasks {
-    /// Spawns a task that keeps the node in its cluster, and so must not wait behind clients.
-    pub fn spawn_control(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let _control = self.control.enter();
-        task::spawn(task);
-    }
-
-    /// Spawns a task that must finish before the logs close. It has to end by itself at shutdown.
-    pub fn spawn_tracked(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.tracker.spawn(task);
-    }
 }
 
 /// A node's services, for components that are created before them. It does not keep them alive.

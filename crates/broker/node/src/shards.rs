@@ -15,6 +15,7 @@ use network::file_work;
 use parking_lot::Mutex;
 use replication::ReplicaManager;
 use storage::log_manager::LogManager;
+use supervisor::Task;
 
 use crate::clock;
 use crate::controller_channel::ControllerChannel;
@@ -111,6 +112,6 @@ fn load_in_background<S: Shard>(
                 loaded(partition);
             }
         };
-        file_work::begin(load);
+        file_work::begin(Task::critical("shard-loader"), load);
     }
 }

@@ -24,6 +24,7 @@ use node::context::ServiceContext;
 use node::service::{Service, Tick};
 use platform::allocator::release_free_memory;
 use registry::{Registry, Validator};
+use supervisor::Task;
 use transactions::Transactions;
 
 use collector::FetchCollector;
@@ -78,7 +79,7 @@ impl Records {
                 release_free_memory();
             }
         };
-        file_work::begin(release);
+        file_work::begin(Task::restarted("memory-release"), release);
     }
 }
 

@@ -14,12 +14,12 @@ use std::time::Duration;
 use config::{Config, keys};
 use metadata::MetadataDelta;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch};
-use network::task;
 use node::clock;
 use node::live_configs::LiveConfigs;
 use parking_lot::Mutex;
 use replication::fetcher::{Fetcher, Mailbox, PartitionKey};
 use replication::{Partition, ReplicaManager};
+use supervisor::{Task, spawn_restarting};
 
 use endpoint::{FetchSettings, PeerEndpoint};
 
@@ -160,15 +160,19 @@ impl ReplicaFetchers {
     fn spawn(&self, (leader, number): FetcherId, broker_epoch: BrokerEpoch) -> FetcherHandle {
         let mailbox = Arc::new(Mailbox::default());
         let replica = (self.replicas.host().node_id, broker_epoch);
+        let (settings, live) = (self.settings.clone(), Arc::clone(&self.live));
         let endpoint =
-            || PeerEndpoint::new(replica, (leader, number), self.settings.clone(), Arc::clone(&self.live));
+            move || PeerEndpoint::new(replica, (leader, number), settings.clone(), Arc::clone(&live));
         let fetcher = Fetcher::new(endpoint(), Arc::clone(&mailbox), clock::now, self.backoff_max);
-        task::spawn(fetcher.run());
-        let partition_count = Arc::default();
-        let (second, watched, count) = (endpoint(), Arc::clone(&mailbox), Arc::downgrade(&partition_count));
+        // A panic may interrupt an append or a truncation, which only recovery can repair.
+        Task::critical("replica-fetcher").spawn(fetcher.run());
+        let partition_count = Arc::<AtomicUsize>::default();
         let failed_pings = Arc::<AtomicUsize>::default();
-        let failures = Arc::clone(&failed_pings);
-        task::spawn(async move { keepalive::run(second, &watched, count, &failures).await });
+        let state = (Arc::clone(&mailbox), Arc::downgrade(&partition_count), Arc::clone(&failed_pings));
+        spawn_restarting("leader-pings", state, move |(mailbox, count, failures)| {
+            let endpoint = endpoint();
+            async move { keepalive::run(endpoint, &mailbox, count, &failures).await }
+        });
         FetcherHandle { mailbox, partition_count, failed_pings }
     }
 }

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{Offset, TopicPartition, Uuid};
-use network::task;
 use node::Node;
 use node::topics::SCHEMAS;
 use parking_lot::Mutex;
+use supervisor::spawn_restarting;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -98,7 +98,7 @@ impl CatchUp {
             (round, rounds.wanted.replace((round, until)).is_some())
         };
         if !is_running {
-            task::spawn(Arc::clone(self).run_rounds());
+            spawn_restarting("registry-catch-up", Arc::clone(self), Self::run_rounds);
         }
         let mut finished = self.finished.subscribe();
         let end =

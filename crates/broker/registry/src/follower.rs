@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use metadata::TopicImage;
 use model::{ApiError, ErrorCode, LeaderEpoch, Offset, Uuid};
-use network::task;
 use node::Node;
 use node::log_tail::{Position, Tail};
 use node::topics::SCHEMAS;
@@ -101,8 +100,9 @@ impl Follower {
             && self.node.image().topic(SCHEMAS).is_some()
             && !self.is_started.swap(true, Ordering::SeqCst)
         {
-            let (this, shutdown) = (Arc::clone(self), self.node.shutdown.clone());
-            task::spawn(async move { shutdown.run_until_cancelled(Box::pin(this.run())).await });
+            self.node.spawn_until_shutdown("registry-follower", Arc::clone(self), |this| async move {
+                this.run().await;
+            });
         }
     }
 

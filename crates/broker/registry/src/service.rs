@@ -15,13 +15,13 @@ use health::Finding;
 use metadata::{MetadataDelta, MetadataImage};
 use metrics::Collector;
 use model::Offset;
-use network::task;
 use node::http::Endpoint;
 use node::service::{Service, Tasks, Tick};
 use node::topics::SCHEMAS;
 use node::{Node, shards};
 use parking_lot::Mutex;
 use schema_store::{Call, Error, Response, State};
+use supervisor::Task;
 use tokio::time::{Instant, sleep};
 
 use crate::access::Access;
@@ -302,7 +302,7 @@ impl Service for Registry {
         let needs_repair = || self.follower.view().is_some_and(|view| view.needs_repair);
         if tick.every(REPAIR_TICKS) && self.is_leader() && needs_repair() {
             let writer = Arc::clone(&self.writer);
-            task::spawn(async move { writer.repair().await });
+            Task::restarted("registry-repair").spawn(async move { writer.repair().await });
         }
         Box::pin(async {})
     }

@@ -20,12 +20,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use metrics::families::Families;
 use network::compute::{JobOptions, Lane};
-use network::task;
 use node::Node;
 use node::context::Resources;
 use replication::Topic;
 use storage::log::SchemaValidation;
 use storage::validate::InvalidBatch;
+use supervisor::Task;
 use tokio::sync::Semaphore;
 
 use crate::service::{Registry, Unavailable};
@@ -134,7 +134,8 @@ impl Validator {
             validator.statistics.record(&batch, findings.as_ref());
             drop(permit);
         });
-        task::spawn(resources.offload(JobOptions { lane: Lane::Heavy, needs_response_memory: false }, job));
+        Task::isolated("schema-audit")
+            .spawn(resources.offload(JobOptions { lane: Lane::Heavy, needs_response_memory: false }, job));
     }
 
     /// Drops the counters of deleted topics. Call this periodically.

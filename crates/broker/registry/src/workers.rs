@@ -8,6 +8,7 @@ use network::file_work;
 use network::memory::{Account, Kind, Reservation};
 use node::Node;
 use schema_store::{Call, Context, Decision, Error, Response, State};
+use supervisor::Task;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::access::{Access, Grant};
@@ -170,17 +171,12 @@ async fn run<T: Send + 'static>(
     permit: Option<OwnedSemaphorePermit>,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Error> {
-    let done = file_work::begin(move || {
+    let done = file_work::begin(Task::isolated("registry-call"), move || {
         // The thread owns the permit, so that a caller who disconnects does not free it early.
         let _permit = permit;
         work()
     });
-    done.await.map_err(|error| {
-        if error.is_panic() {
-            tracing::error!(%error, "internal error: a schema registry call panicked");
-        }
-        Error::new(500, "internal error while handling the request: see the broker's log")
-    })
+    done.await.map_err(|_| Error::new(500, "internal error while handling the request: see the broker's log"))
 }
 
 #[cfg(test)]

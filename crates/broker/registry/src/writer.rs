@@ -15,7 +15,7 @@ use config::keys::topic::OTTLA_IMPORT_SOURCE_TOPIC_ID;
 use groups::Groups;
 use metadata::ConfigResource;
 use model::{BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
-use network::{file_work, task};
+use network::file_work;
 use node::topics::SCHEMAS;
 use node::{Node, clock};
 use parking_lot::Mutex;
@@ -23,6 +23,7 @@ use replication::{Partition, PartitionError};
 use schema_store::{Decision, Error, Record, Response};
 use storage::log::{AppendError, LogConfig};
 use storage::validate::{ValidBatch, ValidationRules, validate};
+use supervisor::Task;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
@@ -93,7 +94,8 @@ impl Writer {
         deadline: Instant,
     ) -> Result<Written, Failure> {
         let (this, job) = (Arc::clone(self), Arc::clone(job));
-        let attempt = task::spawn(async move { this.attempt(&job, earlier, deadline).await });
+        let attempt = Task::isolated("registry-write")
+            .spawn(async move { this.attempt(&job, earlier, deadline).await });
         attempt.await.unwrap_or_else(|error| Err(uncertain(&error)))
     }
 

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use network::task;
 use node::service::{Tasks, Tick};
 use node::{Node, clock};
+use supervisor::{Task, spawn_restarting};
 
 use crate::api_table::ApiTable;
 use crate::introduction::Tickets;
@@ -35,7 +35,7 @@ impl Broker {
                 Arc::clone(service).run(tasks);
             }
         }
-        task::spawn(Arc::clone(self).tick_until_shutdown());
+        spawn_restarting("ticks", Arc::clone(self), Self::tick_until_shutdown);
     }
 
     async fn tick_until_shutdown(self: Arc<Self>) {
@@ -51,7 +51,8 @@ impl Broker {
                 authorization.log_repeats(clock::now());
             }
             for service in self.services.all.iter() {
-                service.tick(Tick(tick)).await;
+                // A service that panics at every tick must not keep the others from theirs.
+                Task::restarted("service-tick").catch_async(async { service.tick(Tick(tick)).await }).await;
             }
         }
     }

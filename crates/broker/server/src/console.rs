@@ -17,12 +17,12 @@ use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, Listener, SaslConfig, TlsConfig, keys};
 use console::{AccessControl, Arrival, Options, PeerAddress};
 use network::peer::PeerSecurity;
-use network::task;
 use network::tls::{ClientTls, ServerTls};
 use node::clock;
 use node::live_configs::LiveConfigs;
 use security::Mechanism;
 use storage::fs::serving::run_blocking;
+use supervisor::Task;
 use tokio::net::TcpListener;
 use web::accept::{Service, accept_loop};
 use web::bind::{BoundListener, HttpBindError, listen};
@@ -108,7 +108,7 @@ impl ConsoleListener {
                 encrypted: tls.map(|tls| (tls, router.layer(Extension(Arrival::Encrypted)))),
             }
         };
-        task::spawn(accept_loop(socket, service));
+        Task::critical("console-listener").spawn(accept_loop(socket, service));
     }
 }
 

@@ -23,19 +23,22 @@ mod systemd;
 mod takeover;
 #[cfg(test)]
 pub(crate) mod test_node;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use authentication::Authenticator;
 use config::listeners::host_and_port;
 use config::{BROKER, Config, keys};
 use controller::{Controller, ControllerError};
-use network::task;
 use node::descriptors::raise_limit;
 use node::service::Tasks;
 use storage::log_manager::LogManagerError;
+use supervisor::Supervisor;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
@@ -106,6 +109,8 @@ fn run_process(config: Config, mode: Mode<'_>) -> Result<(), StartError> {
 }
 
 fn run_node(config: Config, mode: Mode<'_>) -> Result<(), StartError> {
+    // Every thread that the node starts from here on inherits the supervisor.
+    Arc::new(Supervisor::default()).adopt_thread();
     let runtimes = Runtimes::new()?;
     let served = runtimes.serving.block_on(serve(config, runtimes.control.handle(), mode));
     runtimes.shut_down(CLOSE_TIMEOUT);
@@ -121,8 +126,10 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
         tokio::try_join!(HttpServer::start(&config, access), ConsoleListener::open(&config))?;
     let endpoints = EndpointListeners::open(&config).await?;
     let mut stop = mode.stop_requested()?;
+    let supervisor = Supervisor::current();
     let components = tokio::select! {
         components = open(&config, &listeners, control, mode) => components?,
+        reason = supervisor.failed() => return Err(StartError::Failed(reason)),
         () = &mut stop => return Ok(()),
     };
     let connections = TaskTracker::new();
@@ -154,15 +161,14 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
         console.serve(&broker, bound_listeners);
     }
     serving.get_or_init(|| Arc::clone(&broker));
-    let shutdown = broker.node.shutdown.clone();
-    task::spawn(async move { shutdown.run_until_cancelled(authenticator.reload_certificates()).await });
+    broker.node.spawn_until_shutdown("certificate-reload", authenticator, Authenticator::reload_certificates);
     broker.run(&Tasks { control: control.clone(), tracker: connections.clone() });
     if let Some(http) = &http {
         http.serving(&broker.services.monitoring);
     }
     let failure = tokio::select! {
         () = stop => None,
-        reason = broker.node.failed() => Some(reason),
+        reason = supervisor.failed() => Some(reason),
         Err(reason) = async {
             if broker.node.is_broker() {
                 broker.services.membership.lifecycle.unfenced().await;
@@ -175,11 +181,11 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
     failure.map_or(Ok(()), |reason| Err(StartError::Failed(reason)))
 }
 
-/// Waits until the controller cannot continue. For the time before registration, when no other task checks.
+/// Waits until the controller or a critical task has failed. For the time before registration, when no other task checks.
 async fn controller_failure(controller: &Controller) -> String {
     const INTERVAL: Duration = Duration::from_millis(100);
     loop {
-        if let Some(reason) = controller.failure() {
+        if let Some(reason) = Supervisor::current().failure().or_else(|| controller.failure()) {
             return reason;
         }
         tokio::time::sleep(INTERVAL).await;

@@ -4,6 +4,8 @@
 //! (`share_group_states`), a partition's leader hands out its records (`share_partitions`), and the share
 //! coordinator stores which of them are done (`share_coordinator`, reached through `share_states`).
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 mod collector;
 mod dead_letters;
 mod findings;
@@ -21,12 +23,12 @@ use groups::group_coordinator::GroupCoordinator;
 use health::Finding;
 use metadata::{MetadataDelta, MetadataImage};
 use metrics::Collector;
-use network::task;
 use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
 use node::shards::{self, ShardLoader};
+use supervisor::spawn_restarting;
 
 use collector::ShareCollector;
 use dead_letters::DeadLetters;
@@ -83,9 +85,9 @@ impl Service for Share {
     }
 
     fn run(self: Arc<Self>, _: &Tasks) {
-        task::spawn(Arc::clone(&self.coordinator).run_timers());
-        task::spawn(Arc::clone(&self.coordinator).run_pruning());
-        task::spawn(Arc::clone(&self.partitions).run_timers());
+        spawn_restarting("share-state-timers", Arc::clone(&self.coordinator), ShareCoordinator::run_timers);
+        spawn_restarting("share-state-pruning", Arc::clone(&self.coordinator), ShareCoordinator::run_pruning);
+        spawn_restarting("share-partition-timers", Arc::clone(&self.partitions), SharePartitions::run_timers);
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {

@@ -19,7 +19,6 @@ use std::time::Duration;
 use config::{Config, keys};
 use metadata::{ConfigResourceKind, MetadataDelta};
 use model::{BrokerId, ErrorCode, Uuid};
-use network::task;
 use node::live_configs::LiveConfigs;
 use node::reader::PartitionReader;
 use parking_lot::Mutex;
@@ -229,7 +228,7 @@ impl SharePartitions {
         let closed = known.partitions.insert((topic_id, index), Arc::clone(&new));
         drop(groups);
         drop(closed);
-        task::spawn(Arc::clone(&new).load());
+        new.spawn("share-partition-load", Arc::clone(&new).load());
         Ok(new)
     }
 

@@ -51,7 +51,6 @@ use std::time::Duration;
 use config::{Config, keys};
 use metadata::MetadataImage;
 use model::{Millis, Uuid};
-use network::task;
 use node::remote_log_metadata::tiered_topic;
 use node::topic_writer::TopicWriter;
 use node::{Node, clock};
@@ -61,6 +60,7 @@ use replication::Partition;
 use replication::counters::Counter;
 use replication::throttle::Throttle;
 use storage::retention_clock::RetentionClock;
+use supervisor::Task;
 use timebase::Monotonic;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
@@ -269,8 +269,12 @@ impl Tiering {
         // The semaphore is never closed.
         let Ok(start_permit) = Arc::clone(&self.start_permits).acquire_owned().await else { return };
         let (this, shutdown) = (Arc::clone(self), node.shutdown.clone());
-        task::spawn(async move {
-            shutdown.run_until_cancelled(this.run_partition_task(&partition, start_permit)).await;
+        // The next scan starts the task again.
+        let task = Task::restarted("tiering-partition");
+        task.spawn(async move {
+            shutdown
+                .run_until_cancelled(task.catch_async(this.run_partition_task(&partition, start_permit)))
+                .await;
             this.lag_warning.lock().caught_up(&key);
             this.busy.lock().remove(&key);
         });
@@ -289,11 +293,6 @@ impl Tiering {
             work.await;
         }
     }
-}
-
-fn until_shutdown(node: &Node, task: impl Future<Output = ()> + Send + 'static) {
-    let shutdown = node.shutdown.clone();
-    task::spawn(async move { shutdown.run_until_cancelled(task).await });
 }
 
 /// Returns this broker's partitions that use remote storage.

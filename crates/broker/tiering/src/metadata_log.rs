@@ -2,7 +2,7 @@
 //! leader writes its records, and every broker with a replica reads them.
 //!
 //! The topic is read from its partitions' leaders, every second or on demand. Each read checks for
-//! divergence: a partition that has lost records in an unclean election is replayed from the start.
+//! divergence: a partition that has lost records in an unclean election is replayed from the start, after a backoff.
 
 mod catching_up;
 
@@ -21,6 +21,7 @@ use node::{Node, clock};
 use protocol::messages::fetch::FetchPartition;
 use remote::{RemoteEvent, RemoteMetadataRecord, TopicIdPartition};
 use replication::{FetchIsolation, Watch, Watching};
+use supervisor::Backoff;
 use tokio::time::Instant;
 
 use crate::metadata_topic::new_topic;
@@ -36,11 +37,20 @@ struct Led {
     watched: HashMap<i32, Watching>,
 }
 
+/// The result of reading some partitions. Of several results, the greatest counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Read {
+    Nothing,
+    NewRecords,
+    /// A replay starts over. The cause may persist, so the next read must wait.
+    Restarted,
+}
+
 impl Tiering {
     /// Replays the partitions of the topic that this broker needs. Never returns.
     pub(super) async fn follow_metadata_log(self: Arc<Self>) {
         let mut topic_id = None;
-        let mut led = Led::default();
+        let (mut led, mut backoff) = (Led::default(), Backoff::default());
         let (mut needed, mut needed_until) = (BTreeSet::new(), Instant::now());
         loop {
             let Some(node) = self.node.upgrade() else { return };
@@ -69,36 +79,35 @@ impl Tiering {
             led.watched.retain(|index, _| led_locally.contains(index));
             let (this, shared_node, shared_topic) = (Arc::clone(&self), Arc::clone(&node), Arc::clone(topic));
             let read = move || {
-                let mut has_new_records = false;
-                for index in led_locally {
-                    has_new_records |= this.replay_led(&shared_node, &shared_topic, &mut led, index);
-                }
-                (led, has_new_records)
+                let replay = |index| this.replay_led(&shared_node, &shared_topic, &mut led, index);
+                let read = led_locally.into_iter().map(replay).fold(Read::Nothing, Read::max);
+                (led, read)
             };
-            let has_new_records;
-            (led, has_new_records) = file_work::run(read).await;
-            let has_new_records =
-                self.replay_from_leaders(&node, topic, &led_by_others).await || has_new_records;
+            let local;
+            (led, local) = file_work::run(read).await;
+            let remote = self.replay_from_leaders(&node, topic, &led_by_others).await;
             drop(node);
-            if !has_new_records {
-                tokio::select! {
+            match local.max(remote) {
+                Read::NewRecords => {}
+                Read::Restarted => backoff.wait().await,
+                Read::Nothing => tokio::select! {
                     () = led.watch.notified() => {}
                     () = self.position.wanted() => {}
                     () = tokio::time::sleep(WAIT_MAX) => {}
-                }
+                },
             }
         }
     }
 
-    /// Replays a partition that this broker leads. Returns whether there were new records.
-    fn replay_led(&self, node: &Node, topic: &TopicImage, led: &mut Led, index: i32) -> bool {
+    /// Replays a partition that this broker leads.
+    fn replay_led(&self, node: &Node, topic: &TopicImage, led: &mut Led, index: i32) -> Read {
         let local = node.replicas.topic(REMOTE_LOG_METADATA);
-        let Some(partition) = local.and_then(|topic| topic.partition(index)) else { return false };
+        let Some(partition) = local.and_then(|topic| topic.partition(index)) else { return Read::Nothing };
         let token = u32::try_from(index).unwrap_or(0);
         let watching = led.watched.remove(&index).filter(|watching| watching.is_of(&partition));
         let watching = watching.unwrap_or_else(|| Watching::new(&partition, &led.watch, token));
         let (_, epoch) = leader_of(topic, index);
-        let mut has_new_records = false;
+        let mut read = Read::Nothing;
         loop {
             let position = self.position_of(index);
             watching.arm(position.next, FetchIsolation::HighWatermark);
@@ -106,12 +115,12 @@ impl Tiering {
             let chunk = match Tail::of_read(partition.read(request, clock::now())) {
                 Ok(Tail::Batches(chunk)) => chunk,
                 Ok(Tail::OutOfRange(Some(log_start_offset))) => {
-                    self.recover_position(topic, index, log_start_offset);
-                    continue;
+                    read = self.recover_position(topic, index, log_start_offset);
+                    break;
                 }
                 Ok(Tail::Diverged | Tail::OutOfRange(None)) => {
-                    self.forget(topic, index);
-                    continue;
+                    read = self.forget(topic, index);
+                    break;
                 }
                 Err(error) => {
                     tracing::debug!(partition = index, %error, "failed to read remote segment metadata; will retry");
@@ -123,13 +132,13 @@ impl Tiering {
             if !has_more {
                 break;
             }
-            has_new_records = true;
+            read = Read::NewRecords;
         }
         led.watched.insert(index, watching);
-        has_new_records
+        read
     }
 
-    async fn replay_from_leaders(&self, node: &Node, topic: &TopicImage, indexes: &[i32]) -> bool {
+    async fn replay_from_leaders(&self, node: &Node, topic: &TopicImage, indexes: &[i32]) -> Read {
         let mut by_leader: BTreeMap<BrokerId, Vec<FetchPartition>> = BTreeMap::new();
         for index in indexes {
             let (Some(leader), epoch) = leader_of(topic, *index) else { continue };
@@ -138,11 +147,11 @@ impl Tiering {
                 .or_default()
                 .push(self.position_of(*index).fetch_partition(*index, epoch));
         }
-        let mut has_new_records = false;
+        let mut read = Read::Nothing;
         for (leader, partitions) in by_leader {
-            has_new_records |= self.replay_from(node, leader, topic, partitions).await;
+            read = read.max(self.replay_from(node, leader, topic, partitions).await);
         }
-        has_new_records
+        read
     }
 
     async fn replay_from(
@@ -151,28 +160,26 @@ impl Tiering {
         leader: BrokerId,
         topic: &TopicImage,
         partitions: Vec<FetchPartition>,
-    ) -> bool {
-        let Some(client) = self.position.leader(&node.image(), leader) else { return false };
+    ) -> Read {
+        let Some(client) = self.position.leader(&node.image(), leader) else { return Read::Nothing };
         let request = fetch_request(topic, partitions);
-        let Ok(response) = client.send(FETCH_VERSION, &request).await else { return false };
-        let mut has_new_records = false;
+        let Ok(response) = client.send(FETCH_VERSION, &request).await else { return Read::Nothing };
+        let mut read = Read::Nothing;
         for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             let index = data.partition_index;
             match Tail::of_fetch(data) {
-                Ok(Tail::Diverged) => {
-                    self.forget(topic, index);
-                    has_new_records = true;
-                }
+                Ok(Tail::Diverged) => read = self.forget(topic, index),
                 Ok(Tail::Batches(chunk)) => {
-                    has_new_records |= self.replay(index, chunk);
+                    if self.replay(index, chunk) {
+                        read = read.max(Read::NewRecords);
+                    }
                     self.position.agrees(index, leader_of(topic, index).1);
                 }
                 Ok(Tail::OutOfRange(_)) => {
                     let partition = TopicPartition { topic: REMOTE_LOG_METADATA.into(), partition: index };
                     let start = earliest_offset(&client, node.node_id, &partition).await;
                     if let Ok(start) = start {
-                        self.recover_position(topic, index, start);
-                        has_new_records = true;
+                        read = read.max(self.recover_position(topic, index, start));
                     }
                 }
                 Err(error) => {
@@ -180,21 +187,22 @@ impl Tiering {
                 }
             }
         }
-        has_new_records
+        read
     }
 
     /// Handles a replay position that is outside the leader's log.
-    fn recover_position(&self, topic: &TopicImage, index: i32, log_start_offset: Offset) {
+    fn recover_position(&self, topic: &TopicImage, index: i32, log_start_offset: Offset) -> Read {
         let progress = self.position.of(index);
         if progress.next >= log_start_offset {
             return self.forget(topic, index);
         }
         tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, from = %progress.next, to = %log_start_offset, "remote segment metadata was deleted; the segments that it described cannot be found");
         self.position.set(index, log_start_offset, LeaderEpoch::NONE);
+        Read::NewRecords
     }
 
     /// Restarts a partition's replay from the beginning, after an unclean election changed its history.
-    fn forget(&self, topic: &TopicImage, index: i32) {
+    fn forget(&self, topic: &TopicImage, index: i32) -> Read {
         tracing::warn!(
             topic = REMOTE_LOG_METADATA,
             partition = index,
@@ -204,6 +212,7 @@ impl Tiering {
         // state.
         self.position.restart(index);
         self.remote_state.forget(|id| id.metadata_partition(count_of(topic)) == index);
+        Read::Restarted
     }
 
     fn position_of(&self, index: i32) -> Position {

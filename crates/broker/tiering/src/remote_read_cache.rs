@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::Offset;
-use network::task;
 use node::clock;
 use parking_lot::Mutex;
 use remote::{ReadRequest, RemoteError};
@@ -20,6 +19,7 @@ use replication::{
     FetchIsolation, Partition, PartitionError, PartitionRead, RemoteBatches, RemoteReadRequest, RemoteRecords,
 };
 use storage::log::LogSlice;
+use supervisor::Task;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, timeout_at};
 
@@ -163,6 +163,7 @@ impl Tiering {
         let cache_key = cache_key_of(partition, remote_request);
         let Some(shutdown) = self.node.upgrade().map(|broker| broker.shutdown.clone()) else { return };
         let (this, partition) = (Arc::clone(self), Arc::clone(partition));
+        let task = Task::isolated("remote-read");
         let start_read = async move {
             let reading = this.reading.acquire().await;
             let reserved_bytes = remote_request.max_bytes.clamp(READ_BYTES_MIN, READ_BYTES_MAX);
@@ -170,11 +171,17 @@ impl Tiering {
             if let Some(wait) = this.fetch_quota.wait() {
                 tokio::time::sleep(wait).await;
             }
-            let mut read = this.read(&partition, remote_request, reserved_bytes).await;
-            if matches!(read, Err(RemoteError::Damaged { .. })) {
-                // Retry once: the corruption may have happened in transit, and consumers treat it as fatal.
-                read = this.read(&partition, remote_request, reserved_bytes).await;
-            }
+            let read = task.catch_async(async {
+                match this.read(&partition, remote_request, reserved_bytes).await {
+                    // Retry once: the corruption may have happened in transit, and consumers treat it as fatal.
+                    Err(RemoteError::Damaged { .. }) => {
+                        this.read(&partition, remote_request, reserved_bytes).await
+                    }
+                    read => read,
+                }
+            });
+            // The readers wait for a result, even after a panic.
+            let read = read.await.unwrap_or(Ok(ReadResult::Failed(Failed::Transient)));
             drop(reading);
             let read_result = read.unwrap_or_else(|error| {
                 this.counters.fetch_errors.add(1);
@@ -203,7 +210,7 @@ impl Tiering {
                 partition.notify_remote_read(remote_request.offset);
             }
         };
-        task::spawn(async move { shutdown.run_until_cancelled(start_read).await });
+        task.spawn(async move { shutdown.run_until_cancelled(start_read).await });
     }
 
     async fn read(

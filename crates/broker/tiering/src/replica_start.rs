@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use model::{ApiError, BrokerId, ErrorCode, LeaderEpoch, Offset};
 use network::peer::PeerClient;
-use network::task;
 use node::leader_offsets::{EARLIEST, EARLIEST_LOCAL, offset};
 use node::{Node, clock};
 use protocol::messages::list_offsets::ListOffsetsPartition;
@@ -24,6 +23,7 @@ use replication::Partition;
 use storage::epoch_cache::LeaderEpochCache;
 use storage::log::TieredStart;
 use storage::producer_state::ProducerState;
+use supervisor::Task;
 
 use crate::failure::Failure;
 use crate::{Tiering, id_of, key_of};
@@ -41,10 +41,14 @@ impl Tiering {
             return;
         }
         let (this, partition, shutdown) = (Arc::clone(self), Arc::clone(partition), node.shutdown.clone());
-        task::spawn(async move {
-            let begun = shutdown.run_until_cancelled(this.begin(&node, &partition)).await;
-            if let Some(Err(error)) = begun {
+        // The replica's next fetch starts the task again.
+        let task = Task::restarted("tiering-replica-start");
+        task.spawn(async move {
+            let begun = shutdown.run_until_cancelled(task.catch_async(this.begin(&node, &partition))).await.flatten();
+            if let Some(Err(error)) = &begun {
                 tracing::warn!(partition = %partition.id(), %error, "failed to start a replica after the remote segments; will retry");
+}
+if !matches!(begun, Some(Ok(()))) {
                 shutdown.run_until_cancelled(tokio::time::sleep(RETRY_DELAY)).await;
             }
             this.beginning.lock().remove(&key);

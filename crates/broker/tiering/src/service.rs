@@ -8,24 +8,28 @@ use metrics::Collector;
 use node::clock;
 use node::service::{RECENT, Service, Tasks};
 
+use crate::Tiering;
 use crate::collector::TieringCollector;
-use crate::{Tiering, until_shutdown};
 
 impl Service for Tiering {
     fn run(self: Arc<Self>, _: &Tasks) {
         let Some(node) = self.node.upgrade() else { return };
-        until_shutdown(&node, Arc::clone(&self).follow_metadata_log());
-        until_shutdown(&node, Arc::clone(&self).run_store_checks());
-        until_shutdown(&node, Arc::clone(&self).follow_copies());
+        node.spawn_until_shutdown("tiering-metadata", Arc::clone(&self), Self::follow_metadata_log);
+        node.spawn_until_shutdown("tiering-store-checks", Arc::clone(&self), Self::run_store_checks);
+        node.spawn_until_shutdown("tiering-copies", Arc::clone(&self), Self::follow_copies);
         if self.store.is_read_only() {
             tracing::warn!(
                 "remote storage is read-only: no segment is uploaded, and none is deleted from it"
             );
         } else {
-            until_shutdown(&node, Arc::clone(&self).run_deleted_topic_cleanup());
+            node.spawn_until_shutdown(
+                "tiering-deleted-topics",
+                Arc::clone(&self),
+                Self::run_deleted_topic_cleanup,
+            );
         }
-        until_shutdown(&node, Arc::clone(&self).run_orphan_scans());
-        until_shutdown(&node, self.run_partition_scans());
+        node.spawn_until_shutdown("tiering-orphans", Arc::clone(&self), Self::run_orphan_scans);
+        node.spawn_until_shutdown("tiering-scans", self, Self::run_partition_scans);
     }
 
     fn findings(&self) -> Vec<Finding> {

@@ -15,12 +15,12 @@ use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
 use metadata::{MetadataDelta, MetadataImage};
 use metrics::Collector;
-use network::task;
 use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
 use node::shards::{self, ShardLoader};
+use supervisor::spawn_restarting;
 use tokio::sync::Semaphore;
 
 use collector::TransactionCollector;
@@ -69,8 +69,12 @@ impl Service for Transactions {
     }
 
     fn run(self: Arc<Self>, _: &Tasks) {
-        task::spawn(Arc::clone(&self.coordinator).run_timers());
-        task::spawn(Arc::clone(&self.coordinator).run_markers(self));
+        spawn_restarting(
+            "transaction-timers",
+            Arc::clone(&self.coordinator),
+            TransactionCoordinator::run_timers,
+        );
+        spawn_restarting("transaction-markers", self, |this| Arc::clone(&this.coordinator).run_markers(this));
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {

@@ -13,8 +13,8 @@ use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use network::task;
 use network::tls::{ServerTls, TlsStream};
+use supervisor::Task;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
@@ -55,7 +55,7 @@ pub async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) -> Serv
             Ok((socket, peer)) => {
                 let service = service(peer.ip());
                 let occupant = occupancy.admit(peer.ip());
-                task::spawn(async move {
+                Task::isolated("http-connection").spawn(async move {
                     occupant.evicted.run_until_cancelled(enter(socket, service, &occupant)).await;
                     drop(slot);
                 });

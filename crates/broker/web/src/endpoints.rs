@@ -19,10 +19,10 @@ use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, HttpEndpoint, Listener, TlsConfig};
 use network::limits::Share;
 use network::listener::accept_loop;
-use network::task;
 use node::Node;
 use node::http::Endpoint;
 use node::service::Service;
+use supervisor::Task;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -116,14 +116,14 @@ impl EndpointListeners {
             let gate = node.connections.gate(&shared.name, Share::Common);
             let (shutdown, connections) = (shared.shutdown.clone(), connections.clone());
             let accept = accept_loop(socket, gate, move |socket, peer, slot| {
-                task::spawn(connections.track_future(connection::serve(
+                Task::isolated("http-connection").spawn(connections.track_future(connection::serve(
                     Arc::clone(&shared),
                     socket,
                     peer,
                     slot,
                 )));
             });
-            task::spawn(async move { shutdown.run_until_cancelled(accept).await });
+            Task::critical("http-listener").spawn(async move { shutdown.run_until_cancelled(accept).await });
         }
     }
 }

@@ -13,9 +13,9 @@ use std::sync::{Arc, OnceLock};
 use axum::Extension;
 use config::{Config, MetricsAccess, keys};
 use monitoring::{Monitoring, Scraper};
-use network::task;
 use node::Node;
 use storage::fs::serving::run_blocking;
+use supervisor::Task;
 
 use crate::accept::{self, Service};
 use crate::bind::{HttpBindError, listen};
@@ -65,7 +65,7 @@ impl HttpServer {
         let state = Arc::new(HttpState { access, node_id: config.node_id(), ..HttpState::default() });
         let (plain, shared) = (routes::router(Arc::clone(&state)), Arc::clone(&state));
         let encrypted = plain.clone().layer(Extension(Encrypted));
-        task::spawn(accept::accept_loop(socket, move |_| Service {
+        Task::critical("metrics-listener").spawn(accept::accept_loop(socket, move |_| Service {
             plain: plain.clone(),
             encrypted: shared.access.tls().map(|tls| (tls, encrypted.clone())),
         }));

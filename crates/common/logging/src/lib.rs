@@ -193,7 +193,11 @@ mod tests {
     fn a_directive_for_the_server_covers_every_broker_crate() {
         let expanded = by_crate("server=debug");
         for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../broker")).unwrap() {
-            let directive = format!("{}=debug", entry.unwrap().file_name().display());
+            let entry = entry.unwrap();
+            if !entry.path().is_dir() {
+                continue;
+            }
+            let directive = format!("{}=debug", entry.file_name().display());
             assert!(expanded.split(',').any(|it| it == directive), "add it to SERVER_CRATES: {directive}");
         }
     }

@@ -23,6 +23,7 @@ use std::io;
 use std::sync::Arc;
 
 use platform::gssapi::{self, CONFIG_VARIABLE, ErrorKind};
+use supervisor::Task;
 use tokio::sync::Semaphore;
 
 /// The bit for "no security layer", followed by a maximum message size of zero.
@@ -72,5 +73,5 @@ async fn run_limited<T: Send + 'static>(
         let _permit = permit;
         work()
     };
-    tokio::task::spawn_blocking(work).await.map_err(io::Error::other)
+    Task::isolated("kerberos").spawn_blocking(work).await.map_err(io::Error::other)
 }

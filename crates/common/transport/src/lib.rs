@@ -8,6 +8,8 @@
 //! Listeners, connection limits and the memory budget are in `network`. This crate must not depend on the log
 //! engine, because the client tools are built on it.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 pub mod buffer;
 pub mod frame;
 pub mod kerberos;

@@ -15,6 +15,7 @@ use metadata::{
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Millis, Uuid};
 use parking_lot::Mutex;
 use storage::fs::Fs;
+use supervisor::Task;
 use timebase::{ClockSteps, Monotonic, Now};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
@@ -266,7 +267,7 @@ impl Controller {
             let decided = Instant::now();
             let records: Arc<[MetadataRecord]> = self.bootstrap(&image).into_iter().chain(records).collect();
             let (node, appending) = (self.node.clone(), Arc::clone(&records));
-            let appended = tokio::spawn(async move {
+            let appended = Task::critical("metadata-commit").spawn(async move {
                 let appended = node.append(&appending, term).await;
                 drop(permit);
                 appended

@@ -3,6 +3,8 @@
 //! A command derives records from the current image. The metadata quorum (`raft`) commits them, and they are
 //! replayed into the next image and published before the command returns.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 mod adoption;
 mod bootstrap;
 mod commands;

@@ -34,6 +34,7 @@ mod node;
 mod quorum_state;
 mod recovery;
 mod requests;
+mod runtime;
 mod snapshot;
 mod state_machine;
 mod types;

@@ -12,6 +12,8 @@
 //! - [`share_partition`]: a partition leader's state for the in-flight records of one share group.
 //! - [`txn`]: the shard of `__transaction_state`.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 mod events;
 pub mod group;
 pub mod partition_writer;

@@ -16,12 +16,12 @@ use std::task::Poll;
 use std::time::Duration;
 
 use storage::fs::serving::run_blocking;
+use supervisor::Task;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::memory::{Account, Kind};
-use crate::task;
 
 /// The light lane has at least this many slots, because its jobs may also wait for a lock or a disk.
 const LIGHT_SLOTS_MIN: usize = 8;
@@ -139,7 +139,10 @@ impl Tenant {
     ///
     /// The job is a task of its own: a connection that is blocked on its socket must not keep a slot that was granted meanwhile.
     pub async fn run<T: Send + 'static>(self: Arc<Self>, options: JobOptions, job: Job<T>) -> Option<T> {
-        AbortOnDropHandle::new(task::spawn(self.drive(options, job))).await.ok().flatten()
+        AbortOnDropHandle::new(Task::isolated("compute-job").spawn(self.drive(options, job)))
+            .await
+            .ok()
+            .flatten()
     }
 
     async fn drive<T>(self: Arc<Self>, options: JobOptions, mut job: Job<T>) -> Option<T> {

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use security::quota::{Meters, Samples, Windows};
+use supervisor::Task;
 use timebase::Monotonic;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
@@ -131,7 +132,7 @@ impl CreationRates {
     /// Closes a refused connection after `wait`.
     pub(crate) fn close_after(&self, wait: Duration, stream: TcpStream) {
         if let Ok(permit) = Arc::clone(&self.refused).try_acquire_owned() {
-            tokio::spawn(async move {
+            Task::isolated("refused-connection").spawn(async move {
                 tokio::time::sleep(wait).await;
                 drop((stream, permit));
             });

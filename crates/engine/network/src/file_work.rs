@@ -5,6 +5,7 @@ use std::future::pending;
 use std::panic::resume_unwind;
 
 use storage::fs::serving::allow_blocking;
+use supervisor::Task;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
@@ -21,7 +22,7 @@ pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -
         let _permit = permit;
         work()
     };
-    match begin(work).await {
+    match begin(Task::isolated("file-work"), work).await {
         Ok(done) => done,
         Err(error) => match error.try_into_panic() {
             Ok(panic) => resume_unwind(panic),
@@ -31,9 +32,7 @@ pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -
     }
 }
 
-/// Runs `work` without queueing, for callers that have no connection waiting. The closure is boxed so that
-/// all jobs with the same result type share one task type.
-pub fn begin<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
-    let work: Box<dyn FnOnce() -> T + Send> = Box::new(work);
-    tokio::task::spawn_blocking(allow_blocking(work))
+/// Runs `work` without queueing, for callers that have no connection waiting.
+pub fn begin<T: Send + 'static>(task: Task, work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
+    task.spawn_blocking(allow_blocking(work))
 }

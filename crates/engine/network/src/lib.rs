@@ -6,6 +6,8 @@
 //!                          └────────── response queue, answered in request order ◀──┘
 //! ```
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 pub mod compute;
 pub mod connection;
 pub mod counters;
@@ -17,7 +19,6 @@ pub mod listener;
 pub mod memory;
 mod peer_pool;
 pub mod response;
-pub mod task;
 pub mod unauthenticated;
 pub mod watchdog;
 

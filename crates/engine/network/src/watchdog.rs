@@ -7,6 +7,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use supervisor::Task;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 
@@ -43,7 +44,7 @@ pub async fn watch(watched: Handle) {
             IS_ARMED.store(true, Ordering::SeqCst);
             if now.iter().zip(&before).any(|(now, before)| now == before && is_running(now)) {
                 // A task from outside the runtime wakes a parked worker, which polls the sockets when it parks again.
-                watched.spawn(async {});
+                Task::isolated("wake-up").spawn_on(&watched, async {});
             }
             before = now;
         }

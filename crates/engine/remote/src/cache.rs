@@ -7,6 +7,7 @@ use std::hash::Hash;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use supervisor::Task;
 use tokio::sync::watch;
 
 use crate::error::RemoteError;
@@ -91,7 +92,7 @@ where
         if let Some(value) = state.touch(key) {
             return Found::Ready(value);
         }
-        // A channel that closed without a result means that the load's runtime has shut down.
+        // A channel that closed without a result means that the load panicked, or that its runtime has shut down.
         if let Some(loading) = state.loading.get(key).filter(|loading| loading.has_changed().is_ok()) {
             return Found::Loading(loading.clone());
         }
@@ -99,7 +100,7 @@ where
         state.loading.insert(key.clone(), receiver.clone());
         drop(state);
         let (cache, key, load) = (Arc::clone(self), key.clone(), load());
-        tokio::spawn(async move {
+        Task::isolated("remote-cache-load").spawn(async move {
             let loaded = load.await;
             let mut state = cache.state.lock();
             state.loading.remove(&key);

@@ -17,6 +17,8 @@
 //!   `DeleteStarted`, call [`RemoteStore::delete`], and update to `DeleteFinished`.
 //! - **Orphans**: [`RemoteStore::remove_orphans`] removes the objects of segments that are [`RemotePartition::is_abandoned`].
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 mod address;
 mod cache;
 mod error;

@@ -16,6 +16,7 @@ use object_store::{
     BackoffConfig, ClientConfigKey, GetOptions, GetRange, GetResult, GetResultPayload, MultipartUpload,
     ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, PutOptions, RetryConfig,
 };
+use supervisor::Task;
 use tokio::runtime::Handle;
 
 use crate::address::{Address, S3Address};
@@ -211,7 +212,10 @@ impl Objects {
         // The library creates the file on the calling thread.
         let owned_path = path.clone();
         let begin = move || Handle::current().block_on(client.put_multipart(&owned_path));
-        let begun = tokio::task::spawn_blocking(begin).await.unwrap_or_else(|error| Err(error.into()));
+        let begun = Task::isolated("remote-upload")
+            .spawn_blocking(begin)
+            .await
+            .unwrap_or_else(|error| Err(error.into()));
         begun.map_err(|error| RemoteError::of("write", path, &error))
     }
 
@@ -245,7 +249,9 @@ impl Objects {
     pub(crate) async fn remove_unfinished(&self, folder: &Path, written_before: Millis) {
         let Some(root) = self.folder.as_ref().filter(|_| !self.is_read_only) else { return };
         let folder = folder.parts().fold(root.clone(), |path, part| path.join(part.as_ref()));
-        let removed = tokio::task::spawn_blocking(move || remove_staged(&folder, written_before)).await;
+        let removed = Task::isolated("remote-upload-cleanup")
+            .spawn_blocking(move || remove_staged(&folder, written_before))
+            .await;
         if let Ok(Err(error)) = removed
             && error.kind() != io::ErrorKind::NotFound
         {

@@ -1,7 +1,12 @@
 //! Tests the store over the network against `moto_server`, an S3 implementation, on a free loopback port.
 //! Credentials are always explicit, so that no credential provider is contacted.
 
-#![allow(clippy::unwrap_used, clippy::expect_used)]
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::disallowed_methods,
+    reason = "all of this is a test"
+)]
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};

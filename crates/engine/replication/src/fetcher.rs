@@ -21,6 +21,7 @@ use model::{LeaderEpoch, Millis, Offset, Uuid};
 use parking_lot::Mutex;
 use storage::fs::serving::allow_blocking;
 use storage::wakeups::together;
+use supervisor::Task;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -547,8 +548,10 @@ impl<E: LeaderEndpoint> Fetcher<E> {
 async fn run_on_blocking_pool(
     work: impl FnOnce() -> Result<(), PartitionError> + Send + 'static,
 ) -> Result<(), PartitionError> {
-    // A panic ends the fetcher's task as well.
-    tokio::task::spawn_blocking(allow_blocking(work)).await.unwrap_or(Err(PartitionError::Offline))
+    Task::critical("replica-fetcher")
+        .spawn_blocking(allow_blocking(work))
+        .await
+        .unwrap_or(Err(PartitionError::Offline))
 }
 
 async fn wait_until_durable(unflushed: impl IntoIterator<Item = (Arc<Partition>, Offset)>) {

@@ -2,6 +2,8 @@
 //!
 //! The decisions ([`leader`], [`isr`], [`follower`]) are pure. Nothing here knows the wire protocol.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 pub mod counters;
 pub mod fetcher;
 pub mod follower;

@@ -19,13 +19,13 @@ mod tests;
 use std::collections::{BTreeSet, HashSet, VecDeque};
 use std::fmt;
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::{self, JoinHandle};
 
 use parking_lot::{Condvar, Mutex};
+use supervisor::Task;
 
 use crate::boot_marker;
 pub use crate::flush_target::{FlushHandle, FlushTarget};
@@ -171,7 +171,7 @@ impl Flusher {
             return;
         }
         let shared = Arc::clone(&self.shared);
-        match thread::Builder::new().name("flush".into()).spawn(move || shared.run()) {
+        match Task::critical("flush").spawn_thread(thread::Builder::new(), move || shared.run()) {
             Ok(started) => *thread = Some(started),
             // The next request, or `resume`, tries again.
             Err(error) => {
@@ -196,7 +196,7 @@ impl Drop for Flusher {
         let threads = self.thread.lock().take().into_iter().chain(self.shared.settling.stop());
         // A target may own the flusher and be dropped by one of its threads.
         for thread in threads.filter(|thread| thread.thread().id() != thread::current().id()) {
-            // The result can be ignored: the thread catches its own panics.
+            // The result can be ignored: a panic has been reported.
             drop(thread.join());
         }
     }
@@ -229,8 +229,7 @@ impl fmt::Debug for Flusher {
 impl Shared {
     fn run(self: &Arc<Self>) {
         while let Some(targets) = self.next_round() {
-            let done = catch_unwind(AssertUnwindSafe(|| self.flush(&targets)));
-            if done.is_err() {
+            if Task::isolated("flush").catch(|| self.flush(&targets)).is_none() {
                 let error = io::Error::other("the flusher panicked");
                 self.take_offline(&error);
                 self.fail(targets, &error);
@@ -343,9 +342,7 @@ impl Shared {
     /// Reports the failure to every target, even if one of them panics.
     fn fail(&self, targets: Vec<Arc<dyn FlushTarget>>, error: &io::Error) {
         for target in targets {
-            if catch_unwind(AssertUnwindSafe(|| target.failed(error))).is_err() {
-                tracing::error!(log_dir = %self.dir.display(), "internal error: a log panicked while being taken offline");
-            }
+            Task::isolated("flush").catch(|| target.failed(error));
         }
     }
 }

@@ -11,6 +11,8 @@
 //! fs                           the file system: a real one on `platform`, or `sim_fs`
 //! ```
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 mod boot_marker;
 pub mod checkpoint;
 pub mod cleaner;

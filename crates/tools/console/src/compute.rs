@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use futures_util::future::BoxFuture;
+use supervisor::Task;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::Instant;
 
@@ -60,7 +61,7 @@ async fn run_within<T: Send + 'static>(
     job: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Failure> {
     let permit = limit.acquire().await;
-    let done = tokio::task::spawn_blocking(move || {
+    let done = Task::isolated("console-job").spawn_blocking(move || {
         let _permit = permit;
         job()
     });

@@ -11,6 +11,8 @@
 //!                                └─▶ pages/*   query the brokers and return JSON
 //! ```
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
+
 mod access;
 mod answer;
 mod arrival;

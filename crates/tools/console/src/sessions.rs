@@ -13,6 +13,7 @@ use client::Topics;
 use config::Secret;
 use parking_lot::Mutex;
 use security::Mechanism;
+use supervisor::spawn_restarting;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use transport::peer::PeerLogin;
@@ -57,7 +58,7 @@ impl Sessions {
             logins: Semaphore::new(LOGINS_AT_ONCE),
             pending_logins: Semaphore::new(LOGINS_PENDING_MAX),
         });
-        tokio::spawn(sweep_periodically(Arc::downgrade(&sessions)));
+        spawn_restarting("console-sessions", Arc::downgrade(&sessions), sweep_periodically);
         sessions
     }
 

@@ -96,6 +96,20 @@ checks! {
     CLOCK_SKEW = "KafkaClockSkew", Warning, Brokers,
         "Synchronize the clocks with NTP. Record timestamps, retention and certificate validity depend on them.",
         alert("increase(ottla_clock_steps_total[10m]) > 0", "0m", "The clock of {{ $labels.instance }} was stepped");
+    TASK_PANICKED = "KafkaTaskPanicked", Degraded, Brokers,
+        "Search the node's log for `panicked`, and report the bug. The task is restarted; if it keeps failing, restart the node.",
+        alert(
+            "increase(ottla_task_panics_total{policy!=\"isolated\"}[10m]) > 0",
+            "0m",
+            "A background task of {{ $labels.instance }} panicked"
+        );
+    REQUEST_PANICKED = "KafkaRequestPanicked", Warning, Brokers,
+        "Search the node's log for `panicked`, and report the bug. Only one connection, request or attempt has failed.",
+        alert(
+            "increase(ottla_task_panics_total{policy=\"isolated\"}[10m]) > 0",
+            "0m",
+            "A connection, request or job of {{ $labels.instance }} ended in a panic"
+        );
 
     PARTITIONS_OFFLINE = "KafkaPartitionsOffline", Critical, Partitions,
         "Start the brokers that `ottla partition list --ailing` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records.",

@@ -73,6 +73,20 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} was stepped"
           action: "Synchronize the clocks with NTP. Record timestamps, retention and certificate validity depend on them."
+      - alert: KafkaTaskPanicked
+        expr: "increase(ottla_task_panics_total{policy!=\"isolated\"}[10m]) > 0"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "A background task of {{ $labels.instance }} panicked"
+          action: "Search the node's log for `panicked`, and report the bug. The task is restarted; if it keeps failing, restart the node."
+      - alert: KafkaRequestPanicked
+        expr: "increase(ottla_task_panics_total{policy=\"isolated\"}[10m]) > 0"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "A connection, request or job of {{ $labels.instance }} ended in a panic"
+          action: "Search the node's log for `panicked`, and report the bug. Only one connection, request or attempt has failed."
       - alert: KafkaPartitionsOffline
         expr: "sum by (kafka_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0"
         for: 1m

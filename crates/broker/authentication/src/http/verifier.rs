@@ -11,6 +11,7 @@ use node::clock;
 use security::sasl::{Credentials as _, Exchange};
 use security::scram::{Credential, ScramMechanism};
 use security::{Mechanism, Principal, Refusal, Refused};
+use supervisor::Task;
 use tokio::sync::Semaphore;
 
 use super::cache::{Login, LoginCache, Proof};
@@ -158,7 +159,7 @@ impl Verifier {
         let permit = Arc::clone(&self.hashing).acquire_owned().await;
         let (credential, refusal) = self.state.scram(user, mechanism);
         let (password, stored_key) = (password.to_owned(), credential.keys.stored_key.clone());
-        let hashed = file_work::begin(move || {
+        let hashed = file_work::begin(Task::isolated("password-check"), move || {
             let _permit = permit;
             is_password_of(mechanism, &credential, &password)
         });

@@ -7,8 +7,8 @@ use std::time::Duration;
 use controller::{NodeChange, requested_throttle};
 use futures_util::future::join_all;
 use model::{ApiError, BrokerId, ErrorCode};
+use network::file_work;
 use network::peer::{ExpectedNode, NODE_SOFTWARE_NAME, PeerClient, PeerOptions};
-use network::{file_work, task};
 use node::authorization::audit::{Change, Entry, Reason};
 use node::caller::{Caller, CallerAccess};
 use node::clock;
@@ -17,6 +17,7 @@ use node::controller_channel::Requester;
 use protocol::balancing::{self, BalancingRequest, BalancingResponse, NO_THROTTLE, operation};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
+use supervisor::Task;
 
 use super::situation::Settings;
 use super::{Balancing, feasibility};
@@ -115,7 +116,7 @@ impl Balancing {
         let (change, ids) =
             parsed.inspect_err(|_| self.audit_decision(&caller, is_allowed, reason.clone()))?;
         let permit = Arc::clone(&self.changing).acquire_owned().await;
-        let changed = task::spawn(async move {
+        let changed = Task::isolated("balancing-request").spawn(async move {
             let _permit = permit;
             let checked = self.check(change, &ids).await;
             checked.inspect_err(|_| self.audit_decision(&caller, true, reason.clone()))?;

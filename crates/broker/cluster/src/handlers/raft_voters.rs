@@ -12,13 +12,13 @@ use std::time::Duration;
 use controller::{Voter, VoterListener};
 use model::{ApiError, BrokerId, ErrorCode};
 use network::connection::Reply;
-use network::task;
 use node::context::RequestContext;
 use node::responses::errors::code_and_message;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use protocol::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 use protocol::messages::update_raft_voter::{CurrentLeader, UpdateRaftVoterRequest, UpdateRaftVoterResponse};
 use protocol::{Decoder, Str};
+use supervisor::Task;
 
 pub(super) const ADD_VERSIONS: RangeInclusive<i16> = 0..=1;
 pub(super) const REMOVE_VERSIONS: RangeInclusive<i16> = 0..=0;
@@ -59,7 +59,8 @@ async fn begin_adding(context: &RequestContext, request: AddRaftVoterRequest) ->
         kraft_version: 1,
     };
     let node = std::sync::Arc::clone(&context.node);
-    let adding = task::spawn(async move { node.controller.add_voter(voter, timeout).await });
+    let adding =
+        Task::isolated("add-voter").spawn(async move { node.controller.add_voter(voter, timeout).await });
     if !request.ack_when_committed {
         // Wait only briefly, because a rejection comes at once.
         return tokio::time::timeout(TIMEOUT_MIN, adding).await.map_or(Ok(()), ended);

@@ -27,6 +27,8 @@ metrics! {
     UPTIME = Gauge "ottla_uptime_seconds" [];
     /// Steps of the system clock by more than a second, in either direction.
     CLOCK_STEPS = Counter "ottla_clock_steps_total" [];
+    /// Panics, which are bugs in Ottla. `policy` is `critical` if the node stops, `restarted` if a background task runs again, and `isolated` if only one connection, request or attempt ends.
+    TASK_PANICS = Counter "ottla_task_panics_total" ["policy"];
     /// The kernel's estimate of available memory on this machine, including reclaimable page cache.
     MEMORY_AVAILABLE = Gauge "ottla_machine_memory_available_bytes" [];
     /// Unused memory on this machine.

@@ -1,10 +1,11 @@
-//! The memory budget and the compute pool.
+//! The memory budget, the compute pool and the tasks.
 
 use metrics::catalog;
 use metrics::families::Families;
 use network::compute::Lane;
 use network::memory::Kind;
 use node::Node;
+use supervisor::Policy;
 
 pub(super) fn collect(node: &Node, families: &mut Families) {
     let budget = node.connections.budget();
@@ -15,6 +16,9 @@ pub(super) fn collect(node: &Node, families: &mut Families) {
         families.set(catalog::MEMORY_SHARE, &[kind.name()], budget.share_bytes(kind));
         families.set(catalog::MEMORY_USED, &[kind.name()], budget.used_bytes(kind));
         families.set(catalog::MEMORY_WAITING, &[kind.name()], budget.waiting(kind));
+    }
+    for policy in Policy::ALL {
+        families.set(catalog::TASK_PANICS, &[policy.name()], node.supervisor.panic_count(policy));
     }
     for lane in Lane::ALL {
         families.set(catalog::COMPUTE_WAITING, &[lane.name()], node.compute.waiting(lane));

@@ -8,6 +8,7 @@ use network::file_work;
 use node::log_tail::{Chunk, Entry, Position};
 use node::topics::SCHEMAS;
 use schema_store::State;
+use supervisor::Task;
 use tokio::time::Instant;
 
 /// The progress of one replay.
@@ -51,7 +52,7 @@ impl Replay {
             return Ok(());
         }
         let (mut state, from) = (State::clone(&self.state), self.position.next);
-        let applied = file_work::begin(move || {
+        let applied = file_work::begin(Task::restarted("registry-follower"), move || {
             let known = state.malformed().len();
             let position = chunk.replay(from, &mut |entry| match entry {
                 Entry::Record { offset, timestamp_ms, key, value } => {

@@ -10,7 +10,6 @@ use config::{CONTROLLER, Config, DynamicBrokerConfigs, keys};
 use controller::Controller;
 use model::BrokerId;
 use network::limits::ConnectionRegistry;
-use network::task;
 use node::Settings;
 use node::authorization::Authorization;
 use node::connection_limits::connection_limits;
@@ -26,6 +25,7 @@ use replication::{
 use storage::fs::serving::run_blocking;
 use storage::fs::{Fs, RealFs};
 use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, Random};
+use supervisor::Task;
 use tokio::runtime::Handle;
 use tokio_util::context::TokioContext;
 use tokio_util::sync::CancellationToken;
@@ -152,7 +152,8 @@ fn follow_metadata(
     let directory_id = log_manager.dirs().first().map(|dir| dir.id()).unwrap_or_default();
     let peers = live.peers.clone();
     let fetcher = MetadataFetcher::new(&live.config, directory_id, Arc::clone(observer), peers, controllers);
-    task::spawn(async move { shutdown.run_until_cancelled(fetcher.run()).await });
+    Task::critical("metadata-fetcher")
+        .spawn(async move { shutdown.run_until_cancelled(fetcher.run()).await });
 }
 
 /// Opens the log directories, and takes over any that Apache Kafka wrote. New directories get `cluster_id`,

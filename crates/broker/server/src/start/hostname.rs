@@ -3,6 +3,8 @@
 use std::net::{IpAddr, ToSocketAddrs};
 use std::time::Duration;
 
+use supervisor::Task;
+
 /// Timeout for DNS lookups. The node starts even if its name cannot be resolved.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 const LOCALHOST: &str = "localhost";
@@ -12,7 +14,8 @@ const LOCALHOST: &str = "localhost";
 pub(super) async fn hostname() -> String {
     let name = platform::host::name().unwrap_or_default();
     let wanted = name.clone();
-    let found = tokio::task::spawn_blocking(move || canonical(&wanted, &addresses_of, &name_of));
+    let found =
+        Task::isolated("hostname").spawn_blocking(move || canonical(&wanted, &addresses_of, &name_of));
     match tokio::time::timeout(LOOKUP_TIMEOUT, found).await {
         Ok(Ok(Some(found))) => found,
         _ => {

@@ -13,7 +13,7 @@ use node::response_memory::ResponseMemory;
 use node::{Node, Settings};
 use storage::fs::serving::run_blocking;
 use storage::log_manager::LogManager;
-use tokio::sync::watch;
+use supervisor::Supervisor;
 
 use super::StartError;
 use super::components::NodeComponents;
@@ -61,7 +61,7 @@ pub(super) async fn join(
         compute: ComputePool::new(cores()),
         metrics: components.metrics,
         shutdown: components.shutdown,
-        failure: watch::Sender::default(),
+        supervisor: Supervisor::current(),
     });
     let services = Services::new(&node, &publisher.services).map_err(StartError::Failed)?;
     publisher.attach(&services.all, node.is_broker());

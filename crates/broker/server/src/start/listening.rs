@@ -11,7 +11,7 @@ use controller::Controller;
 use metadata::Endpoint;
 use network::limits::{ConnectionRegistry, Share};
 use network::listener::{accept_loop, open};
-use network::task;
+use supervisor::{Task, spawn_restarting};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -22,6 +22,8 @@ use super::controller_service::ControllerService;
 use super::hostname::hostname;
 use crate::broker::Broker;
 use crate::dispatch::ClientService;
+
+const CONNECTION: Task = Task::isolated("connection");
 
 /// A listener that is bound but not yet accepting connections.
 pub(super) struct BoundSocket {
@@ -100,7 +102,7 @@ pub(super) fn accept_controllers(
     connections: &TaskTracker,
 ) -> Result<Arc<OnceLock<Arc<Broker>>>, StartError> {
     let serving: Arc<OnceLock<Arc<Broker>>> = Arc::default();
-    task::spawn(Arc::clone(&listener_context.connections).reap());
+    spawn_restarting("idle-connections", Arc::clone(&listener_context.connections), ConnectionRegistry::reap);
     for bound in listeners {
         let listener = TcpListener::from_std(bound.socket)?;
         let (connections, shutdown) = (connections.clone(), listener_context.shutdown.clone());
@@ -118,18 +120,24 @@ pub(super) fn accept_controllers(
             let shutdown = shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {
-                connections.spawn(authentication::serve_unauthenticated(
+                CONNECTION.spawn(connections.track_future(authentication::serve_unauthenticated(
                     entrance.auth_log(),
                     accepted,
                     shutdown,
                     service,
-                ));
+                )));
             } else {
-                connections.spawn(authentication::serve(entrance.clone(), accepted, shutdown, service));
+                CONNECTION.spawn(connections.track_future(authentication::serve(
+                    entrance.clone(),
+                    accepted,
+                    shutdown,
+                    service,
+                )));
             }
         });
         let shutdown = listener_context.shutdown.clone();
-        task::spawn(async move { shutdown.run_until_cancelled(accept).await });
+        Task::critical("controller-listener")
+            .spawn(async move { shutdown.run_until_cancelled(accept).await });
     }
     Ok(serving)
 }
@@ -159,17 +167,22 @@ pub(super) fn accept_brokers(
             let shutdown = broker.node.shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {
-                connections.spawn(authentication::serve_unauthenticated(
+                CONNECTION.spawn(connections.track_future(authentication::serve_unauthenticated(
                     entrance.auth_log(),
                     accepted,
                     shutdown,
                     service,
-                ));
+                )));
             } else {
-                connections.spawn(authentication::serve(entrance.clone(), accepted, shutdown, service));
+                CONNECTION.spawn(connections.track_future(authentication::serve(
+                    entrance.clone(),
+                    accepted,
+                    shutdown,
+                    service,
+                )));
             }
         });
-        task::spawn(async move {
+        Task::critical("broker-listener").spawn(async move {
             tokio::select! {
                 () = accept => {}
                 () = shutdown.cancelled() => {}

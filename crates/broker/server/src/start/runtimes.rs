@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use network::watchdog;
 use storage::fs::serving;
+use supervisor::{Supervisor, Task};
 use tokio::runtime::{Builder, Runtime};
 
 /// With a second worker, the watchdog can keep connections served on a single core too.
@@ -28,7 +29,7 @@ impl Runtimes {
         let serving = serving.build()?;
         // Multi-threaded, because `block_in_place` needs that.
         let control = builder().worker_threads(1).thread_name("control").build()?;
-        control.spawn(watchdog::watch(serving.handle().clone()));
+        Task::critical("watchdog").spawn_on(control.handle(), watchdog::watch(serving.handle().clone()));
         Ok(Self { serving, control })
     }
 
@@ -47,7 +48,11 @@ pub(super) fn cores() -> usize {
 
 fn builder() -> Builder {
     let mut builder = Builder::new_multi_thread();
-    builder.enable_all().on_thread_start(|| serving::begin(hand_over));
+    let supervisor = Supervisor::current();
+    builder.enable_all().on_thread_start(move || {
+        supervisor.adopt_thread();
+        serving::begin(hand_over);
+    });
     builder
 }
 

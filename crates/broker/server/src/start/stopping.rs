@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use network::file_work;
+use supervisor::{Policy, Task};
 use tokio_util::task::TaskTracker;
 
 use super::mode::Mode;
@@ -37,14 +38,24 @@ pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker, m
         drain(broker, connections).await;
     }
     broker.services.all.iter().for_each(|service| service.close());
-    let (log_manager, broker_epoch) = (Arc::clone(&broker.node.log_manager), broker.node.broker_epoch().0);
-    if let Err(error) = file_work::begin(move || log_manager.close(broker_epoch)).await {
-        tracing::error!(%error, "failed to close the logs cleanly");
-    }
+    close_logs(broker).await;
     if tokio::time::timeout(CLOSE_TIMEOUT, broker.node.controller.shutdown()).await.is_err() {
         tracing::warn!("timed out closing the metadata log; the next start recovers it");
     }
     tracing::info!("stopped");
+}
+
+async fn close_logs(broker: &Broker) {
+    // The task may have left a log half changed, and a clean shutdown would skip its recovery.
+    if broker.node.supervisor.panic_count(Policy::Critical) > 0 {
+        tracing::warn!("the logs are not marked clean after a panic; the next start recovers them");
+        return;
+    }
+    let (log_manager, broker_epoch) = (Arc::clone(&broker.node.log_manager), broker.node.broker_epoch().0);
+    let close = move || log_manager.close(broker_epoch);
+    if let Err(error) = file_work::begin(Task::isolated("close-logs"), close).await {
+        tracing::error!(%error, "failed to close the logs cleanly");
+    }
 }
 
 /// Waits for the requests in flight.

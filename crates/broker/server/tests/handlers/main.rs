@@ -3,6 +3,7 @@
 //! They cover what takes several requests or particular settings. The responses to single valid and invalid
 //! requests, in every version, are compared with Apache Kafka's in the repository's `tests/compare`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+#![allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor")]
 
 mod admin;
 mod authorization;

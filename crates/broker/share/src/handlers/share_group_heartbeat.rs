@@ -10,10 +10,10 @@ use coordinator::group::{GroupRequest, GroupResponse, ShareHeartbeat};
 use groups::replies::{self, Outcome};
 use model::ErrorCode;
 use network::connection::Reply;
-use network::task;
 use node::responses::entries::is_group_id_affordable;
 use protocol::Decoder;
 use protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
+use supervisor::Task;
 
 use crate::Context;
 use crate::Share;
@@ -42,7 +42,8 @@ fn respond(service: Arc<Share>, outcome: Outcome) -> ShareGroupHeartbeatResponse
     match outcome {
         Ok(GroupResponse::ShareGroupHeartbeat(ShareHeartbeat { response, initialize })) => {
             if let Some(states) = initialize {
-                task::spawn(async move { service.initialize_missing_share_states(*states).await });
+                Task::isolated("share-state-init")
+                    .spawn(async move { service.initialize_missing_share_states(*states).await });
             }
             response
         }

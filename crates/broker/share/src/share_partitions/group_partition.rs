@@ -28,6 +28,7 @@ use node::reader::PartitionReader;
 use parking_lot::Mutex;
 use replication::{Partition, Watch, Watching};
 use storage::fs::serving;
+use supervisor::Task;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
@@ -225,6 +226,19 @@ impl GroupPartition {
         self.queue.wake_all();
     }
 
+    /// Runs work that the share partition waits for. A panic closes the partition, and the next fetch loads it again.
+    pub(super) fn spawn(&self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) {
+        let (task, this) = (Task::isolated(name), self.this.clone());
+        let work = task.catch_async(work);
+        task.spawn_on(&self.host.runtime, async move {
+            if work.await.is_none()
+                && let Some(this) = this.upgrade()
+            {
+                this.close(None);
+            }
+        });
+    }
+
     /// Closes the share partition, unless state writes or dead letters are pending. Returns whether it is closed.
     pub(super) fn close_if_idle(&self) -> bool {
         let mut state = serving::lock(&self.state);
@@ -340,7 +354,7 @@ impl GroupPartition {
                 Effect::DeadLetter(dead_letter) => {
                     if let Some(this) = self.this.upgrade() {
                         open.letters += 1;
-                        self.host.runtime.spawn(async move { this.send_dead_letter(dead_letter).await });
+                        self.spawn("dead-letter", async move { this.send_dead_letter(dead_letter).await });
                     }
                 }
                 Effect::Wake => replication::WatchCallback::on_change(&*self.queue),

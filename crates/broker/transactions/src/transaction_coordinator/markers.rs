@@ -14,9 +14,9 @@ use coordinator::txn::{Markers, TxnRequest, TxnResponse};
 use futures_util::future::{join, join_all};
 use metadata::MetadataImage;
 use model::{BrokerId, EndTxnMarker, ErrorCode, TopicPartition, TransactionMarker};
-use network::task;
 use node::clock;
 use parking_lot::Mutex;
+use supervisor::spawn_restarting;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -53,38 +53,41 @@ impl TransactionCoordinator {
         loop {
             let loaded = std::mem::take(&mut *self.loaded.partitions.lock());
             for partition in loaded {
-                task::spawn(Arc::clone(&self).run_partition(partition, Arc::clone(&service)));
+                let writer = MarkerWriter {
+                    coordinator: Arc::clone(&self),
+                    service: Arc::clone(&service),
+                    partition,
+                    leadership_lost: CancellationToken::new(),
+                };
+                spawn_restarting("transaction-markers", writer, Self::run_partition);
             }
             self.loaded.changed.notified().await;
         }
     }
 
     /// Collects one shard's decided transactions until leadership is lost.
-    async fn run_partition(self: Arc<Self>, partition: i32, service: Arc<Transactions>) {
-        let leadership_lost = CancellationToken::new();
-        let _at_the_end = leadership_lost.clone().drop_guard();
+    async fn run_partition(writer: MarkerWriter) {
         loop {
-            let requested = self.runtime.submit(partition, clock::read(), TxnRequest::NextMarkers);
+            let requested =
+                writer.coordinator.runtime.submit(writer.partition, clock::read(), TxnRequest::NextMarkers);
             // Only the shard itself can say that it is gone; a new load is heard of by itself. An error that comes later may be one
             // of a write, and the shard goes on.
             let is_gone = |error: &ErrorCode| {
                 matches!(error, ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress)
             };
             if matches!(&requested, Submitted::Done(Err(error)) if is_gone(error)) {
-                return;
+                break;
             }
             match requested.outcome(NO_TIMEOUT_MS).await {
                 // Another task has taken over.
-                Ok(TxnResponse::NextMarkers(all)) if all.is_empty() => return,
+                Ok(TxnResponse::NextMarkers(all)) if all.is_empty() => break,
                 Ok(TxnResponse::NextMarkers(all)) => {
                     for markers in all {
-                        let marker_writer = MarkerWriter {
-                            coordinator: Arc::clone(&self),
-                            service: Arc::clone(&service),
-                            partition,
-                            leadership_lost: leadership_lost.clone(),
-                        };
-                        task::spawn(marker_writer.run(markers));
+                        spawn_restarting(
+                            "transaction-markers",
+                            (writer.clone(), markers),
+                            |(writer, markers)| writer.run(markers),
+                        );
                     }
                 }
                 Ok(other) => {
@@ -95,11 +98,13 @@ impl TransactionCoordinator {
                 Err(_) => sleep(BACKOFF_MIN).await,
             }
         }
+        // Not a drop guard: the shard hands out each transaction once, so the writers must outlive a panic of this task.
+        writer.leadership_lost.cancel();
     }
 }
 
-/// A transaction whose markers are being written.
-#[derive(Debug)]
+/// Writes the markers of one shard's transactions.
+#[derive(Clone, Debug)]
 struct MarkerWriter {
     coordinator: Arc<TransactionCoordinator>,
     service: Arc<Transactions>,

@@ -13,10 +13,12 @@ fn directory(path: &Path, shows_paths: bool) -> String {
 pub(super) fn warnings(node: Option<&Node>, shows_paths: bool) -> Vec<String> {
     let dirs = node.map(|broker| broker.log_manager.dirs()).unwrap_or_default();
     let refusing = dirs.iter().filter(|dir| dir.refuses_records() && !dir.is_offline());
+    let panics = node.map(monitoring::panic_findings).unwrap_or_default();
     refusing
         .map(|dir| {
             format!("{} rejects writes: its disk is full or read-only", directory(dir.path(), shows_paths))
         })
+        .chain(panics.into_iter().map(|finding| finding.message))
         .collect()
 }
 
@@ -24,6 +26,9 @@ pub(super) fn warnings(node: Option<&Node>, shows_paths: bool) -> Vec<String> {
 pub(super) fn reasons(node: Option<&Node>, shows_paths: bool) -> Vec<String> {
     let Some(node) = node else { return vec!["the broker is starting".to_owned()] };
     let mut reasons = Vec::new();
+    if node.supervisor.failure().is_some() {
+        reasons.push("the node has failed; its log has the cause".to_owned());
+    }
     if node.shutdown.is_cancelled() {
         reasons.push("the broker is stopping".to_owned());
     }

@@ -17,6 +17,7 @@ use metadata::{MetadataImage, NodeState, TopicImage};
 use network::file_work;
 use node::Node;
 use node::newest_image::synchronize;
+use supervisor::Task;
 
 use peers::Peers;
 use shared::SharedCheck;
@@ -97,7 +98,7 @@ fn unconfirmed(error: &model::ApiError) -> Remark {
 
 /// Runs a pass over all partitions on a blocking thread.
 async fn scan<T: Send + 'static>(pass: impl FnOnce() -> T + Send + 'static) -> Result<T, Remark> {
-    file_work::begin(pass)
+    file_work::begin(Task::isolated("restart-check"), pass)
         .await
         .map_err(|error| Remark::new("failed to check the partitions").with_detail(error))
 }

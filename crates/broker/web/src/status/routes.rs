@@ -12,6 +12,7 @@ use axum::routing::get;
 use metrics::dialect::Dialect;
 use network::file_work;
 use node::clock;
+use supervisor::Task;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
@@ -125,7 +126,7 @@ async fn collected(collect: impl FnOnce() -> String + Send + 'static) -> Respons
         let _permit = permit;
         collect()
     };
-    match file_work::begin(job).await {
+    match file_work::begin(Task::isolated("metrics-scrape"), job).await {
         Ok(text) => answer(StatusCode::OK, METRICS, text),
         Err(error) => {
             tracing::error!(%error, "failed to collect metrics");

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use config::{KerberosCredentials, TicketSource};
 use platform::gssapi::{self, Context, Credential, ErrorKind, Initiation, Name, Usage};
+use supervisor::Task;
 use tokio::sync::Semaphore;
 
 use super::{NO_SECURITY_LAYER, allows_no_layer, keytab_name, load_library, run_limited};
@@ -39,7 +40,10 @@ impl Initiator {
 
     /// Verifies the broker's proof of identity.
     pub(crate) async fn verify(initiation: Initiation, proof: Bytes) -> io::Result<Context> {
-        tokio::task::spawn_blocking(move || initiation.finish(&proof)).await?.map_err(unverified)
+        Task::isolated("kerberos")
+            .spawn_blocking(move || initiation.finish(&proof))
+            .await?
+            .map_err(unverified)
     }
 
     /// Returns the last token, which answers the broker's offer of security layers.
@@ -52,7 +56,7 @@ impl Initiator {
             }
             context.wrap(&NO_SECURITY_LAYER).map(Bytes::from).map_err(io::Error::other)
         };
-        tokio::task::spawn_blocking(choose).await?
+        Task::isolated("kerberos").spawn_blocking(choose).await?
     }
 }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use supervisor::Task;
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::Instant;
@@ -102,7 +103,8 @@ impl Connection {
             is_retired: AtomicBool::new(false),
             unaccepted,
         });
-        tokio::spawn(Arc::clone(&connection).read(reader, options.response_bytes_max));
+        Task::isolated("peer-connection")
+            .spawn(Arc::clone(&connection).read(reader, options.response_bytes_max));
         Ok(connection)
     }
 
@@ -207,6 +209,7 @@ impl Connection {
     }
 
     async fn read(self: Arc<Self>, mut reader: FrameReader, response_bytes_max: usize) {
+        let _after_a_panic = CloseOnPanic(&self);
         let reason = loop {
             let frame = tokio::select! {
                 frame = reader.next(&self.stream, FrameLens::up_to(response_bytes_max), || self.note_progress()) => frame,
@@ -234,6 +237,17 @@ impl Connection {
             }
         };
         self.close(&reason);
+    }
+}
+
+/// Fails the pending requests if the task that reads their responses panics.
+struct CloseOnPanic<'a>(&'a Connection);
+
+impl Drop for CloseOnPanic<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.close("internal error");
+        }
     }
 }
 

@@ -17,6 +17,7 @@ use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use rustls::pki_types::ServerName;
 use security::Mechanism;
 use security::scram::{ScramClient, ScramMechanism};
+use supervisor::Task;
 use tokio::net::TcpStream;
 
 use super::introduction::{Introducer, TICKET_TAG, Ticket};
@@ -228,7 +229,8 @@ impl SaslExchange<'_> {
         let (response, _) = self.send_token(first.into()).await?;
         // The proof takes thousands of hash iterations, so compute it on the blocking pool.
         let password = password.clone();
-        let proved = tokio::task::spawn_blocking(move || client.prove(&response, &password.0)).await;
+        let proved =
+            Task::isolated("scram-proof").spawn_blocking(move || client.prove(&response, &password.0)).await;
         let (last, expected) = proved.map_err(io::Error::other)?.map_err(io::Error::other)?;
         let (response, session) = self.send_token(last.into()).await?;
         expected.check(&response).map_err(io::Error::other)?;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use openraft::ChangeMembers;
 use openraft::async_runtime::watch::WatchReceiver as _;
+use supervisor::Task;
 
 use super::RaftNode;
 use super::members::{info_of, key_of};
@@ -50,7 +51,7 @@ impl RaftNode {
         let node = self.clone();
         // The controller retries until it has a leader, so there is no need to wait for another change in
         // progress.
-        tokio::spawn(async move {
+        Task::isolated("raft-admission").spawn(async move {
             let info = info_of(&stranger);
             let added = node.raft.change_membership(ChangeMembers::AddNodes([(key, info)].into()), true);
             if let Err(error) = added.await {

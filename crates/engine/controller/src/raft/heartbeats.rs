@@ -10,6 +10,7 @@ use std::io;
 use std::time::Duration;
 
 use openraft::raft::AppendEntriesResponse;
+use supervisor::Task;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, timeout_at};
 
@@ -50,7 +51,7 @@ impl Heartbeats {
         }
         // Heartbeats that queued for a connection would each have only the rest of their timeout to open it.
         if self.is_connected || self.in_flight.is_empty() {
-            self.in_flight.spawn(async move {
+            Task::isolated("raft-heartbeat").spawn_in(&mut self.in_flight, async move {
                 let response = exchange.await?;
                 Ok(Received { matching, response, at: Instant::now() })
             });

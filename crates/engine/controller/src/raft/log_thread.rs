@@ -13,6 +13,7 @@ use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
 use storage::Log;
 use storage::fs::Fs;
+use supervisor::Task;
 use tokio::sync::oneshot;
 
 use super::quorum_state::{QuorumState, State};
@@ -37,8 +38,8 @@ pub(super) fn start(
     let thread = LogThread { fs, log, quorum_state, has_failed: Cell::new(false) };
     // openraft treats the existing log as durable, so sync anything that a crashed process left unsynced.
     thread.sync()?;
-    let handle =
-        std::thread::Builder::new().name("metadata-log".to_owned()).spawn(move || thread.run(&receiver))?;
+    let handle = Task::critical("metadata-log")
+        .spawn_thread(std::thread::Builder::new(), move || thread.run(&receiver))?;
     Ok((sender, handle))
 }
 

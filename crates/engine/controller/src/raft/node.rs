@@ -26,6 +26,7 @@ use openraft::impls::ProgressResponder;
 use openraft::{Config, Raft, ServerState, SnapshotPolicy};
 use parking_lot::Mutex;
 use storage::fs::Fs;
+use supervisor::Task;
 use tokio::sync::{Notify, Semaphore, watch};
 
 use super::addresses::Addresses;
@@ -148,7 +149,7 @@ impl RaftNode {
         let (contact, voters) = (node.clone().monitor_contact(), Box::pin(node.clone().sync_voters()));
         let elections = Box::pin(node.clone().run_elections());
         let reachability = Box::pin(node.clone().monitor_reachability());
-        tokio::spawn(async move {
+        Task::critical("quorum").spawn(async move {
             tokio::select! {
                 () = elections => {}
                 () = reachability => {}

@@ -40,7 +40,8 @@ openraft::declare_raft_types!(
         NodeId = ReplicaKey,
         Node = VoterInfo,
         Term = u64,
-        LeaderId = leader_id_std::LeaderId<Self::Term, Self::NodeId>
+        LeaderId = leader_id_std::LeaderId<Self::Term, Self::NodeId>,
+        AsyncRuntime = super::runtime::SupervisedRuntime
 );
 
 pub(crate) type Entry = EntryOf<Meta>;

@@ -13,6 +13,7 @@ use model::{
     BATCH_HEADER_LEN, BatchError, BatchHeader, Batches, Compression, CompressionError, ControlRecordType,
     EndTxnMarker, Offset, Records, TransactionMarker, decompress,
 };
+use supervisor::Task;
 use timebase::Now;
 
 use super::Runtime;
@@ -40,6 +41,8 @@ enum LoadError {
     Read(#[from] WriteError),
     #[error("at offset {offset}: {reason}")]
     Corrupt { offset: Offset, reason: String },
+    #[error("internal error")]
+    Panicked,
 }
 
 /// The progress of a load.
@@ -56,7 +59,9 @@ impl<S: Shard> Load<S> {
     pub fn run(mut self, clock: &dyn Fn() -> Now) {
         let (topic, partition) = (self.runtime.topic, self.slot.partition);
         let started = clock();
-        let loaded = match self.replay_all(clock) {
+        // Stopping the node would not help: the next leader replays the same records.
+        let replayed = Task::isolated("shard-load").catch(|| self.replay_all(clock));
+        let loaded = match replayed.unwrap_or(Err(LoadError::Panicked)) {
             Ok(loaded) => loaded,
             Err(LoadError::Overtaken) => return,
             Err(error) => {

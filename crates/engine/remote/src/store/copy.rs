@@ -8,6 +8,7 @@ use object_store::{MultipartUpload, PutPayload};
 use storage::fs::File;
 use storage::fs::mapped_reads::append_to;
 use storage::fs::serving::allow_blocking;
+use supervisor::Task;
 use tokio::runtime::Handle;
 use tokio::task::{JoinError, JoinSet};
 
@@ -170,7 +171,7 @@ impl Copying<'_> {
             let part = upload.put_part(in_pieces(&bytes));
             let (uploads, path, len) =
                 (Arc::clone(self.inner.objects.uploads()), self.path.clone(), bytes.len());
-            under_way.spawn(async move {
+            Task::isolated("remote-upload").spawn_in(&mut under_way, async move {
                 let _permit = permit;
                 uploads.send(&path, len, part).await
             });
@@ -195,7 +196,7 @@ impl Copying<'_> {
             walk.take(&bytes)?;
             Ok((walk, bytes.into()))
         });
-        let read = tokio::task::spawn_blocking(read).await;
+        let read = Task::isolated("remote-upload").spawn_blocking(read).await;
         read.unwrap_or_else(|error| Err(error.to_string())).map_err(|reason| self.unusable(reason))
     }
 
@@ -240,7 +241,8 @@ impl Drop for Upload {
         if let Some(mut upload) = self.0.take()
             && let Ok(runtime) = Handle::try_current()
         {
-            runtime.spawn(async move { upload.abort().await });
+            Task::isolated("remote-upload-cleanup")
+                .spawn_on(&runtime, async move { drop(upload.abort().await) });
         }
     }
 }

@@ -3,6 +3,7 @@
 use model::{BatchHeader, Offset};
 use storage::fs::serving::allow_blocking;
 use storage::{TimestampOffset, first_record_at};
+use supervisor::Task;
 
 use super::RemoteStore;
 use super::segment_reader::SegmentReader;
@@ -69,7 +70,7 @@ impl RemoteStore {
             if header.max_timestamp >= timestamp {
                 // Use the blocking pool, since the batch may have to be decompressed.
                 let search = allow_blocking(move || first_record_at(&header, &batch, from, timestamp));
-                let found = tokio::task::spawn_blocking(search).await;
+                let found = Task::isolated("remote-timestamp-search").spawn_blocking(search).await;
                 let found = found.unwrap_or_else(|error| Err(error.to_string())).map_err(damaged)?;
                 if let Some((offset, timestamp)) = found {
                     let leader_epoch = header.partition_leader_epoch;

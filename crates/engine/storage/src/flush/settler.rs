@@ -4,13 +4,13 @@
 
 use std::collections::{HashSet, VecDeque};
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread::{self, JoinHandle};
 
 use model::Offset;
 use parking_lot::{Condvar, Mutex};
+use supervisor::Task;
 
 use super::{FlushHandle, FlushTarget, Shared, address_of, offline};
 
@@ -97,8 +97,8 @@ impl Shared {
         self.settling.work.notify_one();
         if queue.thread.is_none() {
             let shared = Arc::clone(self);
-            let thread = thread::Builder::new().name("flush-settler".into()).stack_size(STACK_BYTES);
-            match thread.spawn(move || shared.settle_all()) {
+            let thread = thread::Builder::new().stack_size(STACK_BYTES);
+            match Task::critical("flush-settler").spawn_thread(thread, move || shared.settle_all()) {
                 Ok(started) => queue.thread = Some(started),
                 Err(error) => {
                     tracing::warn!(%error, "failed to start the background sync thread; flushes sync each log's files instead of the journal");
@@ -123,8 +123,8 @@ impl Shared {
     }
 
     fn settle_next(&self, target: &Arc<dyn FlushTarget>) {
-        let done = catch_unwind(AssertUnwindSafe(|| self.settle_one(target)));
-        let done = done.unwrap_or_else(|_| Err(io::Error::other("the settler panicked")));
+        let done = Task::isolated("flush-settler").catch(|| self.settle_one(target));
+        let done = done.unwrap_or_else(|| Err(io::Error::other("the settler panicked")));
         if let Err(error) = &done {
             // Must happen before threads that wait for this sync are woken.
             self.take_offline(error);

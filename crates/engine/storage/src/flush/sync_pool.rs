@@ -4,11 +4,11 @@
 //! one commit. Sequential syncs each pay for their own commit, which for 16 files takes twenty times as long.
 
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
 use parking_lot::{Condvar, Mutex};
+use supervisor::Task;
 
 use crate::fs::File;
 
@@ -70,8 +70,8 @@ impl SyncPool {
         let mut helpers = self.helpers.lock();
         while helpers.len() < helper_count {
             let shared = Arc::clone(&self.shared);
-            let thread = thread::Builder::new().name("flush-helper".into()).stack_size(STACK_BYTES);
-            match thread.spawn(move || shared.help()) {
+            let thread = thread::Builder::new().stack_size(STACK_BYTES);
+            match Task::critical("flush-helper").spawn_thread(thread, move || shared.help()) {
                 Ok(helper) => helpers.push(helper),
                 Err(error) => {
                     tracing::warn!(%error, "failed to start a flush thread; fsync parallelism is reduced");
@@ -86,7 +86,7 @@ impl Drop for SyncPool {
     fn drop(&mut self) {
         self.shared.round.lock().stopping = true;
         self.shared.work.notify_all();
-        // The result can be ignored: a helper catches its own panics.
+        // The result can be ignored: a panic has been reported.
         self.helpers.get_mut().drain(..).for_each(|helper| drop(helper.join()));
     }
 }
@@ -105,8 +105,9 @@ impl Shared {
         while let Some(file) = round.files.pop() {
             round.running += 1;
             let synced = parking_lot::MutexGuard::unlocked(round, || {
-                catch_unwind(AssertUnwindSafe(|| file.sync_data()))
-                    .unwrap_or_else(|_| Err(io::Error::other("a sync panicked")))
+                Task::isolated("flush-helper")
+                    .catch(|| file.sync_data())
+                    .unwrap_or_else(|| Err(io::Error::other("a sync panicked")))
             });
             round.running -= 1;
             if let Err(error) = synced {

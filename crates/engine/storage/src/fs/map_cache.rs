@@ -15,6 +15,7 @@ use std::time::Duration;
 use parking_lot::{Mutex, RwLock};
 use platform::limits;
 use platform::mapping::Mapping;
+use supervisor::Task;
 
 use super::Viewed;
 use super::map_window::{WINDOW_BYTES, WINDOW_STEP, Window};
@@ -62,6 +63,8 @@ impl Windows {
         self.queue.iter().map(|window| window.populated_bytes()).sum()
     }
 }
+
+const SWEEPER: Task = Task::restarted("map-sweeper");
 
 impl MapCache {
     /// Returns the cache that all file systems of this process share, since the kernel's limits are per process.
@@ -121,7 +124,7 @@ impl MapCache {
         let window = Arc::new(Window::new(file, position).ok()?);
         if !windows.has_sweeper {
             let cache = Arc::clone(self);
-            thread::Builder::new().name("map-sweeper".into()).spawn(move || cache.run_sweeper()).ok()?;
+            SWEEPER.spawn_thread(thread::Builder::new(), move || cache.run_sweeper()).ok()?;
             windows.has_sweeper = true;
         }
         windows.queue.push_back(Arc::clone(&window));
@@ -131,7 +134,7 @@ impl MapCache {
     fn run_sweeper(&self) {
         loop {
             thread::sleep(self.sweep_interval);
-            self.sweep();
+            SWEEPER.catch(|| self.sweep());
             let mut windows = self.windows.lock();
             if windows.queue.is_empty() {
                 windows.has_sweeper = false;

@@ -65,9 +65,17 @@ pub fn try_nonblocking<T>(work: impl FnOnce() -> T) -> Option<T> {
     if !is_serving() {
         return Some(work());
     }
+    /// Ends the attempt even after a panic, which the thread survives.
+    struct End;
+    impl Drop for End {
+        fn drop(&mut self) {
+            ATTEMPT.set(Attempt::None);
+        }
+    }
     ATTEMPT.set(Attempt::InProgress);
+    let _end = End;
     let done = work();
-    (ATTEMPT.replace(Attempt::None) == Attempt::InProgress).then_some(done)
+    (ATTEMPT.get() == Attempt::InProgress).then_some(done)
 }
 
 /// Like [`run_blocking`], but fails instead of blocking inside [`try_nonblocking`].

@@ -7,6 +7,7 @@ use std::thread;
 use log_config::LogConfig;
 use model::{Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
+use supervisor::Task;
 
 use super::log_dir::LogDir;
 use super::{Entry, LogManager, LogManagerError, State};
@@ -35,7 +36,7 @@ impl LogManager {
                 for _ in 0..count {
                     let (logs, reports) = (Arc::clone(&logs), &reports);
                     let work = move || self.recover_some(&logs, known, now, reports);
-                    let started = thread::Builder::new().name("recovery".into()).spawn_scoped(scope, work);
+                    let started = Task::isolated("recovery").spawn_scoped(scope, work);
                     if let Err(error) = started {
                         tracing::warn!(%error, "failed to start a recovery thread; recovery parallelism is reduced");
                     }

@@ -2,7 +2,6 @@
 //! the user may read.
 
 use std::borrow::Cow;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +13,7 @@ use parking_lot::Mutex;
 use record_codec::{Decoder, Encoded, InternalTopic, Mode, Part, Reason, Undecoded};
 use schema_formats::Format;
 use schema_formats::framing::Frame;
+use supervisor::Task;
 use tokio::time::Instant;
 
 /// A record with its decoded key and value.
@@ -139,9 +139,9 @@ fn decode_part(found: Result<Option<Encoded>, Undecoded>) -> Option<Decoded> {
     match found {
         Ok(encoded) => encoded.map(|encoded| {
             // A record on which a decoder panics must not hide the others.
-            let json = match catch_unwind(AssertUnwindSafe(|| encoded.decode())) {
-                Ok(json) => json.map_err(|error| error.to_string()),
-                Err(_) => Err("internal error in the decoder".to_owned()),
+            let json = match Task::isolated("console-decoder").catch(|| encoded.decode()) {
+                Some(json) => json.map_err(|error| error.to_string()),
+                None => Err("internal error in the decoder".to_owned()),
             };
             Decoded::Schema { id: encoded.id, format: Some(encoded.format()), json, is_withheld: false }
         }),

@@ -43,7 +43,7 @@ impl GroupPartition {
             && let Some(this) = self.this.upgrade()
         {
             open.writes.is_writing = true;
-            self.host.runtime.spawn(async move { this.write_all().await });
+            self.spawn("share-state-write", async move { this.write_all().await });
         }
     }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use model::{Millis, Offset};
 use parking_lot::Mutex;
 use storage::fs::serving::allow_blocking;
+use supervisor::{Task, spawn_restarting};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -44,7 +45,7 @@ impl SnapshotTask {
     }
 
     pub(in crate::raft) fn start(&self, node: RaftNode) {
-        *self.task.lock() = Some(tokio::spawn(node.maintain_snapshots()));
+        *self.task.lock() = Some(spawn_restarting("metadata-snapshots", node, RaftNode::maintain_snapshots));
     }
 
     /// Waits until the task has stopped writing. Call this after openraft has stopped, because the task may
@@ -103,7 +104,9 @@ impl RaftNode {
         let files = Arc::clone(&self.snapshot_task.files);
         let written = snapshot.clone();
         let began = Instant::now();
-        let stored = tokio::task::spawn_blocking(allow_blocking(move || files.store(id, &written))).await;
+        let stored = Task::restarted("metadata-snapshots")
+            .spawn_blocking(allow_blocking(move || files.store(id, &written)))
+            .await;
         let StoredSnapshot { bytes, .. } = stored.map_err(io::Error::other)??;
         let (end_offset, took_ms) =
             (id.end_offset.0, u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX));

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
 use storage::fs::serving::{allow_blocking, run_blocking};
 use storage::fs::{Fs, Open};
+use supervisor::Task;
 
 use super::batches::{SnapshotBatches, SnapshotReader};
 use super::limits::StoredSnapshot;
@@ -86,7 +87,9 @@ impl SnapshotFiles {
         let id = snapshot.meta.last_log_id.as_ref().and_then(SnapshotId::of);
         let id = id.ok_or_else(|| io::Error::other("the snapshot has no last log id"))?;
         let (files, snapshot) = (Arc::clone(self), snapshot.clone());
-        let stored = tokio::task::spawn_blocking(allow_blocking(move || files.store(id, &snapshot))).await;
+        let stored = Task::isolated("snapshot-store")
+            .spawn_blocking(allow_blocking(move || files.store(id, &snapshot)))
+            .await;
         stored.map_err(io::Error::other)?.map(|stored| stored.id)
     }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use supervisor::Task;
 use tokio::sync::{SemaphorePermit, mpsc};
 use tokio::time::Instant;
 
@@ -41,7 +42,7 @@ impl Job {
     /// Starts the search, which runs until it ends or the receiver is dropped.
     pub(super) fn spawn(mut self, encode: Encode) -> mpsc::Receiver<Chunk> {
         let (sender, receiver) = mpsc::channel(1);
-        tokio::spawn(compute::drive(Box::pin(async move {
+        Task::isolated("console-search").spawn(compute::drive(Box::pin(async move {
             tokio::select! {
                 () = self.run(&sender, &encode) => {}
                 () = sender.closed() => {}

@@ -5,6 +5,7 @@ use client::admin::users::{self, ScramCredential};
 use security::scram::ScramMechanism;
 use serde::Deserialize;
 use serde_json::json;
+use supervisor::Task;
 
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
@@ -29,11 +30,12 @@ pub(crate) async fn set_password(user: &User, form: PasswordForm) -> Result<Page
         return Err(Failure::bad("the user name and the password must not be empty"));
     }
     let salted = name.clone();
-    let credential = tokio::task::spawn_blocking(move || {
-        ScramCredential::new(&salted, mechanism, &password.0.0, ScramCredential::ITERATIONS)
-    })
-    .await
-    .map_err(|_| Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "failed to salt the password"))?;
+    let credential = Task::isolated("console-job")
+        .spawn_blocking(move || {
+            ScramCredential::new(&salted, mechanism, &password.0.0, ScramCredential::ITERATIONS)
+        })
+        .await
+        .map_err(|_| Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "failed to salt the password"))?;
     for (_, altered) in users::alter(&user.controllers, &[credential], &[]).await? {
         altered?;
     }
