@@ -17,7 +17,7 @@ use tests::wait::until;
 
 pub(crate) const CONCURRENT_TRANSACTIONS: i16 = 51;
 /// The error that old clients receive instead.
-const NOT_ENOUGH_REPLICAS: i16 = 19;
+pub(crate) const NOT_ENOUGH_REPLICAS: i16 = 19;
 /// The transactional bit in a batch's attributes.
 pub(crate) const TRANSACTIONAL: i16 = 0x10;
 /// Long enough that a slow test never times out a transaction.
@@ -66,7 +66,8 @@ impl Producer {
             transactional_ids: vec![(&*self.transactional_id).into()],
             ..DescribeTransactionsRequest::default()
         };
-        let state = self.connection.answer(&request, 0).transaction_states.remove(0);
+        let state =
+            self.call(&request, 0, |it| it.transaction_states[0].error_code).transaction_states.remove(0);
         state.error_code == 0 && state.transaction_state.starts_with("Complete")
     }
 

@@ -5,6 +5,7 @@ mod collector;
 mod handlers;
 mod markers;
 mod producer_ids;
+mod topic_ids;
 pub mod transaction_coordinator;
 pub mod verification;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use model::{
     EndTxnMarker, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicPartition,
-    TransactionMarker,
+    TransactionMarker, Uuid,
 };
 use node::clock;
 use node::topics::CONSUMER_OFFSETS;
@@ -44,7 +44,8 @@ impl AppendedMarker {
 
 impl Transactions {
     /// Writes a transaction marker to one partition. In a partition of `__consumer_offsets`, the
-    /// transaction's offset commits also take effect or are discarded.
+    /// transaction's offset commits also take effect or are discarded. With `topic_id`, a topic of the same name but with another id
+    /// counts as unknown.
     ///
     /// # Errors
     /// The codes that a transaction coordinator expects: UNKNOWN_TOPIC_OR_PARTITION or NOT_LEADER_OR_FOLLOWER
@@ -53,11 +54,16 @@ impl Transactions {
     pub fn append_marker(
         &self,
         id: &TopicPartition,
+        topic_id: Option<Uuid>,
         end: TransactionEnd,
     ) -> Result<AppendedMarker, ErrorCode> {
         let topic = self.node.replicas.topic(&id.topic);
         let partition = topic.and_then(|topic| topic.partition(id.partition));
         let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        if let Some(topic_id) = topic_id.filter(|topic_id| *topic_id != partition.topic_id()) {
+            tracing::info!(partition = %id, %topic_id, "rejected a transaction marker for another topic of the same name");
+            return Err(ErrorCode::UnknownTopicOrPartition);
+        }
         let mut leader_epoch = LeaderEpoch::NONE;
         let mut append = || {
             let TransactionEnd { producer, marker, transaction_version } = end;

@@ -3,13 +3,14 @@
 
 use std::sync::Arc;
 
-use model::{BatchHeader, ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
+use model::{BatchHeader, ErrorCode, ProducerEpoch, ProducerId};
 use node::clock;
 use protocol::Str;
 use replication::{Partition, PartitionError};
 use storage::producer_state::VerificationGuard;
 
 use crate::Transactions;
+use crate::topic_ids::PartitionWithId;
 
 /// The client's transaction features, as implied by the request version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +32,7 @@ pub struct Verification {
     pub partitions: Vec<Unverified>,
 }
 
-/// A partition in which the transaction has no records yet.
+/// A partition in which the transaction has no records yet, or none from the current leader epoch.
 #[derive(Clone, Debug)]
 pub struct Unverified {
     pub partition: Arc<Partition>,
@@ -39,7 +40,7 @@ pub struct Unverified {
 }
 
 impl Unverified {
-    /// Returns `None` if no verification is needed, because the transaction already has records there.
+    /// Returns `None` if no verification is needed, because the transaction already has records there from this leader epoch.
     ///
     /// # Errors
     /// This broker does not lead the partition.
@@ -58,8 +59,8 @@ impl Transactions {
     /// Verifies with the coordinator and passes the result to the partitions. Returns one code per partition,
     /// mapped to those that producers know.
     pub async fn verify(&self, verification: &Verification) -> Vec<ErrorCode> {
-        let partitions: Vec<TopicPartition> =
-            verification.partitions.iter().map(|unverified| unverified.partition.id().clone()).collect();
+        let partitions = verification.partitions.iter().map(|unverified| &unverified.partition);
+        let partitions = partitions.map(|partition| (partition.id().clone(), partition.topic_id())).collect();
         let codes = self.verify_or_add(verification, partitions).await;
         assert_eq!(codes.len(), verification.partitions.len(), "one code for each partition");
         for (unverified, code) in verification.partitions.iter().zip(&codes) {
@@ -78,7 +79,7 @@ impl Transactions {
     async fn verify_or_add(
         &self,
         verification: &Verification,
-        partitions: Vec<TopicPartition>,
+        partitions: Vec<PartitionWithId>,
     ) -> Vec<ErrorCode> {
         let adds = verification.support == TransactionSupport::ImplicitAdd;
         let transaction = (&verification.transactional_id, verification.producer);

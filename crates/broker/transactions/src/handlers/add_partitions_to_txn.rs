@@ -25,7 +25,7 @@ use protocol::{Decoder, UnknownTags};
 use security::acl::ResourceType;
 
 use super::replies;
-use crate::{Context, Transactions};
+use crate::{Context, Transactions, topic_ids};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
 const PRODUCER_FENCED_SINCE: i16 = 2;
@@ -94,6 +94,10 @@ async fn ask(
             if version >= EPOCH_BUMP_SINCE { TransactionVersion::V2 } else { TransactionVersion::V0 };
         TxnRequest::AddPartitions { transactional_id, producer, partitions, client_version }
     };
+    let with_id =
+        |topic: &AddPartitionsToTxnTopic| Some((topic.name.clone(), topic_ids::decode(&topic.unknown_tags)?));
+    let topics = transaction.topics.iter().filter_map(with_id).collect();
+    let request = TxnRequest::WithTopicIds { producer_id: producer.0, topics, request: Box::new(request) };
     let error = match replies::ask(service, &transaction.transactional_id, request).await {
         Ok(TxnResponse::VerifyPartitions(codes)) => return codes,
         Ok(TxnResponse::AddPartitions(error)) | Err(error) => error,

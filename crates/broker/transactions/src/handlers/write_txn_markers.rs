@@ -20,9 +20,8 @@ use protocol::messages::write_txn_markers::{
 use protocol::{Decoder, Str, UnknownTags};
 use tokio::time::Instant;
 
-use crate::Context;
-use crate::Transactions;
 use crate::markers::{AppendedMarker, TransactionEnd};
+use crate::{Context, Transactions, topic_ids};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
 
@@ -56,14 +55,14 @@ fn append(service: &Transactions, marker: WritableTxnMarker) -> (i64, Vec<Topic>
     };
     let requested = marker.topics.into_iter().filter(|topic| !topic.partition_indexes.is_empty());
     let topics = requested.map(|topic| {
-        let name = truncate_topic_name(&topic.name);
+        let (name, topic_id) = (truncate_topic_name(&topic.name), topic_ids::decode(&topic.unknown_tags));
         let append = |index: i32| {
             let id = TopicPartition::new(name, index);
             // Negative transaction versions do not exist.
             if end.transaction_version < 0 {
                 return (index, Err(ErrorCode::UnknownServerError));
             }
-            (index, service.append_marker(&id, end))
+            (index, service.append_marker(&id, topic_id, end))
         };
         let partitions = topic.partition_indexes.iter().map(|index| append(*index)).collect();
         (topic.name.clone(), partitions)

@@ -13,7 +13,7 @@ use coordinator::runtime::Submitted;
 use coordinator::txn::{Markers, TxnRequest, TxnResponse};
 use futures_util::future::{join, join_all};
 use metadata::MetadataImage;
-use model::{BrokerId, EndTxnMarker, ErrorCode, TopicPartition, TransactionMarker};
+use model::{BrokerId, EndTxnMarker, ErrorCode, TopicPartition, TransactionMarker, Uuid};
 use node::clock;
 use parking_lot::Mutex;
 use supervisor::spawn_restarting;
@@ -188,18 +188,20 @@ impl MarkerWriter {
     ) -> Vec<Outcome> {
         let mut outcomes = vec![Outcome::Retry; partitions.len()];
         let mut appended = Vec::new();
-        let mut by_leader: BTreeMap<BrokerId, Vec<usize>> = BTreeMap::new();
+        let mut by_leader: BTreeMap<BrokerId, Vec<(usize, Uuid)>> = BTreeMap::new();
         for (position, id) in partitions.iter().enumerate() {
             match route(&image, markers, id) {
                 Route::Skip => outcomes[position] = Outcome::Done,
                 Route::Wait => {}
-                Route::Leader(leader) if leader == self.service.node.node_id => {
-                    match self.service.append_marker(id, end) {
+                Route::Leader(leader, topic_id) if leader == self.service.node.node_id => {
+                    match self.service.append_marker(id, Some(topic_id), end) {
                         Ok(marker) => appended.push((position, marker)),
                         Err(error) => outcomes[position] = outcome(id, error),
                     }
                 }
-                Route::Leader(leader) => by_leader.entry(leader).or_default().push(position),
+                Route::Leader(leader, topic_id) => {
+                    by_leader.entry(leader).or_default().push((position, topic_id));
+                }
             }
         }
         let deadline = Instant::now() + Duration::from_millis(self.coordinator.commit_timeout_ms);
@@ -207,9 +209,14 @@ impl MarkerWriter {
             (position, marker.committed(deadline).await.err().unwrap_or(ErrorCode::None))
         });
         let by_leader = by_leader.into_iter().map(|(leader, positions)| {
-            let ids = positions.iter().map(|&position| partitions[position].clone()).collect();
+            let ids = positions
+                .iter()
+                .map(|&(position, topic_id)| (partitions[position].clone(), topic_id))
+                .collect();
             let written = self.coordinator.remote.write_markers(&image, leader, end, ids);
-            async move { positions.into_iter().zip(written.await).collect::<Vec<_>>() }
+            async move {
+                positions.into_iter().map(|(position, _)| position).zip(written.await).collect::<Vec<_>>()
+            }
         });
         let (here, by_leader) = join(join_all(here), join_all(by_leader)).await;
         for (position, code) in here.into_iter().chain(by_leader.into_iter().flatten()) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use config::keys;
 use coordinator::txn::Producer;
 use metadata::MetadataImage;
-use model::{BrokerId, ErrorCode, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker};
+use model::{BrokerId, ErrorCode, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker, Uuid};
 use network::peer::{PeerClient, PeerPool};
 use node::live_configs::LiveConfigs;
 use node::request_batcher::RequestBatcher;
@@ -24,6 +24,7 @@ use protocol::messages::write_txn_markers::{
 use protocol::{Str, UnknownTags};
 
 use crate::markers::TransactionEnd;
+use crate::topic_ids::{self, PartitionWithId};
 
 const WRITE_TXN_MARKERS_VERSION: i16 = 2;
 /// AddPartitionsToTxn versions for verifying and for adding partitions.
@@ -40,7 +41,7 @@ pub(super) struct Remote {
     /// Separate connections for each purpose, because marker responses wait for replication.
     marker_clients: PeerPool,
     coordinator_clients: PeerPool,
-    markers: ByKey<BrokerId, (TransactionEnd, Vec<TopicPartition>)>,
+    markers: ByKey<BrokerId, (TransactionEnd, Vec<PartitionWithId>)>,
     /// Keyed by broker and by whether partitions are added.
     verify_batchers: ByKey<(BrokerId, bool), VerifyRequest>,
 }
@@ -50,7 +51,7 @@ pub(super) struct Remote {
 pub(super) struct VerifyRequest {
     pub(super) transactional_id: Str,
     pub(super) producer: Producer,
-    pub(super) partitions: Vec<TopicPartition>,
+    pub(super) partitions: Vec<PartitionWithId>,
 }
 
 impl Remote {
@@ -71,7 +72,7 @@ impl Remote {
         image: &MetadataImage,
         leader: BrokerId,
         end: TransactionEnd,
-        partitions: Vec<TopicPartition>,
+        partitions: Vec<PartitionWithId>,
     ) -> Codes {
         let unreachable = vec![ErrorCode::NetworkException; partitions.len()];
         let Some(client) = self.marker_clients.broker(image, leader) else { return unreachable };
@@ -103,14 +104,14 @@ fn batcher<Key: Eq + Hash, Item>(by_key: &ByKey<Key, Item>, key: Key) -> Arc<Req
 
 async fn write_markers(
     client: Arc<PeerClient>,
-    batch: Vec<(TransactionEnd, Vec<TopicPartition>)>,
+    batch: Vec<(TransactionEnd, Vec<PartitionWithId>)>,
 ) -> Vec<Codes> {
-    let marker = |(end, partitions): &(TransactionEnd, Vec<TopicPartition>)| {
+    let marker = |(end, partitions): &(TransactionEnd, Vec<PartitionWithId>)| {
         let (ProducerId(producer_id), ProducerEpoch(producer_epoch)) = end.producer;
-        let topic = |(name, partition_indexes)| WritableTxnMarkerTopic {
+        let topic = |(name, topic_id, partition_indexes)| WritableTxnMarkerTopic {
             name,
             partition_indexes,
-            unknown_tags: UnknownTags::default(),
+            unknown_tags: topic_ids::encode(topic_id),
         };
         WritableTxnMarker {
             producer_id,
@@ -140,7 +141,7 @@ async fn write_markers(
 
 fn marker_codes(
     end: TransactionEnd,
-    partitions: &[TopicPartition],
+    partitions: &[PartitionWithId],
     result: Option<WritableTxnMarkerResult>,
 ) -> Codes {
     let result = result.filter(|result| result.producer_id == end.producer.0.0);
@@ -150,16 +151,16 @@ fn marker_codes(
         let partition = topic.partitions.iter().find(|of| of.partition_index == id.partition)?;
         Some(ErrorCode::from_code(partition.error_code))
     };
-    partitions.iter().map(|id| code(id).unwrap_or(ErrorCode::NetworkException)).collect()
+    partitions.iter().map(|(id, _)| code(id).unwrap_or(ErrorCode::NetworkException)).collect()
 }
 
 async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<VerifyRequest>) -> Vec<Codes> {
     let transaction = |verify_request: &VerifyRequest| {
         let (ProducerId(producer_id), ProducerEpoch(producer_epoch)) = verify_request.producer;
-        let topic = |(name, partitions)| AddPartitionsToTxnTopic {
+        let topic = |(name, topic_id, partitions)| AddPartitionsToTxnTopic {
             name,
             partitions,
-            unknown_tags: UnknownTags::default(),
+            unknown_tags: topic_ids::encode(topic_id),
         };
         AddPartitionsToTxnTransaction {
             transactional_id: verify_request.transactional_id.clone(),
@@ -190,7 +191,11 @@ async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<VerifyRequest>) -> 
         let result =
             results.next().filter(|result| result.transactional_id == verify_request.transactional_id);
         let topics = result.map(|result| result.topic_results).unwrap_or_default();
-        verify_request.partitions.iter().map(|id| verify_code(&topics, id).unwrap_or(otherwise)).collect()
+        verify_request
+            .partitions
+            .iter()
+            .map(|(id, _)| verify_code(&topics, id).unwrap_or(otherwise))
+            .collect()
     };
     batch.iter().map(codes).collect()
 }
@@ -201,12 +206,12 @@ fn verify_code(topics: &[AddPartitionsToTxnTopicResult], id: &TopicPartition) ->
     Some(ErrorCode::from_code(partition.partition_error_code))
 }
 
-fn by_topic(partitions: &[TopicPartition]) -> Vec<(Str, Vec<i32>)> {
-    let mut topics: Vec<(Str, Vec<i32>)> = Vec::new();
-    for id in partitions {
-        match topics.iter_mut().find(|(name, _)| **name == *id.topic) {
-            Some((_, indexes)) => indexes.push(id.partition),
-            None => topics.push((Str::from(&*id.topic), vec![id.partition])),
+fn by_topic(partitions: &[PartitionWithId]) -> Vec<(Str, Uuid, Vec<i32>)> {
+    let mut topics: Vec<(Str, Uuid, Vec<i32>)> = Vec::new();
+    for (id, topic_id) in partitions {
+        match topics.iter_mut().find(|(_, known, _)| known == topic_id) {
+            Some((_, _, indexes)) => indexes.push(id.partition),
+            None => topics.push((Str::from(&*id.topic), *topic_id, vec![id.partition])),
         }
     }
     topics

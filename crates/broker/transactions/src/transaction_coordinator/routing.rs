@@ -11,7 +11,8 @@ use model::{BrokerId, TopicPartition, Uuid};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Route {
-    Leader(BrokerId),
+    /// The leader, and the id of the topic. The leader refuses the marker if its metadata gives the name to another topic.
+    Leader(BrokerId, Uuid),
     /// The partition has no leader, or the marker is deferred and its topic is still deleted.
     Wait,
     /// No existing partition needs the marker.
@@ -24,8 +25,10 @@ pub(super) fn route(image: &MetadataImage, markers: &Markers, id: &TopicPartitio
         Some(topic_id) => image.topic_by_id(topic_id),
         None => image.topic(&id.topic).filter(|topic| !markers.skipped_topics.contains(&topic.id)),
     };
-    match topic.and_then(|topic| topic.partition(id.partition)) {
-        Some(partition) => partition.leader.map_or(Route::Wait, Route::Leader),
+    match topic.and_then(|topic| Some((topic.id, topic.partition(id.partition)?))) {
+        Some((topic_id, partition)) => {
+            partition.leader.map_or(Route::Wait, |leader| Route::Leader(leader, topic_id))
+        }
         None => Route::Skip,
     }
 }

@@ -3,12 +3,13 @@
 
 use coordinator::txn::{Producer, TransactionVersion, TxnRequest, TxnResponse};
 use metadata::MetadataImage;
-use model::{ErrorCode, TopicPartition};
+use model::ErrorCode;
 use node::topics::TRANSACTION_STATE;
 use protocol::Str;
 
 use super::TransactionCoordinator;
 use super::remote::VerifyRequest;
+use crate::topic_ids::PartitionWithId;
 
 impl TransactionCoordinator {
     /// Verifies that the partitions are part of the transaction or, with `adds`, adds them. Returns the
@@ -17,7 +18,7 @@ impl TransactionCoordinator {
         &self,
         image: &MetadataImage,
         (transactional_id, producer): (&Str, Producer),
-        partitions: Vec<TopicPartition>,
+        partitions: Vec<PartitionWithId>,
         adds: bool,
     ) -> Vec<ErrorCode> {
         let count = partitions.len();
@@ -31,6 +32,8 @@ impl TransactionCoordinator {
             let verify_request = VerifyRequest { transactional_id, producer, partitions };
             return self.remote.ask(image, coordinator, adds, verify_request).await;
         }
+        let topics = partitions.iter().map(|(id, topic_id)| (Str::from(&*id.topic), *topic_id)).collect();
+        let partitions = partitions.into_iter().map(|(id, _)| id).collect();
         let request = if adds {
             let (transactional_id, client_version) = (transactional_id.clone(), TransactionVersion::V2);
             TxnRequest::AddPartitions { transactional_id, producer, partitions, client_version }
@@ -38,6 +41,8 @@ impl TransactionCoordinator {
             let transactional_id = transactional_id.clone();
             TxnRequest::VerifyPartitions { transactional_id, producer, partitions }
         };
+        let request =
+            TxnRequest::WithTopicIds { producer_id: producer.0, topics, request: Box::new(request) };
         match self.submit(&transactional_id, request).outcome(self.commit_timeout_ms).await {
             Ok(TxnResponse::VerifyPartitions(codes)) => codes,
             Ok(TxnResponse::AddPartitions(error)) | Err(error) => vec![error; count],

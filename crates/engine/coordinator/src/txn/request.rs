@@ -27,6 +27,13 @@ pub enum TxnRequest {
         producer: Producer,
         partitions: Vec<TopicPartition>,
     },
+    /// A partition leader's `AddPartitions` or `VerifyPartitions`, with the id that each topic has there. The response is
+    /// `AddPartitions(ConcurrentTransactions)` if the transaction's markers might not reach those topics.
+    WithTopicIds {
+        producer_id: ProducerId,
+        topics: Vec<(Str, Uuid)>,
+        request: Box<TxnRequest>,
+    },
     EndTransaction {
         transactional_id: Str,
         producer: Producer,

@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::sync::Arc;
 
-use model::{ProducerEpoch, ProducerId, Uuid};
+use model::{ErrorCode, ProducerEpoch, ProducerId, Uuid};
 use timebase::{ClockSteps, Monotonic, Now};
 
 use super::transaction::Transaction;
@@ -123,9 +123,9 @@ impl Shard for TxnShard {
     type Response = TxnResponse;
     type Tag = TxnTag;
 
-    fn handle(&mut self, now: Now, ticket: Ticket, request: TxnRequest) -> Vec<TxnEffect> {
+    fn handle(&mut self, clocks: Now, ticket: Ticket, request: TxnRequest) -> Vec<TxnEffect> {
         // Requests only stamp records. A timeout starts when its record is replayed.
-        let now = now.wall;
+        let now = clocks.wall;
         let mut effects = Vec::with_capacity(1);
         let effect = match request {
             TxnRequest::InitProducerId(request) => self.init_producer_id(now, ticket, &request),
@@ -134,6 +134,12 @@ impl Shard for TxnShard {
             }
             TxnRequest::VerifyPartitions { transactional_id, producer, partitions } => {
                 self.verify_partitions(ticket, &transactional_id, producer, &partitions)
+            }
+            TxnRequest::WithTopicIds { producer_id, topics, request } => {
+                if topics.iter().all(|(name, topic_id)| self.may_write(producer_id, name, *topic_id)) {
+                    return self.handle(clocks, ticket, *request);
+                }
+                Effect::Reply(ticket, TxnResponse::AddPartitions(ErrorCode::ConcurrentTransactions))
             }
             TxnRequest::EndTransaction { transactional_id, producer, is_commit, client_version } => {
                 self.end_transaction((now, ticket), &transactional_id, producer, is_commit, client_version)

@@ -54,6 +54,9 @@ impl Log {
             !matches!(verdict, Ok(Verdict::Duplicate(_)) | Err(ProducerError::ReusedSequence { .. }));
         if is_new && header.attributes.is_transactional() && self.config.verifies_transactions {
             self.producers.check_verified(header)?;
+            if let Some(current) = self.epochs.entries().last() {
+                self.producers.check_reverified(header, *current)?;
+            }
         }
         match verdict? {
             Verdict::New => Ok(None),

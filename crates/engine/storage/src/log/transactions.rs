@@ -38,14 +38,15 @@ impl Log {
         self.append_checked(&batch, leader_epoch, now)
     }
 
-    /// See [`crate::producer_state::ProducerState::begin_verification`].
+    /// See [`crate::producer_state::ProducerState::begin_verification`]. An open transaction is verified again in each leader epoch.
     pub fn begin_verification(
         &mut self,
         batch: &BatchHeader,
         begins_at_zero: bool,
         now: Millis,
     ) -> Option<VerificationGuard> {
-        self.producers.begin_verification(batch, begins_at_zero, now)
+        let begun = self.producers.begin_verification(batch, begins_at_zero, now);
+        begun.or_else(|| self.producers.begin_reverification(batch, *self.epochs.entries().last()?, now))
     }
 
     /// See [`crate::producer_state::ProducerState::end_verification`].

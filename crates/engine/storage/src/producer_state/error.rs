@@ -25,6 +25,8 @@ pub enum ProducerError {
     NotTransactional { producer_id: ProducerId },
     #[error("Record was not part of an ongoing transaction")]
     NotVerified { producer_id: ProducerId },
+    #[error("The transaction of producer {producer_id} must be verified again after a leader change; retry")]
+    NotReverified { producer_id: ProducerId },
 }
 
 impl ProducerError {
@@ -37,6 +39,8 @@ impl ProducerError {
             Self::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
             Self::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,
             Self::NotTransactional { .. } | Self::NotVerified { .. } => ErrorCode::InvalidTxnState,
+            // Every producer retries this error.
+            Self::NotReverified { .. } => ErrorCode::NotEnoughReplicas,
         }
     }
 }

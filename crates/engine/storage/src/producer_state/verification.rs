@@ -8,12 +8,16 @@
 //!                     └─ abandon, marker ───┴─ marker ──▶ none
 //! ```
 //! The state is in memory only: after a restart or a truncation, verification is repeated.
+//!
+//! A transaction that is open from an earlier leader epoch is *inherited*, and is verified once more. It may have ended while the topic was
+//! deleted, with its marker still to come. Before transaction version 2, the batches of the producer's next transaction would then join it.
 
 use std::collections::HashMap;
 
-use model::{BatchHeader, Millis, ProducerEpoch, ProducerId};
+use model::{BatchHeader, LeaderEpoch, Millis, ProducerEpoch, ProducerId};
 
 use super::{NO_SEQUENCE, ProducerError, ProducerState};
+use crate::epoch_cache::EpochStart;
 
 /// Identifies one verification request. Its response counts only if the producer's state has not changed
 /// meanwhile.
@@ -35,6 +39,8 @@ struct Verification {
     lowest_sequence: i32,
     /// Set from transaction version 2 on, where each transaction has its own epoch.
     begins_at_zero: bool,
+    /// The leader epoch for which an inherited transaction is verified. `None` for a new transaction.
+    inherited_in: Option<LeaderEpoch>,
     is_verified: bool,
     asked_at: Millis,
 }
@@ -52,6 +58,51 @@ impl ProducerState {
         if self.has_open_transaction(batch.producer_id, batch.producer_epoch) {
             return None;
         }
+        Some(self.join_verification(batch, begins_at_zero, None, now))
+    }
+
+    /// Starts a verification if the batch continues a transaction that the `current` leader epoch has inherited.
+    pub(crate) fn begin_reverification(
+        &mut self,
+        batch: &BatchHeader,
+        current: EpochStart,
+        now: Millis,
+    ) -> Option<VerificationGuard> {
+        self.is_inherited(batch, current)
+            .then(|| self.join_verification(batch, false, Some(current.epoch), now))
+    }
+
+    /// Checks that the batch does not continue an inherited transaction without a verification in the `current` leader epoch.
+    pub(crate) fn check_reverified(
+        &self,
+        batch: &BatchHeader,
+        current: EpochStart,
+    ) -> Result<(), ProducerError> {
+        let producer_id = batch.producer_id;
+        let is_current =
+            |known: &Verification| known.is_verified && known.inherited_in == Some(current.epoch);
+        if self.is_inherited(batch, current)
+            && !self.verifications.by_producer.get(&producer_id).is_some_and(is_current)
+        {
+            return Err(ProducerError::NotReverified { producer_id });
+        }
+        Ok(())
+    }
+
+    fn is_inherited(&self, batch: &BatchHeader, current: EpochStart) -> bool {
+        let last = self.producers.get(&batch.producer_id).and_then(|entry| entry.batches.back());
+        last.is_none_or(|last| last.last_offset < current.start_offset)
+            && self.has_open_transaction(batch.producer_id, batch.producer_epoch)
+    }
+
+    /// Returns the guard of the producer's verification, which is started unless it is in progress.
+    fn join_verification(
+        &mut self,
+        batch: &BatchHeader,
+        begins_at_zero: bool,
+        inherited_in: Option<LeaderEpoch>,
+        now: Millis,
+    ) -> VerificationGuard {
         let verifications = &mut self.verifications;
         verifications.last_guard += 1;
         let new = Verification {
@@ -59,18 +110,19 @@ impl ProducerState {
             epoch: batch.producer_epoch,
             lowest_sequence: batch.base_sequence,
             begins_at_zero,
+            inherited_in,
             is_verified: false,
             asked_at: now,
         };
         let known = verifications.by_producer.entry(batch.producer_id).or_insert(new);
-        if known.epoch < new.epoch {
+        if (known.epoch, known.inherited_in) < (new.epoch, new.inherited_in) {
             *known = new;
         } else if known.epoch > new.epoch {
             // A stale epoch gets a guard that matches nothing, so its response is ignored.
-            return Some(new.guard);
+            return new.guard;
         }
         known.lowest_sequence = known.lowest_sequence.min(batch.base_sequence);
-        Some(known.guard)
+        known.guard
     }
 
     /// Records the coordinator's response. `is_known` means that the partition is part of the transaction.

@@ -67,7 +67,7 @@ fn producer(batch: &BatchHeader) -> (ProducerId, ProducerEpoch) {
 
 impl ToVerify {
     /// Returns `None` if no verification is needed, because the transaction already has records in all the
-    /// request's partitions.
+    /// request's partitions, from their current leader epochs.
     pub(super) fn of(context: &RequestContext, request: &ProduceRequest) -> Option<Self> {
         let transactional_id = request.transactional_id.clone()?;
         let support = match context.api_version {

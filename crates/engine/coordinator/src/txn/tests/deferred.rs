@@ -111,3 +111,26 @@ fn a_transaction_in_a_new_topic_of_the_same_name_leaves_the_old_one_alone() {
         due.iter().map(|it| (it.is_commit, it.deferred_for, it.skipped_topics.clone())).collect();
     assert_eq!(due, [(false, Some(OLD), vec![]), (true, None, vec![OLD])]);
 }
+
+#[test]
+fn a_leader_may_append_only_to_the_topic_that_the_coordinator_knows_under_its_name() {
+    const NEWER: Uuid = Uuid([3; 16]);
+    let mut world = after_deferred_abort();
+    *world.cluster.topic_id.lock() = Some(NEW);
+    world.add_orders();
+    let mut verify = |topic_id| {
+        let partitions = vec![TopicPartition::new("orders", 0)];
+        let request =
+            TxnRequest::VerifyPartitions { transactional_id: "app".into(), producer: PRODUCER, partitions };
+        let topics = vec![("orders".into(), topic_id)];
+        world.response(TxnRequest::WithTopicIds {
+            producer_id: PRODUCER.0,
+            topics,
+            request: Box::new(request),
+        })
+    };
+    let retry = TxnResponse::AddPartitions(ErrorCode::ConcurrentTransactions);
+    assert_eq!(verify(OLD), retry, "the restored topic awaits the deferred marker");
+    assert_eq!(verify(NEWER), retry, "the markers would miss a topic that the coordinator does not know");
+    assert_eq!(verify(NEW), TxnResponse::VerifyPartitions(vec![ErrorCode::None]));
+}

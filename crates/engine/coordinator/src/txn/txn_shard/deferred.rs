@@ -54,6 +54,14 @@ impl TxnShard {
         self.deferred_topics(producer_id).any(|id| self.host.topic_id(&partition.topic) == Some(id))
     }
 
+    /// Returns whether the producer may write to the topic that has `name` and `topic_id` on a partition's leader.
+    ///
+    /// Markers go to the topics that this broker's metadata has under the name, so it must agree with the leader's. A later
+    /// coordinator knows at least as much, because it has seen its own election.
+    pub(super) fn may_write(&self, producer_id: ProducerId, name: &str, topic_id: Uuid) -> bool {
+        self.host.topic_id(name) == Some(topic_id) && !self.deferred.contains(&(producer_id, topic_id))
+    }
+
     /// Updates the index after a transactional id's record was replayed.
     pub(in crate::txn) fn follow_deferred(
         &mut self,

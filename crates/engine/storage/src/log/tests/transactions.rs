@@ -106,3 +106,37 @@ fn unverified_transactional_writes_are_rejected() {
     let reused = write(&mut log, 0, 1).unwrap_err();
     assert!(matches!(reused, AppendError::Producer(ProducerError::ReusedSequence { .. })), "{reused}");
 }
+
+#[test]
+fn an_open_transaction_is_verified_again_in_each_leader_epoch() {
+    let mut log = empty_log();
+    write(&mut log, 0, 0).unwrap();
+    log.update_config(LogConfig::default());
+    let batch = |sequence| {
+        BatchOf { producer: Some((7, 0, sequence)), attributes: 0x10, ..BatchOf::default() }.valid()
+    };
+    let begin = |log: &mut Log, sequence| log.begin_verification(&batch(sequence).header, false, NOW);
+    let is_held = |log: &mut Log, epoch| {
+        let appended = log.append_as_leader(&batch(1), LeaderEpoch(epoch), NOW);
+        matches!(appended, Err(AppendError::Producer(ProducerError::NotReverified { .. })))
+    };
+    assert_eq!(begin(&mut log, 1), None);
+
+    log.assign_epoch_start(LeaderEpoch(1));
+    assert!(is_held(&mut log, 1));
+    let outdated = begin(&mut log, 1).unwrap();
+    assert!(is_held(&mut log, 1));
+    log.end_verification(ProducerId(7), outdated, true);
+
+    log.assign_epoch_start(LeaderEpoch(2));
+    assert!(is_held(&mut log, 2));
+    // After a leader change, the first batch is often a retry of one that is already stored.
+    let guard = begin(&mut log, 0).unwrap();
+    log.end_verification(ProducerId(7), outdated, true);
+    assert!(is_held(&mut log, 2));
+    log.end_verification(ProducerId(7), guard, true);
+    assert!(log.append_as_leader(&batch(0), LeaderEpoch(2), NOW).unwrap().is_duplicate);
+    assert_eq!(log.append_as_leader(&batch(1), LeaderEpoch(2), NOW).unwrap().base_offset, Offset(1));
+    assert_eq!(begin(&mut log, 2), None);
+    assert_eq!(log.append_as_leader(&batch(2), LeaderEpoch(2), NOW).unwrap().base_offset, Offset(2));
+}
