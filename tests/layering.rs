@@ -44,7 +44,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("client", &["model", "protocol", "security", "config", "transport"]),
     ("health", &["model", "protocol", "client"]),
     ("record-codec", &["model", "protocol", "client", "schema-formats"]),
-    ("query", &["model", "client"]),
+    ("query", &["model", "client", "schema-formats"]),
     (
         "commands",
         &[

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use testkit::requests::{topic, with_configs};
-use tests::broker_process::BrokerProcess;
+use tests::broker_process::{BrokerProcess, binary};
 use tests::tool::Tool;
 
 use super::harness::{Registry, start, start_cluster};
@@ -50,6 +50,16 @@ fn confluent_python_client_evolves_and_deletes_a_subject() {
     Tool::python("serializers.py")
         .args([&broker.address().to_string(), &registry.url(), "evolve"])
         .succeeds();
+}
+
+/// `SEED=7` chooses other records and conditions.
+#[test]
+#[ignore = "tier 2: needs python"]
+fn filters_and_sql_agree_with_duckdb_in_every_format() {
+    let (broker, registry) = start(&[]);
+    let seed = std::env::var("SEED").unwrap_or_else(|_| "0".to_owned());
+    let arguments = [binary().display().to_string(), broker.address().to_string(), registry.url(), seed];
+    Tool::python("typed_queries.py").args(arguments).succeeds();
 }
 
 #[test]

@@ -37,8 +37,9 @@ pub fn run(input: &[u8]) {
     if text.matches(['(', '!']).count() + text.matches("not").count() > 60 {
         return;
     }
+    // An unknown condition and its negation both match nothing.
+    assert!(!(is_true && Filter::parse(&format!("not ({text})")).unwrap().is_true(&record)), "{text}");
     for (law, expected) in [
-        (format!("not ({text})"), !is_true),
         (format!("false or {text}"), is_true),
         (format!("true && ({text})"), is_true),
         (format!("{text} || true"), true),

@@ -104,3 +104,19 @@ fn validating_topic_refuses_a_plain_record_and_the_flag_is_named() {
     fixture.stdout("produce orders --value text --value-schema latest");
     assert_eq!(fixture.stdout("consume orders"), "\"text\"\n");
 }
+
+#[test]
+fn copies_keep_union_branches_and_filter_by_the_types_of_the_schema() {
+    let fixture = Fixture::new(&[]);
+    let amount = json!({ "type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2 });
+    let event =
+        |name| json!({ "type": "record", "name": name, "fields": [{ "name": "amount", "type": amount }] });
+    fixture.registry.register("events-value", &json!([event("Paid"), event("Refunded")]).to_string());
+    let (paid, refunded) = (r#"{"Paid":{"amount":"99.00"}}"#, r#"{"Refunded":{"amount":"250.00"}}"#);
+    let lines = format!("{paid}\n{refunded}\n");
+    fixture.tool("produce events --create --value-schema latest").stdin(lines.clone()).succeeds();
+    assert_eq!(fixture.stdout("consume events"), lines);
+    fixture.stdout("topic copy events large --filter value.amount>100");
+    assert_eq!(fixture.stdout("consume large --decode").trim(), refunded);
+    fixture.expect("consume events --filter value.amuont>100", 0, "has the field \"value.amuont\"");
+}

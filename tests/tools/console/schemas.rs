@@ -37,7 +37,7 @@ fn start() -> (BrokerProcess, Console) {
     produce(&broker, "1", 1..=20);
     produce(&broker, registry.get("/schemas/ids/2")["guid"].as_str().unwrap(), 21..=21);
     for value in ["\0\0\0\0\u{1}\u{2}", "\0\0\0\0\u{9}text"] {
-        console.post("/topics/orders/messages", &json!({ "value": value }));
+        console.post("/topics/orders/messages", &json!({ "value": value, "raw": true }));
     }
     (broker, console)
 }
@@ -83,6 +83,42 @@ fn records_are_decoded_and_filtered_by_their_fields() {
 }
 
 #[test]
+fn produce_form_encodes_with_the_latest_schema() {
+    let (broker, console) = start();
+    let value = r#"{"id":77,"note":"form","at":1782907230250001}"#;
+    let written = console.post("/topics/orders/messages", &json!({ "key": "k", "value": value }));
+    assert_eq!((&written["value_schema"], &written["key_schema"]), (&json!("2"), &Value::Null));
+    assert!(written["command"].as_str().unwrap().contains("--value-schema 2"), "{written}");
+    let stored = broker.ottla(&["consume", "orders", "--filter", "value.id == 77", "-f", "%k %v"]).stdout();
+    assert_eq!(stored, format!("k {value}"));
+    let (_, reason) = console.refused("/topics/orders/messages", &json!({ "value": r#"{"id":"x"}"# }));
+    assert!(reason.contains("schema 2 of orders-value: value: id: "), "{reason}");
+
+    let page = console.get("/topics/orders/messages?filter=value.at%3E%272026-07-01%27+or+value.typo");
+    assert_eq!(page["messages"].as_array().unwrap().len(), 1);
+    assert_eq!(page["messages"][0]["value"]["schema"]["id"], "2");
+    assert!(page["warnings"].to_string().contains("value.typo"), "{page}");
+}
+
+#[test]
+fn a_record_is_decoded_only_as_far_as_it_is_shown() {
+    let (broker, registry) = harness::start(&[ON]);
+    let console = Console::at(broker.console_address().expect("a console"));
+    console.post("/topics", &json!({ "name": "large" }));
+    let items = json!({ "type": "enum", "name": "E", "symbols": ["x".repeat(100)] });
+    registry.register("large-value", &json!({ "type": "array", "items": items }).to_string());
+    // An array of 100,000 symbols, which is 10 MB of JSON.
+    let record = [&[0, 0, 0, 0, 1, 0xc0, 0x9a, 0x0c][..], &vec![0; 100_001]].concat();
+    broker.ottla(&["produce", "large", "--encoding", "binary"]).stdin(record).succeeds();
+    let page = console.get("/topics/large/messages");
+    let start = &page["messages"][0]["value"]["schema"]["decoded"];
+    assert_eq!((start["text"].as_str().unwrap().len(), &start["is_longer"]), (4096, &json!(true)));
+    assert!(start["bytes"].as_u64().unwrap() < 4200, "{}", start["bytes"]);
+    let search = console.get("/topics/large/messages?text=absent");
+    assert!(search["missing"].to_string().contains("larger than 8 MiB"), "{search}");
+}
+
+#[test]
 fn pages_show_versions_and_change_the_compatibility_level() {
     let (broker, console) = start();
     let row = json!({ "name": "orders-value", "format": "AVRO", "version": 2, "id": 2, "compatibility": "BACKWARD" });
@@ -92,7 +128,7 @@ fn pages_show_versions_and_change_the_compatibility_level() {
     let topic = console.get("/topics/orders/schemas");
     assert_eq!(topic["subjects"], json!([row]));
     assert_eq!(topic["validation"]["confluent.value.schema.validation"], "true");
-    let (_, reason) = console.refused("/topics/orders/messages", &json!({ "value": "plain" }));
+    let (_, reason) = console.refused("/topics/orders/messages", &json!({ "value": "plain", "raw": true }));
     assert!(reason.contains("schema id"), "{reason}");
 
     let subject = console.get("/schemas/orders-value");

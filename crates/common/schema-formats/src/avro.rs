@@ -1,7 +1,7 @@
 //! Avro (specification 1.12). Where the specification leaves a choice, this follows the Java library, which other registries use.
 //!
 //! Payloads are converted with the writer's schema alone: there are no container files and no reader schemas. In JSON, a
-//! union is its bare value, a decimal is a string, and bytes are `{"base64": …}` as elsewhere in `ottla`.
+//! union is its bare value unless that is ambiguous, a decimal is a string, and bytes are `{"base64": …}` as elsewhere in `ottla`.
 
 mod compare;
 mod cursor;
@@ -17,16 +17,17 @@ mod report;
 mod rules;
 mod short;
 mod types;
+mod unions;
 mod validate;
-
-use serde_json::Value;
 
 use self::print::Form;
 use self::types::Graph;
 use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
+use crate::json::Json;
 use crate::layout::Layout;
 use crate::source::{Dependency, Strictness};
+use crate::value::Visitor;
 
 #[derive(Debug)]
 pub(crate) struct Schema(Graph);
@@ -75,12 +76,12 @@ impl Schema {
         validate::validate(&self.0, payload).map_err(PayloadError)
     }
 
-    pub(crate) fn decode(&self, payload: &[u8]) -> Result<String, PayloadError> {
-        decode::decode(&self.0, payload).map_err(PayloadError)
+    pub(crate) fn visit(&self, payload: &[u8], visitor: &mut dyn Visitor) -> Result<(), PayloadError> {
+        decode::visit(&self.0, payload, visitor).map_err(PayloadError)
     }
 
-    pub(crate) fn encode(&self, value: &Value) -> Result<Vec<u8>, PayloadError> {
-        encode::encode(&self.0, value).map_err(PayloadError)
+    pub(crate) fn encode_json(&self, json: &Json, bytes_max: usize) -> Result<Vec<u8>, PayloadError> {
+        encode::encode(&self.0, json, bytes_max).map_err(PayloadError)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Avro, Protobuf and JSON Schema: parsing, printing, comparing, and converting payloads to and from JSON.
+//! Avro, Protobuf and JSON Schema: parsing, printing, comparing, reading payloads as typed values, and converting them to and from JSON.
 //!
 //! The crate is pure: it has no clock and does no I/O, so a reference resolves only to a [`Dependency`] that the
 //! caller supplies. Every operation is bounded in time, memory and stack depth, whatever its input.
@@ -16,8 +16,9 @@ pub mod layout;
 mod protobuf;
 mod schema;
 mod source;
+pub mod value;
 
 pub use comparison::{Comparison, Difference, Policy};
 pub use error::{PayloadError, SchemaError};
-pub use schema::Schema;
+pub use schema::{ENCODED_BYTES_MAX, Schema};
 pub use source::{Dependency, Format, Rendering, SCHEMA_BYTES_MAX, Source, Strictness};

@@ -17,6 +17,7 @@ mod check;
 mod compare;
 mod decode;
 mod encode;
+mod fields;
 mod input;
 mod layout;
 mod lexer;
@@ -35,13 +36,16 @@ mod wire;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use prost_reflect::prost_types::field_descriptor_proto::Type;
 
 use self::input::{Input, Origin};
 use self::types::Types;
 use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
+use crate::json::Json;
 use crate::layout::Layout;
 use crate::source::{Dependency, Strictness};
+use crate::value::Visitor;
 
 /// Number of message names that an error lists.
 const NAMES_LISTED_MAX: usize = 20;
@@ -131,19 +135,45 @@ impl Schema {
     }
 
     pub(crate) fn validate(&self, message_path: &[u32], payload: &[u8]) -> Result<(), PayloadError> {
-        validate::validate(&self.types, self.message(message_path)?, payload)
+        self.message_of(message_path, payload).map(drop)
     }
 
-    pub(crate) fn decode(&self, message_path: &[u32], payload: &[u8]) -> Result<String, PayloadError> {
-        decode::decode(&self.types, self.message(message_path)?, payload)
-    }
-
-    pub(crate) fn encode(
+    pub(crate) fn visit(
         &self,
         message_path: &[u32],
-        value: &serde_json::Value,
-    ) -> Result<Vec<u8>, PayloadError> {
-        encode::encode(&self.types, self.message(message_path)?, value)
+        payload: &[u8],
+        visitor: &mut dyn Visitor,
+    ) -> Result<(), PayloadError> {
+        let message = self.message_of(message_path, payload)?;
+        decode::visit(&self.types, (message, self.message(&[])?), payload, visitor)
+    }
+
+    pub(crate) fn encode_json(&self, message_path: &[u32], json: &Json) -> Result<Vec<u8>, PayloadError> {
+        encode::encode(&self.types, self.message(message_path)?, json)
+    }
+
+    /// Returns the type of a payload after validating it. Clients that count a proto2 group among the nested types can use
+    /// one as a record's type, so that reading of the path is tried second.
+    fn message_of(&self, path: &[u32], payload: &[u8]) -> Result<&types::Message, PayloadError> {
+        let validated = |message| validate::validate(&self.types, message, payload).map(|()| message);
+        self.message(path).and_then(validated).or_else(|error| {
+            self.message_by_descriptor(path).and_then(|message| validated(message).ok()).ok_or(error)
+        })
+    }
+
+    /// Follows a path through all nested types, unless it leads neither to a group nor through one.
+    fn message_by_descriptor(&self, path: &[u32]) -> Option<&types::Message> {
+        let (first, rest) = path.split_first()?;
+        let (mut message, mut has_group) = (self.message(&[*first]).ok()?, false);
+        for index in rest {
+            let nested =
+                self.types.message(message.descriptor.child_messages().nth(*index as usize)?.full_name())?;
+            has_group |= message.fields.iter().any(|field| {
+                field.kind == Type::Group && std::ptr::eq(&self.types.messages[field.target], nested)
+            });
+            message = nested;
+        }
+        (has_group && !message.is_map_entry).then_some(message)
     }
 
     /// Returns the message at `path`, or the first one for an empty path.

@@ -1,12 +1,15 @@
 //! A parsed schema of any format.
 
-use serde_json::Value;
-
 use crate::comparison::{Comparison, Difference, Policy};
 use crate::error::{PayloadError, SchemaError};
+use crate::json::Json;
 use crate::layout::Layout;
 use crate::source::{Format, Rendering, Source, Strictness};
+use crate::value::{JsonText, JsonWriter, Visitor};
 use crate::{avro, json_schema, protobuf};
+
+/// No cluster accepts a record this large.
+pub const ENCODED_BYTES_MAX: usize = 128 << 20;
 
 /// A parsed schema with its references resolved.
 ///
@@ -159,15 +162,59 @@ impl Schema {
         }
     }
 
+    /// Passes the typed values of an Avro or Protobuf payload to `visitor`, until it stops.
+    ///
+    /// A few bytes of Protobuf can stand for thousands of zero values, so a visitor that must be quick counts the events.
+    ///
+    /// # Errors
+    /// The payload does not match, or the format is JSON Schema, whose payloads have only the types of JSON.
+    pub fn visit(
+        &self,
+        message_path: &[u32],
+        payload: &[u8],
+        visitor: &mut dyn Visitor,
+    ) -> Result<(), PayloadError> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.visit(payload, visitor),
+            Parsed::Json(_) => Err(PayloadError("a JSON Schema payload is JSON text".to_owned())),
+            Parsed::Protobuf(schema) => schema.visit(message_path, payload, visitor),
+        }
+    }
+
     /// Converts a payload to one line of JSON.
     ///
     /// # Errors
     /// The payload cannot be decoded.
     pub fn decode(&self, message_path: &[u32], payload: &[u8]) -> Result<String, PayloadError> {
-        match &self.0 {
-            Parsed::Avro(schema) => schema.decode(payload),
-            Parsed::Json(_) => json_schema::decode(payload),
-            Parsed::Protobuf(schema) => schema.decode(message_path, payload),
+        self.decode_within(message_path, payload, usize::MAX).map(|json| json.text)
+    }
+
+    /// Converts a payload to JSON. For Avro and Protobuf, stops once the text is longer than `bytes_max`.
+    ///
+    /// # Errors
+    /// The payload cannot be decoded, or its JSON is out of all proportion to it.
+    pub fn decode_within(
+        &self,
+        message_path: &[u32],
+        payload: &[u8],
+        bytes_max: usize,
+    ) -> Result<JsonText, PayloadError> {
+        // Names, enum symbols and zero values can be arbitrarily long, yet take at most one byte of a payload.
+        let (expansion_max, spare_bytes) = match self.0 {
+            Parsed::Avro(_) => (128, 256 << 10),
+            Parsed::Protobuf(_) => (32, 4 << 20),
+            Parsed::Json(_) => {
+                return Ok(JsonText { text: json_schema::decode(payload)?, ..JsonText::default() });
+            }
+        };
+        let limit = payload.len().saturating_mul(expansion_max).saturating_add(spare_bytes);
+        let mut writer = JsonWriter::new(self.format(), bytes_max.min(limit));
+        self.visit(message_path, payload, &mut writer)?;
+        match writer.finish() {
+            json if json.is_truncated && limit < bytes_max => Err(PayloadError(format!(
+                "the decoded text exceeds {limit} bytes, which is too large to show"
+            ))),
+            json => Ok(json),
         }
     }
 
@@ -177,14 +224,31 @@ impl Schema {
     /// # Errors
     /// The value does not match.
     pub fn encode(&self, message_path: &[u32], json: &[u8]) -> Result<Vec<u8>, PayloadError> {
-        let value = || {
-            serde_json::from_slice::<Value>(json)
-                .map_err(|error| PayloadError(format!("not valid JSON: {error}")))
+        self.encode_within(message_path, json, ENCODED_BYTES_MAX)
+    }
+
+    /// Like [`Self::encode`], but fails once Avro's defaults and fixed types have expanded the value beyond `bytes_max`.
+    ///
+    /// # Errors
+    /// The value does not match, or is too large.
+    pub fn encode_within(
+        &self,
+        message_path: &[u32],
+        json: &[u8],
+        bytes_max: usize,
+    ) -> Result<Vec<u8>, PayloadError> {
+        let invalid = |error: &dyn std::fmt::Display| PayloadError(format!("not valid JSON: {error}"));
+        let tree = || {
+            let text = str::from_utf8(json).map_err(|error| invalid(&error))?;
+            Json::parse_payload(text).map_err(|error| invalid(&error))
         };
         match &self.0 {
-            Parsed::Avro(schema) => schema.encode(&value()?),
+            Parsed::Avro(schema) => schema.encode_json(&tree()?, bytes_max),
             Parsed::Json(schema) => schema.encode(json),
-            Parsed::Protobuf(schema) => schema.encode(message_path, &value()?),
+            Parsed::Protobuf(schema) => schema.encode_json(message_path, &tree()?),
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

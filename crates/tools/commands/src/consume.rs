@@ -4,7 +4,6 @@ mod format;
 mod partitions;
 mod printer;
 mod queue;
-pub(crate) mod schemas;
 mod source;
 pub(crate) mod stdout;
 mod tail;
@@ -18,13 +17,13 @@ use clap::Args;
 use client::admin::offsets::OffsetSpec;
 
 use super::common::{Common, Session};
+use super::decoding::{SchemaArgs, Schemas};
 use super::ui::{Failure, Outcome, Output};
 use super::words::Position;
 use format::Format;
 use printer::Printer;
 use query::Filter;
 use queue::QueueArgs;
-use schemas::{SchemaArgs, Schemas};
 use source::Source;
 use stdout::{Stdout, Stop};
 use topics::Selection;
@@ -48,6 +47,7 @@ const HELP: &str = "Examples:
 Expressions: ==, !=, <, <=, >, >=, contains, matches (a regular expression), and, or, not, parentheses.
   value and key are parsed as JSON if possible: value.items[0].id; header.NAME, topic, partition, offset,
   timestamp (which may be compared with a time: timestamp > \"5m ago\").
+  As in SQL, no comparison matches a missing field, except == null.
   raw.value and raw.key are always text: raw.value contains \"refund\" searches a whole JSON value.
 
 Formats: %t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %d time, %T timestamp,
@@ -172,6 +172,7 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
         () = stop.requested() => return Ok(Outcome::written()),
     };
     let printed = Box::pin(print_records(&mut source, &mut printer, &mut stop)).await;
+    args.filter.iter().for_each(|filter| printer.schemas.warn_of(filter));
     let failures = tokio::select! {
         biased;
         failures = Box::pin(source.close()) => failures,

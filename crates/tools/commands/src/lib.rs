@@ -21,6 +21,7 @@ mod connection;
 mod consume;
 mod controllers;
 mod debug;
+mod decoding;
 mod doctor;
 mod feature;
 mod group;

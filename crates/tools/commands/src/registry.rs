@@ -10,7 +10,7 @@ use super::ui::{Failure, INCOMPATIBLE_SCHEMA};
 
 pub(crate) const URL: &str = "schema.registry.url";
 
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, Debug, Default)]
 pub(crate) struct RegistryArgs {
     /// The schema registry, short for -X schema.registry.url=URL [default: the one built into the brokers]
     #[arg(long, value_name = "URL,…", help_heading = CONNECTION_HEADING)]

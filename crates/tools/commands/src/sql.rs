@@ -13,10 +13,10 @@ use client::now_ms;
 use query::{Query, Scan, ScanOptions};
 
 use super::common::{Common, Session};
-use super::consume::schemas::{SchemaArgs, Schemas};
 use super::consume::stdout::Stop;
 use super::ui::{Failure, Outcome};
 use super::words::parse_size;
+use crate::decoding::{SchemaArgs, Schemas};
 use run::{Options, Run};
 
 /// More than the longest statement, so that the parser reports the limit.

@@ -5,6 +5,8 @@ use std::ops::Range;
 
 use crate::Value;
 use crate::expr::{Comparison, Expr, Op, Part};
+use crate::time::MILLISECONDS_END;
+use crate::value::Number;
 
 const ALL: Range<i64> = i64::MIN..i64::MAX;
 
@@ -69,7 +71,7 @@ impl Bounds {
         let found = match (op, &operands[..]) {
             (Op::And, _) => operands.iter().map(Self::of).reduce(Self::and),
             (Op::Or, _) => operands.iter().map(Self::of).reduce(Self::or),
-            (Op::Compare(how) | Op::LooseCompare(how), [a, b]) => {
+            (Op::Compare(how), [a, b]) => {
                 Some(Self::compared(a, *how, b).and(Self::compared(b, mirror(*how), a)))
             }
             (Op::Between, [a, low, high]) => {
@@ -86,9 +88,14 @@ impl Bounds {
 
     fn compared(a: &Expr, how: Comparison, b: &Expr) -> Self {
         let all = Self::default();
-        let (Expr::Part(part), Expr::Literal(Value::Int(number) | Value::Time(number))) = (a, b) else {
+        let (Expr::Part(part), Expr::Literal(literal @ (Value::Int(_) | Value::Time(_)))) = (a, b) else {
             return all;
         };
+        let Some(Number::Int(number)) = &literal.to_number() else { return all };
+        // Such a number may count another unit than milliseconds.
+        if (*part == Part::Time || literal.is_time()) && number.unsigned_abs() >= MILLISECONDS_END {
+            return all;
+        }
         let range = match (how, number.checked_add(1)) {
             (Comparison::NotEqual, _) | (_, None) => return all,
             (Comparison::Equal, Some(next)) => *number..next,

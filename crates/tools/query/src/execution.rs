@@ -7,12 +7,12 @@ mod memory;
 mod rows;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
 
-use client::Record;
-
-use crate::Value;
-use crate::expr::{Budget, Expr, Input, Syntax};
-use crate::plan::Plan;
+use crate::expr::{Budget, Expr, Input, Remark, Remarks, remarks};
+use crate::plan::{AggregateKind, Plan};
+use crate::value::number_in;
+use crate::{Decoded, Value};
 use groups::Groups;
 use latest::Latest;
 pub use memory::ExecutionError;
@@ -28,38 +28,39 @@ pub struct Execution {
     latest: Latest,
     groups: Groups,
     rows: Rows,
-    /// The indexes of the statement's fields that no record has had so far.
-    unseen_fields: Vec<usize>,
-    has_input: bool,
+    remarks: Remarks,
+    /// The remarks on the groups of the last result.
+    group_remarks: AtomicU8,
     keyless_records: u64,
 }
 
 impl Execution {
     pub(crate) fn new(plan: Arc<Plan>, memory_bytes_max: usize) -> Self {
         Self {
-            unseen_fields: (0..plan.fields.0.len()).collect(),
+            remarks: Remarks::new(&plan.fields),
             plan,
             memory: Memory::new(memory_bytes_max),
             latest: Latest::default(),
             groups: Groups::default(),
             rows: Rows::default(),
-            has_input: false,
+            group_remarks: AtomicU8::new(0),
             keyless_records: 0,
         }
     }
 
-    /// Processes a record, whose key and value the caller has decoded to JSON if they have a schema. Each
-    /// partition's records must be pushed in order. Returns the record's row if the query is streaming.
+    /// Processes a record. Each partition's records must be pushed in order. Returns the record's row if the query is
+    /// streaming.
     ///
     /// # Errors
     /// The execution cannot continue.
-    pub fn push(&mut self, record: &Record) -> Result<Option<Row>, ExecutionError> {
-        let plan = &*self.plan;
-        let input = Input::of_record(record, &plan.fields, Syntax::Sql, Budget::new(record.size_bytes()));
-        self.has_input = true;
-        self.unseen_fields.retain(|index| input.fields()[*index].is_none());
+    pub fn push<'a>(&mut self, record: impl Into<Decoded<'a>>) -> Result<Option<Row>, ExecutionError> {
+        let (plan, decoded) = (&*self.plan, record.into());
+        let record = decoded.record;
+        let input = Input::of_record(decoded, &plan.fields, Budget::new(record.size_bytes()));
         let is_deletion = plan.is_latest && record.value.is_none();
         let values = evaluate(plan.condition.as_ref(), &plan.inputs, &input)?.filter(|_| !is_deletion);
+        values.iter().for_each(|values| check_inputs(plan, values, &input));
+        self.remarks.add(&input);
         let whole = plan.is_whole_records().then_some(record);
         match (values, &plan.grouping) {
             (_, _) if plan.is_latest && record.key.is_none() => self.keyless_records += 1,
@@ -81,8 +82,8 @@ impl Execution {
 
     /// Returns remarks that explain a surprising result, such as a field that no record has.
     pub fn warnings(&self) -> Vec<String> {
-        let unseen = self.unseen_fields.iter().filter(|_| self.has_input).map(|index| {
-            let name = &self.plan.fields.0[*index];
+        let mut warnings = self.remarks.warnings(&self.plan.fields, |path| {
+            let name = path.to_string();
             let hint = match &*name.to_ascii_lowercase() {
                 "timestamp" => ": did you mean _time?".to_owned(),
                 part @ ("key" | "value" | "headers" | "partition" | "offset" | "time") => {
@@ -90,11 +91,12 @@ impl Execution {
                 }
                 _ => ": names are case-sensitive, and strings take single quotes".to_owned(),
             };
-            format!("no record that was read has the field {name:?}{hint}")
+            format!("{name:?}{hint}")
         });
         let keyless = (self.keyless_records > 0)
             .then(|| format!("latest() ignored the records without a key: {}", self.keyless_records));
-        unseen.chain(keyless).collect()
+        warnings.extend(remarks::of_groups(self.group_remarks.load(Ordering::Relaxed)).chain(keyless));
+        warnings
     }
 
     /// Returns the rows that [`Self::finish`] would return now.
@@ -112,7 +114,7 @@ impl Execution {
         }
         if let Some(grouping) = &plan.grouping {
             let groups = if plan.is_latest { &latest_groups } else { &self.groups };
-            let mut budget = Budget::default();
+            let (mut budget, mut remarks) = (Budget::default(), 0);
             for columns in groups.results(grouping, plan.inputs.len()) {
                 let columns = columns?;
                 let bytes = columns.iter().map(|value| value.bytes().len()).sum();
@@ -120,21 +122,46 @@ impl Execution {
                 if let Some(values) = evaluate(grouping.having.as_ref(), &grouping.outputs, &input)? {
                     rows.add(plan, &values, None, &mut memory)?;
                 }
+                remarks |= input.remarks();
                 budget = input.budget;
             }
+            self.group_remarks.store(remarks, Ordering::Relaxed);
         }
         Ok(rows.finish(plan))
     }
 
-    /// Returns the result, which is empty if the query is streaming.
+    /// Returns the result, which is empty if the query is streaming. Call it once, and before [`Self::warnings`].
     ///
     /// # Errors
     /// See [`ExecutionError`].
-    pub fn finish(self) -> Result<Vec<Row>, ExecutionError> {
+    pub fn finish(&mut self) -> Result<Vec<Row>, ExecutionError> {
         if self.plan.is_latest || self.plan.grouping.is_some() {
             self.snapshot()
         } else {
-            Ok(self.rows.finish(&self.plan))
+            Ok(std::mem::take(&mut self.rows).finish(&self.plan))
+        }
+    }
+}
+
+/// Notes the values that a sum skips, and text that is ordered although it looks like a number.
+fn check_inputs(plan: &Plan, values: &[Value<'_>], input: &Input<'_>) {
+    let check_ordered = |value: &Value<'_>| {
+        if matches!(value, Value::Text(text) if number_in(text).is_some()) {
+            input.note(Remark::NumbersAsText);
+        }
+    };
+    let Some(grouping) = &plan.grouping else {
+        return plan.order.first().into_iter().for_each(|key| check_ordered(&values[key.index]));
+    };
+    for (aggregate, value) in grouping.aggregates.iter().zip(values) {
+        match aggregate.kind {
+            AggregateKind::Min | AggregateKind::Max => check_ordered(value),
+            AggregateKind::Sum | AggregateKind::Avg
+                if !value.is_null() && !value.is_number() && value.to_number().is_none() =>
+            {
+                input.note(Remark::Unconvertible);
+            }
+            _ => {}
         }
     }
 }

@@ -1,31 +1,39 @@
 //! The expression tree and its evaluator, shared by `--filter` and SQL.
 //!
 //! The parsers bound a tree's depth, so recursion over it is safe. Evaluation cannot fail: what has no result is
-//! null.
+//! null, and is counted for a warning.
 
 mod arithmetic;
 mod budget;
 pub(crate) mod calendar;
+mod containers;
 pub(crate) mod functions;
 mod input;
-mod loose;
+mod paths;
 mod patterns;
+pub(crate) mod remarks;
+mod typed;
 
 use std::cmp::Ordering;
 
 pub(crate) use arithmetic::Arithmetic;
 pub(crate) use budget::Budget;
 pub(crate) use functions::Function;
-pub(crate) use input::{FieldNames, Input, Part, Step, Syntax};
+pub use input::Decoded;
+pub(crate) use input::{Input, Part, Remark};
+pub(crate) use paths::{Path, Paths, Root, Step};
 pub(crate) use patterns::{Pattern, Patterns};
+pub(crate) use remarks::Remarks;
 
 use crate::Value;
+use crate::time::date_time_ns;
+use crate::value::number_in;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Expr {
     Literal(Value<'static>),
     Part(Part),
-    /// A top-level field of the record's value, by its index in [`FieldNames`].
+    /// A field of the record's key or value, by its index in [`Paths`].
     Field(usize),
     /// A key or an aggregate of a group, by its index in [`Input::columns`].
     Column(usize),
@@ -37,7 +45,7 @@ pub(crate) enum Op {
     And,
     Or,
     Not,
-    /// A comparison of SQL, which is null if an operand is.
+    /// A comparison, which is null if an operand is.
     Compare(Comparison),
     /// `is not distinct from`.
     Same,
@@ -62,10 +70,8 @@ pub(crate) enum Op {
     Function(&'static Function),
     /// An operand of `--filter` as a condition: anything but null and false is true.
     Exists,
-    /// A comparison of `--filter`, which is never null.
-    LooseCompare(Comparison),
-    LooseContains,
-    LooseRegex(Pattern),
+    /// The regular expression of `--filter`, which sees objects and arrays in a normal form.
+    Matches(Pattern),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,9 +85,7 @@ pub(crate) enum Comparison {
 }
 
 impl Comparison {
-    /// Returns whether the comparison holds. Values without an order are only unequal.
-    fn holds(self, order: Option<Ordering>) -> bool {
-        let Some(order) = order else { return self == Self::NotEqual };
+    fn holds(self, order: Ordering) -> bool {
         match self {
             Self::Equal => order.is_eq(),
             Self::NotEqual => order.is_ne(),
@@ -92,15 +96,50 @@ impl Comparison {
         }
     }
 
-    /// Compares as SQL does. Values that cannot be compared are unequal, and their order is unknown.
-    fn of(self, a: &Value<'_>, b: &Value<'_>) -> Option<bool> {
-        let order = a.compare(b);
-        let is_equality = matches!(self, Self::Equal | Self::NotEqual);
-        (order.is_some() || (is_equality && !a.is_null() && !b.is_null())).then(|| self.holds(order))
+    pub(crate) fn is_equality(self) -> bool {
+        matches!(self, Self::Equal | Self::NotEqual)
+    }
+
+    /// Values that cannot be compared are unequal, and their order is unknown.
+    fn of(self, a: &Value<'_>, b: &Value<'_>, input: &Input<'_>) -> Option<bool> {
+        match (a, b) {
+            (Value::Null, _) | (_, Value::Null) => return None,
+            (Value::Json(_), Value::Json(_)) if self.is_equality() => {
+                return Some(containers::are_equal(a, b, &input.budget)? == (self == Self::Equal));
+            }
+            (Value::Text(x), Value::Text(y)) if !self.is_equality() => {
+                let numeric = number_in(y).and_then(|y| number_in(x)?.compare(&y));
+                if numeric.is_some_and(|order| self.holds(order) != self.holds(x.cmp(y))) {
+                    input.note(Remark::NumbersAsText);
+                }
+            }
+            _ => {}
+        }
+        let Some(order) = a.compare(b) else {
+            input.note(Remark::Incomparable);
+            return self.is_equality().then_some(self == Self::NotEqual);
+        };
+        Some(self.holds(order))
     }
 }
 
 impl Expr {
+    /// Returns the expression for a field of `root`.
+    pub(crate) fn path(root: Self, steps: &[Step], paths: &mut Paths) -> Self {
+        let (root, start) = match (root, steps) {
+            (root, []) => return root,
+            (Self::Part(Part::Key), _) => (Root::Key, &[][..]),
+            (Self::Part(Part::Value), _) => (Root::Value, &[][..]),
+            (Self::Field(index), _) => (paths.0[index].root, &paths.0[index].steps[..]),
+            (Self::Part(Part::Headers), [Step::Field(name), rest @ ..]) => {
+                return Self::path(Self::Part(Part::Header(name.clone())), rest, paths);
+            }
+            (root, _) => return Self::Call(Op::Path(steps.to_vec()), vec![root]),
+        };
+        let steps = [start, steps].concat();
+        Self::Field(paths.add(Path { root, steps }))
+    }
+
     pub(crate) fn evaluate<'a>(&'a self, input: &Input<'a>) -> Value<'a> {
         if input.budget.is_exhausted() {
             return Value::Null;
@@ -112,6 +151,10 @@ impl Expr {
             Self::Column(index) => input.columns.get(*index).map_or(Value::Null, Value::borrowed),
             Self::Call(op, operands) => call(op, operands, input),
         };
+        if matches!(value, Value::Float(number) if number.is_nan()) {
+            input.note(Remark::NotANumber);
+            return Value::Null;
+        }
         input.budget.charge(&value);
         value
     }
@@ -133,16 +176,16 @@ fn call<'a>(op: &'a Op, operands: &'a [Expr], input: &Input<'a>) -> Value<'a> {
         Op::And => connect(false, all.map(|value| value.to_bool())).into(),
         Op::Or => connect(true, all.map(|value| value.to_bool())).into(),
         Op::Not => at(0).to_bool().map(|value| !value).into(),
-        Op::Compare(how) => how.of(&at(0), &at(1)).into(),
+        Op::Compare(how) => how.of(&at(0), &at(1), input).into(),
         Op::Same => {
             let (a, b) = (at(0), at(1));
-            Value::Bool(Comparison::Equal.of(&a, &b).unwrap_or(a.is_null() && b.is_null()))
+            Value::Bool(Comparison::Equal.of(&a, &b, input).unwrap_or(a.is_null() && b.is_null()))
         }
         Op::Is(expected) => Value::Bool(at(0).to_bool() == Some(*expected)),
         Op::Between => {
             let value = at(0);
-            let low = Comparison::GreaterOrEqual.of(&value, &at(1));
-            connect(false, [low, Comparison::LessOrEqual.of(&value, &at(2))].into_iter()).into()
+            let low = Comparison::GreaterOrEqual.of(&value, &at(1), input);
+            connect(false, [low, Comparison::LessOrEqual.of(&value, &at(2), input)].into_iter()).into()
         }
         Op::In { is_sorted } => {
             is_in(&at(0), operands.get(1..).unwrap_or_default(), *is_sorted, input).into()
@@ -150,21 +193,29 @@ fn call<'a>(op: &'a Op, operands: &'a [Expr], input: &Input<'a>) -> Value<'a> {
         Op::Case { has_operand: true } => case(Some(&at(0)), operands.get(1..).unwrap_or_default(), input),
         Op::Case { has_operand: false } => case(None, operands, input),
         Op::Coalesce => { all }.find(|value| !value.is_null()).unwrap_or(Value::Null),
-        Op::Arithmetic(how) => how.apply(&at(0), &at(1)).unwrap_or(Value::Null),
-        Op::Path(steps) => steps.iter().fold(at(0), |value, step| step.apply(value, &input.budget)),
+        Op::Arithmetic(how) => {
+            let arguments = [at(0), at(1)];
+            or_null(how.apply(&arguments[0], &arguments[1]), &arguments, input)
+        }
+        Op::Path(steps) => paths::follow(at(0), steps, &input.budget).unwrap_or(Value::Null),
         Op::Regex(pattern) => at(0).to_text().and_then(|text| pattern.is_match(&text, &input.budget)).into(),
         Op::Function(function) => {
-            (function.run)(&all.collect::<Vec<_>>(), &input.budget).unwrap_or(Value::Null)
+            let arguments: Vec<_> = all.collect();
+            or_null((function.run)(&arguments, &input.budget), &arguments, input)
         }
         Op::Exists => Value::Bool(!matches!(at(0), Value::Null | Value::Bool(false))),
-        Op::LooseCompare(how) => Value::Bool(how.holds(loose::order(&at(0), &at(1), &input.budget))),
-        Op::LooseContains => Value::Bool(loose::contains(&at(0), &at(1), &input.budget)),
-        Op::LooseRegex(pattern) => {
-            let is_match =
-                loose::text(&at(0), &input.budget).and_then(|text| pattern.is_match(&text, &input.budget));
-            Value::Bool(is_match == Some(true))
-        }
+        Op::Matches(pattern) => containers::text(&at(0), &input.budget)
+            .and_then(|text| pattern.is_match(&text, &input.budget))
+            .into(),
     }
+}
+
+/// Returns the result of an operation. If it has none although no argument is null, that is noted.
+fn or_null(result: Option<Value<'static>>, arguments: &[Value<'_>], input: &Input<'_>) -> Value<'static> {
+    if result.is_none() && !arguments.iter().any(Value::is_null) {
+        input.note(Remark::Unconvertible);
+    }
+    result.unwrap_or(Value::Null)
 }
 
 /// Evaluates `and` (where false is `decisive`) or `or` in three-valued logic.
@@ -188,12 +239,14 @@ fn is_in<'a>(value: &Value<'_>, list: &'a [Expr], is_sorted: bool, input: &Input
                 | (Some(Expr::Literal(Value::Text(_))), Value::Text(_))
         )
     };
-    if is_sorted && has_same_type(list.first()) && has_same_type(list.last()) {
+    // Different texts can spell the same time.
+    let is_time = || matches!(value, Value::Text(text) if date_time_ns(text).is_some());
+    if is_sorted && !is_time() && has_same_type(list.first()) && has_same_type(list.last()) {
         return Some(list.binary_search_by(|item| item.evaluate(input).total_cmp(value)).is_ok());
     }
     let compare = |item: &'a Expr| {
         input.budget.read(value.bytes().len())?;
-        Comparison::Equal.of(value, &item.evaluate(input))
+        Comparison::Equal.of(value, &item.evaluate(input), input)
     };
     connect(true, list.iter().map(compare))
 }
@@ -203,7 +256,7 @@ fn case<'a>(operand: Option<&Value<'_>>, branches: &'a [Expr], input: &Input<'a>
     let taken = pairs.iter().find(|[condition, _]| match operand {
         Some(operand) => {
             input.budget.read(operand.bytes().len()).is_some()
-                && Comparison::Equal.of(operand, &condition.evaluate(input)) == Some(true)
+                && Comparison::Equal.of(operand, &condition.evaluate(input), input) == Some(true)
         }
         None => condition.is_true(input),
     });

@@ -1,174 +1,202 @@
-//! Reads parts of JSON text without building a tree.
+//! Reads parts of JSON text without building a tree, at any depth.
+//!
+//! `NaN`, `Infinity` and `-Infinity` count as numbers, because Python writes them.
 
 use std::borrow::Cow;
-use std::fmt;
 
-use serde::de::{self, Deserialize, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
-use serde_json::value::RawValue;
+const WORDS: [&str; 6] = ["null", "true", "false", "NaN", "Infinity", "-Infinity"];
 
-use crate::Value;
-
-/// Parses the text as JSON, or returns `None` if it is not JSON.
-pub(crate) fn parse(text: &str) -> Option<Value<'_>> {
-    serde_json::from_str::<&RawValue>(text).ok().map(|raw| value_of(raw.get()))
-}
-
-/// Converts valid JSON text without surrounding white space.
-pub(crate) fn value_of(json: &str) -> Value<'_> {
-    match json.as_bytes().first() {
-        None | Some(b'n') => Value::Null,
-        Some(b't') => Value::Bool(true),
-        Some(b'f') => Value::Bool(false),
-        Some(b'{' | b'[') => Value::Json(json.into()),
-        Some(b'"') if !json.contains('\\') => {
-            Value::Text(json.get(1..json.len() - 1).unwrap_or_default().into())
-        }
-        // Read as bytes, because half of a surrogate pair is valid JSON but not a valid string.
-        Some(b'"') => match serde_json::from_str(json) {
-            Ok(StringBytes(bytes)) => Value::text(String::from_utf8_lossy(&bytes)),
-            Err(_) => Value::Null,
-        },
-        Some(_) => number(json),
-    }
-}
-
-/// Converts the text of a number.
-pub(crate) fn number(text: &str) -> Value<'_> {
-    match text.parse() {
-        Ok(0) if text.starts_with('-') => Value::Float(-0.0),
-        Ok(number) => Value::Int(number),
-        Err(_) if text.contains(['.', 'e', 'E']) => text.parse().map_or(Value::Null, Value::float),
-        Err(_) => Value::Json(text.into()),
-    }
+/// Returns the text without surrounding white space, or `None` if it is not JSON.
+pub(crate) fn checked(text: &str) -> Option<&str> {
+    let mut scanner = Scanner { text, at: 0 };
+    scanner.value().filter(|_| scanner.peek().is_none())
 }
 
 /// Calls `see` with the name and the JSON text of each field, in one pass. Returns false if the text is not a
 /// valid object, in which case some fields may have been seen.
-pub(crate) fn for_each_field<'a>(text: &'a str, see: impl FnMut(&[u8], &'a str)) -> bool {
-    let mut reader = serde_json::Deserializer::from_str(text);
-    // The check avoids formatting an error for each record of a topic that is not JSON.
-    text.trim_ascii_start().starts_with('{')
-        && reader.deserialize_map(Fields(see)).is_ok()
-        && reader.end().is_ok()
+pub(crate) fn for_each_field<'a>(text: &'a str, mut see: impl FnMut(&str, &'a str)) -> bool {
+    Scanner { text, at: 0 }.members([b'{', b'}'], |scanner| {
+        let name = scanner.key()?;
+        scanner.value().map(|json| see(&unescape(name), json))
+    })
 }
 
 /// Calls `see` with the JSON text of each item of an array. Returns false if the text is not a valid array.
-pub(crate) fn for_each_item<'a>(text: &'a str, see: impl FnMut(&'a str)) -> bool {
-    text.starts_with('[') && serde_json::Deserializer::from_str(text).deserialize_seq(Items(see)).is_ok()
+pub(crate) fn for_each_item<'a>(text: &'a str, mut see: impl FnMut(&'a str)) -> bool {
+    Scanner { text, at: 0 }.members([b'[', b']'], |scanner| scanner.value().map(&mut see))
 }
 
-/// Returns whether `serde_json` would build a tree of the text. It refuses some valid JSON: very deep nesting,
-/// numbers beyond `f64`, and unpaired surrogates.
-pub(crate) fn is_strictly_valid(text: &str) -> bool {
-    serde_json::from_str::<Checked>(text).is_ok()
-}
-
-struct Fields<F>(F);
-
-impl<'a, F: FnMut(&[u8], &'a str)> Visitor<'a> for Fields<F> {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'a>>(mut self, mut map: A) -> Result<(), A::Error> {
-        while let Some((StringBytes(name), value)) = map.next_entry::<_, &RawValue>()? {
-            (self.0)(&name, value.get());
+/// Appends valid JSON text without the white space between its tokens. NaN and infinities become strings.
+pub(crate) fn write_compact(text: &str, out: &mut String) {
+    let mut scanner = Scanner { text, at: 0 };
+    while let Some(first) = scanner.peek() {
+        let start = scanner.at;
+        if b"{}[]:,".contains(&first) {
+            scanner.at += 1;
+        } else if scanner.scalar().is_none() {
+            return out.push_str(&text[start..]);
         }
-        Ok(())
-    }
-}
-
-struct Items<F>(F);
-
-impl<'a, F: FnMut(&'a str)> Visitor<'a> for Items<F> {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an array")
-    }
-
-    fn visit_seq<A: SeqAccess<'a>>(mut self, mut items: A) -> Result<(), A::Error> {
-        while let Some(item) = items.next_element::<&RawValue>()? {
-            (self.0)(item.get());
+        match &text[start..scanner.at] {
+            word @ ("NaN" | "Infinity" | "-Infinity") => out.extend(["\"", word, "\""]),
+            token => out.push_str(token),
         }
-        Ok(())
     }
 }
 
-/// The unescaped bytes of a string.
-struct StringBytes<'a>(Cow<'a, [u8]>);
-
-impl<'a> Deserialize<'a> for StringBytes<'a> {
-    fn deserialize<D: Deserializer<'a>>(reader: D) -> Result<Self, D::Error> {
-        reader.deserialize_bytes(StringBytes(Cow::default()))
+/// Returns the content of a valid string. Half of a surrogate pair is valid JSON, and becomes U+FFFD.
+pub(crate) fn unescape(json: &str) -> Cow<'_, str> {
+    let mut rest = json.get(1..json.len().saturating_sub(1)).unwrap_or_default();
+    if !rest.contains('\\') {
+        return rest.into();
     }
+    let mut text = String::with_capacity(rest.len());
+    while let Some(at) = rest.find('\\') {
+        text.push_str(&rest[..at]);
+        rest = &rest[at..];
+        let length = rest.len();
+        let units = std::iter::from_fn(|| {
+            let unit = u16::from_str_radix(rest.strip_prefix("\\u")?.get(..4)?, 16).ok()?;
+            rest = &rest[6..];
+            Some(unit)
+        });
+        text.extend(char::decode_utf16(units).map(|c| c.unwrap_or(char::REPLACEMENT_CHARACTER)));
+        if rest.len() == length {
+            let mut chars = rest.chars();
+            text.extend(chars.nth(1).map(|c| match c {
+                'b' => '\u{8}',
+                'f' => '\u{c}',
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                other => other,
+            }));
+            rest = chars.as_str();
+        }
+    }
+    (text + rest).into()
 }
 
-impl<'a> Visitor<'a> for StringBytes<'a> {
-    type Value = Self;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a string")
-    }
-
-    fn visit_borrowed_bytes<E: de::Error>(self, bytes: &'a [u8]) -> Result<Self, E> {
-        Ok(Self(bytes.into()))
-    }
-
-    fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> Result<Self, E> {
-        Ok(Self(bytes.to_vec().into()))
-    }
+/// Checks and skips tokens. Its methods return `None` at a syntax error.
+struct Scanner<'a> {
+    text: &'a str,
+    at: usize,
 }
 
-/// Any value. Unlike [`IgnoredAny`], it makes the reader decode each string and number.
-struct Checked;
-
-impl<'a> Deserialize<'a> for Checked {
-    fn deserialize<D: Deserializer<'a>>(reader: D) -> Result<Self, D::Error> {
-        reader.deserialize_any(Self)
-    }
-}
-
-impl<'a> Visitor<'a> for Checked {
-    type Value = Self;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        IgnoredAny.expecting(f)
+impl<'a> Scanner<'a> {
+    fn rest(&self) -> &'a [u8] {
+        self.text.as_bytes().get(self.at..).unwrap_or_default()
     }
 
-    fn visit_unit<E: de::Error>(self) -> Result<Self, E> {
-        Ok(self)
+    /// Skips white space, and returns the next byte.
+    fn peek(&mut self) -> Option<u8> {
+        self.at += self.rest().iter().take_while(|byte| matches!(byte, b' ' | b'\n' | b'\r' | b'\t')).count();
+        self.rest().first().copied()
     }
 
-    fn visit_bool<E: de::Error>(self, _: bool) -> Result<Self, E> {
-        Ok(self)
+    fn eat(&mut self, token: u8) -> bool {
+        let is_next = self.peek() == Some(token);
+        self.at += usize::from(is_next);
+        is_next
     }
 
-    fn visit_i64<E: de::Error>(self, _: i64) -> Result<Self, E> {
-        Ok(self)
+    /// Reads a whole text that is an object or array.
+    fn members(&mut self, [open, close]: [u8; 2], mut member: impl FnMut(&mut Self) -> Option<()>) -> bool {
+        if !self.eat(open) {
+            return false;
+        }
+        let mut is_first = true;
+        while !self.eat(close) {
+            if !(std::mem::take(&mut is_first) || self.eat(b',')) || member(self).is_none() {
+                return false;
+            }
+        }
+        self.peek().is_none()
     }
 
-    fn visit_u64<E: de::Error>(self, _: u64) -> Result<Self, E> {
-        Ok(self)
+    fn value(&mut self) -> Option<&'a str> {
+        self.peek()?;
+        // The closing brackets that are still to come.
+        let (start, mut open) = (self.at, Vec::new());
+        loop {
+            if open.last() == Some(&b'}') {
+                self.key()?;
+            }
+            if let first @ (b'{' | b'[') = self.peek()? {
+                let close = if first == b'{' { b'}' } else { b']' };
+                self.at += 1;
+                if !self.eat(close) {
+                    open.push(close);
+                    continue;
+                }
+            } else {
+                self.scalar()?;
+            }
+            while open.pop_if(|close| self.eat(*close)).is_some() {}
+            if open.is_empty() {
+                return self.text.get(start..self.at);
+            }
+            self.eat(b',').then_some(())?;
+        }
     }
 
-    fn visit_f64<E: de::Error>(self, _: f64) -> Result<Self, E> {
-        Ok(self)
+    /// Reads a name and its colon. Returns the name with its quotes.
+    fn key(&mut self) -> Option<&'a str> {
+        (self.peek()? == b'"').then_some(())?;
+        let start = self.at;
+        self.string()?;
+        self.text.get(start..self.at).filter(|_| self.eat(b':'))
     }
 
-    fn visit_str<E: de::Error>(self, _: &str) -> Result<Self, E> {
-        Ok(self)
+    fn scalar(&mut self) -> Option<()> {
+        match self.rest() {
+            [b'"', ..] => self.string(),
+            [b'0'..=b'9', ..] | [b'-', b'0'..=b'9', ..] => self.number(),
+            rest => {
+                WORDS.iter().find(|word| rest.starts_with(word.as_bytes())).map(|word| self.at += word.len())
+            }
+        }
     }
 
-    fn visit_seq<A: SeqAccess<'a>>(self, mut items: A) -> Result<Self, A::Error> {
-        while items.next_element::<Self>()?.is_some() {}
-        Ok(self)
+    fn string(&mut self) -> Option<()> {
+        self.at += 1;
+        loop {
+            self.at += self.rest().iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' '))?;
+            self.at += match self.rest() {
+                [b'"', ..] => break,
+                [b'\\', b'"' | b'\\' | b'/' | b'b' | b'f' | b'n' | b'r' | b't', ..] => 2,
+                [b'\\', b'u', rest @ ..] if rest.get(..4)?.iter().all(u8::is_ascii_hexdigit) => 6,
+                _ => return None,
+            };
+        }
+        self.at += 1;
+        Some(())
     }
 
-    fn visit_map<A: MapAccess<'a>>(self, mut map: A) -> Result<Self, A::Error> {
-        while map.next_entry::<Self, Self>()?.is_some() {}
-        Ok(self)
+    fn number(&mut self) -> Option<()> {
+        self.skip(b"-");
+        if !self.skip(b"0") {
+            self.digits()?;
+        }
+        if self.skip(b".") {
+            self.digits()?;
+        }
+        if self.skip(b"eE") {
+            self.skip(b"+-");
+            self.digits()?;
+        }
+        Some(())
+    }
+
+    /// Skips the next byte if it is one of `bytes`.
+    fn skip(&mut self, bytes: &[u8]) -> bool {
+        let is_next = self.rest().first().is_some_and(|byte| bytes.contains(byte));
+        self.at += usize::from(is_next);
+        is_next
+    }
+
+    fn digits(&mut self) -> Option<()> {
+        let count = self.rest().iter().take_while(|byte| byte.is_ascii_digit()).count();
+        self.at += count;
+        (count > 0).then_some(())
     }
 }

@@ -25,6 +25,7 @@ mod value;
 
 pub use bounds::Bounds;
 pub use execution::{Execution, ExecutionError, Row};
+pub use expr::Decoded;
 pub use filter::Filter;
 pub use scan::{Progress, Scan, ScanOptions};
 pub use sql::Query;

@@ -7,13 +7,13 @@
 use std::cmp::Ordering;
 
 use crate::Value;
-use crate::expr::{Expr, FieldNames};
+use crate::expr::{Expr, Paths};
 
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(crate) topic: String,
     pub(crate) is_latest: bool,
-    pub(crate) fields: FieldNames,
+    pub(crate) fields: Paths,
     pub(crate) condition: Option<Expr>,
     /// The values computed for each record. With `grouping`, they are the aggregates' arguments followed by the
     /// keys. Otherwise they are the row.

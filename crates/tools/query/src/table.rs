@@ -3,6 +3,7 @@
 use hashbrown::HashMap;
 
 use crate::plan::{Plan, unique_name};
+use crate::value::from_json;
 use crate::{Row, Value, json};
 
 /// Limit on the columns of `*`. Without it, records with ever new field names would need quadratic memory.
@@ -38,7 +39,7 @@ impl Table {
 #[derive(Default)]
 struct Fields {
     names: Vec<String>,
-    indexes: HashMap<Vec<u8>, usize>,
+    indexes: HashMap<String, usize>,
     /// The column for values that are not objects, or that have fields beyond [`FIELDS_MAX`].
     whole: Option<usize>,
 }
@@ -53,7 +54,7 @@ impl Fields {
         let mut is_complete = true;
         let text = if let Value::Json(text) = &value { &**text } else { "" };
         let is_object = json::for_each_field(text, |name, json| match self.index_of(name) {
-            Some(index) => set(index, json::value_of(json).into_owned()),
+            Some(index) => set(index, from_json::value_of(json).into_owned()),
             None => is_complete = false,
         });
         if !(is_object && is_complete) {
@@ -66,10 +67,10 @@ impl Fields {
         cells
     }
 
-    fn index_of(&mut self, name: &[u8]) -> Option<usize> {
+    fn index_of(&mut self, name: &str) -> Option<usize> {
         if self.indexes.len() < FIELDS_MAX && !self.indexes.contains_key(name) {
-            self.indexes.insert(name.to_vec(), self.names.len());
-            self.names.push(String::from_utf8_lossy(name).into_owned());
+            self.indexes.insert(name.to_owned(), self.names.len());
+            self.names.push(name.to_owned());
         }
         self.indexes.get(name).copied()
     }

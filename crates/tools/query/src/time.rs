@@ -5,7 +5,11 @@ use std::time::Duration;
 
 use model::{Millis, calendar};
 
-const SECOND_MS: i64 = 1_000;
+pub(crate) const MILLISECOND_NS: i128 = 1_000_000;
+/// From here on, a number that stands for a time is not milliseconds: those would be 30,000 years away.
+pub(crate) const MILLISECONDS_END: u64 = 1_000_000_000_000_000;
+/// The length of `2026-07-01T12:00:30.123456789+02:00`, with room for more digits.
+const DATE_TIME_BYTES_MAX: usize = 48;
 
 /// Parses `500ms`, `90s`, `5m`, `2h`, `7d`, `1w`, or a combination such as `1h30m`. A bare number is seconds.
 pub fn parse_span(text: &str) -> Result<Duration, String> {
@@ -52,11 +56,12 @@ pub fn parse_time(text: &str, now_ms: i64) -> Result<i64, String> {
         let ago = parse_span(ago.trim()).map_err(|_| wrong())?;
         return Ok(now_ms.saturating_sub(i64::try_from(ago.as_millis()).unwrap_or(i64::MAX)));
     }
-    date_time(text).ok_or_else(wrong)
+    date_time_ns(text).map(|ns| ns.div_euclid(MILLISECOND_NS) as i64).ok_or_else(wrong)
 }
 
-/// Parses an ISO 8601 date with an optional time.
-pub(crate) fn date_time(text: &str) -> Option<i64> {
+/// Parses an ISO 8601 date with an optional time into nanoseconds since the epoch.
+pub(crate) fn date_time_ns(text: &str) -> Option<i128> {
+    (text.as_bytes().get(4) == Some(&b'-') && text.len() <= DATE_TIME_BYTES_MAX).then_some(())?;
     let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
     let mut parts = date.split('-');
     let (year, month, day) = (parts.next()?, parts.next()?, parts.next()?);
@@ -64,37 +69,36 @@ pub(crate) fn date_time(text: &str) -> Option<i64> {
         return None;
     }
     let Millis(day_ms) = calendar::start_of_day(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?)?;
-    let (time, offset_ms) = match (time.strip_suffix('Z'), time.rfind(['+', '-'])) {
+    let (time, offset_ns) = match (time.strip_suffix('Z'), time.rfind(['+', '-'])) {
         (Some(time), _) => (time, 0),
         (None, Some(at)) => {
             let (time, offset) = time.split_at(at);
             let sign = if offset.starts_with('-') { -1 } else { 1 };
-            (time, sign * utc_offset_ms(&offset[1..])?)
+            (time, sign * utc_offset_ns(&offset[1..])?)
         }
         (None, None) => (time, 0),
     };
-    Some(day_ms + clock_ms(time)? - offset_ms)
+    Some(i128::from(day_ms) * MILLISECOND_NS + i128::from(clock_ns(time)? - offset_ns))
 }
 
 /// Parses `02`, `0200` or `02:00`.
-fn utc_offset_ms(text: &str) -> Option<i64> {
+fn utc_offset_ns(text: &str) -> Option<i64> {
     match text.split_at_checked(2) {
-        Some((hours, "")) => clock_ms(&format!("{hours}:00")),
+        Some((hours, "")) => clock_ns(&format!("{hours}:00")),
         Some((hours, minutes)) if minutes.len() == 2 && !text.contains(':') => {
-            clock_ms(&format!("{hours}:{minutes}"))
+            clock_ns(&format!("{hours}:{minutes}"))
         }
-        _ => clock_ms(text),
+        _ => clock_ns(text),
     }
 }
 
-/// Parses `12:00`, `12:00:30` or `12:00:30.250` into milliseconds since midnight.
-fn clock_ms(text: &str) -> Option<i64> {
+/// Parses `12:00`, `12:00:30` or `12:00:30.250` into nanoseconds since midnight.
+fn clock_ns(text: &str) -> Option<i64> {
     let mut parts = text.splitn(3, ':');
     let hours: i64 = parts.next()?.parse().ok().filter(|hours| (0..24).contains(hours))?;
     let minutes: i64 = parts.next()?.parse().ok().filter(|minutes| (0..60).contains(minutes))?;
     let seconds: f64 = parts.next().map_or(Ok(0.0), str::parse).ok().filter(|s| (0.0..60.0).contains(s))?;
-    // Rounding to milliseconds would move 23:59:59.9999 to the next day.
-    Some((hours * 3_600 + minutes * 60) * SECOND_MS + (seconds * 1e9).round() as i64 / 1_000_000)
+    Some((hours * 3_600 + minutes * 60) * 1_000_000_000 + (seconds * 1e9).round() as i64)
 }
 
 /// Formats a timestamp like `2026-07-01T12:00:30.250Z`, or as `-` if it is negative.

@@ -1,5 +1,7 @@
 //! The values of expressions.
 
+pub(crate) mod decimal;
+pub(crate) mod from_json;
 mod order;
 
 use std::borrow::Cow;
@@ -8,7 +10,11 @@ use std::fmt::Write as _;
 use base64::Engine as _;
 use model::{Millis, calendar};
 
-use crate::time::date_time;
+use crate::json;
+use crate::time::{MILLISECOND_NS, date_time_ns, parse_time};
+pub(crate) use decimal::Fixed;
+
+const DAY_NS: i128 = 86_400_000 * MILLISECOND_NS;
 
 /// A value, which may borrow from a record. The cells of a result are `Value<'static>`.
 #[derive(Clone, Debug, PartialEq)]
@@ -16,14 +22,18 @@ pub enum Value<'a> {
     Null,
     Bool(bool),
     Int(i64),
-    /// Never NaN.
+    /// An expression never yields NaN.
     Float(f64),
-    /// Milliseconds since the epoch.
-    Time(i64),
+    /// The digits of an exact number, without an exponent: a decimal, or an integer beyond `i64`.
+    Decimal(Cow<'a, str>),
+    /// Days since the epoch.
+    Date(i32),
+    /// Nanoseconds since the epoch.
+    Time(i128),
     Text(Cow<'a, str>),
-    /// The valid JSON text of an array, an object, or an integer beyond `i64`, which so keeps its digits.
+    /// The valid JSON text of an array or an object.
     Json(Cow<'a, str>),
-    /// A key, value or header that is not UTF-8.
+    /// A binary field, or a key, value or header that is not UTF-8.
     Bytes(Cow<'a, [u8]>),
 }
 
@@ -31,6 +41,7 @@ pub enum Value<'a> {
 pub(crate) enum Number {
     Int(i64),
     Float(f64),
+    Decimal(Fixed),
 }
 
 impl Value<'_> {
@@ -41,8 +52,9 @@ impl Value<'_> {
             Self::Bool(value) => if *value { "true" } else { "false" }.into(),
             Self::Int(number) => number.to_string().into(),
             Self::Float(number) => format!("{number:?}").into(),
-            Self::Time(ms) => calendar::to_rfc3339(Millis(*ms)).into(),
-            Self::Text(text) | Self::Json(text) => Cow::Borrowed(text),
+            Self::Date(days) => rfc3339(i128::from(*days) * DAY_NS).replace("T00:00:00.000Z", "").into(),
+            Self::Time(ns) => rfc3339(*ns).into(),
+            Self::Text(text) | Self::Json(text) | Self::Decimal(text) => Cow::Borrowed(text),
             Self::Bytes(bytes) => hex(bytes).into(),
         })
     }
@@ -54,9 +66,11 @@ impl Value<'_> {
             Self::Bool(value) => (*value).into(),
             Self::Int(number) => (*number).into(),
             Self::Float(number) => (*number).into(),
-            Self::Time(_) | Self::Text(_) => self.to_text().into(),
+            Self::Date(_) | Self::Time(_) | Self::Text(_) => self.to_text().into(),
             // `serde_json` refuses some valid JSON, such as very deep nesting.
-            Self::Json(text) => serde_json::from_str(text).unwrap_or_else(|_| (**text).into()),
+            Self::Json(text) | Self::Decimal(text) => {
+                serde_json::from_str(text).unwrap_or_else(|_| (**text).into())
+            }
             Self::Bytes(bytes) => {
                 serde_json::json!({ "base64": base64::engine::general_purpose::STANDARD.encode(bytes) })
             }
@@ -67,17 +81,14 @@ impl Value<'_> {
     /// of numbers.
     pub fn write_json(&self, out: &mut String) {
         match self {
-            Self::Json(text) => write_compact(text, out),
+            Self::Json(text) | Self::Decimal(text) => json::write_compact(text, out),
+            Self::Float(number) if !number.is_finite() => _ = write!(out, "\"{number}\""),
             _ => _ = write!(out, "{}", self.to_json()),
         }
     }
 
     pub fn is_number(&self) -> bool {
-        match self {
-            Self::Int(_) | Self::Float(_) => true,
-            Self::Json(text) => !text.starts_with(['{', '[']),
-            _ => false,
-        }
+        matches!(self, Self::Int(_) | Self::Float(_) | Self::Decimal(_))
     }
 
     pub(crate) fn is_null(&self) -> bool {
@@ -86,6 +97,10 @@ impl Value<'_> {
 
     pub(crate) fn text(text: impl Into<String>) -> Value<'static> {
         Value::Text(Cow::Owned(text.into()))
+    }
+
+    pub(crate) fn time(ms: i64) -> Value<'static> {
+        Value::Time(i128::from(ms) * MILLISECOND_NS)
     }
 
     /// Returns null for NaN.
@@ -99,7 +114,9 @@ impl Value<'_> {
             Self::Bool(value) => Value::Bool(value),
             Self::Int(number) => Value::Int(number),
             Self::Float(number) => Value::Float(number),
-            Self::Time(ms) => Value::Time(ms),
+            Self::Decimal(text) => Value::Decimal(text.into_owned().into()),
+            Self::Date(days) => Value::Date(days),
+            Self::Time(ns) => Value::Time(ns),
             Self::Text(text) => Value::Text(text.into_owned().into()),
             Self::Json(text) => Value::Json(text.into_owned().into()),
             Self::Bytes(bytes) => Value::Bytes(bytes.into_owned().into()),
@@ -110,6 +127,7 @@ impl Value<'_> {
         match self {
             Self::Text(text) => Value::Text(Cow::Borrowed(text)),
             Self::Json(text) => Value::Json(Cow::Borrowed(text)),
+            Self::Decimal(text) => Value::Decimal(Cow::Borrowed(text)),
             Self::Bytes(bytes) => Value::Bytes(Cow::Borrowed(bytes)),
             other => other.clone(),
         }
@@ -118,29 +136,40 @@ impl Value<'_> {
     /// Returns the bytes of a value of variable size, and nothing for the others.
     pub(crate) fn bytes(&self) -> &[u8] {
         match self {
-            Self::Text(text) | Self::Json(text) => text.as_bytes(),
+            Self::Text(text) | Self::Json(text) | Self::Decimal(text) => text.as_bytes(),
             Self::Bytes(bytes) => bytes,
             _ => &[],
         }
     }
 
-    /// Converts the value to a number. Text must be a number as a whole, as Avro's decimals are.
+    /// Converts the value to a number. Text must be a number as a whole, and a time is milliseconds.
     pub(crate) fn to_number(&self) -> Option<Number> {
         match self {
             Self::Bool(value) => Some(Number::Int(i64::from(*value))),
-            Self::Int(number) | Self::Time(number) => Some(Number::Int(*number)),
+            Self::Int(number) => Some(Number::Int(*number)),
             Self::Float(number) => Some(Number::Float(*number)),
-            Self::Text(text) | Self::Json(text) => Number::parse(text.trim()),
-            Self::Null | Self::Bytes(_) => None,
+            Self::Decimal(text) => {
+                Fixed::parse(text).map(Number::Decimal).or_else(|| text.parse().ok().map(Number::Float))
+            }
+            Self::Date(_) | Self::Time(_) => self.to_time_ns().map(Number::milliseconds),
+            Self::Text(text) => number_in(text)?.to_number(),
+            Self::Null | Self::Json(_) | Self::Bytes(_) => None,
         }
     }
 
-    /// Converts ISO 8601 text, or a number of milliseconds, to milliseconds since the epoch.
-    pub(crate) fn to_time(&self) -> Option<i64> {
+    /// Converts a time, ISO 8601 text, or a number of milliseconds, to nanoseconds since the epoch.
+    pub(crate) fn to_time_ns(&self) -> Option<i128> {
         match self {
-            Self::Text(text) => date_time(text).or_else(|| text.parse().ok()),
-            _ => self.to_number().map(Number::to_i64),
+            Self::Time(ns) => Some(*ns),
+            Self::Date(days) => Some(i128::from(*days) * DAY_NS),
+            Self::Text(text) if let Some(ns) = date_time_ns(text) => Some(ns),
+            _ => self.to_number().map(Number::to_ns),
         }
+    }
+
+    /// Like [`Self::to_time_ns`], rounded down to milliseconds.
+    pub(crate) fn to_time(&self) -> Option<i64> {
+        self.to_time_ns()?.div_euclid(MILLISECOND_NS).try_into().ok()
     }
 
     /// Returns the value as a condition of SQL, in which null is unknown.
@@ -164,23 +193,44 @@ impl From<Number> for Value<'_> {
         match number {
             Number::Int(number) => Self::Int(number),
             Number::Float(number) => Value::float(number),
+            Number::Decimal(number) => Self::Decimal(number.to_string().into()),
         }
     }
 }
 
 impl Number {
-    pub(crate) fn parse(text: &str) -> Option<Self> {
-        if let Ok(number) = text.parse() {
-            return Some(Self::Int(number));
+    pub(crate) fn milliseconds(ns: i128) -> Self {
+        match i64::try_from(ns / MILLISECOND_NS) {
+            Ok(ms) if ns % MILLISECOND_NS == 0 => Self::Int(ms),
+            _ => Self::Decimal(Fixed::new(ns, 6)),
         }
-        // Rust also parses words such as `inf` and `NaN`.
-        text.parse().ok().filter(|_| !text.ends_with(char::is_alphabetic)).map(Self::Float)
+    }
+
+    /// Converts milliseconds to nanoseconds.
+    pub(crate) fn to_ns(self) -> i128 {
+        let fraction = match self {
+            Self::Int(_) => 0.0,
+            Self::Float(number) => number.fract(),
+            Self::Decimal(number) => {
+                number.aligned(Fixed::new(1, 0), i128::checked_rem).map_or(0.0, Fixed::to_f64)
+            }
+        };
+        i128::from(self.to_i64()) * MILLISECOND_NS + (fraction * 1e6).round() as i128
+    }
+
+    pub(crate) fn to_fixed(self) -> Option<Fixed> {
+        match self {
+            Self::Int(number) => Some(Fixed::new(number.into(), 0)),
+            Self::Float(number) => Fixed::of_float(number),
+            Self::Decimal(number) => Some(number),
+        }
     }
 
     pub(crate) fn to_f64(self) -> f64 {
         match self {
             Self::Int(number) => number as f64,
             Self::Float(number) => number,
+            Self::Decimal(number) => number.to_f64(),
         }
     }
 
@@ -189,19 +239,37 @@ impl Number {
         match self {
             Self::Int(number) => number,
             Self::Float(number) => number as i64,
+            Self::Decimal(number) => number.to_i64(),
         }
     }
 }
 
-/// Appends valid JSON text without the white space between its tokens.
-fn write_compact(json: &str, out: &mut String) {
-    let (mut is_in_string, mut is_escaped) = (false, false);
-    for c in json.chars() {
-        if is_in_string || !c.is_ascii_whitespace() {
-            out.push(c);
-        }
-        is_in_string ^= c == '"' && !is_escaped;
-        is_escaped = c == '\\' && !is_escaped;
+/// Returns the number that the whole text spells.
+pub(crate) fn number_in(text: &str) -> Option<Value<'_>> {
+    let text = text.trim();
+    // Rust also parses words such as `inf` and `NaN`.
+    (!text.ends_with(char::is_alphabetic)).then(|| from_json::number(text)).filter(Value::is_number)
+}
+
+/// Like [`parse_time`], but keeps fractions of a millisecond.
+pub(crate) fn time_literal(text: &str, now_ms: i64) -> Result<Value<'static>, String> {
+    date_time_ns(text.trim())
+        .map_or_else(|| parse_time(text, now_ms).map(Value::time), |ns| Ok(Value::Time(ns)))
+}
+
+/// Returns the time that text such as `5m ago` stands for in an order comparison, whatever the other side is.
+pub(crate) fn relative_time(text: &str, now_ms: i64) -> Option<Value<'static>> {
+    text.ends_with(" ago").then(|| time_literal(text, now_ms).ok())?
+}
+
+/// Formats a time with three, six or nine digits after the point.
+fn rfc3339(ns: i128) -> String {
+    let ms = ns.div_euclid(MILLISECOND_NS).clamp(i64::MIN.into(), i64::MAX.into()) as i64;
+    let text = calendar::to_rfc3339(Millis(ms));
+    match ns.rem_euclid(MILLISECOND_NS) {
+        0 => text,
+        rest if rest % 1000 == 0 => text.replace('Z', &format!("{:03}Z", rest / 1000)),
+        rest => text.replace('Z', &format!("{rest:06}Z")),
     }
 }
 

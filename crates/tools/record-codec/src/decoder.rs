@@ -1,4 +1,4 @@
-//! Finds the schema of a key or value, and decodes it to JSON.
+//! Finds the schema of a key or value, and decodes it to typed values or JSON.
 
 #[cfg(test)]
 mod tests;
@@ -11,6 +11,7 @@ use bytes::Bytes;
 use client::schema_registry::RegistryError;
 use client::{Record, SchemaId, SchemaRegistry};
 use schema_formats::framing::{self, Frame};
+use schema_formats::value::{JsonText, Typed, Visitor};
 use schema_formats::{Format, PayloadError, Schema};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
@@ -195,28 +196,61 @@ pub struct Encoded {
     mode: Mode,
 }
 
+/// The JSON of a key or value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DecodedJson {
+    pub text: Bytes,
+    /// Whether `text` is only the beginning. It is then longer than the requested limit.
+    pub is_truncated: bool,
+    /// Whether Protobuf fields are left out because the schema does not define them.
+    pub has_unknown_fields: bool,
+}
+
 impl Encoded {
     #[must_use]
     pub fn format(&self) -> Format {
         self.schema.as_ref().map_or(Format::Json, |schema| schema.format())
     }
 
-    /// Returns the JSON text. A JSON Schema payload is returned as it was written, and only checked to be JSON with
-    /// [`Mode::Detect`]. This takes CPU time in proportion to the text, so servers call it on the blocking pool.
+    /// Returns the source of typed values, unless the payload is JSON.
+    #[must_use]
+    pub fn typed(&self) -> Option<&dyn Typed> {
+        self.schema.as_ref().map(|_| self as &dyn Typed)
+    }
+
+    /// Returns the JSON text, and stops once that is longer than `bytes_max`. A JSON Schema payload is returned whole, as it
+    /// was written, and only checked to be JSON with [`Mode::Detect`]. This takes CPU time in proportion to the payload
+    /// and the text, so servers call it on the blocking pool.
     ///
     /// # Errors
     /// The payload does not match the schema.
-    pub fn decode(&self) -> Result<Bytes, PayloadError> {
-        let split =
-            Frame::read(self.header.as_deref(), &self.data).and_then(|frame| frame.split(self.format()));
-        let (message_path, payload) = split.map_err(|error| PayloadError(error.to_string()))?;
+    pub fn decode(&self, bytes_max: usize) -> Result<DecodedJson, PayloadError> {
+        let (message_path, payload) = self.split()?;
         if let Some(schema) = &self.schema {
-            return schema.decode(&message_path, payload).map(Bytes::from);
+            let JsonText { text, is_truncated, has_unknown_fields } =
+                schema.decode_within(&message_path, payload, bytes_max)?;
+            return Ok(DecodedJson { text: text.into(), is_truncated, has_unknown_fields });
         }
         if self.mode == Mode::Detect {
             serde_json::from_slice::<&RawValue>(payload)
                 .map_err(|error| PayloadError(format!("not valid JSON: {error}")))?;
         }
-        Ok(self.data.slice_ref(payload))
+        Ok(DecodedJson { text: self.data.slice_ref(payload), is_truncated: false, has_unknown_fields: false })
+    }
+
+    /// Returns the message path and the payload.
+    fn split(&self) -> Result<(framing::MessagePath, &[u8]), PayloadError> {
+        let split =
+            Frame::read(self.header.as_deref(), &self.data).and_then(|frame| frame.split(self.format()));
+        split.map_err(|error| PayloadError(error.to_string()))
+    }
+}
+
+impl Typed for Encoded {
+    fn visit(&self, visitor: &mut dyn Visitor) -> Result<(), PayloadError> {
+        let schema =
+            self.schema.as_ref().ok_or_else(|| PayloadError("the payload is JSON text".to_owned()))?;
+        let (message_path, payload) = self.split()?;
+        schema.visit(&message_path, payload, visitor)
     }
 }

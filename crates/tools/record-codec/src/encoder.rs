@@ -1,11 +1,17 @@
 //! Encodes JSON with a schema. An id is written as a prefix, and a GUID in a header.
 
+use std::collections::HashMap;
+
 use client::{NewRecord, SchemaId};
 use schema_formats::layout::Layout;
-use schema_formats::{Format, PayloadError, Schema, SchemaError, framing};
+use schema_formats::{ENCODED_BYTES_MAX, Format, PayloadError, Schema, SchemaError, framing};
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use crate::part::Part;
+
+/// The schema id with the message path, and the payload.
+type Tagged = (Vec<u8>, Vec<u8>);
 
 /// Encodes the keys or the values of new records with one schema.
 #[derive(Debug)]
@@ -13,8 +19,8 @@ pub struct Encoder {
     part: Part,
     schema: Schema,
     message_path: Vec<u32>,
-    tag: Vec<u8>,
-    is_in_header: bool,
+    id: framing::SchemaId,
+    bytes_max: usize,
 }
 
 impl Encoder {
@@ -30,11 +36,17 @@ impl Encoder {
             )));
         }
         let message_path = schema.message_path(message)?;
-        let (id, is_in_header) = match id {
-            SchemaId::Number(number) => (framing::SchemaId::Number(number), false),
-            SchemaId::Guid(guid) => (framing::SchemaId::Guid(guid), true),
+        let id = match id {
+            SchemaId::Number(number) => framing::SchemaId::Number(number),
+            SchemaId::Guid(guid) => framing::SchemaId::Guid(guid),
         };
-        Ok(Self { part, tag: framing::tag(id, &message_path), schema, message_path, is_in_header })
+        Ok(Self { part, schema, message_path, id, bytes_max: ENCODED_BYTES_MAX })
+    }
+
+    /// Limits the size to which defaults and fixed types may expand a value.
+    #[must_use]
+    pub fn with_bytes_max(self, bytes_max: usize) -> Self {
+        Self { bytes_max, ..self }
     }
 
     #[must_use]
@@ -58,21 +70,39 @@ impl Encoder {
             Part::Value => &mut record.value,
         };
         let Some(data) = data else { return Ok(()) };
-        let payload =
-            self.payload(data).map_err(|reason| PayloadError(format!("{}: {reason}", self.part.name())))?;
+        let encoded = match self.payload(data) {
+            Ok(payload) => Ok((framing::tag(self.id, &self.message_path), payload)),
+            Err(error) => self.encode_named_message(data).unwrap_or(Err(error)),
+        };
+        let (tag, payload) =
+            encoded.map_err(|reason| PayloadError(format!("{}: {reason}", self.part.name())))?;
         // A copied record may still carry its old header, which would take precedence.
         record.headers.retain(|(name, _)| name != self.part.header());
-        if self.is_in_header {
-            record.headers.push((self.part.header().to_owned(), Some(self.tag.clone().into())));
+        if matches!(self.id, framing::SchemaId::Guid(_)) {
+            record.headers.push((self.part.header().to_owned(), Some(tag.into())));
             *data = payload.into();
         } else {
-            *data = [&self.tag[..], &payload].concat().into();
+            *data = [tag, payload].concat().into();
         }
         Ok(())
     }
 
+    /// Encodes `{"shop.Refund": {…}}` as that Protobuf message. Returns the tag and the payload, or `None` if the JSON
+    /// names no message.
+    fn encode_named_message(&self, json: &[u8]) -> Option<Result<Tagged, PayloadError>> {
+        (self.schema.format() == Format::Protobuf).then_some(())?;
+        let members: HashMap<String, &RawValue> = serde_json::from_slice(json).ok()?;
+        let (name, inner) = members.iter().next().filter(|_| members.len() == 1)?;
+        let path = self.schema.message_path(Some(name)).ok()?;
+        Some(
+            self.schema
+                .encode(&path, inner.get().as_bytes())
+                .map(|payload| (framing::tag(self.id, &path), payload)),
+        )
+    }
+
     fn payload(&self, json: &[u8]) -> Result<Vec<u8>, PayloadError> {
-        self.schema.encode(&self.message_path, json).or_else(|error| {
+        self.schema.encode_within(&self.message_path, json, self.bytes_max).or_else(|error| {
             // An Avro string needs no JSON quotes.
             let is_bare = matches!(serde_json::from_slice(json), Err(_) | Ok(Value::Number(_)));
             // In a union with a string, a truncated object or array must not pass for that string.
@@ -121,7 +151,18 @@ mod tests {
     #[test]
     fn only_protobuf_has_a_choice_of_message() {
         let text = "syntax = \"proto3\"; message A {} message B {}";
-        assert_eq!(encoder(Format::Protobuf, text, Some("B")).unwrap().tag, [0, 0, 0, 0, 7, 2, 2]);
+        let encode = |message, json: &'static str| {
+            let mut record = NewRecord { key: Some(json.into()), ..NewRecord::default() };
+            encoder(Format::Protobuf, text, message)
+                .unwrap()
+                .encode(&mut record)
+                .map(|()| record.key.unwrap())
+        };
+        assert_eq!(encode(Some("B"), "{}").unwrap(), [0, 0, 0, 0, 7, 2, 2][..]);
+        // B looks like the first message, so its JSON names it.
+        let named = r#"{"B":{}}"#;
+        assert_eq!(encoder(Format::Protobuf, text, None).unwrap().schema.decode(&[1], &[]).unwrap(), named);
+        assert_eq!(encode(None, named), encode(Some("B"), "{}"));
         assert!(encoder(Format::Protobuf, text, Some("C")).is_err());
         assert!(encoder(Format::Avro, "\"int\"", Some("A")).is_err());
     }

@@ -2,7 +2,7 @@
 //! console share it.
 //!
 //! ```text
-//! record ──id or GUID──▶ Decoder ──cache, or client::SchemaRegistry──▶ Encoded ──schema-formats──▶ JSON
+//! record ──id or GUID──▶ Decoder ──cache, or client::SchemaRegistry──▶ Encoded ──schema-formats──▶ typed values, JSON
 //! record of `__consumer_offsets` or another internal topic ──InternalTopic──▶ JSON
 //! ```
 
@@ -14,7 +14,7 @@ mod json;
 mod load;
 mod part;
 
-pub use decoder::{Decoder, Encoded, Mode, Reason, Undecoded};
+pub use decoder::{DecodedJson, Decoder, Encoded, Mode, Reason, Undecoded};
 pub use encoder::Encoder;
 pub use internal::InternalTopic;
 pub use json::{json_of_bytes, write_json};

@@ -40,12 +40,7 @@ impl fmt::Display for Malformed {
     }
 }
 
-impl From<Malformed> for String {
-    fn from(malformed: Malformed) -> Self {
-        malformed.to_string()
-    }
-}
-
+#[derive(Clone)]
 pub(super) struct Cursor<'a> {
     rest: &'a [u8],
 }

@@ -1,177 +1,146 @@
-//! Decodes Avro to JSON, with fields in schema order.
+//! Visits the values of a payload, with fields in schema order.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use serde_json::Value;
-
-use super::cursor::Cursor;
-use super::types::{DEPTH_MAX, Field, Graph, Kind};
-
-/// Allowance for items that encode to zero bytes. Only crafted input has more.
-const SPARE_ITEMS: usize = 1000;
-/// Output limit per input byte, on top of `SPARE_TEXT`. Field names and enum symbols can be arbitrarily long
-/// yet take at most one byte of input.
-const TEXT_PER_BYTE: usize = 128;
-const SPARE_TEXT: usize = 256 << 10;
+use super::cursor::{Cursor, Malformed};
+use super::layout::value_type;
+use super::types::{Field, Graph, Kind, Type};
+use super::unions;
+use super::validate::validate;
+use crate::layout::ValueType;
+use crate::value::{Decimal, Event, Halt, Scalar, Visitor, Walked, emit, outcome};
 
 struct Decoder<'a> {
     graph: &'a Graph,
     input: Cursor<'a>,
-    /// Number of values that may still be decoded.
-    left: usize,
-    out: String,
-    out_bytes_max: usize,
+    visitor: &'a mut dyn Visitor,
 }
 
-/// Fails if the bytes were not written with this schema.
-pub(super) fn decode(graph: &Graph, bytes: &[u8]) -> Result<String, String> {
-    let left = bytes.len().saturating_mul(8).saturating_add(SPARE_ITEMS);
-    let out_bytes_max = bytes.len().saturating_mul(TEXT_PER_BYTE).saturating_add(SPARE_TEXT);
-    let mut decoder = Decoder { graph, input: Cursor::new(bytes), left, out: String::new(), out_bytes_max };
-    decoder.value(graph.root, 0)?;
-    decoder.check_length()?;
-    decoder.input.finish()?;
-    Ok(decoder.out)
-}
-
-impl Decoder<'_> {
-    fn check_length(&self) -> Result<(), String> {
-        match self.out.len() > self.out_bytes_max {
-            true => Err(format!("the decoded text exceeds {} bytes", self.out_bytes_max)),
-            false => Ok(()),
-        }
+/// Fails before the first event if the bytes were not written with this schema.
+pub(super) fn visit(graph: &Graph, bytes: &[u8], visitor: &mut dyn Visitor) -> Result<(), String> {
+    if graph.is_bare_bytes() {
+        return outcome(emit(visitor, Event::Scalar(Scalar::Bytes(bytes))));
     }
+    // This also bounds the depth and the number of the values.
+    validate(graph, bytes)?;
+    outcome(Decoder { graph, input: Cursor::new(bytes), visitor }.value(graph.root))
+}
 
-    fn value(&mut self, at: usize, depth: usize) -> Result<(), String> {
-        if depth > DEPTH_MAX {
-            return Err("values are nested too deeply".to_owned());
-        }
-        self.left = self.left.checked_sub(1).ok_or("there are more values than bytes")?;
-        self.check_length()?;
-        let of = &self.graph[at];
+impl From<Malformed> for Halt {
+    fn from(malformed: Malformed) -> Self {
+        Self::Invalid(malformed.to_string())
+    }
+}
+
+impl<'a> Decoder<'a> {
+    fn value(&mut self, at: usize) -> Walked {
+        let graph = self.graph;
+        // A branch is never a union itself.
+        let of = match &graph[at].kind {
+            Kind::Union(branches) => self.branch(at, branches)?,
+            _ => &graph[at],
+        };
         match &of.kind {
-            Kind::Null => self.out.push_str("null"),
-            Kind::Boolean => {
-                let text = if self.input.take(1)? == [0] { "false" } else { "true" };
-                self.out.push_str(text);
-            }
-            Kind::Int | Kind::Long => {
-                let number = self.input.long()?;
-                self.out.push_str(&number.to_string());
-            }
-            Kind::Float => {
-                let number = f32::from_le_bytes(self.input.array()?);
-                self.number(f64::from(number), &number.to_string());
-            }
-            Kind::Double => {
-                let number = f64::from_le_bytes(self.input.array()?);
-                self.number(number, &number.to_string());
-            }
-            Kind::Bytes => {
-                let bytes = self.input.prefixed()?;
-                self.bytes(bytes, of.decimal_scale());
-            }
-            Kind::Fixed(size) => {
-                let bytes = self.input.take(*size)?;
-                self.bytes(bytes, of.decimal_scale());
-            }
-            Kind::String => {
-                let text = String::from_utf8_lossy(self.input.prefixed()?);
-                self.text(&text);
-            }
-            Kind::Enum(enumeration) => {
-                let index = self.input.long()?;
-                let symbol =
-                    usize::try_from(index).ok().and_then(|index| enumeration.symbols.list.get(index));
-                self.text(symbol.ok_or_else(|| format!("invalid enum index {index}"))?);
-            }
-            Kind::Union(branches) => {
-                let index = self.input.long()?;
-                let branch = usize::try_from(index).ok().and_then(|index| branches.get(index));
-                self.value(*branch.ok_or_else(|| format!("invalid union index {index}"))?, depth + 1)?;
-            }
-            Kind::Record(record) => self.record(&record.fields.list, depth)?,
-            Kind::Array(items) => self.blocks(['[', ']'], |decoder| decoder.value(*items, depth + 1))?,
-            Kind::Map(values) => self.blocks(['{', '}'], |decoder| {
-                let key = String::from_utf8_lossy(decoder.input.prefixed()?);
-                decoder.text(&key);
-                decoder.out.push(':');
-                decoder.value(*values, depth + 1)
-            })?,
-        }
-        Ok(())
-    }
-
-    fn record(&mut self, fields: &[Field], depth: usize) -> Result<(), String> {
-        self.out.push('{');
-        for (number, field) in fields.iter().enumerate() {
-            self.separate(number);
-            self.text(&field.name);
-            self.out.push(':');
-            self.value(field.of, depth + 1)?;
-        }
-        self.out.push('}');
-        Ok(())
-    }
-
-    /// Decodes the blocks of an array or map. Each block starts with its item count; a negative count is
-    /// followed by the block's size in bytes.
-    fn blocks(
-        &mut self,
-        [open, close]: [char; 2],
-        mut item: impl FnMut(&mut Self) -> Result<(), String>,
-    ) -> Result<(), String> {
-        self.out.push(open);
-        let mut number = 0;
-        loop {
-            let count = self.input.long()?;
-            if count < 0 {
-                self.input.long()?;
-            }
-            for _ in 0..count.unsigned_abs() {
-                self.separate(number);
-                item(self)?;
-                number += 1;
-            }
-            if count == 0 {
-                self.out.push(close);
-                return Ok(());
-            }
+            Kind::Record(record) => self.record(&record.fields.list),
+            Kind::Array(items) => self.blocks(*items, false),
+            Kind::Map(values) => self.blocks(*values, true),
+            _ => self.scalar(of),
         }
     }
 
-    fn separate(&mut self, number: usize) {
-        if number > 0 {
-            self.out.push(',');
+    fn mark(&mut self, event: &Event<'_>) -> Walked {
+        emit(self.visitor, *event)
+    }
+
+    fn branch(&mut self, union: usize, branches: &[usize]) -> Result<&'a Type, Halt> {
+        let graph = self.graph;
+        let number = self.input.long()?;
+        let index = usize::try_from(number).ok().filter(|index| *index < branches.len());
+        let index = index.ok_or(Malformed::UnionIndex(number))?;
+        let (of, mut ahead) = (&graph[branches[index]], self.input.clone());
+        let is_ambiguous = match &of.kind {
+            Kind::Null | Kind::Boolean | Kind::Array(_) => false,
+            Kind::Record(_) => unions::is_record_ambiguous(graph, union, index),
+            Kind::Map(_) => unions::is_map_ambiguous(graph, branches, index, only_key(&mut ahead)?),
+            _ => unions::is_scalar_ambiguous(graph, branches, index, read_scalar(&mut ahead, of)?),
+        };
+        self.mark(&Event::Branch { name: of.full_name(), is_ambiguous })?;
+        Ok(of)
+    }
+
+    fn scalar(&mut self, of: &'a Type) -> Walked {
+        let scalar = read_scalar(&mut self.input, of)?;
+        self.mark(&Event::Scalar(scalar))
+    }
+
+    fn record(&mut self, fields: &[Field]) -> Walked {
+        self.mark(&Event::StartObject)?;
+        for field in fields {
+            self.mark(&Event::Key(&field.name))?;
+            self.value(field.of)?;
         }
+        self.mark(&Event::EndObject)
     }
 
-    fn text(&mut self, text: &str) {
-        self.out.push_str(&Value::from(text).to_string());
-    }
-
-    /// Writes a number. NaN and infinities become strings, since JSON cannot represent them.
-    fn number(&mut self, number: f64, text: &str) {
-        if number.is_finite() { self.out.push_str(text) } else { self.text(text) }
-    }
-
-    fn bytes(&mut self, bytes: &[u8], decimal_scale: Option<usize>) {
-        match decimal_scale.and_then(|scale| decimal(bytes, scale)) {
-            Some(text) => self.text(&text),
-            None => self.out.push_str(&format!("{{\"base64\":\"{}\"}}", STANDARD.encode(bytes))),
+    fn blocks(&mut self, of: usize, has_keys: bool) -> Walked {
+        self.mark(if has_keys { &Event::StartObject } else { &Event::StartArray })?;
+        while let count @ 1.. = block_count(&mut self.input)? {
+            for _ in 0..count {
+                if has_keys {
+                    self.key()?;
+                }
+                self.value(of)?;
+            }
         }
+        self.mark(if has_keys { &Event::EndObject } else { &Event::EndArray })
+    }
+
+    fn key(&mut self) -> Walked {
+        let key = read_string(&mut self.input)?;
+        self.mark(&Event::Key(key))
     }
 }
 
-/// Formats a decimal. Returns `None` unless it has 1 to 16 bytes and a scale of at most 38.
-fn decimal(bytes: &[u8], scale: usize) -> Option<String> {
-    if bytes.is_empty() || bytes.len() > 16 || scale > 38 {
-        return None;
+/// Reads the start of a block of an array or map. A negative count is followed by the block's size in bytes.
+fn block_count(input: &mut Cursor<'_>) -> Result<u64, Malformed> {
+    let count = input.long()?;
+    if count < 0 {
+        input.long()?;
     }
-    let start = if bytes[0] >= 0x80 { -1 } else { 0 };
-    let unscaled = bytes.iter().fold(start, |number: i128, byte| number << 8 | i128::from(*byte));
-    let digits = format!("{:0>1$}", unscaled.unsigned_abs(), scale + 1);
-    let (whole, rest) = digits.split_at(digits.len() - scale);
-    let (sign, point) = (if unscaled < 0 { "-" } else { "" }, if scale > 0 { "." } else { "" });
-    Some(format!("{sign}{whole}{point}{rest}"))
+    Ok(count.unsigned_abs())
+}
+
+/// Returns the key of a map whose first block has one entry.
+fn only_key<'a>(input: &mut Cursor<'a>) -> Result<Option<&'a str>, Malformed> {
+    (block_count(input)? == 1).then(|| read_string(input)).transpose()
+}
+
+fn read_string<'a>(input: &mut Cursor<'a>) -> Result<&'a str, Malformed> {
+    str::from_utf8(input.prefixed()?).map_err(|_| Malformed::Utf8)
+}
+
+fn read_scalar<'a>(input: &mut Cursor<'a>, of: &'a Type) -> Result<Scalar<'a>, Malformed> {
+    let binary = |bytes: &'a [u8]| {
+        let decimal = of.decimal_scale().and_then(|scale| Decimal::new(bytes, scale));
+        decimal.map_or(Scalar::Bytes(bytes), Scalar::Decimal)
+    };
+    Ok(match &of.kind {
+        Kind::Boolean => Scalar::Bool(input.take(1)? != [0]),
+        Kind::Int | Kind::Long => match (value_type(of), input.long()?) {
+            (ValueType::Date, days) => Scalar::Date(days as i32),
+            (ValueType::TimeOfDay { unit_ns }, count) => Scalar::TimeOfDay { count, unit_ns },
+            (ValueType::Timestamp { unit_ns }, count) => Scalar::Timestamp { count: count.into(), unit_ns },
+            (_, number) if matches!(of.kind, Kind::Int) => Scalar::Int(number),
+            (_, number) => Scalar::Long(number.into()),
+        },
+        Kind::Float => Scalar::Float(f32::from_le_bytes(input.array()?)),
+        Kind::Double => Scalar::Double(f64::from_le_bytes(input.array()?)),
+        Kind::Bytes => binary(input.prefixed()?),
+        Kind::Fixed(size) => binary(input.take(*size)?),
+        Kind::String => Scalar::String(read_string(input)?),
+        Kind::Enum(enumeration) => {
+            let index = input.long()?;
+            let symbol = usize::try_from(index).ok().and_then(|index| enumeration.symbols.list.get(index));
+            Scalar::String(symbol.ok_or(Malformed::EnumIndex(index))?)
+        }
+        Kind::Null | Kind::Record(_) | Kind::Array(_) | Kind::Map(_) | Kind::Union(_) => Scalar::Null,
+    })
 }

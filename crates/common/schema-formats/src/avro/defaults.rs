@@ -2,8 +2,6 @@
 
 use std::collections::HashMap;
 
-use serde_json::Value;
-
 use super::java;
 use super::short::short;
 use super::types::{Field, FieldDefault, Graph, Kind, Record};
@@ -24,23 +22,14 @@ pub(super) fn read(json: &Json, kind: &Kind) -> FieldDefault {
     });
     match number {
         Some(number) => {
-            let value = if number.is_finite() { number.into() } else { number.to_string().into() };
+            let value = if number.is_finite() {
+                Json::Number(number.to_string())
+            } else {
+                Json::String(number.to_string())
+            };
             FieldDefault { json: java::float(number), value }
         }
-        None => FieldDefault { json: java::value(json), value: to_value(json) },
-    }
-}
-
-fn to_value(json: &Json) -> Value {
-    match json {
-        Json::Null => Value::Null,
-        Json::Bool(value) => Value::Bool(*value),
-        Json::Number(digits) => digits.parse().map_or(Value::Null, Value::Number),
-        Json::String(text) => Value::String(text.clone()),
-        Json::Array(items) => items.iter().map(to_value).collect(),
-        Json::Object(members) => {
-            members.iter().map(|(name, value)| (name.clone(), to_value(value))).collect()
-        }
+        None => FieldDefault { json: java::value(json), value: json.clone() },
     }
 }
 

@@ -19,7 +19,7 @@ fn alternatives(graph: &Graph, at: usize) -> Vec<ValueType> {
     }
 }
 
-fn value_type(of: &Type) -> ValueType {
+pub(super) fn value_type(of: &Type) -> ValueType {
     let logical = of.logical.as_ref().map_or("", |logical| logical.name.trim_start_matches("local-"));
     match (&of.kind, logical) {
         _ if of.decimal_scale().is_some() => ValueType::Decimal,

@@ -6,7 +6,10 @@ mod random;
 mod validation;
 
 use super::Schema;
-use crate::source::{Dependency, Strictness};
+use crate::error::PayloadError;
+use crate::json::Json;
+use crate::source::{Dependency, Format, Strictness};
+use crate::value::JsonWriter;
 
 #[track_caller]
 fn parse(text: &str) -> Schema {
@@ -36,4 +39,15 @@ fn array(items: impl IntoIterator<Item = String>) -> String {
 /// Runs a test with half of a serving thread's stack.
 fn on_small_stack(test: fn()) {
     std::thread::Builder::new().stack_size(1 << 20).spawn(test).unwrap().join().unwrap();
+}
+
+impl Schema {
+    fn encode(&self, value: &serde_json::Value) -> Result<Vec<u8>, PayloadError> {
+        self.encode_json(&Json::parse(&value.to_string()).unwrap(), 128 << 20)
+    }
+
+    fn decode(&self, payload: &[u8]) -> Result<String, PayloadError> {
+        let mut writer = JsonWriter::new(Format::Avro, usize::MAX);
+        self.visit(payload, &mut writer).map(|()| writer.finish().text)
+    }
 }

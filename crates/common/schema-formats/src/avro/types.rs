@@ -2,14 +2,13 @@
 
 use std::collections::HashSet;
 use std::ops::Index;
-
-use serde_json::Value;
+use std::sync::OnceLock;
 
 use super::name::Name;
 use crate::json::Json;
 
-/// Maximum nesting depth of a value that is converted to or from JSON. A schema can be recursive.
-pub(super) const DEPTH_MAX: usize = 100;
+/// Maximum nesting of records, arrays and maps in a value. It bounds the stack, because a schema can be recursive.
+pub(super) const NESTING_MAX: usize = 500;
 
 /// The types of a schema and of its references. They refer to each other by their index in `types`.
 ///
@@ -22,6 +21,15 @@ pub(super) struct Graph {
     pub(super) referenced: HashSet<Name>,
     /// Total size of the texts that were parsed. Work limits are proportional to it.
     pub(super) text_bytes: usize,
+    /// The unions and branch indexes of the records whose JSON names their type. Computed on first use.
+    pub(super) ambiguous_records: OnceLock<HashSet<(usize, usize)>>,
+}
+
+impl Graph {
+    /// Returns whether the schema is plain `bytes`, which Confluent's serializers write without a length.
+    pub(super) fn is_bare_bytes(&self) -> bool {
+        matches!(self[self.root].kind, Kind::Bytes) && self[self.root].decimal_scale().is_none()
+    }
 }
 
 impl Index<usize> for Graph {
@@ -111,7 +119,7 @@ pub(super) struct FieldDefault {
     /// The form that is checked and printed.
     pub(super) json: Json,
     /// The form that is encoded.
-    pub(super) value: Value,
+    pub(super) value: Json,
 }
 
 impl Type {

@@ -2,14 +2,12 @@
 
 use super::cursor::{Cursor, Malformed};
 use super::short::short;
-use super::types::{Graph, Kind, Record};
+use super::types::{Graph, Kind, NESTING_MAX, Record};
 
 /// Limits the work to a multiple of the payload's size. Nulls and records take no bytes of their own, so a few bytes
 /// could otherwise stand for billions of values.
 const VALUES_PER_BYTE: usize = 16;
 const SPARE_VALUES: usize = 1000;
-/// Maximum nesting of records, arrays and maps. It bounds the stack.
-const NESTING_MAX: usize = 500;
 /// Number of the innermost field names that an error shows.
 const PATH_FIELDS_MAX: usize = 8;
 
@@ -22,6 +20,9 @@ struct Validator<'a> {
 }
 
 pub(super) fn validate(graph: &Graph, payload: &[u8]) -> Result<(), String> {
+    if graph.is_bare_bytes() {
+        return Ok(());
+    }
     let values_left = payload.len().saturating_mul(VALUES_PER_BYTE).saturating_add(SPARE_VALUES);
     let mut validator =
         Validator { graph, input: Cursor::new(payload), values_left, failed_fields: Vec::new() };

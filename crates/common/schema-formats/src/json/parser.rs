@@ -7,6 +7,8 @@ use super::tree::Json;
 
 /// Maximum nesting of arrays and objects. It bounds the recursion of everything that walks a parsed tree.
 pub const DEPTH_MAX: usize = 256;
+/// Allows for Avro's 500 levels and for bytes within them, each with the name of its union branch.
+const PAYLOAD_DEPTH_MAX: usize = 1002;
 
 /// Objects up to this size are searched for duplicate names without a hash table.
 const SMALL_OBJECT_MAX: usize = 16;
@@ -26,7 +28,7 @@ impl Json {
     /// # Errors
     /// The text is not JSON, or is nested deeper than [`DEPTH_MAX`].
     pub fn parse(text: &str) -> Result<Self, SyntaxError> {
-        Parser { text, position: 0, comments: false }.document()
+        Parser { text, position: 0, comments: false, depth_max: DEPTH_MAX }.document()
     }
 
     /// Parses like [`Json::parse`], but skips `//` and `/* */` comments, as Java's Avro parser does.
@@ -34,7 +36,12 @@ impl Json {
     /// # Errors
     /// See [`Json::parse`].
     pub fn parse_with_comments(text: &str) -> Result<Self, SyntaxError> {
-        Parser { text, position: 0, comments: true }.document()
+        Parser { text, position: 0, comments: true, depth_max: DEPTH_MAX }.document()
+    }
+
+    /// Parses the JSON form of a payload, which can be deeper than a schema.
+    pub(crate) fn parse_payload(text: &str) -> Result<Self, SyntaxError> {
+        Parser { text, position: 0, comments: false, depth_max: PAYLOAD_DEPTH_MAX }.document()
     }
 }
 
@@ -43,6 +50,7 @@ struct Parser<'a> {
     /// Byte offset, always at a character boundary.
     position: usize,
     comments: bool,
+    depth_max: usize,
 }
 
 impl<'a> Parser<'a> {
@@ -55,8 +63,8 @@ impl<'a> Parser<'a> {
     fn value(&mut self, depth: usize) -> Result<Json, SyntaxError> {
         self.skip_whitespace();
         match self.peek() {
-            Some(b'{' | b'[') if depth == DEPTH_MAX => {
-                Err(self.error(format!("nested deeper than {DEPTH_MAX} levels")))
+            Some(b'{' | b'[') if depth == self.depth_max => {
+                Err(self.error(format!("nested deeper than {} levels", self.depth_max)))
             }
             Some(b'{') => self.object(depth + 1),
             Some(b'[') => self.array(depth + 1),

@@ -1,22 +1,16 @@
-//! Converts a payload to Protobuf's JSON mapping, with the field names of the `.proto` file and with zero values shown.
+//! Visits the values of a payload in the shape of Protobuf's JSON mapping, with the field names of the `.proto` file and with
+//! zero values shown.
 
 use std::collections::BTreeMap;
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use prost_reflect::prost_types::field_descriptor_proto::Type;
-use prost_reflect::prost_types::{Duration, Timestamp};
 
+use super::fields::{Fields, Run, values};
 use super::tree::camel_case;
-use super::types::{Field, Message, Types, Values};
-use super::validate::validate;
+use super::types::{Field, Message, Types};
 use super::wire::{DEPTH_MAX, Malformed, Raw, TOO_DEEP};
 use crate::error::PayloadError;
-
-/// The JSON may have this many bytes, plus [`EXPANSION_MAX`] for each byte of the payload. Two bytes can encode a message whose
-/// zero values fill pages.
-const OUTPUT_BYTES_BASE: usize = 4 << 20;
-const EXPANSION_MAX: usize = 32;
+use crate::value::{Event, Scalar, Visitor, Walked, emit, outcome};
 
 /// The years 1 to 9999, in seconds since the epoch.
 const TIMESTAMP_SECONDS: std::ops::RangeInclusive<i64> = -62_135_596_800..=253_402_300_799;
@@ -24,16 +18,18 @@ const TIMESTAMP_SECONDS: std::ops::RangeInclusive<i64> = -62_135_596_800..=253_4
 const DURATION_SECONDS_MAX: u64 = 315_576_000_000;
 const NANOS_MAX: i32 = 999_999_999;
 
-type Written = Result<(), Malformed>;
+/// The encodings of one message, or the occurrences of one value.
+type Parts<'p, 'a> = &'p mut dyn Iterator<Item = Result<Raw<'a>, Malformed>>;
 
-pub(super) fn decode(types: &Types, message: &Message, payload: &[u8]) -> Result<String, PayloadError> {
-    validate(types, message, payload)?;
-    let bytes_max = payload.len().saturating_mul(EXPANSION_MAX).saturating_add(OUTPUT_BYTES_BASE);
-    let mut decoder = Decoder { types, json: String::new(), bytes_max };
-    match decoder.message(message, &[Raw { bits: 0, bytes: payload }], 0) {
-        Ok(()) => Ok(decoder.json),
-        Err(problem) => Err(PayloadError(format!("{}: {problem}", message.name()))),
-    }
+/// Visits a valid payload. `default` is the message that JSON is encoded with unless it names another one.
+pub(super) fn visit(
+    types: &Types,
+    (message, default): (&Message, &Message),
+    payload: &[u8],
+    visitor: &mut dyn Visitor,
+) -> Result<(), PayloadError> {
+    let walked = Decoder { types, visitor }.root(message, default, Raw { bits: 0, bytes: payload });
+    outcome(walked).map_err(|problem| PayloadError(format!("{}: {problem}", message.name())))
 }
 
 /// Checks whether a message has a JSON form other than an object of its fields.
@@ -50,180 +46,190 @@ fn is_wrapper(name: &str) -> bool {
     name == "Struct" || name.strip_suffix("Value").is_some_and(|name| wrapped.contains(&name))
 }
 
+fn split<'a>(message: &Message, encoded: Raw<'a>) -> Result<Fields<'a>, Malformed> {
+    Fields::split(message, &mut std::iter::once(Ok(encoded)))
+}
+
+fn text(raw: Raw<'_>) -> Result<&str, Malformed> {
+    str::from_utf8(raw.bytes).map_err(|_| "a string is not valid UTF-8")
+}
+
+/// Returns a `Timestamp` or `Duration`. One that is out of range has no text form, and is an ordinary message.
+fn time(name: &str, message: &Message, fields: &Fields<'_>) -> Result<Option<Scalar<'static>>, Malformed> {
+    let (seconds, nanos) = (fields.last(message, 0)?.bits as i64, fields.last(message, 1)?.bits as i32);
+    let ns = i128::from(seconds) * 1_000_000_000 + i128::from(nanos);
+    Ok(if name == "Timestamp" {
+        (TIMESTAMP_SECONDS.contains(&seconds) && (0..=NANOS_MAX).contains(&nanos))
+            .then_some(Scalar::Timestamp { count: ns, unit_ns: 1 })
+    } else {
+        (seconds.unsigned_abs() <= DURATION_SECONDS_MAX
+            && (-NANOS_MAX..=NANOS_MAX).contains(&nanos)
+            && seconds.signum() * i64::from(nanos) >= 0)
+            .then_some(Scalar::Duration { ns })
+    })
+}
+
 struct Decoder<'a> {
     types: &'a Types,
-    json: String,
-    bytes_max: usize,
+    visitor: &'a mut dyn Visitor,
 }
 
 impl Decoder<'_> {
-    fn message(&mut self, message: &Message, parts: &[Raw<'_>], depth: usize) -> Written {
+    fn root(&mut self, message: &Message, default: &Message, payload: Raw<'_>) -> Walked {
+        let fields = split(message, payload)?;
+        let fits_default = |position: &usize| {
+            let name = &*message.fields[*position].name;
+            default.field_named(name).is_some() || default.descriptor.get_field_by_json_name(name).is_some()
+        };
+        let is_ambiguous = !std::ptr::eq(message, default)
+            && fields.runs.keys().chain(&message.without_presence).all(fits_default);
+        emit(self.visitor, Event::Branch { name: message.name(), is_ambiguous })?;
+        self.message(message, fields, 0)
+    }
+
+    fn scalar(&mut self, scalar: Scalar<'_>) -> Walked {
+        emit(self.visitor, Event::Scalar(scalar))
+    }
+
+    fn message(&mut self, message: &Message, fields: Fields<'_>, depth: usize) -> Walked {
         if depth > DEPTH_MAX {
-            return Err(TOO_DEEP);
+            return Err(TOO_DEEP.into());
         }
-        let values = message.values(parts)?;
-        let last = |position| values.get(&position).and_then(|raws| raws.last()).copied().unwrap_or_default();
-        let (seconds, nanos) = (last(0).bits as i64, last(1).bits as i32);
-        // A time that is out of range has no text form, and is shown as an ordinary message.
         match (message.name().strip_prefix("google.protobuf.").unwrap_or_default(), &message.fields[..]) {
-            ("Timestamp", [_, _])
-                if TIMESTAMP_SECONDS.contains(&seconds) && (0..=NANOS_MAX).contains(&nanos) =>
-            {
-                self.string(&Timestamp { seconds, nanos }.to_string());
+            (name @ ("Timestamp" | "Duration"), [_, _]) if let Some(time) = time(name, message, &fields)? => {
+                self.scalar(time)
             }
-            ("Duration", [_, _])
-                if seconds.unsigned_abs() <= DURATION_SECONDS_MAX
-                    && (-NANOS_MAX..=NANOS_MAX).contains(&nanos)
-                    && seconds.signum() * i64::from(nanos) >= 0 =>
-            {
-                self.string(&Duration { seconds, nanos }.to_string());
-            }
-            ("FieldMask", [_]) => {
-                let paths =
-                    values.values().flatten().map(|raw| camel_case(&String::from_utf8_lossy(raw.bytes)));
-                self.string(&paths.collect::<Vec<_>>().join(","));
-            }
-            ("Any", [_, _]) if !values.is_empty() => self.any(last(0), last(1), depth)?,
-            ("Any", [_, _]) => self.json.push_str("{}"),
-            ("Value", _) => match values.first_key_value() {
-                Some((position, raws)) => self.field(&message.fields[*position], raws, depth)?,
-                None => self.json.push_str("null"),
+            ("FieldMask", [field]) => self.field_mask(field, fields.runs_of(0)),
+            ("Any", [_, _]) => self.any(message, &fields, depth),
+            ("Value", _) => match fields.runs.first_key_value() {
+                Some((position, runs)) => self.field(&message.fields[*position], runs, depth),
+                None => self.scalar(Scalar::Null),
             },
-            (name, [field]) if is_wrapper(name) => {
-                self.field(field, values.get(&0).map_or(&[], Vec::as_slice), depth)?;
-            }
+            (name, [field]) if is_wrapper(name) => self.field(field, fields.runs_of(0), depth),
             _ => {
-                self.json.push('{');
-                self.members(message, values, depth)?;
-                self.json.push('}');
+                emit(self.visitor, Event::StartObject)?;
+                self.members(message, fields, depth)?;
+                emit(self.visitor, Event::EndObject)
             }
         }
-        Ok(())
     }
 
-    fn members(&mut self, message: &Message, mut values: Values<'_>, depth: usize) -> Written {
+    fn members(&mut self, message: &Message, mut fields: Fields<'_>, depth: usize) -> Walked {
+        if fields.has_unknown {
+            emit(self.visitor, Event::UnknownFields)?;
+        }
         for position in &message.without_presence {
-            values.entry(*position).or_default();
+            fields.runs.entry(*position).or_default();
         }
-        for (position, raws) in values {
+        for (position, runs) in fields.runs {
             let field = &message.fields[position];
-            self.key(&field.name)?;
-            self.field(field, &raws, depth)?;
+            emit(self.visitor, Event::Key(&field.name))?;
+            self.field(field, &runs, depth)?;
         }
         Ok(())
     }
 
-    /// Writes an `Any`. If the schema does not define its type, the value is shown in base64.
-    fn any(&mut self, url: Raw<'_>, value: Raw<'_>, depth: usize) -> Written {
-        let url = String::from_utf8_lossy(url.bytes);
-        self.json.push_str("{\"@type\":");
-        self.string(&url);
-        match url.rsplit_once('/').and_then(|(_, name)| self.types.message(name)) {
-            Some(message) if is_well_known(message.name()) => {
-                self.key("value")?;
-                self.message(message, &[value], depth + 1)?;
-            }
-            Some(message) if depth < DEPTH_MAX => {
-                self.members(message, message.values(&[value])?, depth + 1)?;
-            }
-            Some(_) => return Err(TOO_DEEP),
-            None => {
-                self.key("value")?;
-                self.string(&BASE64_STANDARD.encode(value.bytes));
-            }
+    fn field_mask(&mut self, field: &Field, runs: &[Run<'_>]) -> Walked {
+        let mut paths = String::new();
+        for (index, raw) in values(field, runs).enumerate() {
+            paths.push_str(if index > 0 { "," } else { "" });
+            paths.push_str(&camel_case(text(raw?)?));
         }
-        self.json.push('}');
-        Ok(())
+        self.scalar(Scalar::String(&paths))
     }
 
-    fn field(&mut self, field: &Field, raws: &[Raw<'_>], depth: usize) -> Written {
+    /// Visits an `Any`. If the schema does not define its type, the value is bytes.
+    fn any(&mut self, any: &Message, fields: &Fields<'_>, depth: usize) -> Walked {
+        emit(self.visitor, Event::StartObject)?;
+        if !fields.runs.is_empty() {
+            let (url, value) = (text(fields.last(any, 0)?)?, fields.last(any, 1)?);
+            emit(self.visitor, Event::Key("@type"))?;
+            self.scalar(Scalar::String(url))?;
+            match url.rsplit_once('/').and_then(|(_, name)| self.types.message(name)) {
+                Some(message) if is_well_known(message.name()) => {
+                    emit(self.visitor, Event::Key("value"))?;
+                    self.message(message, split(message, value)?, depth + 1)?;
+                }
+                Some(message) if depth < DEPTH_MAX => {
+                    self.members(message, split(message, value)?, depth + 1)?;
+                }
+                Some(_) => return Err(TOO_DEEP.into()),
+                None => {
+                    emit(self.visitor, Event::Key("value"))?;
+                    self.scalar(Scalar::Bytes(value.bytes))?;
+                }
+            }
+        }
+        emit(self.visitor, Event::EndObject)
+    }
+
+    fn field(&mut self, field: &Field, runs: &[Run<'_>], depth: usize) -> Walked {
         if let Some((key, value)) = self.types.map_of(field) {
-            return self.map(field, key, value, raws, depth);
+            return self.map(field, key, value, runs, depth);
         }
         if !field.is_repeated() {
-            return self.value(field, raws, depth);
+            return self.value(field, &mut values(field, runs), depth);
         }
-        self.json.push('[');
-        for raw in raws {
-            self.separate()?;
-            self.value(field, &[*raw], depth)?;
+        emit(self.visitor, Event::StartArray)?;
+        for raw in values(field, runs) {
+            self.value(field, &mut std::iter::once(raw), depth)?;
         }
-        self.json.push(']');
-        Ok(())
+        emit(self.visitor, Event::EndArray)
     }
 
-    /// Writes a map, sorted by key. The last entry of a key wins.
-    fn map(&mut self, field: &Field, key: &Field, value: &Field, raws: &[Raw<'_>], depth: usize) -> Written {
-        let mut entries = BTreeMap::new();
-        for raw in raws {
-            let mut values = self.types.messages[field.target].values(&[*raw])?;
-            let raw_key = values.get(&0).and_then(|raws| raws.last()).copied().unwrap_or_default();
+    /// Visits a map, sorted by key. The last entry of a key wins.
+    fn map(&mut self, field: &Field, key: &Field, value: &Field, runs: &[Run<'_>], depth: usize) -> Walked {
+        let types = self.types;
+        let (entry, mut entries) = (&types.messages[field.target], BTreeMap::new());
+        for raw in values(field, runs) {
+            let raw = raw?;
+            let raw_key = split(entry, raw)?.last(entry, 0)?;
             let integer =
                 if key.kind == Type::Bool { (raw_key.bits != 0).into() } else { raw_key.integer(key.kind) };
-            entries.insert((integer, raw_key.bytes), values.remove(&1).unwrap_or_default());
-        }
-        self.json.push('{');
-        for ((integer, text), raws) in entries {
-            match key.kind {
-                Type::String => self.key(&String::from_utf8_lossy(text))?,
-                Type::Bool => self.key(&(integer != 0).to_string())?,
-                _ => self.key(&integer.to_string())?,
+            entries.insert((integer, text(raw_key)?), raw);
+            if entries.len() > self.visitor.entries_max() {
+                entries.pop_last();
             }
-            self.value(value, &raws, depth + 1)?;
         }
-        self.json.push('}');
-        Ok(())
+        emit(self.visitor, Event::StartObject)?;
+        for ((integer, text), raw) in entries {
+            match key.kind {
+                Type::String => emit(self.visitor, Event::Key(text))?,
+                Type::Bool => emit(self.visitor, Event::Key(if integer == 0 { "false" } else { "true" }))?,
+                _ => emit(self.visitor, Event::Key(&integer.to_string()))?,
+            }
+            let fields = split(entry, raw)?;
+            self.value(value, &mut values(value, fields.runs_of(1)), depth + 1)?;
+        }
+        emit(self.visitor, Event::EndObject)
     }
 
-    /// Writes one value: the merge of `parts` for a message, and otherwise the last of them or the zero value.
-    fn value(&mut self, field: &Field, parts: &[Raw<'_>], depth: usize) -> Written {
-        let raw = parts.last().copied().unwrap_or_default();
+    /// Visits one value: the merge of `parts` for a message, and otherwise the last of them or the zero value.
+    fn value(&mut self, field: &Field, parts: Parts<'_, '_>, depth: usize) -> Walked {
         let types = self.types;
-        match field.kind {
-            Type::Message | Type::Group => self.message(&types.messages[field.target], parts, depth + 1)?,
-            Type::String => self.string(&String::from_utf8_lossy(raw.bytes)),
-            Type::Bytes => self.string(&BASE64_STANDARD.encode(raw.bytes)),
-            Type::Bool => self.json.push_str(if raw.bits == 0 { "false" } else { "true" }),
-            Type::Float | Type::Double => match raw.float_text(field.kind).as_str() {
-                "nan" => self.string("NaN"),
-                "inf" => self.string("Infinity"),
-                "-inf" => self.string("-Infinity"),
-                number => self.json.push_str(number),
-            },
+        if let Some(message) = types.message_of(field) {
+            return self.message(message, Fields::split(message, parts)?, depth + 1);
+        }
+        let mut raw = Raw::default();
+        for part in parts {
+            raw = part?;
+        }
+        self.scalar(match field.kind {
+            Type::String => Scalar::String(text(raw)?),
+            Type::Bytes => Scalar::Bytes(raw.bytes),
+            Type::Bool => Scalar::Bool(raw.bits != 0),
+            Type::Float => Scalar::Float(f32::from_bits(raw.bits as u32)),
+            Type::Double => Scalar::Double(f64::from_bits(raw.bits)),
             Type::Enum if types.enums[field.target].descriptor.full_name() == "google.protobuf.NullValue" => {
-                self.json.push_str("null");
+                Scalar::Null
             }
             Type::Enum if let Some(name) = types.enums[field.target].names.get(&(raw.bits as i32)) => {
-                self.string(name);
+                Scalar::String(name)
             }
-            // The mapping quotes 64-bit integers, because JavaScript would round them.
             Type::Int64 | Type::Uint64 | Type::Sint64 | Type::Fixed64 | Type::Sfixed64 => {
-                self.string(&raw.integer(field.kind).to_string());
+                Scalar::Long(raw.integer(field.kind))
             }
-            integer => self.json.push_str(&raw.integer(integer).to_string()),
-        }
-        Ok(())
-    }
-
-    fn key(&mut self, name: &str) -> Written {
-        self.separate()?;
-        self.string(name);
-        self.json.push(':');
-        Ok(())
-    }
-
-    /// Starts a member of an object or array, and enforces the size limit.
-    fn separate(&mut self) -> Written {
-        if self.json.len() > self.bytes_max {
-            return Err("the JSON form is too large to show");
-        }
-        if !self.json.ends_with(['{', '[']) {
-            self.json.push(',');
-        }
-        Ok(())
-    }
-
-    fn string(&mut self, text: &str) {
-        self.json.push_str(&serde_json::Value::from(text).to_string());
+            integer => Scalar::Int(raw.integer(integer) as i64),
+        })
     }
 }

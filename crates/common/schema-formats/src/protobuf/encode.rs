@@ -9,12 +9,16 @@ use serde_json::{Map, Value};
 use super::decode::is_well_known;
 use super::types::{Message, Types};
 use super::validate::validate;
+use super::wire::{DEPTH_MAX, TOO_DEEP};
 use crate::error::PayloadError;
+use crate::json::Json;
 
 /// Number of field names that an error lists.
 const NAMES_LISTED_MAX: usize = 20;
 
-pub(super) fn encode(types: &Types, message: &Message, value: &Value) -> Result<Vec<u8>, PayloadError> {
+pub(super) fn encode(types: &Types, message: &Message, json: &Json) -> Result<Vec<u8>, PayloadError> {
+    let value =
+        &to_value(json, 0).map_err(|problem| PayloadError(format!("{}: {problem}", message.name())))?;
     // `prost-reflect` would encode such an extension with the type of the other one, and panic.
     if let Some(name) = find_key(value, &types.shadowed_extensions()) {
         return Err(PayloadError(format!(
@@ -28,6 +32,40 @@ pub(super) fn encode(types: &Types, message: &Message, value: &Value) -> Result<
     // The conversion does not check required fields or nesting.
     validate(types, message, &payload)?;
     Ok(payload)
+}
+
+/// Converts the tree for `prost-reflect`. The parser of `serde_json` could be off by one in the last place of a float.
+fn to_value(json: &Json, depth: usize) -> Result<Value, String> {
+    // A message in a repeated field is two levels of JSON.
+    if depth > 2 * DEPTH_MAX + 2 {
+        return Err(TOO_DEEP.to_owned());
+    }
+    Ok(match json {
+        Json::Null => Value::Null,
+        Json::Bool(value) => Value::Bool(*value),
+        Json::Number(text) => number(text).ok_or_else(|| format!("{text:.100} is out of range"))?,
+        Json::String(text) => Value::String(text.clone()),
+        Json::Array(items) => items.iter().map(|item| to_value(item, depth + 1)).collect::<Result<_, _>>()?,
+        Json::Object(members) => {
+            let mut object = Map::new();
+            for (name, member) in members {
+                object.insert(name.clone(), to_value(member, depth + 1)?);
+            }
+            Value::Object(object)
+        }
+    })
+}
+
+fn number(text: &str) -> Option<Value> {
+    let float = text.parse::<f64>().ok().filter(|float| float.is_finite())?;
+    match text.strip_suffix(".0").unwrap_or(text).parse::<i128>() {
+        // As a float, an integer just beyond 64 bits would be saturated to fit an integer field.
+        Ok(integer) if integer != 0 && (i64::MIN as f64..=u64::MAX as f64).contains(&float) => {
+            i64::try_from(integer).map(Value::from).or_else(|_| u64::try_from(integer).map(Value::from)).ok()
+        }
+        Ok(0) if float.is_sign_positive() => Some(0.into()),
+        _ => Some(float.into()),
+    }
 }
 
 fn find_key<'a>(value: &'a Value, keys: &HashSet<String>) -> Option<&'a String> {

@@ -31,3 +31,14 @@ fn assert_refused(text: &str, expected: &str) {
     let Err(SchemaError(error)) = parse_with(text, &[]) else { panic!("accepted, expected: {expected}") };
     assert!(error.contains(expected) && error.len() < 1000, "{error}");
 }
+
+impl Schema {
+    fn encode(&self, path: &[u32], value: &serde_json::Value) -> Result<Vec<u8>, crate::PayloadError> {
+        self.encode_json(path, &crate::json::Json::parse(&value.to_string()).unwrap())
+    }
+
+    fn decode(&self, path: &[u32], payload: &[u8]) -> Result<String, crate::PayloadError> {
+        let mut writer = crate::value::JsonWriter::new(crate::Format::Protobuf, usize::MAX);
+        self.visit(path, payload, &mut writer).map(|()| writer.finish().text)
+    }
+}

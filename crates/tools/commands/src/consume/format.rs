@@ -9,7 +9,7 @@ use bytes::Bytes;
 use client::Record;
 use record_codec::write_json;
 
-use super::schemas::Row;
+use crate::decoding::Row;
 use crate::ui::{escape, is_harmless};
 use crate::words::iso;
 
@@ -257,7 +257,7 @@ mod tests {
     #[test]
     fn exact_formats_keep_the_bytes_of_a_record_that_was_decoded_unasked() {
         let decoded = Record { value: Some(Bytes::from_static(b"{\n\"a\":1.50}")), ..record() };
-        let row = Row { record: decoded, stored: Some(Box::new(record())), is_internal: false };
+        let row = Row { stored: Some(Box::new(record())), ..Row::from(decoded) };
         let mut out = Vec::new();
         Format::parse("%v %v{hex} %j").unwrap().write(&row, &mut out);
         let text = String::from_utf8(out).unwrap();
@@ -272,7 +272,7 @@ mod tests {
     fn wide_output_ends_with_the_headers_if_there_are_any() {
         let written = |record| {
             let mut out = Vec::new();
-            Format::wide().write(&Row { record, stored: None, is_internal: false }, &mut out);
+            Format::wide().write(&Row::from(record), &mut out);
             String::from_utf8(out).unwrap()
         };
         let record = Record { value: Some("v".into()), ..record() };
@@ -291,9 +291,7 @@ mod tests {
     fn format_specifiers_expand_to_record_fields() {
         let written = |format: &str| {
             let mut out = Vec::new();
-            Format::parse(format)
-                .unwrap()
-                .write(&Row { record: record(), stored: None, is_internal: false }, &mut out);
+            Format::parse(format).unwrap().write(&Row::from(record()), &mut out);
             String::from_utf8_lossy(&out).into_owned()
         };
         assert_eq!(written("%t-%p@%o %k\\t%v{hex} %S %K %T 100%%\\n"), "orders-2@7 k\tff00 2 1 0 100%\n");

@@ -4,8 +4,8 @@ use client::Record;
 use query::Filter;
 
 use super::format::Format;
-use super::schemas::{Row, Schemas};
 use super::stdout::Stdout;
+use crate::decoding::{Row, Schemas};
 use crate::ui::Failure;
 
 /// What happened to a record.
@@ -29,7 +29,7 @@ pub(super) struct Printer<'a> {
 
 impl Printer<'_> {
     pub(super) fn matches(&self, row: &Row) -> bool {
-        self.filter.is_none_or(|filter| filter.is_true(&row.record))
+        self.filter.is_none_or(|filter| filter.is_true(row))
     }
 
     /// Prints the records that match, and passes each record to `note`. Returns false if the reader has closed the pipe,

@@ -10,8 +10,8 @@ use client::{Cluster, RangeReader, ReaderOptions, Seek, Unavailable};
 use query::Filter;
 
 use super::printer::Printer;
-use super::schemas::Row;
 use super::topics::Layout;
+use crate::decoding::Row;
 use crate::unavailable::OutageLog;
 use search::{Key, Match, Search};
 

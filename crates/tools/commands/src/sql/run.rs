@@ -8,8 +8,8 @@ use query::{Execution, ExecutionError, Query, Row, Scan};
 use tokio::time::Instant;
 
 use super::printer::Printer;
-use crate::consume::schemas::Schemas;
 use crate::consume::stdout::Stdout;
+use crate::decoding::Schemas;
 use crate::ui::{Failure, Outcome, Output, Progress, clear_screen, escape, print_stderr};
 use crate::unavailable::{OutageLog, failures};
 
@@ -91,7 +91,7 @@ impl Run {
                 for decoded in schemas.decode(&mut records).await {
                     self.records += 1;
                     self.bytes += decoded.record.size_bytes() as u64;
-                    if let Some(row) = self.execution.push(&decoded.record).map_err(failure)? {
+                    if let Some(row) = self.execution.push(&decoded).map_err(failure)? {
                         self.pages.add(row).await?;
                     }
                     if self.is_done() {
@@ -157,8 +157,8 @@ impl Run {
     pub(super) async fn finish(self, scan: &Scan, read: Result<(), Failure>) -> Result<Outcome, Failure> {
         // Once `limit` is reached, the result needs no other partition.
         let unavailable: Vec<_> = scan.unavailable().filter(|_| !self.is_done()).collect();
-        let Self { execution, mut pages, records, bytes, started, .. } = self;
-        let (mut problems, warnings) = (failures(&unavailable), execution.warnings());
+        let Self { mut execution, mut pages, records, bytes, started, .. } = self;
+        let mut problems = failures(&unavailable);
         let rows = match read.and_then(|()| execution.finish().map_err(failure)) {
             Ok(rows) => rows,
             Err(failure) if pages.rows.is_empty() && !pages.printer.has_begun() => return Err(failure),
@@ -168,7 +168,7 @@ impl Run {
             }
         };
         pages.end(rows, &problems).await?;
-        warnings.iter().for_each(|warning| pages.say(&format!("warning: {warning}")));
+        execution.warnings().iter().for_each(|warning| pages.say(&format!("warning: {warning}")));
         if pages.options.has_stats {
             let seconds = started.elapsed().as_secs_f64();
             print_stderr(&format!("read {} records ({}) in {seconds:.2} s", count(records), size(bytes)));

@@ -16,6 +16,7 @@ use model::{Compression, ErrorCode};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
+use crate::decoding::{SchemaArgs, Schemas};
 use crate::interrupt::Interrupts;
 use crate::load;
 use crate::ui::{Column, Failure, Outcome, Output, Progress, col};
@@ -244,6 +245,10 @@ async fn copy(
     let topic: Arc<str> = Arc::from(&*args.to_topic);
     let (mut read, mut bytes) = (0, 0);
     let mut outages = OutageLog::default();
+    let mut selection = match &args.filter {
+        Some(filter) => Some((filter, Schemas::new(session, &SchemaArgs::default())?)),
+        None => None,
+    };
     while !reader.is_done() && tally.failure.is_none() {
         outages.warn(session.common.quiet, reader.unavailable());
         let records = reader.next().await;
@@ -254,7 +259,14 @@ async fn copy(
         for record in records {
             read += 1;
             let (partition, offset) = (record.partition, record.offset);
-            if args.filter.as_ref().is_none_or(|filter| filter.is_true(&record)) {
+            let is_selected = match &mut selection {
+                Some((filter, schemas)) => {
+                    let rows = schemas.decode(&mut std::iter::once(record.clone())).await;
+                    rows.iter().all(|row| filter.is_true(row))
+                }
+                None => true,
+            };
+            if is_selected {
                 bytes += record.size_bytes() as u64;
                 let delivery = producer.send(new_record(&topic, record, keeps_partitions)).await?;
                 tally.sent.push((partition, offset, delivery));
@@ -266,6 +278,8 @@ async fn copy(
         tally.count();
         progress.show(read, total.unsigned_abs(), bytes);
     }
+    progress.clear();
+    selection.iter().for_each(|(filter, schemas)| schemas.warn_of(filter));
     Ok(())
 }
 

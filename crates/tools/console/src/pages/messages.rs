@@ -63,6 +63,7 @@ async fn read(user: &User, topic: &Arc<str>, query: &Parameters) -> Result<Page,
         "looked_at": found.looked_at,
         "is_tired": found.is_over_budget,
         "more": written(&found.rest),
+        "warnings": filter.warnings(),
     });
     body["messages"] = found.rows.into();
     Ok(Page::new(body, scope.command(consume, topic), found.missing))

@@ -2,7 +2,7 @@
 //! the user may read.
 
 use std::borrow::Cow;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,11 +10,15 @@ use client::schema_registry::RegistryError;
 use client::{Cluster, Record, SchemaId, SchemaRegistry};
 use model::Compression;
 use parking_lot::Mutex;
-use record_codec::{Decoder, Encoded, InternalTopic, Mode, Part, Reason, Undecoded};
-use schema_formats::Format;
+use record_codec::{DecodedJson, Decoder, Encoded, InternalTopic, Mode, Part, Reason, Undecoded};
 use schema_formats::framing::Frame;
 use supervisor::Task;
 use tokio::time::Instant;
+
+/// The JSON that is decoded for every record. It is enough for a row of a list.
+pub(super) const PREVIEW_BYTES: usize = 4 << 10;
+/// The JSON that is decoded for a record that is searched, exported or opened.
+pub(super) const JSON_BYTES_MAX: usize = 8 << 20;
 
 /// A record with its decoded key and value.
 #[derive(Debug)]
@@ -27,13 +31,16 @@ pub(crate) struct Message {
 }
 
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "most decoded records have a schema")]
 pub(super) enum Decoded {
     Schema {
         id: SchemaId,
         /// `None` if the schema is not available.
-        format: Option<Format>,
-        /// The JSON text, or the reason why there is none.
-        json: Result<Bytes, String>,
+        encoded: Option<Encoded>,
+        /// The first [`PREVIEW_BYTES`] of the JSON text, or the reason why there is none.
+        preview: Result<DecodedJson, String>,
+        /// The text up to [`JSON_BYTES_MAX`], once it is needed.
+        whole: OnceLock<Result<DecodedJson, String>>,
         /// Whether the registry failed or denied access, as opposed to not having the schema.
         is_withheld: bool,
     },
@@ -41,19 +48,54 @@ pub(super) enum Decoded {
     Internal(Bytes),
 }
 
+impl Decoded {
+    /// Returns the JSON text, which is longer than `bytes_wanted` if it is truncated, and whether it is.
+    pub(super) fn json(&self, bytes_wanted: usize) -> Result<(&Bytes, bool), &str> {
+        let json = match self {
+            Self::Internal(json) => return Ok((json, false)),
+            Self::Schema { encoded: Some(encoded), preview: Ok(preview), whole, .. }
+                if preview.is_truncated && bytes_wanted > PREVIEW_BYTES =>
+            {
+                whole.get_or_init(|| decode(encoded, JSON_BYTES_MAX))
+            }
+            Self::Schema { preview, .. } => preview,
+        };
+        json.as_ref().map(|json| (&json.text, json.is_truncated)).map_err(String::as_str)
+    }
+}
+
 impl Message {
-    /// Returns the JSON text of the key or value, if it was decoded.
+    /// Returns the JSON text of the key or value, if it can be decoded. Beyond [`JSON_BYTES_MAX`] it is truncated, so
+    /// callers check [`Self::size_bytes`] first.
     pub(crate) fn json(&self, part: Part) -> Option<&Bytes> {
-        match self.decoded[part as usize].as_ref()? {
-            Decoded::Schema { json, .. } => json.as_ref().ok(),
-            Decoded::Internal(json) => Some(json),
-        }
+        self.json_start(part, JSON_BYTES_MAX)
+    }
+
+    /// Like [`Self::json`], but may decode little more than `bytes_wanted`.
+    pub(super) fn json_start(&self, part: Part, bytes_wanted: usize) -> Option<&Bytes> {
+        Some(self.decoded[part as usize].as_ref()?.json(bytes_wanted).ok()?.0)
+    }
+
+    /// Returns whether the JSON of the key or value is longer than [`JSON_BYTES_MAX`].
+    pub(super) fn is_truncated(&self) -> bool {
+        self.decoded.iter().flatten().any(|decoded| matches!(decoded.json(JSON_BYTES_MAX), Ok((_, true))))
+    }
+
+    /// Calls `evaluate` with the record as filters and SQL read it.
+    pub(crate) fn queried<T>(&self, evaluate: impl FnOnce(query::Decoded<'_>) -> T) -> T {
+        let [key, value] = Part::ALL.map(|part| match &self.decoded[part as usize] {
+            Some(Decoded::Schema { encoded: Some(encoded), .. }) if self.json(part).is_some() => {
+                encoded.typed()
+            }
+            _ => None,
+        });
+        evaluate(query::Decoded { record: &self.readable(), key, value })
     }
 
     /// Returns the reason if the registry did not provide a schema that it may have.
     pub(super) fn withheld_schema(&self) -> Option<&str> {
         self.decoded.iter().find_map(|decoded| match decoded {
-            Some(Decoded::Schema { json: Err(reason), is_withheld: true, .. }) => Some(&**reason),
+            Some(Decoded::Schema { preview: Err(reason), is_withheld: true, .. }) => Some(&**reason),
             _ => None,
         })
     }
@@ -135,15 +177,25 @@ fn has_schema_id(record: &Record) -> bool {
         || record.headers.iter().any(|(name, _)| is_schema_header(name))
 }
 
+fn decode(encoded: &Encoded, bytes_max: usize) -> Result<DecodedJson, String> {
+    // A record on which a decoder panics must not hide the others.
+    match Task::isolated("console-decoder").catch(|| encoded.decode(bytes_max)) {
+        Some(json) => json.map_err(|error| error.to_string()),
+        None => Err("internal error in the decoder".to_owned()),
+    }
+}
+
 fn decode_part(found: Result<Option<Encoded>, Undecoded>) -> Option<Decoded> {
     match found {
         Ok(encoded) => encoded.map(|encoded| {
-            // A record on which a decoder panics must not hide the others.
-            let json = match Task::isolated("console-decoder").catch(|| encoded.decode()) {
-                Some(json) => json.map_err(|error| error.to_string()),
-                None => Err("internal error in the decoder".to_owned()),
-            };
-            Decoded::Schema { id: encoded.id, format: Some(encoded.format()), json, is_withheld: false }
+            let (id, preview) = (encoded.id, decode(&encoded, PREVIEW_BYTES));
+            Decoded::Schema {
+                id,
+                encoded: Some(encoded),
+                preview,
+                whole: OnceLock::new(),
+                is_withheld: false,
+            }
         }),
         // Without a registry, nothing suggests that the bytes are a schema id.
         Err(Undecoded { reason: Reason::Unavailable(RegistryError::Absent(_)), .. }) => None,
@@ -153,7 +205,8 @@ fn decode_part(found: Result<Option<Encoded>, Undecoded>) -> Option<Decoded> {
                 Reason::Unknown(error) => matches!(error.status(), Some(401 | 403)),
                 _ => false,
             };
-            Some(Decoded::Schema { id, format: None, json: Err(reason.to_string()), is_withheld })
+            let (preview, whole) = (Err(reason.to_string()), OnceLock::new());
+            Some(Decoded::Schema { id, encoded: None, preview, whole, is_withheld })
         }
     }
 }

@@ -7,7 +7,7 @@ use record_codec::Part;
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::value::RawValue;
 
-use super::decoding::Message;
+use super::decoding::{JSON_BYTES_MAX, Message};
 use crate::answer::Failure;
 use crate::ask::Missing;
 use crate::command::Command;
@@ -15,7 +15,7 @@ use crate::parameters::Parameters;
 
 const PARAMETERS: [&str; 8] = ["text", "filter", "key", "value", "header", "field", "since", "until"];
 const PARAMETER_BYTES_MAX: usize = 8 << 10;
-const QUERIED_BYTES_MAX: usize = 8 << 20;
+const QUERIED_BYTES_MAX: usize = JSON_BYTES_MAX;
 /// Memory limit of one regular expression.
 const EXPRESSION_BYTES_MAX: usize = 1 << 20;
 /// Limit on the steps that the patterns may take for one record in their worst case.
@@ -87,10 +87,17 @@ impl Filter {
     /// `key` and `value` match a decoded part by its stored bytes too. The other conditions see only its JSON.
     /// A record that is too large to check is added to `missing`.
     pub(crate) fn accepts(&self, message: &Message, missing: &mut Missing) -> bool {
-        if self.expression.is_some() && !is_within_query_limit(message, missing) {
+        // The other conditions must not have the record decoded.
+        let reads_json = self.expression.is_some()
+            || self.field.is_some()
+            || [&self.text, &self.key, &self.value].iter().any(|it| it.is_some());
+        if (self.expression.is_some() || (reads_json && message.is_truncated()))
+            && !is_within_query_limit(message, missing)
+        {
             return false;
         }
-        if message.size_bytes().saturating_mul(self.steps_per_byte) > STEPS_MAX {
+        let size_bytes = if reads_json { message.size_bytes() } else { message.stored.size_bytes() };
+        if size_bytes.saturating_mul(self.steps_per_byte) > STEPS_MAX {
             missing.add(message.name(), TOO_EXPENSIVE);
             return false;
         }
@@ -98,7 +105,8 @@ impl Filter {
             pattern.as_ref().is_none_or(|pattern| bytes.is_some_and(|bytes| pattern.is_match(bytes)))
         };
         let record = &message.stored;
-        let [key, value] = Part::ALL.map(|part| message.json(part).map(|json| &**json));
+        let [key, value] =
+            Part::ALL.map(|part| reads_json.then(|| message.json(part)).flatten().map(|json| &**json));
         let (stored_key, stored_value) = (record.key.as_deref(), record.value.as_deref());
         let has_header = self.header.as_ref().is_none_or(|(name, value)| {
             record
@@ -117,11 +125,16 @@ impl Filter {
                 .as_ref()
                 .is_none_or(|field| value.or(stored_value).is_some_and(|json| field.matches(json)))
             && self.expression.as_ref().is_none_or(|(filter, _)| {
-                filter.is_true_within_limits(&message.readable()).unwrap_or_else(|| {
+                message.queried(|record| filter.is_true_within_limits(record)).unwrap_or_else(|| {
                     missing.add(message.name(), TOO_EXPENSIVE);
                     false
                 })
             })
+    }
+
+    /// Returns what the expression could not read or compare so far.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        self.expression.as_ref().map(|(filter, _)| filter.warnings()).unwrap_or_default()
     }
 
     /// Returns the part of the topic in which records can match.

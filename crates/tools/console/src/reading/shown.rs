@@ -1,10 +1,10 @@
 //! Formats records as JSON. Whatever is left out is marked: see `is_truncated`, `header_count` and [`shown`].
 
 use bytes::Bytes;
-use record_codec::Part;
+use record_codec::{Encoded, Part};
 use serde_json::{Value, json};
 
-use super::decoding::{Decoded, Message};
+use super::decoding::{Decoded, Message, PREVIEW_BYTES};
 use crate::text::shown;
 
 /// Limits in bytes, except for `headers`.
@@ -19,7 +19,7 @@ struct Limits {
 }
 
 const IN_LIST: Limits =
-    Limits { key: 1 << 10, value: 4 << 10, headers: 32, header: 1 << 10, all_headers: 64 << 10 };
+    Limits { key: 1 << 10, value: PREVIEW_BYTES, headers: 32, header: 1 << 10, all_headers: 64 << 10 };
 const WHOLE: Limits =
     Limits { key: 4 << 20, value: 4 << 20, headers: 5_000, header: 4 << 20, all_headers: 4 << 20 };
 /// Approximate memory of a JSON object with a few members.
@@ -33,7 +33,10 @@ pub(crate) fn row(message: &Message) -> Value {
 /// Estimates the memory that [`row`] takes.
 pub(crate) fn row_bytes(message: &Message) -> usize {
     let record = &message.stored;
-    let parts = Part::ALL.into_iter().flat_map(|part| [part.of(record), message.json(part)]).flatten();
+    let parts = Part::ALL
+        .into_iter()
+        .flat_map(|part| [part.of(record), message.json_start(part, IN_LIST.value)])
+        .flatten();
     let headers = record.headers.iter().take(IN_LIST.headers).map(|(name, value)| {
         3 * OBJECT_BYTES + name.len().min(IN_LIST.header) + length(value.as_ref()).min(IN_LIST.header)
     });
@@ -58,7 +61,8 @@ fn of(message: &Message, limits: &Limits) -> Value {
         let (name, value) = (shown(Some(name), limits.header), shown(value.as_deref(), limits.header));
         headers.push(json!({ "name": name, "value": value }));
     }
-    let exceeds = |part: Part, limit| length(part.of(record)).max(length(message.json(part))) > limit;
+    let exceeds =
+        |part: Part, limit| length(part.of(record)).max(length(message.json_start(part, limit))) > limit;
     is_truncated |= headers.len() < record.headers.len()
         || exceeds(Part::Key, limits.key)
         || exceeds(Part::Value, limits.value);
@@ -88,13 +92,18 @@ fn length(bytes: Option<&Bytes>) -> usize {
 fn part(message: &Message, part: Part, bytes_max: usize) -> Value {
     let mut stored = shown(part.of(&message.stored).map(|bytes| &**bytes), bytes_max);
     match &message.decoded[part as usize] {
-        Some(Decoded::Schema { id, format, json, .. }) => {
+        Some(decoded @ Decoded::Schema { id, encoded, .. }) => {
+            let json = decoded.json(bytes_max);
             stored["schema"] = json!({
                 "id": id.to_string(),
-                "format": format.map(|format| format.name()),
-                "decoded": shown(json.as_deref().ok(), bytes_max),
-                "error": json.as_ref().err(),
+                "format": encoded.as_ref().map(Encoded::format).map(|format| format.name()),
+                "decoded": shown(json.ok().map(|(text, _)| &**text), bytes_max),
+                "error": json.err(),
             });
+            if matches!(json, Ok((_, true))) {
+                // `bytes` counts only what was decoded.
+                stored["schema"]["decoded"]["is_longer"] = true.into();
+            }
         }
         Some(Decoded::Internal(json)) => stored["decoded"] = shown(Some(json), bytes_max),
         None => {}

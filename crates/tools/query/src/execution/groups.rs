@@ -6,7 +6,7 @@ use super::keys::Keys;
 use super::memory::{ExecutionError, Memory, Purpose, size_of_values};
 use crate::Value;
 use crate::plan::{AggregateKind, Grouping};
-use crate::value::Number;
+use crate::value::{Fixed, Number};
 
 #[derive(Debug, Default)]
 pub(super) struct Groups {
@@ -29,6 +29,8 @@ struct Sum {
     count: u64,
     /// Wide, so that an overflow does not depend on the order of the records.
     integers: i128,
+    /// `None` if there are no decimals. Those that do not fit are added to `floats`.
+    decimals: Option<Fixed>,
     floats: f64,
     /// The rounding errors of `floats` (Neumaier's summation).
     error: f64,
@@ -120,6 +122,10 @@ impl State {
             Self::Sum(sum) if sum.count == 0 => Value::Null,
             Self::Sum(sum) if kind == AggregateKind::Avg => Value::float(sum.total() / sum.count as f64),
             Self::Sum(sum) if sum.has_floats => Value::float(sum.total()),
+            Self::Sum(sum @ Sum { decimals: Some(decimals), .. }) => {
+                let exact = decimals.aligned(Fixed::new(sum.integers, 0), i128::checked_add);
+                exact.map_or_else(|| Number::Float(sum.total()), Number::Decimal).into()
+            }
             Self::Sum(sum) => Value::Int(sum.integers.try_into().map_err(|_| {
                 ExecutionError::Value("integer overflow in sum(): cast its argument as real".to_owned())
             })?),
@@ -132,7 +138,13 @@ impl Sum {
         self.count += 1;
         match number {
             Number::Int(number) => self.integers += i128::from(number),
-            Number::Float(number) => {
+            Number::Decimal(number)
+                if let Some(sum) = self.decimals.unwrap_or_default().aligned(number, i128::checked_add) =>
+            {
+                self.decimals = Some(sum);
+            }
+            Number::Float(_) | Number::Decimal(_) => {
+                let number = number.to_f64();
                 let (old, sum) = (self.floats, self.floats + number);
                 if sum.is_finite() {
                     self.error +=
@@ -144,6 +156,6 @@ impl Sum {
     }
 
     fn total(&self) -> f64 {
-        self.integers as f64 + self.floats + self.error
+        self.integers as f64 + self.decimals.map_or(0.0, Fixed::to_f64) + self.floats + self.error
     }
 }

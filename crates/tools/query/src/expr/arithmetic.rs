@@ -1,4 +1,5 @@
-//! Arithmetic as in SQLite: an integer that overflows becomes a float, and division by zero is null.
+//! Arithmetic as in SQLite: an integer that overflows becomes a float, and division by zero is null. With a
+//! decimal, all but division is exact.
 
 use crate::Value;
 use crate::value::Number;
@@ -13,16 +14,36 @@ pub(crate) enum Arithmetic {
 }
 
 impl Arithmetic {
-    /// A time plus or minus milliseconds is a time, and the difference of two times is milliseconds.
+    /// A time plus or minus milliseconds is a time, and the difference of two times is milliseconds. Returns `None` if
+    /// an operand is neither a number nor a time.
     pub(super) fn apply(self, a: &Value<'_>, b: &Value<'_>) -> Option<Value<'static>> {
-        let ((a, is_a_time), (b, is_b_time)) = (operand(a)?, operand(b)?);
-        let result = self.of_numbers(a, b)?;
-        Some(match (self, is_a_time, is_b_time) {
-            (Self::Add | Self::Subtract, true, false) | (Self::Add, false, true) => {
-                Value::Time(result.to_i64())
+        Some(match (self, operand(a)?, operand(b)?) {
+            (Self::Subtract, Operand::Time(a), Operand::Time(b)) => {
+                Number::milliseconds(a.checked_sub(b)?).into()
             }
-            _ => result.into(),
+            (Self::Subtract, Operand::Time(ns), Operand::Number(ms)) => {
+                Value::Time(ns.checked_sub(ms.to_ns())?)
+            }
+            (Self::Add, Operand::Time(ns), Operand::Number(ms))
+            | (Self::Add, Operand::Number(ms), Operand::Time(ns)) => Value::Time(ns.checked_add(ms.to_ns())?),
+            (_, a, b) => {
+                let (a, b) = (a.to_number(), b.to_number());
+                self.of_decimals(a, b).or_else(|| self.of_numbers(a, b)).map_or(Value::Null, Value::from)
+            }
         })
+    }
+
+    fn of_decimals(self, a: Number, b: Number) -> Option<Number> {
+        (matches!(a, Number::Decimal(_)) || matches!(b, Number::Decimal(_))).then_some(())?;
+        let (a, b) = (a.to_fixed()?, b.to_fixed()?);
+        let exact = match self {
+            Self::Add => a.aligned(b, i128::checked_add),
+            Self::Subtract => a.aligned(b, i128::checked_sub),
+            Self::Multiply => a.multiply(b),
+            Self::Remainder => a.aligned(b, i128::checked_rem),
+            Self::Divide => None,
+        };
+        exact.map(Number::Decimal)
     }
 
     fn of_numbers(self, a: Number, b: Number) -> Option<Number> {
@@ -44,10 +65,25 @@ impl Arithmetic {
     }
 }
 
-/// Returns the value as a number, and whether it is a time.
-fn operand(value: &Value<'_>) -> Option<(Number, bool)> {
+#[derive(Clone, Copy)]
+enum Operand {
+    Number(Number),
+    /// Nanoseconds since the epoch.
+    Time(i128),
+}
+
+impl Operand {
+    fn to_number(self) -> Number {
+        match self {
+            Self::Number(number) => number,
+            Self::Time(ns) => Number::milliseconds(ns),
+        }
+    }
+}
+
+fn operand(value: &Value<'_>) -> Option<Operand> {
     match value.to_number() {
-        Some(number) => Some((number, matches!(value, Value::Time(_)))),
-        None => Some((Number::Int(value.to_time()?), true)),
+        Some(number) if !value.is_time() => Some(Operand::Number(number)),
+        _ => value.to_time_ns().map(Operand::Time),
     }
 }

@@ -2,11 +2,13 @@
 
 use std::cmp::Ordering;
 
-use super::{Budget, calendar, loose, patterns};
+use super::{Budget, calendar, containers, patterns};
+use crate::time::MILLISECOND_NS;
+use crate::value::from_json;
 use crate::value::{Number, hex};
 use crate::{Value, json};
 
-/// `None` is null.
+/// `None` is null because an argument is null or unsuitable. The latter is reported, unlike `Some(Value::Null)`.
 type Output = Option<Value<'static>>;
 
 #[derive(Debug)]
@@ -38,12 +40,15 @@ pub(crate) static NAMED: &[Function] = &[
     function(&["abs"], (1, 1), |args, _| {
         Some(match args[0].to_number()? {
             Number::Int(number) if number != i64::MIN => Value::Int(number.abs()),
+            Number::Decimal(number) => Number::Decimal(number.abs()).into(),
             number => Value::Float(number.to_f64().abs()),
         })
     }),
     function(&["round"], (1, 2), round),
-    function(&["floor"], (1, 1), |args, _| to_whole(&args[0], f64::floor)),
-    function(&["ceil", "ceiling"], (1, 1), |args, _| to_whole(&args[0], f64::ceil)),
+    function(&["floor"], (1, 1), |args, _| to_whole(&args[0], f64::floor, |rest, _| -i128::from(rest < 0))),
+    function(&["ceil", "ceiling"], (1, 1), |args, _| {
+        to_whole(&args[0], f64::ceil, |rest, _| i128::from(rest > 0))
+    }),
     function(&["sqrt"], (1, 1), |args, _| Some(Value::float(float(&args[0])?.sqrt()))),
     function(&["power", "pow"], (2, 2), |args, _| {
         Some(Value::float(float(&args[0])?.powf(float(&args[1])?)))
@@ -51,7 +56,8 @@ pub(crate) static NAMED: &[Function] = &[
     function(&["least"], (2, MANY), |args, _| extreme(args, Ordering::Less)),
     function(&["greatest"], (2, MANY), |args, _| extreme(args, Ordering::Greater)),
     function(&["nullif"], (2, 2), |args, _| {
-        (args[0].compare(&args[1]) != Some(Ordering::Equal)).then(|| args[0].clone().into_owned())
+        let is_equal = args[0].compare(&args[1]) == Some(Ordering::Equal);
+        Some(if is_equal { Value::Null } else { args[0].clone().into_owned() })
     }),
     function(&["lower"], (1, 1), |args, _| Some(Value::text(args[0].to_text()?.to_lowercase()))),
     function(&["upper"], (1, 1), |args, _| Some(Value::text(args[0].to_text()?.to_uppercase()))),
@@ -78,19 +84,17 @@ pub(crate) static NAMED: &[Function] = &[
         other => Some(Value::text(hex(other.to_text()?.as_bytes()))),
     }),
     function(&["typeof"], (1, 1), |args, _| Some(Value::text(type_name(&args[0])))),
-    function(&["json"], (1, 1), |args, _| Some(json::parse(&args[0].to_text()?)?.into_owned())),
+    function(&["json"], (1, 1), |args, _| Some(from_json::parse(&args[0].to_text()?)?.into_owned())),
     function(&["json_array_length", "array_length"], (1, 1), |args, _| {
         let mut count = 0;
         json::for_each_item(&args[0].to_text()?, |_| count += 1).then(|| int(count))?
     }),
-    function(&["contains"], (2, 2), |args, budget| {
-        (!args.iter().any(Value::is_null)).then(|| Value::Bool(loose::contains(&args[0], &args[1], budget)))
-    }),
-    function(&["date"], (1, 1), |args, _| calendar::start_of_its_day(args[0].to_time()?).map(Value::Time)),
+    function(&["contains"], (2, 2), contains),
+    function(&["date"], (1, 1), |args, _| calendar::start_of_its_day(args[0].to_time()?).map(Value::time)),
     function(&["epoch_ms"], (1, 1), |args, _| args[0].to_time().map(Value::Int)),
     function(&["to_timestamp"], (1, 1), |args, _| match float(&args[0]) {
-        Some(seconds) => Some(Value::Time((seconds * 1_000.0).round() as i64)),
-        None => args[0].to_time().map(Value::Time),
+        Some(seconds) if !args[0].is_time() => Some(Value::time((seconds * 1_000.0).round() as i64)),
+        _ => args[0].to_time_ns().map(Value::Time),
     }),
 ];
 
@@ -99,6 +103,7 @@ pub(crate) static NAMED: &[Function] = &[
 pub(crate) static JOIN: Function = function(&["||"], (2, 2), |args, budget| {
     concat(args, budget).filter(|_| !args.iter().any(Value::is_null))
 });
+pub(crate) static CONTAINS: Function = function(&["contains"], (2, 2), contains);
 pub(crate) static LIKE: Function = function(&["like"], (2, 3), |args, budget| {
     let escape = args.get(2).and_then(|escape| escape.to_text()?.chars().next());
     patterns::like(&args[0].to_text()?, &args[1].to_text()?, escape, budget).map(Value::Bool)
@@ -117,12 +122,14 @@ pub(crate) static TO_BOOLEAN: Function = function(&["boolean"], (1, 1), |args, _
     other => Some(Value::Bool(float(other)? != 0.0)),
 });
 pub(crate) static TO_TIME: Function =
-    function(&["timestamp"], (1, 1), |args, _| args[0].to_time().map(Value::Time));
+    function(&["timestamp"], (1, 1), |args, _| args[0].to_time_ns().map(Value::Time));
 pub(crate) static BUCKET: Function = function(&["bucket"], (2, 2), |args, _| shift(args, calendar::bucket));
 pub(crate) static MONTH_BUCKET: Function =
     function(&["month_bucket"], (2, 2), |args, _| shift(args, calendar::month_bucket));
-pub(crate) static ADD_MONTHS: Function =
-    function(&["add_months"], (2, 2), |args, _| shift(args, calendar::add_months));
+pub(crate) static ADD_MONTHS: Function = function(&["add_months"], (2, 2), |args, _| {
+    let rest_ns = args[0].to_time_ns()?.rem_euclid(MILLISECOND_NS);
+    Some(Value::Time(shift(args, calendar::add_months)?.to_time_ns()? + rest_ns))
+});
 pub(crate) static DATE_PART: Function = function(&["date_part"], (2, 2), |args, _| {
     calendar::part(&args[0].to_text()?, args[1].to_time()?).map(Value::Int)
 });
@@ -147,13 +154,18 @@ fn int(number: usize) -> Output {
 }
 
 fn shift(args: &[Value<'_>], apply: fn(i64, i64) -> Option<i64>) -> Output {
-    apply(args[0].to_time()?, args[1].to_number()?.to_i64()).map(Value::Time)
+    apply(args[0].to_time()?, args[1].to_number()?.to_i64()).map(Value::time)
 }
 
-fn to_whole(value: &Value<'_>, round: fn(f64) -> f64) -> Output {
+fn contains(args: &[Value<'_>], budget: &Budget) -> Output {
+    containers::contains(&args[0], &args[1], budget).map(Value::Bool)
+}
+
+fn to_whole(value: &Value<'_>, round: fn(f64) -> f64, carry: fn(i128, i128) -> i128) -> Output {
     Some(match value.to_number()? {
         Number::Int(number) => Value::Int(number),
         Number::Float(number) => Value::Float(round(number)),
+        Number::Decimal(number) => Number::Decimal(number.shorten(0, carry)).into(),
     })
 }
 
@@ -162,6 +174,10 @@ fn round(args: &[Value<'_>], _: &Budget) -> Output {
     /// Floats from here on have no fraction.
     const WHOLE: f64 = (1u64 << 52) as f64;
     let digits = args.get(1).map_or(Some(0.0), float)?.clamp(0.0, 30.0);
+    if let Number::Decimal(number) = args[0].to_number()? {
+        let carry = |rest: i128, unit: i128| if rest.abs() >= unit - rest.abs() { rest.signum() } else { 0 };
+        return Some(Number::Decimal(number.shorten(digits as u32, carry)).into());
+    }
     let (number, scale) = (float(&args[0])?, 10f64.powi(digits as i32));
     Some(Value::Float(if (number * scale).abs() < WHOLE { (number * scale).round() / scale } else { number }))
 }
@@ -212,11 +228,13 @@ fn type_name(value: &Value<'_>) -> &'static str {
         Value::Null => "null",
         Value::Bool(_) => "boolean",
         Value::Float(_) => "real",
+        Value::Date(_) => "date",
         Value::Time(_) => "timestamp",
         Value::Text(_) => "text",
         Value::Json(json) if json.starts_with('{') => "object",
-        Value::Json(json) if json.starts_with('[') => "array",
-        Value::Int(_) | Value::Json(_) => "integer",
+        Value::Json(_) => "array",
+        Value::Decimal(digits) if digits.contains('.') => "decimal",
+        Value::Int(_) | Value::Decimal(_) => "integer",
         Value::Bytes(_) => "blob",
     }
 }

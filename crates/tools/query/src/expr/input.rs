@@ -1,11 +1,14 @@
 //! The record that an expression is evaluated for.
 
 use std::borrow::Cow;
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 
 use client::Record;
+use schema_formats::value::Typed;
 
-use super::Budget;
+use super::paths::{self, Path, Paths, Root};
+use super::{Budget, typed};
+use crate::value::from_json;
 use crate::{Value, json};
 
 /// The timestamp of a record that has none.
@@ -45,106 +48,133 @@ impl Part {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
-    Field(String),
-    Index(usize),
+/// A record to filter or query. A key or value that has a schema has been replaced by its JSON, and its fields are read
+/// from `key` or `value`, which have their types.
+#[derive(Clone, Copy)]
+pub struct Decoded<'a> {
+    pub record: &'a Record,
+    pub key: Option<&'a dyn Typed>,
+    pub value: Option<&'a dyn Typed>,
 }
 
-/// The language of an expression, which decides how it sees the bytes of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Syntax {
-    Filter,
-    Sql,
-}
-
-/// The top-level fields that an expression reads.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct FieldNames(pub(crate) Vec<String>);
-
-impl FieldNames {
-    /// Returns the field's index.
-    pub(crate) fn add(&mut self, name: &str) -> usize {
-        self.0.iter().position(|known| known == name).unwrap_or_else(|| {
-            self.0.push(name.to_owned());
-            self.0.len() - 1
-        })
+impl<'a> From<&'a Record> for Decoded<'a> {
+    fn from(record: &'a Record) -> Self {
+        Self { record, key: None, value: None }
     }
+}
+
+impl std::fmt::Debug for Decoded<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Decoded").field("record", self.record).finish_non_exhaustive()
+    }
+}
+
+/// A reason for a warning about a record.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Remark {
+    Unreadable,
+    NotANumber,
+    Incomparable,
+    Unconvertible,
+    NumbersAsText,
 }
 
 pub(crate) struct Input<'a> {
-    record: Option<&'a Record>,
-    syntax: Syntax,
-    names: &'a [String],
-    /// The JSON text of each of `names`. The value is parsed once, when the first field is needed.
-    fields: OnceCell<Vec<Option<&'a str>>>,
+    decoded: Option<Decoded<'a>>,
+    paths: &'a [Path],
+    /// Indexed by [`Root`]. Each is read once, when the first of its fields is needed.
+    fields: [OnceCell<Fields<'a>>; 2],
     /// The aggregates of a group, followed by its keys.
     pub(super) columns: &'a [Value<'a>],
     pub(crate) budget: Budget,
+    remarks: Cell<u8>,
 }
 
+/// The value of each path that a key or value has, or `None` if it cannot be read.
+type Fields<'a> = Option<Vec<Option<Value<'a>>>>;
+
 impl<'a> Input<'a> {
-    pub(crate) fn of_record(
-        record: &'a Record,
-        names: &'a FieldNames,
-        syntax: Syntax,
-        budget: Budget,
-    ) -> Self {
-        Self { record: Some(record), syntax, names: &names.0, fields: OnceCell::new(), columns: &[], budget }
+    pub(crate) fn of_record(decoded: Decoded<'a>, paths: &'a Paths, budget: Budget) -> Self {
+        Self { decoded: Some(decoded), paths: &paths.0, ..Self::of_columns(&[], budget) }
     }
 
     pub(crate) fn of_columns(columns: &'a [Value<'a>], budget: Budget) -> Self {
-        Self { record: None, syntax: Syntax::Sql, names: &[], fields: OnceCell::new(), columns, budget }
+        Self { decoded: None, paths: &[], fields: Default::default(), columns, budget, remarks: Cell::new(0) }
+    }
+
+    pub(super) fn record(&self) -> Option<&'a Record> {
+        self.decoded.map(|decoded| decoded.record)
+    }
+
+    pub(crate) fn note(&self, remark: Remark) {
+        self.remarks.set(self.remarks.get() | (1 << remark as u8));
+    }
+
+    /// Returns a bit for each [`Remark`] that was noted.
+    pub(crate) fn remarks(&self) -> u8 {
+        self.remarks.get()
     }
 
     pub(super) fn field(&self, index: usize) -> Value<'a> {
-        self.fields().get(index).copied().flatten().map_or(Value::Null, json::value_of)
+        let Some(fields) = self.fields(index) else {
+            self.note(Remark::Unreadable);
+            return Value::Null;
+        };
+        fields[index].clone().unwrap_or(Value::Null)
     }
 
-    pub(crate) fn fields(&self) -> &[Option<&'a str>] {
-        self.fields.get_or_init(|| {
-            let mut fields = vec![None; self.names.len()];
-            let bytes = self.record.and_then(|record| record.value.as_deref());
-            let text = bytes.and_then(|bytes| str::from_utf8(bytes).ok()).unwrap_or_default();
-            let is_object = json::for_each_field(text, |name, json| {
-                if let Some(index) = self.names.iter().position(|known| known.as_bytes() == name) {
-                    fields[index] = Some(json);
-                }
-            });
-            if !is_object || (self.syntax == Syntax::Filter && !json::is_strictly_valid(text)) {
-                fields.fill(None);
+    pub(super) fn has_field(&self, index: usize) -> bool {
+        self.fields(index).is_some_and(|fields| fields[index].is_some())
+    }
+
+    /// Returns the fields of the key or value in which the path with this index starts.
+    fn fields(&self, index: usize) -> Option<&[Option<Value<'a>>]> {
+        let root = self.paths.get(index)?.root;
+        self.fields[root as usize].get_or_init(|| self.read_fields(root)).as_deref()
+    }
+
+    fn read_fields(&self, root: Root) -> Fields<'a> {
+        let (Decoded { record, key, value }, mut found) = (self.decoded?, vec![None; self.paths.len()]);
+        let (bytes, payload) = if root == Root::Key { (&record.key, key) } else { (&record.value, value) };
+        if let Some(payload) = payload {
+            return typed::select(payload, (self.paths, root), &mut found, &self.budget).then_some(found);
+        }
+        let Some(bytes) = bytes else { return Some(found) };
+        let text = str::from_utf8(bytes).ok()?;
+        let own = || self.paths.iter().enumerate().filter(|(_, path)| path.root == root);
+        let is_object = json::for_each_field(text, |name, json| {
+            for (index, path) in own().filter(|(_, path)| path.steps[0].is_field(name)) {
+                found[index] = paths::find(json, &path.steps[1..], &self.budget);
             }
-            fields
-        })
+        });
+        if !is_object {
+            let whole = from_json::parse(text)?;
+            own().for_each(|(index, path)| {
+                found[index] = paths::follow(whole.clone(), &path.steps, &self.budget);
+            });
+        }
+        Some(found)
     }
 
     pub(super) fn part(&self, part: &Part) -> Value<'a> {
-        let Some(record) = self.record else { return Value::Null };
+        let Some(Decoded { record, key, value }) = self.decoded else { return Value::Null };
         match part {
-            Part::Key => self.decode(record.key.as_deref(), decode_identifier),
-            Part::Value => self.decode(record.value.as_deref(), decode_value),
+            Part::Key if let Some(scalar) = key.and_then(typed::scalar) => scalar,
+            Part::Value if let Some(scalar) = value.and_then(typed::scalar) => scalar,
+            Part::Key => record.key.as_deref().map_or(Value::Null, decode_identifier),
+            Part::Value => record.value.as_deref().map_or(Value::Null, decode_value),
             Part::RawKey => raw(record.key.as_deref()),
             Part::RawValue => raw(record.value.as_deref()),
             Part::Header(name) => {
                 let found = record.headers.iter().rev().find(|(known, _)| known == name.as_bytes());
-                self.decode(found.and_then(|(_, value)| value.as_deref()), decode_identifier)
+                found.and_then(|(_, value)| value.as_deref()).map_or(Value::Null, decode_identifier)
             }
             Part::Headers => headers(record),
             Part::Topic => Value::Text(Cow::Borrowed(&record.topic)),
             Part::Partition => Value::Int(record.partition.into()),
             Part::Offset => Value::Int(record.offset),
-            Part::Time if self.syntax == Syntax::Filter => Value::Int(record.timestamp),
             Part::Time if record.timestamp == NO_TIMESTAMP => Value::Null,
-            Part::Time => Value::Time(record.timestamp),
-        }
-    }
-
-    fn decode(&self, bytes: Option<&'a [u8]>, for_sql: fn(&[u8]) -> Value<'_>) -> Value<'a> {
-        let Some(bytes) = bytes else { return Value::Null };
-        match (self.syntax, str::from_utf8(bytes)) {
-            (Syntax::Sql, _) => for_sql(bytes),
-            (Syntax::Filter, Ok(text)) if json::is_strictly_valid(text) => json::value_of(text.trim_ascii()),
-            (Syntax::Filter, _) => Value::Text(String::from_utf8_lossy(bytes)),
+            Part::Time => Value::time(record.timestamp),
         }
     }
 }
@@ -155,7 +185,7 @@ fn raw(bytes: Option<&[u8]>) -> Value<'_> {
 
 fn decode_value(bytes: &[u8]) -> Value<'_> {
     let Ok(text) = str::from_utf8(bytes) else { return Value::Bytes(bytes.into()) };
-    json::parse(text).unwrap_or(Value::Text(text.into()))
+    from_json::parse(text).unwrap_or(Value::Text(text.into()))
 }
 
 /// Decodes a key or a header. What looks like a number stays text, because `1e5` and `1.10` are often ids.
@@ -177,34 +207,4 @@ fn headers(record: &Record) -> Value<'static> {
     }
     json.push('}');
     Value::Json(json.into())
-}
-
-impl Step {
-    /// Returns the field or item of `value`, or null. If a name repeats, the last field counts.
-    pub(super) fn apply<'a>(&self, value: Value<'a>, budget: &Budget) -> Value<'a> {
-        match value {
-            _ if budget.read(value.bytes().len()).is_none() => Value::Null,
-            Value::Json(Cow::Borrowed(json)) => self.find(json),
-            Value::Json(Cow::Owned(json)) => self.find(&json).into_owned(),
-            _ => Value::Null,
-        }
-    }
-
-    fn find<'a>(&self, text: &'a str) -> Value<'a> {
-        let (mut found, mut index) = (None, 0);
-        match self {
-            Self::Field(wanted) => json::for_each_field(text, |name, json| {
-                if name == wanted.as_bytes() {
-                    found = Some(json);
-                }
-            }),
-            Self::Index(wanted) => json::for_each_item(text, |json| {
-                if index == *wanted {
-                    found = Some(json);
-                }
-                index += 1;
-            }),
-        };
-        found.map_or(Value::Null, json::value_of)
-    }
 }

@@ -3,14 +3,14 @@
 use client::now_ms;
 
 use super::token::{Token, tokens};
-use crate::expr::{Comparison, Expr, FieldNames, Op, Part, Patterns, Step};
-use crate::time::parse_time;
-use crate::{Value, json};
+use crate::Value;
+use crate::expr::{Comparison, Expr, Op, Part, Paths, Patterns, Step, functions};
+use crate::value::{from_json, relative_time, time_literal};
 
 /// Maximum nesting depth of parentheses and `not`.
 const DEPTH_MAX: usize = 64;
 
-pub(super) fn parse(text: &str) -> Result<(Expr, FieldNames), String> {
+pub(super) fn parse(text: &str) -> Result<(Expr, Paths), String> {
     let mut parser = Parser { tokens: tokens(text)?, ..Parser::default() };
     let node = parser.or()?;
     match parser.tokens.get(parser.at) {
@@ -24,7 +24,7 @@ struct Parser {
     tokens: Vec<Token>,
     at: usize,
     depth: usize,
-    fields: FieldNames,
+    fields: Paths,
     patterns: Patterns,
 }
 
@@ -93,7 +93,7 @@ impl Parser {
         if self.takes(&["matches"]) {
             return match self.next() {
                 Some(Token::Text(pattern)) => {
-                    Ok(Expr::Call(Op::LooseRegex(self.patterns.compile(&pattern)?), vec![left]))
+                    Ok(Expr::Call(Op::Matches(self.patterns.compile(&pattern)?), vec![left]))
                 }
                 _ => Err("matches needs a regular expression in quotes".to_owned()),
             };
@@ -107,14 +107,21 @@ impl Parser {
             (">", Comparison::Greater),
         ];
         let op = match signs.into_iter().find(|(sign, _)| self.takes(&[sign])) {
-            Some((_, how)) => Op::LooseCompare(how),
-            None if self.takes(&["contains"]) => Op::LooseContains,
+            Some((_, how)) => Op::Compare(how),
+            None if self.takes(&["contains"]) => Op::Function(&functions::CONTAINS),
             None => return Ok(left),
         };
         let right = self.operand()?;
-        let (left, right) = (with_time(left, &right)?, right);
-        let right = with_time(right, &left)?;
-        Ok(Expr::Call(op, vec![left, right]))
+        let Op::Compare(how) = op else { return Ok(Expr::Call(op, vec![left, right])) };
+        let left = with_time(left, how, &right)?;
+        let right = with_time(right, how, &left)?;
+        let operands = vec![left, right];
+        // `== null` is SQL's `is null`.
+        Ok(match (how, operands.contains(&Expr::Literal(Value::Null))) {
+            (Comparison::Equal, true) => Expr::Call(Op::Same, operands),
+            (Comparison::NotEqual, true) => Expr::Call(Op::Not, vec![Expr::Call(Op::Same, operands)]),
+            _ => Expr::Call(op, operands),
+        })
     }
 
     fn operand(&mut self) -> Result<Expr, String> {
@@ -124,7 +131,7 @@ impl Parser {
                 if self.takes(&[")"]) { Ok(node) } else { Err("unclosed (".to_owned()) }
             }
             Some(Token::Text(text)) => Ok(Expr::Literal(Value::text(text))),
-            Some(Token::Number(number)) => Ok(Expr::Literal(json::number(&number.to_string()).into_owned())),
+            Some(Token::Number(number)) => Ok(Expr::Literal(from_json::number(&number).into_owned())),
             Some(Token::Name(name)) => match name.as_str() {
                 "true" => Ok(Expr::Literal(Value::Bool(true))),
                 "false" => Ok(Expr::Literal(Value::Bool(false))),
@@ -167,37 +174,23 @@ impl Parser {
             } else if self.takes(&["["]) {
                 let step = match self.next() {
                     Some(Token::Text(name)) => Some(Step::Field(name)),
-                    Some(Token::Number(index)) => {
-                        index.as_u64().and_then(|index| usize::try_from(index).ok()).map(Step::Index)
-                    }
+                    Some(Token::Number(index)) => index.parse().ok().map(Step::Index),
                     _ => None,
                 };
                 steps.push(step.ok_or("expected a number or a quoted name after [")?);
                 if !self.takes(&["]"]) {
                     return Err("unclosed [".to_owned());
                 }
+            } else if root == Part::Headers && !matches!(steps.first(), Some(Step::Field(_))) {
+                return Ok(Expr::Literal(Value::Null));
             } else {
-                return Ok(self.resolve(root, steps));
+                return Ok(Expr::path(Expr::Part(root), &steps, &mut self.fields));
             }
         }
     }
-
-    fn resolve(&mut self, root: Part, steps: Vec<Step>) -> Expr {
-        let (root, steps) = match (root, &steps[..]) {
-            (Part::Value, [Step::Field(name), rest @ ..]) => {
-                (Expr::Field(self.fields.add(name)), rest.to_vec())
-            }
-            (Part::Headers, [Step::Field(name), rest @ ..]) => {
-                (Expr::Part(Part::Header(name.clone())), rest.to_vec())
-            }
-            (Part::Headers, _) => return Expr::Literal(Value::Null),
-            (root, _) => (Expr::Part(root), steps),
-        };
-        if steps.is_empty() { root } else { Expr::Call(Op::Path(steps), vec![root]) }
-    }
 }
 
-/// Makes an operand true or false, so that the three-valued logic of the evaluator never sees null.
+/// Makes a bare operand a test of its presence.
 fn condition(node: Expr) -> Expr {
     match node {
         Expr::Call(ref op, _) if !matches!(op, Op::Path(_)) => node,
@@ -205,11 +198,14 @@ fn condition(node: Expr) -> Expr {
     }
 }
 
-/// Parses a string literal as a time, such as `5m ago`, if it is compared with the timestamp.
-fn with_time(node: Expr, other: &Expr) -> Result<Expr, String> {
+/// Parses a string literal as a time if it is compared with the timestamp, or is one such as `5m ago`.
+fn with_time(node: Expr, how: Comparison, other: &Expr) -> Result<Expr, String> {
     match (&node, other) {
         (Expr::Literal(Value::Text(text)), Expr::Part(Part::Time)) => {
-            parse_time(text, now_ms()).map(|ms| Expr::Literal(Value::Int(ms)))
+            time_literal(text, now_ms()).map(Expr::Literal)
+        }
+        (Expr::Literal(Value::Text(text)), _) if !how.is_equality() => {
+            Ok(relative_time(text, now_ms()).map_or(node, Expr::Literal))
         }
         _ => Ok(node),
     }
@@ -217,9 +213,8 @@ fn with_time(node: Expr, other: &Expr) -> Result<Expr, String> {
 
 fn name(token: &Token) -> String {
     match token {
-        Token::Name(text) => text.clone(),
+        Token::Name(text) | Token::Number(text) => text.clone(),
         Token::Text(text) => format!("{text:?}"),
-        Token::Number(number) => number.to_string(),
         Token::Symbol(sign) => (*sign).to_owned(),
     }
 }

@@ -1,6 +1,7 @@
 //! Evaluates expressions against a single JSON record.
 
 use bytes::Bytes;
+use client::Record;
 
 use super::*;
 
@@ -79,14 +80,11 @@ fn a_record_without_value_has_null() {
 }
 
 #[test]
-fn comparisons_are_never_unknown() {
+fn operands_are_converted_as_in_sql() {
     for (value, text) in [
-        (
-            "{}",
-            "value.a == null and value.a <= value.b and value.a != 1 and not (value.a < 1) and not value.a",
-        ),
-        (r#"{"a": 0, "b": ""}"#, "value.a and value.b and value.a != false"),
-        (r#"{"a": 9}"#, "value.a > '10' and value.a == 9.0 and value.a matches '^9$'"),
+        ("{}", "value.a == null and not value.a and (value.a != 1) == null and (not (value.a < 1)) == null"),
+        (r#"{"a": 0, "b": ""}"#, "value.a and value.b and value.b != null"),
+        (r#"{"a": 9}"#, "value.a < '10' and value.a == 9.0 and value.a matches '^9$'"),
         (r#"{"a": 1.50, "a": 2.50}"#, "value.a == '2.5'"),
         ("18446744073709551615", "value == 18446744073709551615 and value > 18446744073709551614"),
         ("18446744073709551615", "value == '18446744073709551615' and value > 1"),
@@ -96,10 +94,19 @@ fn comparisons_are_never_unknown() {
         ),
         (r#"{"a": [[1], "7"], "b": [1]}"#, "value.a contains value.b and value.a contains 7"),
         (r#" "a\u0062" "#, "value == 'ab' and header == null and header[0] == null"),
-        // What `serde_json` refuses is text.
+        (r#"{"a": "99"}"#, "value.a < 100 and value.a == 99.0"),
+        (r#"{"a": 0.12345678901234567891}"#, "value.a > 0.1234567890123456789 and value.a < 0.2"),
+        (
+            r#"{"at": "2023-11-15T00:13:20+02:00"}"#,
+            "timestamp == value.at and value.at < '2023-11-14T23:00Z'",
+        ),
+        (
+            r#"{"at": 1700000000000}"#,
+            "timestamp == value.at and value.at > '2023-11-14' and value.at < '5m ago'",
+        ),
         (r#"{"a": 1} x"#, "value.a == null and value contains '1} x'"),
-        (r#"{"a": 1, "b": 1e999}"#, "value.a == null and value contains 'e9'"),
-        (r#"{"a": 1, "b": "\ud800"}"#, "value.a == null"),
+        (r#"{"a": 1, "b": 1e999}"#, "value.a == 1 and value.b > 1"),
+        (r#"{"a": 1, "b": "\ud800", "c": NaN}"#, "value.a == 1 and value.c == null"),
     ] {
         let record = Record { value: Some(Bytes::from_static(value.as_bytes())), ..record() };
         assert!(Filter::parse(text).unwrap().is_true(&record), "{text}");
@@ -115,4 +122,24 @@ fn conditions_become_bounds() {
     for text in ["offset > 4 or value.ok", "not (offset > 4)", "offset > '4'", "(offset > 4) == false"] {
         assert_eq!(bounds(text), Bounds::default(), "{text}");
     }
+}
+
+#[test]
+fn whatever_cannot_be_read_or_compared_is_counted() {
+    let filter = Filter::parse("value.a > 1 or value.b.typo == 1").unwrap();
+    for (offset, value) in
+        (0..).zip([r#"{"a": 2, "b": {}}"#, "text", r#"{"a": NaN}"#, r#"{"a": "x"}"#, r#"{"a": []}"#])
+    {
+        let record = Record { offset, value: Some(Bytes::from_static(value.as_bytes())), ..record() };
+        assert_eq!(filter.is_true(&record), offset == 0);
+    }
+    assert_eq!(
+        filter.warnings(),
+        [
+            "no record that was read has the field \"value.b.typo\": names are case-sensitive",
+            "the fields of 1 record (first: orders-2@1) were read as null, because the data is not JSON and was not decoded",
+            "NaN in 1 record (first: orders-2@2) was read as null",
+            "values in 2 records (first: orders-2@3) could not be compared, because their types differ",
+        ]
+    );
 }

@@ -4,7 +4,8 @@
 pub(super) enum Token {
     Name(String),
     Text(String),
-    Number(serde_json::Number),
+    /// A JSON number, as it was written.
+    Number(String),
     /// Operators, brackets and dots.
     Symbol(&'static str),
 }
@@ -28,8 +29,9 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, String> {
             let belongs =
                 |c: char| c.is_ascii_digit() || (!after_index && matches!(c, '.' | 'e' | 'E' | '-' | '+'));
             let end = rest.find(|c| !belongs(c)).unwrap_or(rest.len());
-            let number = rest[..end].parse().map_err(|_| format!("{:?} is not a number", &rest[..end]))?;
-            tokens.push(Token::Number(number));
+            crate::json::checked(&rest[..end])
+                .ok_or_else(|| format!("{:?} is not a number", &rest[..end]))?;
+            tokens.push(Token::Number(rest[..end].to_owned()));
             end
         } else {
             let end = rest

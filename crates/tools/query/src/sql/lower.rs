@@ -6,10 +6,10 @@ mod paths;
 use sqlparser::ast::{self, BinaryOperator as Binary, UnaryOperator as Unary};
 
 use super::syntax::shorten;
-use crate::expr::{Arithmetic, Budget, Comparison, Expr, FieldNames, Input, Op, Part, Patterns, functions};
+use crate::Value;
+use crate::expr::{Arithmetic, Budget, Comparison, Expr, Input, Op, Part, Paths, Patterns, functions};
 use crate::plan::{Aggregate, AggregateKind};
-use crate::time::parse_time;
-use crate::{Value, json};
+use crate::value::{from_json, relative_time, time_literal};
 
 /// Limit on the depth of an expression, in which `a + b + c` has three levels and `a or b or c` two.
 const DEPTH_MAX: usize = 100;
@@ -49,7 +49,7 @@ struct Alias<'a> {
 pub(super) struct Lowering<'a> {
     pub(super) now_ms: i64,
     pub(super) table_alias: Option<&'a str>,
-    pub(super) fields: FieldNames,
+    pub(super) fields: Paths,
     /// The aggregates and their arguments. [`Expr::Column`] refers to them.
     pub(super) aggregates: Vec<(Aggregate, Expr)>,
     /// Number of the parser's nodes visited.
@@ -80,7 +80,7 @@ impl<'a> Lowering<'a> {
 
     pub(super) fn add_alias(&mut self, name: &'a str, expr: &'a ast::Expr, lowered: &Expr) {
         let hides_field =
-            lowered.any(&|it| matches!(it, Expr::Field(index) if self.fields.0[*index] == name));
+            lowered.any(&|it| matches!(it, Expr::Field(index) if self.fields.0[*index].starts_with(name)));
         self.aliases.push(Alias { name, expr, hides_field });
     }
 
@@ -193,6 +193,15 @@ impl<'a> Lowering<'a> {
         if is_comparison && operands.iter().any(|operand| self.is_time(operand)) {
             operands.iter_mut().try_for_each(|operand| self.parse_time_literal(operand))?;
         }
+        if op == Op::Between || matches!(op, Op::Compare(how) if !how.is_equality()) {
+            for operand in &mut operands {
+                if let Expr::Literal(Value::Text(text)) = operand
+                    && let Some(time) = relative_time(text, self.now_ms)
+                {
+                    *operand = Expr::Literal(time);
+                }
+            }
+        }
         if op == (Op::In { is_sorted: true }) {
             operands[1..].sort_by(|a, b| match (a, b) {
                 (Expr::Literal(a), Expr::Literal(b)) => a.total_cmp(b),
@@ -225,7 +234,7 @@ impl<'a> Lowering<'a> {
     /// Replaces a string literal with the time that it spells, such as `5m ago`.
     pub(super) fn parse_time_literal(&self, expr: &mut Expr) -> Result<(), String> {
         if let Expr::Literal(Value::Text(text)) = expr {
-            *expr = Expr::Literal(Value::Time(parse_time(&shorten(text), self.now_ms)?));
+            *expr = Expr::Literal(time_literal(&shorten(text), self.now_ms)?);
         }
         Ok(())
     }
@@ -322,12 +331,8 @@ fn literal(value: &ast::Value) -> Result<Expr, String> {
 }
 
 fn number(digits: &str) -> Result<Expr, String> {
-    // An integer beyond `i64` is kept as JSON, which has no leading zeros.
-    match json::number(digits) {
-        Value::Null => None,
-        Value::Json(_) => json::parse(digits),
-        number => Some(number),
+    match from_json::number(digits) {
+        Value::Null => Err(format!("{} is not a number", shorten(digits))),
+        number => Ok(Expr::Literal(number.into_owned())),
     }
-    .map(|number| Expr::Literal(number.into_owned()))
-    .ok_or_else(|| format!("{} is not a number", shorten(digits)))
 }

@@ -8,7 +8,7 @@ use super::lower::{Lowering, Scope, refuse, unsupported};
 use super::syntax::shorten;
 use super::tokens::Source;
 use crate::Value;
-use crate::expr::{Expr, Part};
+use crate::expr::{Expr, Op, Part, Path, Root};
 use crate::plan::{Grouping, Plan, SortKey, unique_name};
 
 const COLUMNS_MAX: usize = 256;
@@ -300,7 +300,23 @@ fn of_group(expr: Expr, keys: &[Expr], lowering: &Lowering<'_>) -> Result<Expr, 
             let operands = operands.into_iter().map(|operand| of_group(operand, keys, lowering));
             return Ok(Expr::Call(op, operands.collect::<Result<_, _>>()?));
         }
-        (Expr::Field(index), _) => shorten(&lowering.fields.0[index]),
+        (Expr::Field(index), _) => {
+            let Path { root, steps } = &lowering.fields.0[index];
+            let within = keys.iter().enumerate().find_map(|(at, key)| match key {
+                Expr::Part(Part::Key) if *root == Root::Key => Some((at, &steps[..])),
+                Expr::Field(key) if lowering.fields.0[*key].root == *root => {
+                    Some((at, steps.strip_prefix(&lowering.fields.0[*key].steps[..])?))
+                }
+                _ => None,
+            });
+            if let Some((at, rest)) = within {
+                return Ok(Expr::Call(
+                    Op::Path(rest.to_vec()),
+                    vec![Expr::Column(lowering.aggregates.len() + at)],
+                ));
+            }
+            shorten(&lowering.fields.0[index].to_string())
+        }
         (Expr::Part(part), _) => part.column().to_owned(),
     };
     Err(format!("{name} must be in group by, or within an aggregate such as max({name})"))

@@ -3,6 +3,7 @@
 mod limits;
 mod random;
 mod sqlite;
+mod typed;
 
 use bytes::Bytes;
 use client::Record;
@@ -342,4 +343,31 @@ fn text_is_compared_exactly_with_an_integer_beyond_i64() {
             ("id > '7'", "true"),
         ],
     );
+}
+
+#[test]
+fn values_that_are_left_out_of_a_result_are_reported() {
+    let all =
+        records([r#"{"n": 10, "x": NaN, "s": "9", "o": {"a": 1}}"#, r#"{"n": "ten", "x": 1, "s": "10"}"#]);
+    for (text, result, warning) in [
+        ("select count(*), count(n), 1 / 0, nullif(max(o.a), 1) from t", "2 2 null null", ""),
+        ("select sum(n) from t", "10", "values in 1 record (first: t-0@1) were read as null"),
+        ("select abs(n) from t", "10, null", "values in 1 record (first: t-0@1) were read as null"),
+        ("select sum(x) from t", "1", "NaN in 1 record"),
+        ("select max(s) from t", "9", "text in 2 records (first: t-0@0) looks like numbers"),
+        ("select s from t where s > '8'", "9", "text in 1 record (first: t-0@1) looks like numbers"),
+        ("select count(*) from t where o.b = 1", "0", "has the field \"o.b\""),
+        ("select count(*) from t having max(n) > 1", "", "values in some groups could not be compared"),
+        ("select o.a from t group by o", "null, 1", ""),
+    ] {
+        let mut execution = parse(text).execute(usize::MAX);
+        all.iter().for_each(|record| drop(execution.push(record)));
+        execution.finish().unwrap();
+        let warnings = execution.warnings().concat();
+        assert!(
+            warnings.contains(warning) && warnings.is_empty() == warning.is_empty(),
+            "{text}: {warnings}"
+        );
+        assert_eq!(run(text, &all), result, "{text}");
+    }
 }

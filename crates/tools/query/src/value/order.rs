@@ -1,18 +1,35 @@
-//! Compares and hashes values for SQL.
+//! Compares and hashes values.
 
 use std::cmp::Ordering;
 use std::hash::{Hash as _, Hasher};
 
-use super::{Number, Value};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use super::{DAY_NS, Value, decimal, number_in};
+use crate::time::{MILLISECOND_NS, MILLISECONDS_END, date_time_ns};
+
+/// A smaller number that is compared with a date counts days. As milliseconds, it would be in the first hours of 1970.
+const DAYS_END: u64 = 10_000_000;
 
 impl Value<'_> {
     /// Returns the total order of sorting and grouping: by type, with null first, and then by value.
     pub(crate) fn total_cmp(&self, other: &Value<'_>) -> Ordering {
+        let floats = |a: f64, b: f64| a.partial_cmp(&b).unwrap_or(Ordering::Equal);
         match (self, other) {
-            (Value::Int(a), Value::Int(b)) | (Value::Time(a), Value::Time(b)) => a.cmp(b),
+            (Value::Int(a), Value::Int(b)) => a.cmp(b),
             (Value::Text(a), Value::Text(b)) => a.cmp(b),
             (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
-            _ if self.is_number() && other.is_number() => compare_numbers(self, other),
+            (Value::Float(a), Value::Float(b)) => floats(*a, *b),
+            // Exact, also where an integer has no float.
+            (Value::Int(a), Value::Float(b)) => {
+                floats(*a as f64, *b).then_with(|| i128::from(*a).cmp(&(*b as i128)))
+            }
+            (Value::Decimal(a), Value::Decimal(b)) => decimal::compare(a, b),
+            (Value::Decimal(a), Value::Int(b)) => decimal::compare(a, &b.to_string()),
+            (Value::Decimal(a), Value::Float(b)) => decimal::compare_with_float(a, *b),
+            _ if self.is_number() && other.is_number() => other.total_cmp(self).reverse(),
+            _ if self.is_time() && other.is_time() => self.to_time_ns().cmp(&other.to_time_ns()),
             _ => self.rank().cmp(&other.rank()).then_with(|| self.bytes().cmp(other.bytes())),
         }
     }
@@ -21,9 +38,21 @@ impl Value<'_> {
     pub(crate) fn hash_into(&self, hasher: &mut impl Hasher) {
         match self {
             Self::Bool(value) => value.hash(hasher),
-            Self::Int(number) | Self::Time(number) => number.hash(hasher),
-            Self::Float(number) if *number == (*number as i64) as f64 => (*number as i64).hash(hasher),
-            Self::Float(number) => number.to_bits().hash(hasher),
+            Self::Int(number) => number.hash(hasher),
+            Self::Date(_) | Self::Time(_) => self.to_time_ns().hash(hasher),
+            Self::Float(number) if number.fract() != 0.0 => number.to_bits().hash(hasher),
+            Self::Float(number) if number.abs() < i64::MAX as f64 => (*number as i64).hash(hasher),
+            Self::Float(number) => Value::Decimal(format!("{number:.0}").into()).hash_into(hasher),
+            Self::Decimal(text) => match decimal::trimmed(text) {
+                text if let Ok(number) = text.parse::<i64>() => number.hash(hasher),
+                text if let Ok(number) = text.parse::<f64>()
+                    && number.fract() != 0.0
+                    && decimal::compare_with_float(text, number).is_eq() =>
+                {
+                    number.to_bits().hash(hasher);
+                }
+                text => text.hash(hasher),
+            },
             _ => self.bytes().hash(hasher),
         }
     }
@@ -33,67 +62,64 @@ impl Value<'_> {
     pub(crate) fn compare(&self, other: &Value<'_>) -> Option<Ordering> {
         match (self, other) {
             (Value::Null, _) | (_, Value::Null) => None,
+            (Value::Float(number), _) | (_, Value::Float(number)) if number.is_nan() => None,
+            (_, Value::Text(text)) => self.compare_with_text(text),
             _ if self.rank() == other.rank() => Some(self.total_cmp(other)),
-            (Value::Time(a), Value::Text(_)) => Some(a.cmp(&other.to_time()?)),
-            (Value::Text(_), Value::Time(b)) => Some(self.to_time()?.cmp(b)),
-            (Value::Text(a), Value::Json(b)) | (Value::Json(a), Value::Text(b))
-                if a == b || !(self.is_number() || other.is_number()) =>
-            {
-                Some(a.cmp(b))
+            (Value::Bool(value), _) if other.is_number() => Value::Int((*value).into()).compare(other),
+            _ if self.is_time() && other.is_number() => self.compare_with_number(other),
+            (Value::Text(_), _) => other.compare(self).map(Ordering::reverse),
+            _ if self.is_number() && (other.is_time() || matches!(other, Value::Bool(_))) => {
+                other.compare(self).map(Ordering::reverse)
             }
-            (Value::Text(_), Value::Json(_)) | (Value::Json(_), Value::Text(_)) => {
-                match self.as_large_integer().zip(other.as_large_integer()) {
-                    Some((a, b)) => Some(compare_numbers(&a, &b)),
-                    None => Some(self.to_number()?.total_cmp(other.to_number()?)),
-                }
-            }
-            _ => Some(self.to_number()?.total_cmp(other.to_number()?)),
+            _ => None,
         }
     }
 
-    /// Returns the integer beyond `i64` that the value is or spells. As a float, it would equal its neighbours.
-    fn as_large_integer(&self) -> Option<Value<'_>> {
-        let (Self::Text(text) | Self::Json(text)) = self else { return None };
-        let text = text.trim_ascii();
-        let digits = text.strip_prefix('-').unwrap_or(text);
-        let is_integer =
-            matches!(digits.as_bytes(), [b'1'..=b'9', rest @ ..] if rest.iter().all(u8::is_ascii_digit));
-        (is_integer && text.parse::<i64>().is_err()).then(|| Value::Json(text.into()))
+    fn compare_with_text(&self, text: &str) -> Option<Ordering> {
+        match self {
+            Self::Text(own) => Some(match date_time_ns(text).and_then(|ns| Some((date_time_ns(own)?, ns))) {
+                Some((a, b)) => a.cmp(&b),
+                None => (**own).cmp(text),
+            }),
+            Self::Json(own) => Some((**own).cmp(text)),
+            // Protobuf's JSON shows bytes in base64.
+            Self::Bytes(own) if STANDARD.decode(text).is_ok_and(|bytes| bytes == **own) => {
+                Some(Ordering::Equal)
+            }
+            Self::Bytes(own) => Some((**own).cmp(text.as_bytes())),
+            Self::Bool(own) if let Ok(value) = text.parse::<bool>() => Some(own.cmp(&value)),
+            _ => self.compare(&number_in(text).or_else(|| date_time_ns(text).map(Value::Time))?),
+        }
+    }
+
+    /// Compares a time with Unix milliseconds. A number that makes no sense as those is in the unit in which a schema
+    /// stores times, and in which `ottla consume` prints them: days, microseconds or nanoseconds.
+    fn compare_with_number(&self, number: &Value<'_>) -> Option<Ordering> {
+        let ns = self.to_time_ns()?;
+        let Value::Int(count) = number else { return Some(ns.cmp(&number.to_time_ns()?)) };
+        let unit_ns = match count.unsigned_abs() {
+            ..DAYS_END if matches!(self, Self::Date(_)) => DAY_NS,
+            ..MILLISECONDS_END => MILLISECOND_NS,
+            _ if (ns / MILLISECOND_NS).unsigned_abs() >= MILLISECONDS_END.into() => MILLISECOND_NS,
+            MILLISECONDS_END..1_000_000_000_000_000_000 => 1_000,
+            _ => 1,
+        };
+        Some(ns.cmp(&(i128::from(*count) * unit_ns)))
+    }
+
+    pub(crate) fn is_time(&self) -> bool {
+        matches!(self, Self::Date(_) | Self::Time(_))
     }
 
     fn rank(&self) -> u8 {
         match self {
             Self::Null => 0,
             Self::Bool(_) => 1,
-            Self::Int(_) | Self::Float(_) => 2,
-            Self::Json(_) if self.is_number() => 2,
-            Self::Time(_) => 3,
+            Self::Int(_) | Self::Float(_) | Self::Decimal(_) => 2,
+            Self::Date(_) | Self::Time(_) => 3,
             Self::Text(_) => 4,
             Self::Json(_) => 5,
             Self::Bytes(_) => 6,
-        }
-    }
-}
-
-/// Compares numbers of which some may be integers beyond `i64`. Their digits decide if they round to one float.
-fn compare_numbers(a: &Value<'_>, b: &Value<'_>) -> Ordering {
-    let Some((x, y)) = a.to_number().zip(b.to_number()) else { return Ordering::Equal };
-    x.total_cmp(y).then_with(|| {
-        let digits = (a.bytes().len(), a.bytes()).cmp(&(b.bytes().len(), b.bytes()));
-        if x.to_f64() < 0.0 { digits.reverse() } else { digits }
-    })
-}
-
-impl Number {
-    /// Compares exactly, also where an integer has no float.
-    fn total_cmp(self, other: Self) -> Ordering {
-        let floats = |a: f64, b: f64| a.partial_cmp(&b).unwrap_or(Ordering::Equal);
-        let mixed = |a: i64, b: f64| floats(a as f64, b).then_with(|| i128::from(a).cmp(&(b as i128)));
-        match (self, other) {
-            (Self::Int(a), Self::Int(b)) => a.cmp(&b),
-            (Self::Float(a), Self::Float(b)) => floats(a, b),
-            (Self::Int(a), Self::Float(b)) => mixed(a, b),
-            (Self::Float(a), Self::Int(b)) => mixed(b, a).reverse(),
         }
     }
 }
@@ -109,17 +135,20 @@ mod tests {
             Value::Bool(false),
             Value::Bool(true),
             Value::Float(f64::NEG_INFINITY),
-            Value::Json("-9223372036854775810".into()),
-            Value::Json("-9223372036854775809".into()),
+            Value::Decimal("-9223372036854775810".into()),
+            Value::Decimal("-9223372036854775809".into()),
             Value::Int(i64::MIN),
+            Value::Decimal("-0.50".into()),
             Value::Float(0.5),
+            Value::Decimal("0.5000000000000000000000000000000000000000001".into()),
             Value::Float(9_007_199_254_740_992.0),
             Value::Int(9_007_199_254_740_993),
             Value::Int(i64::MAX),
             Value::Float(9_223_372_036_854_775_808.0),
-            Value::Json("18446744073709551614".into()),
-            Value::Json("18446744073709551615".into()),
+            Value::Decimal("18446744073709551614".into()),
+            Value::Decimal("18446744073709551615".into()),
             Value::Time(0),
+            Value::Date(1),
             Value::text(""),
             Value::Json("[]".into()),
             Value::Bytes(vec![0xff].into()),

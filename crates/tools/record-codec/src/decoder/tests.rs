@@ -48,7 +48,7 @@ fn record(id: i32, payload: &[u8]) -> Record {
 }
 
 async fn value(decoder: &mut Decoder, record: &Record) -> Result<Bytes, PayloadError> {
-    decoder.find(record, Part::Value).await.unwrap().unwrap().decode()
+    decoder.find(record, Part::Value).await.unwrap().unwrap().decode(usize::MAX).map(|json| json.text)
 }
 
 #[tokio::test]

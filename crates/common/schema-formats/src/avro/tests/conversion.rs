@@ -110,15 +110,6 @@ fn schema_expansion_is_bounded() {
     let large = r#"{"type": "array", "items": {"type": "fixed", "name": "A", "size": 16000000, "logicalType": "decimal"}}"#;
     let error = parse(large).encode(&json!(vec![1; 1000])).unwrap_err().0;
     assert!(error.contains("exceeds 134217728 bytes"), "{error}");
-
-    let symbol = "x".repeat(100_000);
-    let long =
-        format!(r#"{{"type": "array", "items": {{"type": "enum", "name": "A", "symbols": ["{symbol}"]}}}}"#);
-    let long = parse(&long);
-    assert_eq!(long.decode(&[2, 0, 0]).unwrap().len(), symbol.len() + 4);
-    // An array of 1,000 symbols.
-    let many = [&[0xd0, 0x0f][..], &[0; 1001]].concat();
-    assert!(long.decode(&many).unwrap_err().0.contains("the decoded text exceeds"));
 }
 
 #[test]
@@ -134,18 +125,19 @@ fn fixed_decimal_round_trips_and_is_tagged_as_bytes() {
 fn inexact_empty_and_oversized_decimals_are_refused() {
     let schema =
         parse(r#"["null", {"type": "bytes", "logicalType": "decimal", "precision": 17, "scale": 2}]"#);
-    let encode = |text: &str| schema.encode(&serde_json::from_str(text).unwrap());
+    let encode = |text: &str| schema.encode_json(&crate::json::Json::parse(text).unwrap(), usize::MAX);
     for (text, stored) in [
         ("9999999999999.99", "9999999999999.99"),
         ("999999999999999", "999999999999999.00"),
         (r#""-999999999999999.99""#, "-999999999999999.99"),
         ("0", "0.00"),
+        ("999999999999999.99", "999999999999999.99"),
+        ("1.250e1", "12.50"),
     ] {
         assert_eq!(schema.decode(&encode(text).unwrap()).unwrap(), format!("\"{stored}\""));
     }
     for (text, expected_error) in [
-        ("99999999999999.99", "as a string"),
-        ("999999999999999.99", "as a string"),
+        ("0.125", "does not fit"),
         (r#""""#, "does not fit"),
         (r#""-""#, "does not fit"),
         (r#"".""#, "does not fit"),

@@ -40,7 +40,7 @@ fn malformed_payloads_are_refused_with_the_reason() {
         (r#""double""#, &[0; 7], "ends in the middle"),
         (r#""string""#, &[2, 0xff], "UTF-8"),
         (r#""string""#, &[1], "invalid length -1"),
-        (r#""bytes""#, &HUGE, "ends in the middle"),
+        (r#"["bytes"]"#, &[0, 0xfe, 0xff, 0xff, 0xff, 0x7f], "ends in the middle"),
         (ENUM, &[4], "invalid enum index 2"),
         (ENUM, &[1], "invalid enum index -1"),
         (r#"["null","int"]"#, &[4], "invalid union index 2"),

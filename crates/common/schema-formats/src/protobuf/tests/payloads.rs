@@ -184,12 +184,3 @@ fn nesting_is_limited_in_messages_groups_and_any() {
         assert!(error.0.contains("more than 100 levels") && error.0.len() < 200, "{error}");
     }
 }
-
-#[test]
-fn zero_values_cannot_inflate_the_json_without_limit() {
-    let fields: String =
-        (2..50).map(|number| format!("bool {}{number} = {number};", "f".repeat(400))).collect();
-    let schema = parse(&proto3(&format!("message M {{ repeated M m = 1; {fields} }}")));
-    let error = schema.decode(&[0], &b"\x0a\x00".repeat(1000)).unwrap_err();
-    assert!(error.0.contains("too large"), "{error}");
-}

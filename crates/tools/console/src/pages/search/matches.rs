@@ -57,6 +57,7 @@ impl Sink for MatchList {
     fn take(&mut self, update: &mut Value) {
         self.waiting_bytes = 0;
         update["messages"] = self.listed.values_mut().filter_map(Option::take).map(|(row, _)| row).collect();
+        update["warnings"] = self.filter.warnings().into();
         update["matched"] = self.matched.into();
     }
 }

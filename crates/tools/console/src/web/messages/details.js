@@ -104,7 +104,7 @@ function section(title, part, length, { topic, path, encoding }) {
     content.replaceChildren(el('div', null,
       el('pre', { tabindex: 0 }, isTree ? jsonTree(read.value) : length === 0 ? el('span', { class: 'quiet' }, 'empty') : longText(read.value)),
       notes.length > 0 && el('p', { class: 'quiet' }, notes.join(' ')),
-      read.bytes && notice('warning', `This is only the beginning of ${size(read.bytes)}. Download the ${part.schema?.decoded || part.decoded ? 'message as JSON' : name} to get all of it.`)));
+      read.bytes && notice('warning', `This is only the beginning of ${read.encoding === 'json' && part.schema?.decoded?.is_longer ? 'more than ' : ''}${size(read.bytes)}. Download the ${part.schema?.decoded || part.decoded ? 'message as JSON' : name} to get all of it.`)));
   };
   draw(encoding);
   return el('section', { class: `part-${name}` },

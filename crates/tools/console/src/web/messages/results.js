@@ -22,12 +22,15 @@ const ROWS_AT_ONCE = 100;
  * @param {import('/assets/messages/list.js').MessageList} list
  */
 export function findMessages(plan, path, leaving, list) {
-  return runSearch(path, leaving, (update) => {
+  const warnings = el('div');
+  const { node } = runSearch(path, leaving, (update) => {
+    if (update.state !== 'running') warnings.replaceChildren(...(update.warnings ?? []).map((warning) => notice('warning', text(warning))));
     if (update.messages?.length) list.merge(update.messages, plan.newest_first, plan.limit);
     if (update.state === 'finished' && update.matched === 0) list.setEmpty(empty(update.missing.length ? 'No match in the messages that could be read.' : 'No message matches.'));
     const rest = update.matched > plan.limit ? ` The ${plan.newest_first ? 'newest' : 'oldest'} ${count(plan.limit)} are listed; export to get all.` : '';
     return `${plural(update.matched, 'match', 'matches')}.${rest}`;
-  }).node;
+  });
+  return el('div', null, node, warnings);
 }
 
 /**

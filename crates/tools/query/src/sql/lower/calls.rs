@@ -71,7 +71,7 @@ impl<'a> Lowering<'a> {
     }
 
     fn scalar(&mut self, name: &str, arguments: &[&'a ast::Expr], scope: Scope) -> Result<Expr, String> {
-        let now = Expr::Literal(Value::Time(self.now_ms));
+        let now = Expr::Literal(Value::time(self.now_ms));
         let op = match (name, arguments) {
             ("now" | "current_timestamp", []) => return Ok(now),
             ("current_date", []) => return self.named("date", vec![now]),

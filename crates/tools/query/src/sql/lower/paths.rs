@@ -27,22 +27,16 @@ impl<'a> Lowering<'a> {
         }
         let (root, rest) = match &steps[..] {
             _ if names.is_empty() => (self.lower(root, scope)?, &steps[..]),
-            [Step::Field(table), Step::Field(name), rest @ ..] if self.table_alias == Some(table) => {
-                (self.column(name, Scope { has_aliases: false, ..scope })?, rest)
+            [Step::Field(table), Step::Field(name), ..] if self.table_alias == Some(table) => {
+                self.column(name, &steps[1..], Scope { has_aliases: false, ..scope })?
             }
-            [_, rest @ ..] => (self.column(&names[0].value, scope)?, rest),
+            [_, ..] => self.column(&names[0].value, &steps, scope)?,
             [] => return Err(unsupported("an empty name")),
         };
-        let (root, rest) = match (root, rest) {
-            (Expr::Part(Part::Value), [Step::Field(name), rest @ ..]) => {
-                (Expr::Field(self.fields.add(name)), rest)
-            }
-            (Expr::Part(Part::Headers), [Step::Field(name), rest @ ..]) => {
-                (Expr::Part(Part::Header(name.clone())), rest)
-            }
-            other => other,
-        };
-        if rest.is_empty() { Ok(root) } else { self.call(Op::Path(rest.to_vec()), vec![root]) }
+        match Expr::path(root, rest, &mut self.fields) {
+            Expr::Call(op @ Op::Path(_), operands) => self.call(op, operands),
+            path => Ok(path),
+        }
     }
 
     fn step(&mut self, access: &'a ast::AccessExpr, scope: Scope) -> Result<Step, String> {
@@ -61,13 +55,19 @@ impl<'a> Lowering<'a> {
         }
     }
 
-    fn column(&mut self, name: &str, scope: Scope) -> Result<Expr, String> {
+    /// Resolves `name`, which is the first of `steps`. Returns the steps that remain to be taken.
+    fn column<'s>(
+        &mut self,
+        name: &str,
+        steps: &'s [Step],
+        scope: Scope,
+    ) -> Result<(Expr, &'s [Step]), String> {
         let alias =
             self.aliases.iter().find(|alias| scope.has_aliases && alias.name == name && !alias.hides_field);
         if let Some(expr) = alias.map(|alias| alias.expr) {
-            return self.lower(expr, Scope { has_aliases: false, ..scope });
+            return Ok((self.lower(expr, Scope { has_aliases: false, ..scope })?, &steps[1..]));
         }
         let part = Part::COLUMNS.into_iter().find(|part| part.column().eq_ignore_ascii_case(name));
-        Ok(part.map_or_else(|| Expr::Field(self.fields.add(name)), Expr::Part))
+        Ok(part.map_or((Expr::Part(Part::Value), steps), |part| (Expr::Part(part), &steps[1..])))
     }
 }

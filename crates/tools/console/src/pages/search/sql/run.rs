@@ -28,7 +28,10 @@ impl Run {
         if !is_within_query_limit(message, missing) {
             return Ok(None);
         }
-        execution.push(&message.readable()).inspect_err(|_| self.execution = None).map_err(failure)
+        message
+            .queried(|record| execution.push(record))
+            .inspect_err(|_| self.execution = None)
+            .map_err(failure)
     }
 
     pub(super) fn is_done(&self) -> bool {
@@ -36,9 +39,10 @@ impl Run {
     }
 
     pub(super) fn finish(&mut self) -> Result<Vec<Row>, Failure> {
-        let Some(execution) = self.execution.take() else { return Ok(Vec::new()) };
+        let Some(mut execution) = self.execution.take() else { return Ok(Vec::new()) };
+        let rows = execution.finish().map_err(failure);
         self.warnings = execution.warnings();
-        execution.finish().map_err(failure)
+        rows
     }
 }
 

@@ -5,7 +5,8 @@ use std::collections::HashSet;
 use clap::Args;
 use client::schema_registry::RegistryError;
 use client::{Record, SchemaId, SchemaRegistry};
-use record_codec::{Decoder, InternalTopic, Mode, Part, Reason, Undecoded};
+use query::{Decoded, Filter};
+use record_codec::{Decoder, Encoded, InternalTopic, Mode, Part, Reason, Undecoded};
 
 use crate::common::Session;
 use crate::registry::{RegistryArgs, URL};
@@ -14,7 +15,7 @@ use crate::ui::{Failure, escape, print_stderr};
 /// Amount of decoded text after which records are returned to the caller.
 const TEXT_BYTES: usize = 16 << 20;
 
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
 pub(crate) struct SchemaArgs {
     /// Do not decode records that have a schema, or those of internal topics
     #[arg(long, conflicts_with_all = ["decode", "registry"])]
@@ -34,6 +35,21 @@ pub(crate) struct Row {
     pub(crate) stored: Option<Box<Record>>,
     /// Whether the record is of an internal topic, and its key and value are JSON.
     pub(crate) is_internal: bool,
+    /// The key and the value with their schemas, if they were decoded. Indexed by [`Part`].
+    pub(crate) encoded: [Option<Encoded>; 2],
+}
+
+impl From<Record> for Row {
+    fn from(record: Record) -> Self {
+        Self { record, stored: None, is_internal: false, encoded: [None, None] }
+    }
+}
+
+impl<'a> From<&'a Row> for Decoded<'a> {
+    fn from(row: &'a Row) -> Self {
+        let [key, value] = row.encoded.each_ref().map(|encoded| encoded.as_ref()?.typed());
+        Self { record: &row.record, key, value }
+    }
 }
 
 pub(crate) struct Schemas {
@@ -78,7 +94,7 @@ impl Schemas {
     pub(crate) async fn decode(&mut self, records: &mut impl Iterator<Item = Record>) -> Vec<Row> {
         let (mut rows, mut text_bytes) = (Vec::new(), 0);
         for record in records {
-            let mut row = Row { record, stored: None, is_internal: false };
+            let mut row = Row::from(record);
             if let Some(topic) = InternalTopic::from_name(&row.record.topic).filter(|_| !self.is_raw) {
                 text_bytes += self.decode_internal(&mut row, topic).unwrap_or(0);
             } else {
@@ -121,23 +137,30 @@ impl Schemas {
         }
         let found = self.decoder.as_mut()?.find(record, part).await;
         let encoded = found.map_err(|undecoded| self.report(&undecoded, part)).ok()??;
-        let text = match encoded.decode() {
-            Ok(text) => text,
+        let at = |record: &Record| format!("{}-{}@{}", record.topic, record.partition, record.offset);
+        let json = match encoded.decode(usize::MAX) {
+            Ok(json) => json,
             Err(reason) => {
                 if self.mode == Mode::Expect || self.reported.insert("mismatch") {
-                    let at = format!("{}-{}@{}", record.topic, record.partition, record.offset);
-                    self.warn(&format!("{at} does not match its schema {}: {reason}", encoded.id));
+                    self.warn(&format!("{} does not match its schema {}: {reason}", at(record), encoded.id));
                 }
                 return None;
             }
         };
+        if json.has_unknown_fields && self.reported.insert("unknown fields") {
+            let (at, id) = (at(record), encoded.id);
+            self.warn(&format!(
+                "{at} has fields that schema {id} does not define: they are left out of any decoded record"
+            ));
+        }
+        row.encoded[part as usize] = Some(encoded);
         if self.mode == Mode::Detect && row.stored.is_none() {
             row.stored = Some(Box::new(record.clone()));
         }
         // The schema id header does not apply to the decoded text.
         record.headers.retain(|(name, _)| **name != *part.header().as_bytes());
-        let size = text.len();
-        *(if part == Part::Key { &mut record.key } else { &mut record.value }) = Some(text);
+        let size = json.text.len();
+        *(if part == Part::Key { &mut record.key } else { &mut record.value }) = Some(json.text);
         Some(size)
     }
 
@@ -170,6 +193,11 @@ impl Schemas {
             _ => format!("records with schema {id} are printed undecoded: {reason}"),
         };
         self.warn(&warning);
+    }
+
+    /// Prints what a filter could not read or compare.
+    pub(crate) fn warn_of(&self, filter: &Filter) {
+        filter.warnings().iter().for_each(|warning| self.warn(&format!("warning: {warning}")));
     }
 
     fn warn(&self, what: &str) {
