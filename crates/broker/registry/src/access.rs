@@ -7,7 +7,7 @@ use node::authorization::audit::{AuditTrail, Change, Entry, Reason};
 use node::caller::CallerAccess;
 use node::topics::SCHEMAS;
 use node::{Node, clock};
-use schema_store::{Context, Permissions, Resource};
+use schema_store::{Context, Memory, Permissions, Resource};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use crate::call::Caller;
@@ -44,10 +44,15 @@ impl<'a> Access<'a> {
     }
 
     /// Calls `answer` with the store's context for this caller.
-    pub(crate) fn with_context<T>(&self, read_only: bool, answer: impl FnOnce(&Context<'_>) -> T) -> T {
+    pub(crate) fn with_context<T>(
+        &self,
+        read_only: bool,
+        memory: &dyn Memory,
+        answer: impl FnOnce(&Context<'_>) -> T,
+    ) -> T {
         let image = self.node.live.image.load();
         let version = env!("CARGO_PKG_VERSION");
-        answer(&Context { cluster_id: image.cluster_id(), version, read_only, permissions: self })
+        answer(&Context { cluster_id: image.cluster_id(), version, read_only, permissions: self, memory })
     }
 
     /// Returns the permission behind a change. If the call changes nothing, audits it as a decision instead.

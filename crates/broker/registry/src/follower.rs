@@ -74,7 +74,10 @@ impl Follower {
             node: Arc::clone(node),
             source: Source::new(node),
             view: watch::Sender::new(None),
-            empty: View::default(),
+            empty: View {
+                state: Arc::new(State::new(node.connections.budget().limit_bytes())),
+                ..View::default()
+            },
             topic_changed: watch::Sender::new(()),
             // Without a listener, only validation or a forwarded change needs the state.
             is_wanted: AtomicBool::new(node.config.registry_listener().is_some()),
@@ -144,12 +147,12 @@ impl Follower {
 
     async fn run(&self) {
         let mut changes = self.topic_changed.subscribe();
-        let (mut topic_id, mut replay) = (None, Replay::new());
+        let (mut topic_id, mut replay) = (None, Replay::new(&self.empty.state));
         loop {
             changes.mark_unchanged();
             let topic = self.node.image().topic(SCHEMAS).cloned();
             if topic_id != topic.as_ref().map(|topic| topic.id) {
-                (topic_id, replay) = (topic.as_ref().map(|topic| topic.id), Replay::new());
+                (topic_id, replay) = (topic.as_ref().map(|topic| topic.id), Replay::new(&self.empty.state));
                 self.view.send_replace(None);
                 *self.stall.lock() = None;
             }

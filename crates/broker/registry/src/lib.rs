@@ -16,6 +16,7 @@ mod http;
 mod leadership;
 mod other_writer;
 mod service;
+mod shares;
 mod topic;
 mod validation;
 mod workers;

@@ -13,6 +13,8 @@ use node::Node;
 use node::topics::CONSUMER_OFFSETS;
 use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroup};
 
+/// The protocol type with which both join their group. Consumers have another one.
+const PROTOCOL_TYPE: &str = "sr";
 const TIMEOUT_MS: u64 = 5_000;
 /// The last version in which an unknown group is not an error.
 const DESCRIBE_GROUPS_VERSION: i16 = 5;
@@ -34,7 +36,7 @@ impl OtherWriter {
         self.node.config.get_str(keys::OTTLA_REGISTRY_OTHER_GROUP_ID)
     }
 
-    /// Returns whether the group has members.
+    /// Returns whether the group has members that are registry servers.
     ///
     /// # Errors
     /// Its coordinator is unavailable.
@@ -56,7 +58,7 @@ impl OtherWriter {
             response.ok().and_then(|mut it| it.groups.pop()).ok_or(ErrorCode::CoordinatorNotAvailable)?
         };
         match ErrorCode::from_code(group.error_code) {
-            ErrorCode::None => Ok(!group.members.is_empty()),
+            ErrorCode::None => Ok(&*group.protocol_type == PROTOCOL_TYPE && !group.members.is_empty()),
             error => Err(error),
         }
     }

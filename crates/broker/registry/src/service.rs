@@ -20,7 +20,7 @@ use node::service::{Service, Tasks, Tick};
 use node::topics::SCHEMAS;
 use node::{Node, shards};
 use parking_lot::Mutex;
-use schema_store::{Call, Error, Response, State};
+use schema_store::{AllowAll, Call, Error, Response, State};
 use supervisor::Task;
 use tokio::time::{Instant, sleep};
 
@@ -81,7 +81,7 @@ impl Request<'_> {
 impl Registry {
     #[must_use]
     pub fn new(node: &Arc<Node>, groups: &Arc<Groups>) -> Arc<Self> {
-        let (follower, workers) = (Follower::new(node), Workers::default());
+        let (follower, workers) = (Follower::new(node), Workers::new(node.connections.budget()));
         let leadership = Leadership::new(node);
         Arc::new(Self {
             node: Arc::clone(node),
@@ -100,7 +100,7 @@ impl Registry {
     /// the future is dropped.
     pub async fn call(self: &Arc<Self>, method: &str, target: &str, body: Bytes, caller: Caller) -> Response {
         let request = Request { method, target, body: &body };
-        let (operation, response) = match Call::parse(method, target, &body) {
+        let (operation, response) = match Call::parse(method, target, body.clone()) {
             Err(error) => ("invalid", Err(error)),
             Ok(call) if call.is_write() => (call.name(), Box::pin(self.change(call, request, caller)).await),
             Ok(call) => (call.name(), self.read(&call, request, &caller).await),
@@ -174,8 +174,9 @@ impl Registry {
         request: Request<'_>,
         caller: &Caller,
     ) -> Result<Response, Error> {
+        // A quick answer reserves no memory.
         let quick = Access::new(&self.node, caller)
-            .with_context(false, |context| schema_store::try_read(&state, call, context));
+            .with_context(false, &AllowAll, |context| schema_store::try_read(&state, call, context));
         if let Some(response) = quick {
             return Ok(response);
         }

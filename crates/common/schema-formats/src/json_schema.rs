@@ -8,6 +8,7 @@ mod assertions;
 mod combinator_rules;
 mod comparer;
 mod failure;
+mod formats;
 mod graph;
 mod keywords;
 mod layout;
@@ -21,6 +22,7 @@ mod payload;
 mod resolver;
 mod scalar_rules;
 mod shape;
+mod uri;
 mod validation;
 
 use crate::comparison::{Comparison, Policy};
@@ -30,6 +32,7 @@ use crate::layout::Layout;
 use crate::source::{Dependency, Strictness};
 use graph::Graph;
 use number::Decimal;
+pub(crate) use pattern::Patterns;
 pub(crate) use payload::decode;
 use validation::Verdict;
 
@@ -58,8 +61,8 @@ impl Schema {
         Ok(Self { document, graph })
     }
 
-    pub(crate) fn compile_patterns(&self) -> usize {
-        self.graph.patterns.compiled_bytes()
+    pub(crate) fn patterns(&self) -> &Patterns {
+        &self.graph.patterns
     }
 
     pub(crate) fn stored_text(&self) -> String {

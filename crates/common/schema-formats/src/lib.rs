@@ -9,6 +9,7 @@ mod avro;
 mod comparison;
 pub mod diff;
 mod error;
+pub mod footprint;
 pub mod framing;
 pub mod json;
 mod json_schema;

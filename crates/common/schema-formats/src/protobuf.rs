@@ -57,6 +57,11 @@ pub(crate) struct Schema {
     types: Types,
 }
 
+/// Returns the number of tokens in a file, or an estimate for a descriptor.
+pub(crate) fn token_count(text: &str) -> usize {
+    if input::is_base64(text) { text.len() / 4 } else { lexer::Lexer(text).count() }
+}
+
 impl Schema {
     pub(crate) fn parse(
         text: &str,
@@ -81,6 +86,10 @@ impl Schema {
 
     pub(crate) fn normalized_text(&self) -> String {
         print::print(&normalize::normalized(&self.file))
+    }
+
+    pub(crate) fn normalizing_changes_paths(&self) -> bool {
+        normalize::has_entry_before_message(&self.file.definitions)
     }
 
     pub(crate) fn identity(&self) -> String {

@@ -57,14 +57,26 @@ impl Schema {
         }
     }
 
-    /// Compiles JSON Schema's patterns ahead of their first use. Returns their estimated size in bytes, which the size of the text
-    /// does not bound.
+    /// Compiles JSON Schema's patterns ahead of their first use.
+    pub fn compile_patterns(&self) {
+        self.patterns().inspect(|patterns| patterns.compile());
+    }
+
+    /// Returns the estimated size of the compiled patterns, which the size of the text does not bound. It is 0 until a validation or
+    /// comparison needs them.
     #[must_use]
-    pub fn compile_patterns(&self) -> usize {
-        match &self.0 {
-            Parsed::Json(schema) => schema.compile_patterns(),
-            Parsed::Avro(_) | Parsed::Protobuf(_) => 0,
-        }
+    pub fn compiled_pattern_bytes(&self) -> usize {
+        self.patterns().map_or(0, json_schema::Patterns::compiled_bytes)
+    }
+
+    /// Returns why validation will skip some patterns, and the size that all will have once they are compiled.
+    #[must_use]
+    pub fn survey_patterns(&self) -> (Vec<String>, usize) {
+        self.patterns().map(json_schema::Patterns::survey).unwrap_or_default()
+    }
+
+    fn patterns(&self) -> Option<&json_schema::Patterns> {
+        if let Parsed::Json(schema) = &self.0 { Some(schema.patterns()) } else { None }
     }
 
     /// Returns the text that a registry stores. The GUID is computed from it, so it equals Confluent's byte for byte.
@@ -79,7 +91,14 @@ impl Schema {
         dispatch!(self.normalized_text())
     }
 
-    /// Returns a text that is equal for schemas that differ only in how a tool printed them. It is never stored.
+    /// Returns whether a Protobuf message has another path in the normalized text.
+    #[must_use]
+    pub fn normalizing_changes_paths(&self) -> bool {
+        matches!(&self.0, Parsed::Protobuf(schema) if schema.normalizing_changes_paths())
+    }
+
+    /// Returns a text that is equal for schemas that differ only in how a tool printed them, and so read every record alike. It
+    /// is never stored.
     #[must_use]
     pub fn identity(&self) -> String {
         dispatch!(self.identity())
@@ -219,7 +238,7 @@ impl Schema {
     }
 
     /// Converts JSON text to a payload. A JSON Schema payload is the text itself, and is
-    /// accepted if validation reaches an unsupported pattern or a limit.
+    /// accepted if validation reaches a limit.
     ///
     /// # Errors
     /// The value does not match.

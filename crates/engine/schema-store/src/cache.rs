@@ -7,22 +7,28 @@ use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use schema_formats::{Schema, SchemaError};
 
+use crate::memory::Limits;
 use crate::version::StoredSchema;
 
-const CACHE_BYTES_MAX: usize = 128 << 20;
-/// About 40 MB of text.
-const CALL_BYTES_MAX: usize = 512 << 20;
-/// Estimated size of a parsed schema: a fixed part, and a multiple of its text and its dependencies' texts.
-const ENTRY_BYTES: usize = 4096;
-const BYTES_PER_TEXT_BYTE: usize = 12;
+/// Maximum size of the texts that one call works through, with their dependencies.
+const CALL_BYTES_MAX: usize = 44 << 20;
+/// The work for a schema apart from its text, in bytes of text.
+const SCHEMA_BYTES: usize = 340;
+/// Schemas that need more memory than this are parsed one at a time.
+const SMALL_FOOTPRINT_BYTES: usize = 4 << 20;
 
-type Parsed = Result<Arc<Schema>, SchemaError>;
+pub(crate) type Parsed = Result<Arc<Schema>, SchemaError>;
 
 #[derive(Debug, Default)]
-pub(crate) struct Cache(Mutex<Entries>);
+pub(crate) struct Cache {
+    limits: Limits,
+    entries: Mutex<Entries>,
+    /// Held while a large schema is parsed. It is taken before `entries`.
+    turn: Mutex<()>,
+}
 
 #[derive(Debug, Default)]
 struct Entries {
@@ -32,39 +38,52 @@ struct Entries {
 }
 
 impl Cache {
-    pub(crate) fn insert(&self, schema: &Arc<StoredSchema>, parsed: Parsed, text_bytes: usize) {
-        let bytes = ENTRY_BYTES + text_bytes * BYTES_PER_TEXT_BYTE;
-        schema.parsed_bytes.store(u32::try_from(bytes).unwrap_or(u32::MAX), Ordering::Relaxed);
+    pub(crate) fn new(limits: Limits) -> Self {
+        Self { limits, ..Self::default() }
+    }
+
+    /// Waits until no other large schema is being parsed. Every thread that validates records may want the same one at once.
+    pub(crate) fn turn_to_parse(&self, footprint_bytes: usize) -> Option<MutexGuard<'_, ()>> {
+        (footprint_bytes > SMALL_FOOTPRINT_BYTES).then(|| self.turn.lock())
+    }
+
+    pub(crate) fn insert(&self, schema: &Arc<StoredSchema>, parsed: Parsed, bytes: usize) {
         // Declared before the guard, so that the evicted schemas are freed after the lock is released.
         let mut evicted = Vec::new();
-        let mut entries = self.0.lock();
+        let mut entries = self.entries.lock();
         if schema.parsed.load().is_none() {
-            entries.push(schema, bytes, &mut evicted);
+            entries.push(schema, (bytes, self.limits), &mut evicted);
             schema.has_counted_patterns.store(false, Ordering::Relaxed);
             schema.parsed.store(Some(Arc::new(parsed)));
         }
     }
 
-    /// Compiles the patterns of a cached schema, once, and counts them as a second entry. Evicting either entry detaches the schema.
+    /// Counts the compiled patterns of a cached schema as a second entry, once. Evicting either entry detaches the schema.
     pub(crate) fn count_patterns(&self, schema: &Arc<StoredSchema>, parsed: &Schema) {
-        let is_counted = &schema.has_counted_patterns;
-        if is_counted.load(Ordering::Relaxed) || is_counted.swap(true, Ordering::Relaxed) {
+        let (bytes, is_counted) = (parsed.compiled_pattern_bytes(), &schema.has_counted_patterns);
+        if bytes == 0 || is_counted.load(Ordering::Relaxed) || is_counted.swap(true, Ordering::Relaxed) {
             return;
         }
-        let (bytes, mut evicted) = (parsed.compile_patterns(), Vec::new());
-        if bytes > 0 {
-            self.0.lock().push(schema, bytes, &mut evicted);
-        }
+        let mut evicted = Vec::new();
+        self.entries.lock().push(schema, (bytes, self.limits), &mut evicted);
     }
 }
 
 impl Entries {
     /// Adds an entry, after evicting others until it fits.
-    fn push(&mut self, schema: &Arc<StoredSchema>, bytes: usize, evicted: &mut Vec<Arc<Parsed>>) {
-        let mut second_chances = self.queue.len();
-        while self.bytes + bytes > CACHE_BYTES_MAX {
+    fn push(
+        &mut self,
+        schema: &Arc<StoredSchema>,
+        (bytes, limits): (usize, Limits),
+        evicted: &mut Vec<Arc<Parsed>>,
+    ) {
+        let (mut second_chances, mut bytes) = (self.queue.len(), bytes);
+        while self.bytes + bytes > limits.cache_bytes() {
             let Some((candidate, candidate_bytes)) = self.queue.pop_front() else { break };
-            if let Some(old) = candidate.upgrade() {
+            if candidate.as_ptr() == Arc::as_ptr(schema) && schema.parsed.load().is_some() {
+                // Its patterns must not evict the schema itself, or every batch would compile them again.
+                bytes += candidate_bytes;
+            } else if let Some(old) = candidate.upgrade() {
                 if second_chances > 0 && old.is_used.swap(false, Ordering::Relaxed) {
                     second_chances -= 1;
                     self.queue.push_back((candidate, candidate_bytes));
@@ -92,7 +111,7 @@ impl Budget {
     /// Counts a schema that has been parsed.
     pub(crate) fn spend(&mut self, schema: &StoredSchema) {
         self.bytes_left =
-            self.bytes_left.saturating_sub(schema.parsed_bytes.load(Ordering::Relaxed) as usize);
+            self.bytes_left.saturating_sub(SCHEMA_BYTES + schema.source_bytes.load(Ordering::Relaxed));
     }
 
     pub(crate) fn is_spent(&self) -> bool {
@@ -117,16 +136,12 @@ mod tests {
         for schema in &schemas {
             // The second insertion stands for another thread that parsed the same schema.
             for _ in 0..2 {
-                cache.insert(
-                    schema,
-                    Err(SchemaError(String::new())),
-                    CACHE_BYTES_MAX / BYTES_PER_TEXT_BYTE / 4,
-                );
+                cache.insert(schema, Err(SchemaError(String::new())), cache.limits.cache_bytes() / 3);
             }
         }
         let cached: Vec<_> = schemas.iter().map(|schema| schema.parsed.load().is_some()).collect();
         assert_eq!(cached, [true, false, true, true]);
-        assert!(cache.0.lock().bytes <= CACHE_BYTES_MAX);
+        assert!(cache.entries.lock().bytes <= cache.limits.cache_bytes());
     }
 
     #[test]
@@ -137,16 +152,14 @@ mod tests {
         let cache = Cache::default();
         let parsed = Arc::new(Schema::parse(source, Strictness::Stored).unwrap());
         cache.insert(&schema, Ok(Arc::clone(&parsed)), text.len());
-        let uncompiled = cache.0.lock().bytes;
-        assert!(parsed.compile_patterns() > 32 << 10);
+        let uncompiled = cache.entries.lock().bytes;
+        cache.count_patterns(&schema, &parsed);
+        assert_eq!(cache.entries.lock().bytes, uncompiled);
+        parsed.compile_patterns();
+        assert!(parsed.compiled_pattern_bytes() > 32 << 10);
         for _ in 0..2 {
             cache.count_patterns(&schema, &parsed);
-            assert_eq!(cache.0.lock().bytes, uncompiled + parsed.compile_patterns());
+            assert_eq!(cache.entries.lock().bytes, uncompiled + parsed.compiled_pattern_bytes());
         }
-        assert_eq!(
-            schema.parsed_bytes.load(Ordering::Relaxed) as usize,
-            uncompiled,
-            "comparisons do not pay"
-        );
     }
 }

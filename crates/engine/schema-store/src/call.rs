@@ -26,12 +26,12 @@ pub struct Call {
 }
 
 impl Call {
-    /// Decodes the method and the target (path and query, still percent-encoded). The body is copied, and parsed only by
+    /// Decodes the method and the target (path and query, still percent-encoded). The body is parsed only by
     /// [`read`](crate::read) or [`decide`](crate::decide), so this is cheap enough for a serving thread.
     ///
     /// # Errors
     /// The route, the method or a parameter is invalid, or the body exceeds [`BODY_BYTES_MAX`].
-    pub fn parse(method: &str, target: &str, body: &[u8]) -> Result<Self, Error> {
+    pub fn parse(method: &str, target: &str, body: Bytes) -> Result<Self, Error> {
         if target.len() > TARGET_BYTES_MAX {
             return Err(Error::new(414, format!("the path and query exceed {TARGET_BYTES_MAX} bytes")));
         }
@@ -54,7 +54,7 @@ impl Call {
         };
         let parameters = Parameters::parse(query, context);
         match Route::parse(method, segments, parameters.context())? {
-            Some(route) => Ok(Self { route, parameters, body: Bytes::copy_from_slice(body) }),
+            Some(route) => Ok(Self { route, parameters, body }),
             None => Err(Route::unknown(method, path, segments)),
         }
     }

@@ -204,6 +204,6 @@ fn policy_name(policy: Policy) -> &'static str {
 fn by_name<T: Copy>(what: &str, text: &str, choices: &[T], name: fn(T) -> &'static str) -> Result<T, String> {
     choices.iter().copied().find(|choice| name(*choice).eq_ignore_ascii_case(text)).ok_or_else(|| {
         let names: Vec<_> = choices.iter().copied().map(name).collect();
-        format!("invalid {what} {}: use one of {}", Quoted(text), names.join(", "))
+        format!("Invalid {what} {}: use one of {}", Quoted(text), names.join(", "))
     })
 }

@@ -11,8 +11,9 @@ use schema_formats::Format;
 pub(crate) use metadata::{Metadata, VERSION_PROPERTY};
 pub(crate) use rules::RuleSet;
 
-use crate::error::{Error, code};
+use crate::error::Error;
 use crate::json::{Members, Object, ToJson};
+use crate::memory;
 
 /// A schema as it is stored. Equal contents share an id.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,6 +92,12 @@ impl Content {
         self.text.len() + self.extras.as_ref().map_or(0, |_| self.write(Object::new(), "").finish().len())
     }
 
+    /// Returns the estimated size in memory.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let of_extras = |_| memory::of_members(&self.write(Object::new(), "").finish());
+        self.text.len() + self.extras.as_ref().map_or(0, of_extras)
+    }
+
     /// Computes the GUID as Confluent does. Records carry it, so the computation must never change.
     pub(crate) fn guid(&self) -> [u8; 16] {
         let extras = self.extras();
@@ -117,9 +124,7 @@ impl Reference {
     fn read(members: &Members<'_>) -> Result<Self, Error> {
         match (members.text("name")?, members.text("subject")?, members.number("version")?) {
             (Some(name), Some(subject), Some(version)) => Ok(Self { name: name.into(), subject, version }),
-            _ => {
-                Err(Error::new(code::INVALID_SCHEMA, "each reference needs a name, a subject and a version"))
-            }
+            _ => Err(Error::invalid_schema("each reference needs a name, a subject and a version")),
         }
     }
 }

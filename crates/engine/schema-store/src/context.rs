@@ -13,6 +13,7 @@ pub struct Context<'a> {
     /// Whether another registry server is writing to the topic. Every change is then refused.
     pub read_only: bool,
     pub permissions: &'a dyn Permissions,
+    pub memory: &'a dyn Memory,
 }
 
 impl fmt::Debug for Context<'_> {
@@ -37,9 +38,21 @@ pub trait Permissions {
     fn allows_quietly(&self, operation: Operation, resource: Resource<'_>) -> bool;
 }
 
-/// Permissions that allow everything.
+/// The source of a call's working memory.
+pub trait Memory {
+    /// Raises the call's reservation to `bytes` in total, or returns `false` if they are not free. It does not wait.
+    fn reserve(&self, bytes: usize) -> bool;
+}
+
+/// Allows every operation and every reservation.
 #[derive(Clone, Copy, Debug)]
 pub struct AllowAll;
+
+impl Memory for AllowAll {
+    fn reserve(&self, _: usize) -> bool {
+        true
+    }
+}
 
 impl Permissions for AllowAll {
     fn allows(&self, _: Operation, _: Resource<'_>) -> bool {

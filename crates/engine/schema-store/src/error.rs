@@ -1,4 +1,4 @@
-//! Errors, with Confluent's codes.
+//! Errors, with Confluent's codes. Programs also match the first words of some messages, so those are Confluent's too.
 
 use std::fmt;
 
@@ -69,6 +69,12 @@ impl Error {
         Self::new(415, message)
     }
 
+    /// Creates error 429.
+    #[must_use]
+    pub fn too_many_requests(cause: &str) -> Self {
+        Self::new(429, format!("the schema registry is busy: {cause}: retry later"))
+    }
+
     /// Creates error 42209.
     pub fn schema_too_large(message: impl Into<String>) -> Self {
         Self::new(42209, message)
@@ -92,6 +98,19 @@ impl Error {
     /// Creates error 50004.
     pub fn no_leader(message: impl Into<String>) -> Self {
         Self::new(50004, message)
+    }
+
+    pub(crate) fn subject_not_found(subject: &str, hint: &str) -> Self {
+        Self::new(code::SUBJECT_NOT_FOUND, format!("Subject {} not found{hint}", Quoted(subject))).miss()
+    }
+
+    pub(crate) fn invalid_schema(cause: impl fmt::Display) -> Self {
+        Self::new(code::INVALID_SCHEMA, format!("Invalid schema: {cause}"))
+    }
+
+    pub(crate) fn invalid_version(text: &str, fix: &str) -> Self {
+        let message = format!("The specified version {} is not a valid version id: {fix}", Quoted(text));
+        Self::new(code::INVALID_VERSION, message)
     }
 
     /// Marks the error as one that a newer state might not cause.

@@ -46,7 +46,9 @@ pub fn read(state: &State, call: &Call, context: &Context<'_>) -> Response {
 /// Any node may send a successful response that comes without records. Records are valid only if `state` is at the end of the log.
 #[must_use]
 pub fn decide(state: &State, call: &Call, context: &Context<'_>) -> Decision {
-    let result = match dispatch(&Request::new(state, call, context), &call.route, context) {
+    let request = Request::new(state, call, context);
+    let result = dispatch(&request, &call.route, context);
+    let result = match request.meter.failure().map_or(result, Err) {
         Ok(decision) if context.read_only && !decision.records.is_empty() => Err(Error::new(
             code::NOT_PERMITTED,
             "the registry is read-only while another schema registry server writes to the topic _schemas: send \

@@ -4,8 +4,10 @@ use std::cmp::Ordering;
 use std::iter::Map;
 use std::sync::Arc;
 
+use crate::content::Content;
 use crate::sorted::{Range, SortedList};
 use crate::subject::Subject;
+use crate::usage::{Cost, Usage};
 use crate::version::Version;
 
 type Versions<'a> = Range<'a, Arc<Version>>;
@@ -24,6 +26,8 @@ pub(crate) struct Index {
     pub(crate) live_subjects: usize,
     pub(crate) ids: usize,
     pub(crate) text_bytes: usize,
+    /// The state adds its configs, modes and contexts.
+    pub(crate) usage: Usage,
 }
 
 /// A version with the start of its sort key: the id, or the upper half of the GUID. A search thus reads only the few versions
@@ -93,6 +97,11 @@ fn guid(version: &Version) -> u128 {
     u128::from_be_bytes(version.schema.guid)
 }
 
+/// Returns the cost of a version without its schema. Each link has a copy of the context's name.
+pub(crate) fn entry_cost(subject: &Subject, content: &Content) -> Cost {
+    Cost::new(subject, content.extras().references.len() * (size_of::<Link>() + subject.as_str().len()))
+}
+
 impl Index {
     /// Adds a version that does not exist.
     pub(crate) fn insert(&mut self, mut version: Version) {
@@ -105,6 +114,7 @@ impl Index {
         let version = Arc::new(version);
         self.ids += usize::from(self.owner_of_id(version.subject.context(), version.id).is_none());
         self.text_bytes += version.content().text.len();
+        self.usage.add(&version.subject, self.cost(&version));
         if !version.is_deleted {
             self.live_subjects += usize::from(!was_live);
             self.live.insert(version.clone(), |it| subject_order(it).cmp(&subject_order(&version)));
@@ -133,6 +143,14 @@ impl Index {
         }
         self.ids -= usize::from(self.owner_of_id(subject.context(), version.id).is_none());
         self.text_bytes -= version.content().text.len();
+        self.usage.remove(subject, self.cost(&version));
+    }
+
+    /// Returns the cost of a version that is not in the index.
+    fn cost(&self, version: &Version) -> Cost {
+        let mut others = self.with_id(version.subject.context(), version.id);
+        let is_shared = others.any(|other| Arc::ptr_eq(&other.schema, &version.schema));
+        entry_cost(&version.subject, version.content()).with_schema(version.schema.memory_bytes, is_shared)
     }
 
     /// Returns the number of live versions, or of all.

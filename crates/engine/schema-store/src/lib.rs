@@ -15,6 +15,7 @@
 //! | `state`, `index` | Replay of records, and the indexes of the versions |
 //! | `record`, `content`, `config` | The formats of keys and values, and GUIDs |
 //! | `references`, `cache` | Parsing of stored schemas, which happens only on demand |
+//! | `memory`, `usage` | The limits on memory, and the size of what is stored |
 
 mod access;
 mod cache;
@@ -26,6 +27,7 @@ mod error;
 mod handlers;
 mod index;
 mod json;
+mod memory;
 mod record;
 mod references;
 mod response;
@@ -34,10 +36,11 @@ mod state;
 mod subject;
 #[cfg(test)]
 mod tests;
+mod usage;
 mod version;
 
 pub use call::{BODY_BYTES_MAX, Call};
-pub use context::{AllowAll, Context, Permissions, Resource};
+pub use context::{AllowAll, Context, Memory, Permissions, Resource};
 pub use error::Error;
 pub use handlers::{decide, read, try_read};
 pub use record::RECORD_BYTES_MAX;

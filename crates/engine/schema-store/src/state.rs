@@ -3,16 +3,20 @@
 mod foreign;
 mod repair;
 mod replay;
+mod room;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use schema_formats::framing::SchemaId;
-use schema_formats::{Schema, SchemaError, Source, Strictness};
+use schema_formats::{Schema, SchemaError, Source, Strictness, footprint};
 
-use crate::cache::Cache;
+use crate::cache::{Cache, Parsed};
 use crate::config::{Config, Mode};
+use crate::error::Error;
 use crate::index::Index;
+use crate::memory::{self, Limits};
 use crate::record::Key;
 use crate::references::Resolver;
 use crate::subject::{DEFAULT_CONTEXT, GLOBAL_CONTEXT, Subject};
@@ -37,6 +41,7 @@ pub struct State {
     malformed: Arc<Vec<Malformed>>,
     malformed_count: usize,
     cache: Arc<Cache>,
+    pub(crate) limits: Limits,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -74,6 +79,13 @@ pub struct Malformed {
 }
 
 impl State {
+    /// Returns an empty registry for a broker with this memory budget.
+    #[must_use]
+    pub fn new(budget_bytes: usize) -> Self {
+        let limits = Limits { budget_bytes };
+        Self { cache: Arc::new(Cache::new(limits)), limits, ..Self::default() }
+    }
+
     #[must_use]
     pub fn counts(&self) -> Counts {
         Counts {
@@ -113,36 +125,56 @@ impl State {
         has(subject) || self.configs.get(subject).and_then(|config| config.alias.as_deref()).is_some_and(has)
     }
 
-    /// Returns the parsed schema of a version, and caches it. It must not run on a serving thread.
+    /// Returns the parsed schema of a version, with its patterns compiled, and caches it. It must not run on a serving thread.
     ///
     /// # Errors
-    /// The schema was adopted or imported, and is invalid or lacks a reference.
-    pub fn parse(&self, version: &Version) -> Result<Arc<Schema>, SchemaError> {
+    /// The schema was adopted or imported, and is invalid or lacks a reference. Or it is too large for this broker.
+    pub fn parse_for_payloads(&self, version: &Version) -> Result<Arc<Schema>, SchemaError> {
+        let parsed = self.parse_if(version, |bytes| memory::check_work(bytes, self.limits.budget_bytes));
+        let schema = parsed.map_err(|error| SchemaError(error.to_string()))??;
+        schema.compile_patterns();
+        self.count_patterns(version, &schema);
+        Ok(schema)
+    }
+
+    /// Returns the parsed schema of a version if `admit` accepts the memory that parsing needs. It is asked even if the schema is
+    /// cached, so that the result does not depend on the cache.
+    pub(crate) fn parse_if(
+        &self,
+        version: &Version,
+        admit: impl Fn(usize) -> Result<(), Error>,
+    ) -> Result<Parsed, Error> {
+        admit(version.schema.footprint_bytes.load(Ordering::Relaxed))?;
         if let Some(parsed) = version.cached() {
-            return parsed;
+            return Ok(parsed);
         }
         let content = version.content();
         if let Some(name) = &content.extras().unknown_type {
-            return Err(SchemaError(format!("the schema type {name:.40} is not supported")));
+            return Ok(Err(SchemaError(format!("the schema type {name:.40} is not supported"))));
         }
-        // This failure is not cached, because a missing reference may still arrive.
-        let dependencies =
-            Resolver::new(&self.index, content.format, Some((&version.subject, version.number)))
-                .resolve(version.subject.context(), &content.extras().references)
-                .map_err(|failure| SchemaError(failure.into_message()))?;
+        let resolver = Resolver::new(&self.index, content.format, Some((&version.subject, version.number)));
+        let dependencies = match resolver.resolve(version.subject.context(), &content.extras().references) {
+            Ok(dependencies) => dependencies,
+            // This failure is not cached, because a missing reference may still arrive.
+            Err(failure) => return Ok(Err(SchemaError(failure.into_message()))),
+        };
         let source = Source { format: content.format, text: &content.text, dependencies: &dependencies };
-        let parsed = Schema::parse(source, Strictness::Stored).map(Arc::new);
-        let text_bytes = content.text.len() + dependencies.iter().map(|it| it.text.len()).sum::<usize>();
-        self.cache.insert(&version.schema, parsed.clone(), text_bytes);
-        parsed
+        let bytes = footprint::of_schema(source);
+        version.schema.footprint_bytes.store(bytes, Ordering::Relaxed);
+        admit(bytes)?;
+        let source_bytes = content.text.len() + dependencies.iter().map(|it| it.text.len()).sum::<usize>();
+        version.schema.source_bytes.store(source_bytes, Ordering::Relaxed);
+        let _turn = self.cache.turn_to_parse(bytes);
+        Ok(version.cached().unwrap_or_else(|| {
+            let parsed = Schema::parse(source, Strictness::Stored).map(Arc::new);
+            self.cache.insert(&version.schema, parsed.clone(), bytes / 2);
+            parsed
+        }))
     }
 
-    /// Like [`Self::parse`], for validating payloads. Only that compiles a schema's patterns, which can take much memory.
-    ///
-    /// # Errors
-    /// See [`Self::parse`].
-    pub fn parse_for_payloads(&self, version: &Version) -> Result<Arc<Schema>, SchemaError> {
-        self.parse(version).inspect(|parsed| self.cache.count_patterns(&version.schema, parsed))
+    /// Counts the patterns of a cached schema, if they have been compiled.
+    pub(crate) fn count_patterns(&self, version: &Version, parsed: &Schema) {
+        self.cache.count_patterns(&version.schema, parsed);
     }
 
     pub(crate) fn context(&self, name: &str) -> ContextState {

@@ -3,6 +3,7 @@
 mod access;
 mod compatibility;
 mod deleting;
+mod memory;
 mod records;
 mod references;
 mod registering;
@@ -25,14 +26,14 @@ struct Registry {
 }
 
 fn context(permissions: &dyn Permissions) -> Context<'_> {
-    Context { cluster_id: "cluster", version: "1.2.3", read_only: false, permissions }
+    Context { cluster_id: "cluster", version: "1.2.3", read_only: false, permissions, memory: &AllowAll }
 }
 
 impl Registry {
     /// Handles a request such as `GET /subjects`, and checks that all entry points agree.
     fn send_as(&mut self, permissions: &dyn Permissions, request: &str, body: &[u8]) -> Response {
         let (method, target) = request.split_once(' ').unwrap();
-        let call = match Call::parse(method, target, body) {
+        let call = match Call::parse(method, target, body.to_vec().into()) {
             Ok(call) => call,
             Err(error) => return error.into(),
         };

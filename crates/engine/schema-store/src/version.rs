@@ -1,7 +1,7 @@
 //! A version of a subject, and the schema that it points to.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use arc_swap::ArcSwapOption;
 use schema_formats::{Format, Schema, SchemaError};
@@ -33,7 +33,7 @@ impl Version {
         self.schema.content.format
     }
 
-    /// Returns the result of [`State::parse`](crate::State::parse) if it is cached. It does not lock.
+    /// Returns the result of [`State::parse_for_payloads`](crate::State::parse_for_payloads) if it is cached. It does not lock.
     #[must_use]
     pub fn cached(&self) -> Option<Result<Arc<Schema>, SchemaError>> {
         let parsed = self.schema.parsed.load().as_deref()?.clone();
@@ -63,12 +63,16 @@ pub(crate) struct StoredSchema {
     pub(crate) guid: [u8; 16],
     /// The result of [`Content::size`].
     pub(crate) bytes: u32,
+    /// The result of [`Content::memory_bytes`].
+    pub(crate) memory_bytes: usize,
     /// A hash of [`Schema::identity`], or 0 before it is first needed.
     pub(crate) identity_hash: AtomicU64,
     /// Set and cleared by the cache.
     pub(crate) parsed: ArcSwapOption<Result<Arc<Schema>, SchemaError>>,
-    /// The estimated size of `parsed`, or 0 before it is first set.
-    pub(crate) parsed_bytes: AtomicU32,
+    /// The estimated memory for parsing it, or 0 before that is first needed.
+    pub(crate) footprint_bytes: AtomicUsize,
+    /// The size of its text and its dependencies' texts, or 0 before it is first parsed.
+    pub(crate) source_bytes: AtomicUsize,
     /// Whether the cache has counted the compiled patterns of `parsed`.
     pub(crate) has_counted_patterns: AtomicBool,
     /// Whether `parsed` was read since the cache last considered evicting it.
@@ -80,10 +84,12 @@ impl StoredSchema {
         Arc::new(Self {
             guid: content.guid(),
             bytes: u32::try_from(content.size()).unwrap_or(u32::MAX),
+            memory_bytes: content.memory_bytes(),
             content,
             identity_hash: AtomicU64::new(0),
             parsed: ArcSwapOption::const_empty(),
-            parsed_bytes: AtomicU32::new(0),
+            footprint_bytes: AtomicUsize::new(0),
+            source_bytes: AtomicUsize::new(0),
             has_counted_patterns: AtomicBool::new(false),
             is_used: AtomicBool::new(false),
         })

@@ -25,8 +25,8 @@ pub(super) struct Replay {
 }
 
 impl Replay {
-    pub(super) fn new() -> Self {
-        Self::at(Offset::ZERO, State::default())
+    pub(super) fn new(empty: &State) -> Self {
+        Self::at(Offset::ZERO, empty.emptied())
     }
 
     /// Returns a new pass over the same topic. It keeps the highest ids, because clients may have cached ids that the log has lost.
@@ -87,7 +87,8 @@ mod tests {
 
     #[test]
     fn records_of_unknown_age_are_replayed_again() {
-        let (mut replay, day) = (Replay::new().again(Offset(5)), Duration::from_secs(86_400));
+        let (mut replay, day) =
+            (Replay::new(&State::default()).again(Offset(5)), Duration::from_secs(86_400));
         assert!(!replay.may_have_missed_tombstones(day), "nothing is applied yet");
         replay.position = Position { next: Offset(9), last_epoch: LeaderEpoch(0) };
         assert!(replay.may_have_missed_tombstones(day));

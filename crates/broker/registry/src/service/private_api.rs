@@ -73,8 +73,8 @@ impl Registry {
             client_id: Arc::from(&*user.client_id),
             listener: Arc::from(&*user.listener),
         };
-        let call =
-            Call::parse(&request.method, &request.target, &request.body).map_err(Failure::Permanent)?;
+        let call = Call::parse(&request.method, &request.target, request.body.clone())
+            .map_err(Failure::Permanent)?;
         if !call.is_write() {
             return Err(Failure::Permanent(Error::new(400, "only changes are forwarded")));
         }

@@ -87,6 +87,11 @@ impl<'a> Checker<'a> {
         if checks_payload { self.check_payload(frame) } else { Ok(()) }
     }
 
+    /// Releases the last schema. While the checker waits, it must not keep one alive that the cache has evicted.
+    pub(super) fn release_schema(&mut self) {
+        self.schema = None;
+    }
+
     pub(super) fn describe(&self, fault: &Fault) -> String {
         fault.describe(self.topic, self.field, self.strategy)
     }

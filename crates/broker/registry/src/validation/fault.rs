@@ -91,7 +91,8 @@ impl Fault {
                  named Avro type, an existing Protobuf message, or a JSON Schema with a title."
             ),
             Self::Unparsed(id) => format!(
-                "The {field} has schema id {id}, which the broker cannot parse. Register a valid version, or validate topic \
+                "The {field} has schema id {id}, which the broker cannot parse: it is invalid, or too large for \
+                 ottla.memory.budget.bytes. Register a valid version, or validate topic \
                  {topic} with TopicNameStrategy and without ottla.schema.validation.payload."
             ),
             Self::Payload(id, PayloadError(detail)) => format!(

@@ -86,6 +86,7 @@ impl SuspectBatch {
             }
             // A record's size says little about its cost, which depends on its schema.
             if clock::monotonic().ms_since(turn_began) >= TURN_MS {
+                checkers.iter_mut().flatten().for_each(Checker::release_schema);
                 end_turn().await;
                 turn_began = clock::monotonic();
             }

@@ -251,21 +251,43 @@ fn registry_only_reads_while_another_server_is_in_its_group() {
     let mut client = node.client();
     assert_eq!(register(&mut client, "a", 1), 1);
     client.find_group_coordinator();
-    let mut join = JoinGroupRequest {
-        group_id: "karapace".into(),
-        session_timeout_ms: 600_000,
-        rebalance_timeout_ms: 600_000,
-        protocol_type: "sr".into(),
-        protocols: vec![JoinGroupRequestProtocol { name: "v0".into(), ..Default::default() }],
-        ..Default::default()
+    let join = |client: &mut Client, protocol_type: &str| {
+        let mut join = JoinGroupRequest {
+            group_id: "karapace".into(),
+            session_timeout_ms: 600_000,
+            rebalance_timeout_ms: 600_000,
+            protocol_type: protocol_type.into(),
+            protocols: vec![JoinGroupRequestProtocol { name: "v0".into(), ..Default::default() }],
+            ..Default::default()
+        };
+        join.member_id = client.send(&join).member_id;
+        client.ok(&join);
+        let members = vec![MemberIdentity { member_id: join.member_id, ..Default::default() }];
+        LeaveGroupRequest { group_id: join.group_id, members, ..Default::default() }
     };
-    join.member_id = client.send(&join).member_id;
-    client.ok(&join);
+    let consumer = join(&mut client, "consumer");
+    assert_eq!(register(&mut client, "c", 1), 1, "a consumer is no registry");
+    client.ok(&consumer);
+
+    let server = join(&mut client, "sr");
     assert_eq!(call(&mut client, &registration("b", 2)).1["error_code"], 42205);
     assert_eq!(call(&mut client, &request("DELETE", "/subjects/a", "")).1["error_code"], 42205);
     assert_eq!(register(&mut client, "a", 1), 1, "an existing version needs no write");
 
-    let members = vec![MemberIdentity { member_id: join.member_id, ..Default::default() }];
-    client.ok(&LeaveGroupRequest { group_id: join.group_id, members, ..Default::default() });
+    client.ok(&server);
     assert_eq!(register(&mut client, "b", 2), 2);
+}
+
+#[test]
+fn limits_follow_from_the_memory_budget() {
+    let node = Node::start_with(&[ENABLED, ("ottla.memory.budget.bytes", "33554432")]);
+    let mut client = node.client();
+    let mut outcome = |schema: Value| {
+        let body = json!({"schemaType": "JSON", "schema": schema.to_string()}).to_string();
+        call(&mut client, &request("POST", "/subjects/a/versions", &body)).1["error_code"].as_u64()
+    };
+    assert_eq!(outcome(json!({"default": vec![0; 100_000]})), Some(42209), "too large to parse");
+    let long = |letter: &str| json!({"title": letter.repeat(900_000)});
+    let outcomes = ["a", "b", "c"].map(|letter| outcome(long(letter)));
+    assert_eq!(outcomes, [None, None, Some(42209)]);
 }

@@ -17,6 +17,6 @@ config_keys! {
     /// Host names by which clients reach the schema registry without TLS or credentials, besides localhost, IP
     /// addresses and the advertised hosts; * allows all. The check protects against DNS rebinding.
     OTTLA_REGISTRY_ALLOWED_HOSTS = "ottla.registry.allowed.hosts", list().default("").low();
-    /// Group through which Confluent's registry or Karapace elects its writer on this cluster. While it has members, Ottla's registry refuses changes.
+    /// Group through which Confluent's registry or Karapace elects its writer on this cluster. While such a server is in it, Ottla's registry refuses changes.
     OTTLA_REGISTRY_OTHER_GROUP_ID = "ottla.registry.other.group.id", string().default("schema-registry").low();
 }

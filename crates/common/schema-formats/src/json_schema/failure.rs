@@ -4,6 +4,7 @@
 
 use serde_json::Value;
 
+use super::assertions::Assertion;
 use super::graph::{Graph, NodeId, path_segment, quoted};
 use crate::error::PayloadError;
 
@@ -21,7 +22,7 @@ pub(super) struct Failure<'a> {
 pub(super) enum Reason<'a> {
     NotAllowed,
     Type,
-    Assertion,
+    Assertion(&'a Assertion),
     Pattern(&'a str),
     Missing(&'a str),
     MissingDependent { name: &'a str, because_of: &'a str },
@@ -60,14 +61,7 @@ impl Failure<'_> {
                 let expected: Vec<_> = node.types.iter().map(|expected| expected.name()).collect();
                 format!("expected {}, found {}", expected.join(" or "), type_name(self.value))
             }
-            Reason::Assertion => {
-                let validator = node.assertions.as_ref().and_then(|assertions| assertions.validator().ok());
-                let error = validator.and_then(|validator| validator.validate(self.value).err());
-                format!(
-                    "{:.200}",
-                    error.map(|error| error.masked_with("the value").to_string()).unwrap_or_default()
-                )
-            }
+            Reason::Assertion(assertion) => assertion.to_string(),
             Reason::Pattern(source) => format!("the value does not match the pattern \"{source:.100}\""),
             Reason::Missing(name) => format!("the required property {} is missing", quoted(name)),
             Reason::MissingDependent { name, because_of } => {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::assertions::Assertions;
+use super::assertions::Assertion;
 use super::number::Decimal;
 use super::pattern::{PatternId, Patterns};
 
@@ -64,7 +64,7 @@ pub(super) struct Node {
     pub(super) bounds: Vec<(&'static Bound, Decimal)>,
     pub(super) multiple_of: Option<Decimal>,
     pub(super) pattern: Option<PatternId>,
-    pub(super) assertions: Option<Box<Assertions>>,
+    pub(super) assertions: Vec<Assertion>,
     pub(super) object: Option<Box<ObjectKeywords>>,
     pub(super) array: Option<Box<ArrayKeywords>>,
     pub(super) applicators: Option<Box<Applicators>>,

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::assertions::Assertions;
+use super::assertions::{Assertion, Measure, Relation};
+use super::formats;
 use super::graph::{
     Applicators, ArrayKeywords, BOUNDS, Bound, Contains, NodeId, ObjectKeywords, Type, path_segment,
 };
@@ -85,23 +86,25 @@ impl<'a> Loader<'a> {
             "enum" => {
                 let Some(values) = self.expect(at, member, value.as_array(), "an array") else { return };
                 self.node(at).values = Some(values.iter().map(number::canonical_text).collect());
-                self.assertions(at).add(keyword, value);
+                self.assert(at, Assertion::one_of(values));
             }
             "const" => {
                 self.node(at).constant = Some(number::canonical_text(value));
-                self.assertions(at).add(keyword, value);
+                self.assert(at, Assertion::one_of(std::slice::from_ref(value)));
             }
             "multipleOf" => {
                 let divisor = Decimal::new(value).filter(Decimal::is_positive);
                 let Some(divisor) = self.expect(at, member, divisor, "a number above 0") else { return };
+                self.assert(at, Assertion::multiple_of(&divisor));
                 self.node(at).multiple_of = Some(divisor);
-                self.assertions(at).add(keyword, value);
             }
             "pattern" => self.node(at).pattern = self.text(at, member).map(|it| self.checked_pattern(at, it)),
-            // Since draft 2019-09 a format is only an annotation. `regex` would parse patterns from payloads.
+            // Since draft 2019-09 a format is only an annotation.
             "format" => {
-                if self.text(at, member).is_some_and(|format| format != "regex") && at.draft < Draft::V2019 {
-                    self.assertions(at).add(keyword, value);
+                if let Some(format) = self.text(at, member).and_then(formats::find)
+                    && at.draft < Draft::V2019
+                {
+                    self.assert(at, Assertion::Format(format));
                 }
             }
             _ => {
@@ -123,23 +126,34 @@ impl<'a> Loader<'a> {
         }
     }
 
-    fn read_bound(&mut self, at: Subschema<'a>, bound: &'static Bound, mut value: &'a Json) {
-        let member = (bound.keyword, value);
-        if at.draft == Draft::V4 && bound.keyword.starts_with("exclusive") {
-            let is_exclusive = self.expect(at, member, value.as_bool(), "true or false in draft 4");
+    fn read_bound(&mut self, at: Subschema<'a>, bound: &'static Bound, value: &'a Json) {
+        let (mut member, is_exclusive) = ((bound.keyword, value), bound.keyword.starts_with("exclusive"));
+        if at.draft == Draft::V4 && is_exclusive {
+            let is_set = self.expect(at, member, value.as_bool(), "true or false in draft 4");
             match at.json.get(if bound.is_upper { "maximum" } else { "minimum" }) {
-                Some(limit) if is_exclusive == Some(true) => value = limit,
+                Some(limit) if is_set == Some(true) => member.1 = limit,
                 _ => return,
             }
         }
         let limit = match bound.applies_to {
-            Type::Number => self.expect(at, member, Decimal::new(value), "a number"),
+            Type::Number => self.expect(at, member, Decimal::new(member.1), "a number"),
             _ => self.count(at, member),
         };
-        if let Some(limit) = limit {
-            self.node(at).bounds.push((bound, limit));
-            self.assertions(at).add(bound.keyword, value);
-        }
+        let Some(limit) = limit else { return };
+        let measure = match bound.applies_to {
+            Type::String => Measure::Characters,
+            Type::Array => Measure::Items,
+            Type::Object => Measure::Properties,
+            _ => Measure::Number,
+        };
+        let relation = match (bound.is_upper, is_exclusive) {
+            (true, true) => Relation::Below,
+            (true, false) => Relation::AtMost,
+            (false, false) => Relation::AtLeast,
+            (false, true) => Relation::Above,
+        };
+        self.assert(at, Assertion::limit(measure, relation, &limit));
+        self.node(at).bounds.push((bound, limit));
     }
 
     fn read_applicator(&mut self, at: Subschema<'a>, member: Member<'a>) {
@@ -293,8 +307,10 @@ impl<'a> Loader<'a> {
         map.iter().map(|(name, json)| (name.as_str(), self.child(at, segment(name), json))).collect()
     }
 
-    fn assertions(&mut self, at: Subschema<'a>) -> &mut Assertions {
-        self.node(at).assertions.get_or_insert_default()
+    fn assert(&mut self, at: Subschema<'a>, assertion: Assertion) {
+        let assertions = &mut self.node(at).assertions;
+        assertions.reserve_exact(1);
+        assertions.push(assertion);
     }
 
     fn applicators(&mut self, at: Subschema<'a>) -> &mut Applicators {

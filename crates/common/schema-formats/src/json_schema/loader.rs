@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
+use super::assertions::Assertion;
 use super::graph::{Graph, Node, NodeId, Reference, ResourceId};
 use super::pattern::PatternId;
 use super::resolver::{self, Draft, Located, Resolver};
@@ -50,7 +51,8 @@ pub(super) fn load<'a>(
         if let Some(error) = loader.error {
             return Err(error);
         }
-        constant_bytes += loader.node(subschema).assertions.as_ref().map_or(0, |it| it.text_bytes());
+        constant_bytes +=
+            loader.node(subschema).assertions.iter().map(Assertion::constant_bytes).sum::<usize>();
         if loader.graph.nodes.len() > NODES_MAX || constant_bytes > CONSTANT_BYTES_MAX {
             return Err(SchemaError(format!(
                 "the schema and its references have more than {NODES_MAX} subschemas or {CONSTANT_BYTES_MAX} bytes \

@@ -2,8 +2,6 @@
 
 use std::sync::LazyLock;
 
-use serde_json::Value;
-
 use super::comparer::Comparer;
 use super::graph::{NodeId, ObjectKeywords, quoted};
 use super::shape::{Facet, View};
@@ -172,11 +170,10 @@ impl<'a> Comparer<'a> {
 
     /// Returns what the first matching entry of `patternProperties` allows, or else `additionalProperties`.
     fn unlisted_property(&mut self, object: View<'a>, name: &str) -> Extra<'a> {
-        let text = Value::from(name);
         for &(pattern, schema) in &keywords(object).pattern_properties {
             match &object.graph.patterns.compiled()[pattern] {
                 Ok(pattern) if !self.charge(pattern.steps(name.len())) => break,
-                Ok(pattern) if pattern.is_match(&text) => return self.extra(object, Some(schema)),
+                Ok(pattern) if pattern.is_match(name) => return self.extra(object, Some(schema)),
                 Ok(_) => {}
                 Err(_) if !self.charge(1) => break,
                 Err(reason) => self.refuse(

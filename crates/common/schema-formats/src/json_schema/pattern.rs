@@ -1,12 +1,11 @@
-//! Regular expressions, matched by `jsonschema`'s linear-time engine.
+//! Regular expressions, matched in linear time.
 //!
 //! A backtracking engine cannot be bounded: its limit does not count the work inside lookarounds. The common use of lookaheads,
 //! `^(?=a)(?!b)c`, is matched as the separate patterns `^a`, `^b` and `^c`.
 
 use std::sync::OnceLock;
 
-use jsonschema::{Draft, PatternOptions, Validator};
-use serde_json::{Value, json};
+use regex::{Regex, RegexBuilder};
 
 use super::{pattern_dialect, pattern_syntax};
 
@@ -25,7 +24,7 @@ const STATES_PER_STEP: usize = 32;
 
 /// The distinct patterns of a schema.
 #[derive(Debug, Default)]
-pub(super) struct Patterns {
+pub(crate) struct Patterns {
     sources: Vec<String>,
     /// The patterns, and an upper bound of their size in bytes.
     compiled: OnceLock<(Vec<Result<Pattern, String>>, usize)>,
@@ -43,35 +42,46 @@ impl Patterns {
 
     /// Returns all patterns, or why one cannot be used. They are compiled together, so that the same ones exceed the limit on every node.
     pub(super) fn compiled(&self) -> &[Result<Pattern, String>] {
-        &self.compile().0
-    }
-
-    pub(super) fn compiled_bytes(&self) -> usize {
-        self.compile().1
-    }
-
-    fn compile(&self) -> &(Vec<Result<Pattern, String>>, usize) {
-        self.compiled.get_or_init(|| {
+        let compile = || {
             let mut bytes_left = TOTAL_BYTES_MAX;
-            let compile = |source: &String| {
-                Pattern::new(source, &mut bytes_left)
-                    .map_err(|reason| format!("the pattern \"{source:.100}\" is not supported: {reason}"))
-            };
-            let patterns = self.sources.iter().map(compile).collect();
+            let patterns = self.sources.iter().map(|source| Pattern::new(source, &mut bytes_left)).collect();
             (patterns, TOTAL_BYTES_MAX - bytes_left)
-        })
+        };
+        &self.compiled.get_or_init(compile).0
+    }
+
+    /// Compiles the patterns ahead of their first use.
+    pub(crate) fn compile(&self) {
+        self.compiled();
+    }
+
+    /// Returns the estimated size of the patterns, or 0 until they are compiled.
+    pub(crate) fn compiled_bytes(&self) -> usize {
+        self.compiled.get().map_or(0, |(_, bytes)| *bytes)
+    }
+
+    /// Returns why patterns are not supported, and the estimated size of all. It keeps only one in memory at a time.
+    pub(crate) fn survey(&self) -> (Vec<String>, usize) {
+        let mut bytes_left = TOTAL_BYTES_MAX;
+        let reasons = self.sources.iter().filter_map(|it| Pattern::new(it, &mut bytes_left).err()).collect();
+        (reasons, TOTAL_BYTES_MAX - bytes_left)
     }
 }
 
 #[derive(Debug)]
 pub(super) struct Pattern {
     /// The expressions, and whether each must match or must not.
-    parts: Vec<(Validator, bool)>,
+    parts: Vec<(Regex, bool)>,
     width: usize,
 }
 
 impl Pattern {
     fn new(source: &str, bytes_left: &mut usize) -> Result<Self, String> {
+        Self::compile(source, bytes_left)
+            .map_err(|reason| format!("the pattern \"{source:.100}\" is not supported: {reason}"))
+    }
+
+    fn compile(source: &str, bytes_left: &mut usize) -> Result<Self, String> {
         if source.len() > SOURCE_BYTES_MAX {
             return Err(format!("it is longer than {SOURCE_BYTES_MAX} bytes"));
         }
@@ -93,25 +103,21 @@ impl Pattern {
         self.parts.len() + self.width.max(1).saturating_mul(text_bytes + 1) / STATES_PER_STEP
     }
 
-    pub(super) fn is_match(&self, text: &Value) -> bool {
-        self.parts.iter().all(|(validator, expected)| validator.is_valid(text) == *expected)
+    pub(super) fn is_match(&self, text: &str) -> bool {
+        self.parts.iter().all(|(regex, expected)| regex.is_match(text) == *expected)
     }
 }
 
-fn compile(source: &str, bytes_left: &mut usize) -> Result<Validator, &'static str> {
-    let source = pattern_dialect::to_ecma(source);
-    // The library parses the pattern again for each of these escapes.
-    let passes =
-        1 + ["\\c", "\\0", "\\b"].iter().map(|escape| source.matches(escape).count()).sum::<usize>() / 8;
-    let schema = json!({ "pattern": source });
+fn compile(source: &str, bytes_left: &mut usize) -> Result<Regex, &'static str> {
+    let translated = pattern_dialect::translate(source);
     for limit in SIZE_LIMITS_BYTES {
-        let cost = limit.saturating_add((source.len() * PARSE_COST).saturating_mul(passes));
+        let cost = limit + source.len() * PARSE_COST;
         *bytes_left = bytes_left.checked_sub(cost).ok_or("the schema's patterns are too large together")?;
-        let engine = PatternOptions::regex().size_limit(limit).dfa_size_limit(limit);
-        let options = jsonschema::options().with_draft(Draft::Draft202012).with_pattern_options(engine);
-        if let Ok(validator) = options.offline().build(&schema) {
-            return Ok(validator);
+        match RegexBuilder::new(&translated).size_limit(limit).dfa_size_limit(limit).build() {
+            Ok(regex) => return Ok(regex),
+            Err(regex::Error::CompiledTooBig(_)) => {}
+            Err(_) => return Err("it is not in ECMA-262 syntax"),
         }
     }
-    Err("it is too large, or not in ECMA-262 syntax")
+    Err("it is too large")
 }

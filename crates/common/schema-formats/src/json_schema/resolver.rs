@@ -2,16 +2,14 @@
 
 use std::collections::HashMap;
 
-use jsonschema::uri;
-
 use super::graph::ResourceId;
+use super::uri::{DEFAULT_BASE, join};
 use crate::error::SchemaError;
 use crate::json::Json;
 
 /// Maximum length of a resolved `$id`. Every reference below it copies it.
 const URI_BYTES_MAX: usize = 1024;
 const RESOURCES_MAX: usize = 10_000;
-const DEFAULT_URI: &str = "json-schema:///";
 
 /// The keywords whose value is a subschema or a list of them.
 const SUBSCHEMA_KEYWORDS: [&str; 15] = [
@@ -94,7 +92,7 @@ impl<'a> Resolver<'a> {
     /// Indexes the documents. The main document is resource 0.
     pub(super) fn new(main: &'a Json, dependencies: &[(&'a str, &'a Json)]) -> Result<Self, SchemaError> {
         let mut resolver = Self::default();
-        let uri = DEFAULT_URI.to_owned();
+        let uri = DEFAULT_BASE.to_owned();
         resolver.add_document(Resource {
             root: main,
             uri,
@@ -229,12 +227,6 @@ fn declared_id(schema: &Json, draft: Draft) -> (&str, &str) {
 
 pub(super) fn split_fragment(reference: &str) -> (&str, &str) {
     reference.split_once('#').unwrap_or((reference, ""))
-}
-
-/// Resolves a relative URI. A name that is not a valid URI stands for itself.
-fn join(base: &str, name: &str) -> String {
-    let joined = uri::from_str(base).and_then(|base| uri::resolve_against(&base.borrow(), name));
-    joined.map_or_else(|_| name.to_owned(), |uri| uri.as_str().to_owned())
 }
 
 fn percent_decode(text: &str) -> String {

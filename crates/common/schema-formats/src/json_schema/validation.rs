@@ -2,6 +2,9 @@
 //!
 //! A step is roughly the work of applying one simple subschema to one value. Every other operation is charged its estimated cost
 //! before it runs.
+//!
+//! A payload is refused only if it is invalid whatever the unsupported patterns would say. So such a pattern counts as a match, and
+//! the keywords that turn a match into a failure (`not`, `oneOf`, `if`, `maxContains`) ignore a match that depends on it.
 
 mod containers;
 
@@ -31,13 +34,13 @@ const TOO_DEEP: &str = "the payload and the schema's references are nested too d
 pub(super) enum Verdict {
     Valid,
     Invalid(PayloadError),
-    /// The payload reached an unsupported pattern or a limit.
+    /// The payload reached a limit.
     Undecided(PayloadError),
 }
 
 pub(super) fn validate(graph: &Graph, payload: &Value, payload_bytes: usize) -> Verdict {
     // The compiler is recursive, so it runs before the walk uses the stack.
-    graph.patterns.compiled();
+    graph.patterns.compile();
     let steps_left =
         STEPS_BASE + payload_bytes.min(EARLY_BYTES) * STEPS_PER_EARLY_BYTE + payload_bytes * STEPS_PER_BYTE;
     let mut walk = Walk::new(graph, steps_left, Vec::new());
@@ -59,6 +62,15 @@ enum Stop {
 }
 
 type Outcome<T = ()> = Result<T, Stop>;
+
+/// The result of a subschema whose failure does not fail the payload.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Match {
+    No,
+    /// It depends on an unsupported pattern.
+    Maybe,
+    Yes,
+}
 
 /// For each member or item of a value, whether a keyword has evaluated it. `None` if no `unevaluated…` keyword needs to know.
 type Evaluated<'e> = Option<&'e mut [bool]>;
@@ -87,16 +99,26 @@ struct Walk<'a> {
     /// The resource of each subschema that is being applied, outermost first.
     scope: Vec<ResourceId>,
     /// Results of reference targets, by the value's address. Without it, a recursive union takes exponential time.
-    cache: HashMap<(NodeId, *const Value), Option<Failure<'a>>>,
+    cache: HashMap<(NodeId, *const Value), Result<Match, Option<Failure<'a>>>>,
     /// The latest mismatch.
     failure: Option<Failure<'a>>,
+    /// Whether the innermost attempt has assumed that an unsupported pattern matches.
+    is_uncertain: bool,
     /// Why the result is undecided.
-    obstacle: &'a str,
+    obstacle: &'static str,
 }
 
 impl<'a> Walk<'a> {
     fn new(graph: &'a Graph, steps_left: usize, scope: Vec<ResourceId>) -> Self {
-        Self { graph, steps_left, scope, cache: HashMap::new(), failure: None, obstacle: "" }
+        Self {
+            graph,
+            steps_left,
+            scope,
+            cache: HashMap::new(),
+            failure: None,
+            is_uncertain: false,
+            obstacle: "",
+        }
     }
 
     fn fail(&mut self, at: At<'a>, reason: Reason<'a>) -> Outcome {
@@ -104,7 +126,7 @@ impl<'a> Walk<'a> {
         Err(Stop::Mismatch)
     }
 
-    fn give_up(&mut self, obstacle: &'a str) -> Stop {
+    fn give_up(&mut self, obstacle: &'static str) -> Stop {
         self.obstacle = obstacle;
         Stop::Undecided
     }
@@ -148,25 +170,27 @@ impl<'a> Walk<'a> {
         if !node.types.is_empty() && !node.types.iter().any(|expected| expected.includes(found)) {
             return self.fail(at, Reason::Type);
         }
-        if let Some(assertions) = &node.assertions {
-            self.charge(assertions.steps(at.value))?;
-            if !assertions.validator().map_err(|reason| self.give_up(reason))?.is_valid(at.value) {
-                return self.fail(at, Reason::Assertion);
+        for assertion in &node.assertions {
+            self.charge(assertion.steps(at.value))?;
+            if !assertion.accepts(at.value) {
+                return self.fail(at, Reason::Assertion(assertion));
             }
         }
-        match node.pattern {
-            Some(pattern) if found == Type::String && !self.is_match(pattern, at.value)? => {
+        match (node.pattern, at.value) {
+            (Some(pattern), Value::String(text)) if self.search(pattern, text)? == Match::No => {
                 self.fail(at, Reason::Pattern(self.graph.patterns.source(pattern)))
             }
             _ => Ok(()),
         }
     }
 
-    fn is_match(&mut self, pattern: PatternId, text: &Value) -> Outcome<bool> {
-        let pattern =
-            self.graph.patterns.compiled()[pattern].as_ref().map_err(|reason| self.give_up(reason))?;
-        self.charge(pattern.steps(text.as_str().map_or(0, str::len)))?;
-        Ok(pattern.is_match(text))
+    fn search(&mut self, pattern: PatternId, text: &str) -> Outcome<Match> {
+        let Ok(pattern) = &self.graph.patterns.compiled()[pattern] else {
+            self.is_uncertain = true;
+            return self.charge(1).map(|()| Match::Maybe);
+        };
+        self.charge(pattern.steps(text.len()))?;
+        Ok(if pattern.is_match(text) { Match::Yes } else { Match::No })
     }
 
     fn apply_subschemas(&mut self, at: At<'a>, mut evaluated: Evaluated<'_>) -> Outcome {
@@ -204,16 +228,20 @@ impl<'a> Walk<'a> {
             }
         }
         if let Some(not) = keywords.not
-            && self.attempt(at.with(not), None)?
+            && self.attempt(at.with(not), None)? == Match::Yes
         {
             return self.fail(at, Reason::Not);
         }
         let Some(condition) = keywords.condition else { return Ok(()) };
-        let holds = self.attempt(at.with(condition), evaluated.as_deref_mut())?;
-        match if holds { keywords.then } else { keywords.otherwise } {
-            Some(consequence) => self.apply(at.with(consequence), evaluated),
-            None => Ok(()),
-        }
+        let consequence = match self.attempt(at.with(condition), evaluated.as_deref_mut())? {
+            Match::Yes => keywords.then,
+            Match::No => keywords.otherwise,
+            Match::Maybe => {
+                evaluated.unwrap_or_default().fill(true);
+                return Ok(());
+            }
+        };
+        consequence.map_or(Ok(()), |consequence| self.apply(at.with(consequence), evaluated))
     }
 
     fn follow(&mut self, at: At<'a>, reference: &Reference, evaluated: Evaluated<'_>) -> Outcome {
@@ -228,36 +256,43 @@ impl<'a> Walk<'a> {
             return self.apply(at.with(target), evaluated);
         }
         let key = (target, std::ptr::from_ref(at.value));
-        if let Some(outcome) = self.cached(key) {
-            return outcome;
-        }
-        let steps_before = self.steps_left;
-        let outcome = self.apply(at.with(target), None);
-        if steps_before - self.steps_left >= CACHED_STEPS_MIN && self.cache.len() < CACHED_RESULTS_MAX {
-            self.cache.insert(key, if outcome.is_ok() { None } else { self.failure });
-        }
-        outcome
+        let result = if let Some(&cached) = self.cache.get(&key) {
+            self.charge(1)?;
+            cached
+        } else {
+            let steps_before = self.steps_left;
+            let result = match self.attempt(at.with(target), None)? {
+                Match::No => Err(self.failure),
+                found => Ok(found),
+            };
+            if steps_before - self.steps_left >= CACHED_STEPS_MIN && self.cache.len() < CACHED_RESULTS_MAX {
+                self.cache.insert(key, result);
+            }
+            result
+        };
+        self.is_uncertain |= matches!(result, Ok(Match::Maybe));
+        result.map(drop).map_err(|failure| {
+            self.failure = failure;
+            Stop::Mismatch
+        })
     }
 
-    fn cached(&mut self, key: (NodeId, *const Value)) -> Option<Outcome> {
-        self.failure = *self.cache.get(&key)?;
-        Some(self.charge(1).and(if self.failure.is_some() { Err(Stop::Mismatch) } else { Ok(()) }))
-    }
-
-    /// Returns whether a subschema matches. It marks members as evaluated only if it does.
-    fn attempt(&mut self, at: At<'a>, evaluated: Evaluated<'_>) -> Outcome<bool> {
+    /// Applies a subschema that may fail. It marks members as evaluated only if it does not.
+    fn attempt(&mut self, at: At<'a>, evaluated: Evaluated<'_>) -> Outcome<Match> {
         let mut marks = evaluated.as_deref().map(<[bool]>::to_vec);
         self.charge(marks.as_ref().map_or(0, |marks| 1 + marks.len() / 64))?;
-        match self.apply(at, marks.as_deref_mut()) {
-            Ok(()) => {
-                if let (Some(evaluated), Some(marks)) = (evaluated, marks) {
-                    evaluated.copy_from_slice(&marks);
-                }
-                Ok(true)
-            }
-            Err(Stop::Mismatch) => Ok(false),
-            Err(undecided) => Err(undecided),
+        let was_uncertain = std::mem::take(&mut self.is_uncertain);
+        let found = match self.apply(at, marks.as_deref_mut()) {
+            Ok(()) if self.is_uncertain => Match::Maybe,
+            Ok(()) => Match::Yes,
+            Err(Stop::Mismatch) => Match::No,
+            Err(undecided) => return Err(undecided),
+        };
+        self.is_uncertain = was_uncertain || found == Match::Maybe;
+        if let (Some(evaluated), Some(marks)) = (evaluated, marks.filter(|_| found != Match::No)) {
+            evaluated.copy_from_slice(&marks);
         }
+        Ok(found)
     }
 
     /// Checks `anyOf`, or `oneOf` if `is_exclusive`.
@@ -268,19 +303,20 @@ impl<'a> Walk<'a> {
         is_exclusive: bool,
         mut evaluated: Evaluated<'_>,
     ) -> Outcome {
-        let mut matched = None;
+        let (mut matched, mut may_match) = (None, false);
         let mut closest = Closest::default();
         for (index, &branch) in branches.iter().enumerate() {
             match (self.attempt(at.with(branch), evaluated.as_deref_mut())?, matched) {
-                (true, _) if !is_exclusive && evaluated.is_none() => return Ok(()),
-                (true, Some(first)) if is_exclusive => {
+                (Match::Yes, _) if !is_exclusive && evaluated.is_none() => return Ok(()),
+                (Match::Yes, Some(first)) if is_exclusive => {
                     return self.fail(at, Reason::SeveralBranches(first, index));
                 }
-                (true, _) => matched = Some(index),
-                (false, _) => closest.offer(self.failure.as_ref()),
+                (Match::Yes, _) => matched = Some(index),
+                (Match::Maybe, _) => may_match = true,
+                (Match::No, _) => closest.offer(self.failure.as_ref()),
             }
         }
-        if matched.is_some() {
+        if matched.is_some() || may_match {
             return Ok(());
         }
         if closest.is_tied {

@@ -36,14 +36,10 @@ pub(super) enum Origin<'a> {
 impl<'a> Input<'a> {
     pub(super) fn read(text: &'a str, strictness: Strictness) -> Result<Self, SchemaError> {
         let text = text.trim_start_matches('\u{feff}');
-        let trimmed = text.trim();
-        // Every statement has a semicolon or a brace, and no descriptor's base64 starts like a comment.
-        let is_base64 = trimmed.starts_with(|first| first != '/')
-            && trimmed.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=\r\n".contains(&byte));
-        if !is_base64 {
+        if !is_base64(text) {
             return Self::from_text(text, strictness);
         }
-        Self::from_base64(trimmed).map_err(|cause| {
+        Self::from_base64(text.trim()).map_err(|cause| {
             SchemaError(format!(
                 "failed to read the schema as a base64 descriptor: {cause}: send .proto text or a FileDescriptorProto"
             ))
@@ -87,6 +83,13 @@ impl<'a> Input<'a> {
         }
         Ok(Self { file, origin: Origin::Descriptor(scan.options) })
     }
+}
+
+/// Returns whether a text is a descriptor. Every statement has a semicolon or a brace, and no descriptor starts like a comment.
+pub(super) fn is_base64(text: &str) -> bool {
+    let text = text.trim_start_matches('\u{feff}').trim();
+    text.starts_with(|first| first != '/')
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=\r\n".contains(&byte))
 }
 
 /// The positions of a text's declarations.

@@ -13,12 +13,30 @@ use super::types::Types;
 
 /// Returns the form that `normalize=true` stores. Messages keep their order, because records refer to them by index.
 pub(super) fn normalized(file: &File) -> File {
-    let mut file = file.clone();
+    normalize(file.clone(), Collapse::All)
+}
+
+/// The declared map entries that are replaced with `map<,>` fields.
+#[derive(Clone, Copy)]
+enum Collapse {
+    All,
+    /// Those after the last other nested message. Removing an earlier one changes the index by which records refer to that message.
+    Trailing,
+}
+
+/// Returns whether a declared map entry precedes another nested message.
+pub(super) fn has_entry_before_message(definitions: &Definitions) -> bool {
+    let mut from_first_entry = definitions.messages.iter().skip_while(|message| !message.is_map_entry);
+    from_first_entry.any(|message| !message.is_map_entry)
+        || definitions.messages.iter().any(|message| has_entry_before_message(&message.definitions))
+}
+
+fn normalize(mut file: File, collapse: Collapse) -> File {
     file.syntax = file.syntax.filter(|syntax| *syntax != "proto2");
     file.imports.sort();
     file.imports.dedup();
     let scope = if file.package.is_empty() { String::new() } else { format!(".{}", file.package) };
-    collapse_maps(&mut file.definitions, &scope);
+    collapse_maps(&mut file.definitions, &scope, collapse);
     visit(&mut file, &mut |node| match node {
         Node::Definitions(definitions) => merge_extends(&mut definitions.extends),
         Node::Message(message) => sort_message(message),
@@ -36,7 +54,8 @@ pub(super) fn normalized(file: &File) -> File {
     file
 }
 
-/// Returns the normalized form without the differences between a text and the descriptor that `protoc` makes of it.
+/// Returns the normalized form without the differences between a text and the descriptor that `protoc` makes of it, except
+/// those that change a message's path.
 pub(super) fn canonical(file: &File, types: &Types) -> File {
     let mut file = file.clone();
     let mut budget = options::VALUES_MAX;
@@ -55,7 +74,7 @@ pub(super) fn canonical(file: &File, types: &Types) -> File {
         }
         _ => {}
     });
-    normalized(&file)
+    normalize(file, Collapse::Trailing)
 }
 
 /// Removes extensions and custom options. Confluent's own options stay, because clients read tags and rules from them.
@@ -74,16 +93,18 @@ pub(super) fn without_extensions(file: &File) -> File {
 }
 
 /// Replaces each entry message that a `map<,>` field would generate, and its field, with that `map<,>` field.
-fn collapse_maps(definitions: &mut Definitions, scope: &str) {
+fn collapse_maps(definitions: &mut Definitions, scope: &str, collapse: Collapse) {
     for message in &mut definitions.messages {
-        collapse_maps_of(message, scope);
+        collapse_maps_of(message, scope, collapse);
     }
 }
 
-fn collapse_maps_of(message: &mut Message, scope: &str) {
+fn collapse_maps_of(message: &mut Message, scope: &str, collapse: Collapse) {
     let scope = format!("{scope}.{}", message.name);
-    let entries =
-        message.definitions.messages.iter().filter_map(|entry| Some((&entry.name, key_and_value(entry)?)));
+    let nested = message.definitions.messages.iter().rev();
+    let entries = nested
+        .take_while(|it| it.is_map_entry || matches!(collapse, Collapse::All))
+        .filter_map(|entry| Some((&entry.name, key_and_value(entry)?)));
     let mut entries: HashMap<_, _> = entries.collect();
     let mut collapsed = HashSet::new();
     for field in
@@ -100,12 +121,12 @@ fn collapse_maps_of(message: &mut Message, scope: &str) {
                     collapsed.insert(entry);
                 }
             }
-            Shape::Group(body) => collapse_maps_of(body, &scope),
+            Shape::Group(body) => collapse_maps_of(body, &scope, collapse),
             _ => {}
         }
     }
     message.definitions.messages.retain(|nested| !collapsed.contains(&nested.name));
-    collapse_maps(&mut message.definitions, &scope);
+    collapse_maps(&mut message.definitions, &scope, collapse);
 }
 
 /// Returns the types of a map entry that declares nothing else.

@@ -190,17 +190,15 @@ impl Selector {
             Ok(number @ 1..) => Ok(Self::Number(number)),
             Ok(-1) => Ok(Self::Latest),
             _ if text.eq_ignore_ascii_case("latest") => Ok(Self::Latest),
-            _ => Err(Error::new(
-                code::INVALID_VERSION,
-                format!("invalid version {}: use a number from 1 to {}, or latest", Quoted(text), i32::MAX),
-            )),
+            _ => Err(Error::invalid_version(text, "use a number from 1 to 2147483647, or latest")),
         }
     }
 }
 
 fn parse_id(text: &str) -> Result<SchemaId, Error> {
-    let invalid =
-        |_| Error::new(code::SCHEMA_NOT_FOUND, format!("the schema id {} is not a number", Quoted(text)));
+    let invalid = |_| {
+        Error::new(code::SCHEMA_NOT_FOUND, format!("Schema {} not found: an id is a number", Quoted(text)))
+    };
     text.parse().map(SchemaId::Number).map_err(invalid)
 }
 
@@ -211,7 +209,7 @@ fn parse_guid(text: &str) -> Result<SchemaId, Error> {
     guid.map(SchemaId::Guid).ok_or_else(|| {
         Error::new(
             code::SCHEMA_NOT_FOUND,
-            format!("the GUID {} does not have 32 hexadecimal digits", Quoted(text)),
+            format!("Schema {} not found: a GUID has 32 hexadecimal digits", Quoted(text)),
         )
     })
 }

@@ -4,12 +4,12 @@ mod matching;
 
 use std::sync::Arc;
 
-use schema_formats::{Format, SCHEMA_BYTES_MAX, Schema, SchemaError, Source, Strictness};
+use schema_formats::{Format, SCHEMA_BYTES_MAX, Schema, SchemaError, Source, Strictness, footprint};
 
 use super::request::Request;
 use crate::config::Config;
 use crate::content::{Content, Extras, Reference, VERSION_PROPERTY};
-use crate::error::{Error, Quoted, code};
+use crate::error::{Error, Quoted};
 use crate::references::{DEPENDENCIES_MAX, Failure, Resolver};
 use crate::subject::Subject;
 
@@ -67,14 +67,11 @@ impl<'a> Candidate<'a> {
         let id = body.number::<i32>("id")?.filter(|id| *id > 0 || (*id == 0 && is_import));
         let version = body.number::<i32>("version")?.filter(|version| *version != 0);
         if let Some(version @ ..LATEST) = version {
-            return Err(Error::new(
-                code::INVALID_VERSION,
-                format!("invalid version {version}: use a positive number or -1"),
-            ));
+            return Err(Error::invalid_version(&version.to_string(), "use a positive number or -1"));
         }
         let config = request.state.config(subject);
         let is_inherited = sent.text.trim().is_empty();
-        let sent = if is_inherited { inherit_text(request, subject, visibility, &sent)? } else { sent };
+        let mut sent = if is_inherited { inherit_text(request, subject, visibility, &sent)? } else { sent };
         validate(&sent)?;
         let mut extras = sent.extras().clone();
         pin_references(request, subject, &mut extras.references)?;
@@ -85,7 +82,12 @@ impl<'a> Candidate<'a> {
             extras.references.sort();
         }
         let is_strict = config.validate_new_schemas != Some(false) && !is_import && !is_inherited;
-        let (parsed, rejection) = parse(request, subject, (&sent, &extras.references), is_strict);
+        let (mut parsed, rejection) = parse(request, subject, (&sent, &extras.references), is_strict);
+        // A client that normalizes writes the message paths of the normalized text. A version with the text as sent has others.
+        if let Some(schema) = parsed.as_ref().ok().filter(|it| normalize && it.normalizing_changes_paths()) {
+            sent.text = schema.normalized_text().into();
+            parsed = parse(request, subject, (&sent, &extras.references), false).0;
+        }
         let text = match &parsed {
             Ok(schema) if normalize => schema.normalized_text().into(),
             Ok(schema) if !(is_inherited || is_import) || is_descriptor(&sent) => schema.stored_text().into(),
@@ -150,10 +152,7 @@ fn inherit_text(
     let may_inherit =
         visibility == Visibility::All && (extras.metadata.is_some() || extras.rule_set.is_some());
     let Some(latest) = request.index.latest(subject, false).filter(|_| may_inherit) else {
-        return Err(Error::new(
-            code::INVALID_SCHEMA,
-            "the schema is empty: send its text as the member 'schema'",
-        ));
+        return Err(Error::invalid_schema("the schema is empty: send its text as the member 'schema'"));
     };
     let latest = latest.content();
     if extras.references.is_empty() {
@@ -177,7 +176,7 @@ fn validate(sent: &Content) -> Result<(), Error> {
     } else {
         return Ok(());
     };
-    Err(Error::new(code::INVALID_SCHEMA, message))
+    Err(Error::invalid_schema(message))
 }
 
 /// Replaces the version -1 with the latest one, and checks that the caller may read each target.
@@ -198,7 +197,7 @@ fn pin_references(
             let (name, version) = (Quoted(&reference.name), reference.version);
             let message =
                 format!("the reference {name} names version {version} of {subject}, which does not exist");
-            return Err(Error::new(code::INVALID_SCHEMA, message).miss());
+            return Err(Error::invalid_schema(message).miss());
         }
     }
     Ok(())
@@ -215,14 +214,16 @@ fn parse(
         match Resolver::new(request.index, sent.format, None).resolve(subject.context(), references) {
             Ok(dependencies) => dependencies,
             Err(Failure::Missing(message)) => {
-                return (Err(Error::new(code::INVALID_SCHEMA, message).miss()), None);
+                return (Err(Error::invalid_schema(message).miss()), None);
             }
-            Err(Failure::Invalid(message)) => return (Err(Error::new(code::INVALID_SCHEMA, message)), None),
+            Err(Failure::Invalid(message)) => return (Err(Error::invalid_schema(message)), None),
         };
     let source = Source { format: sent.format, text: &sent.text, dependencies: &dependencies };
-    let invalid = |error: SchemaError| {
-        Error::new(code::INVALID_SCHEMA, format!("invalid {} schema: {error}", sent.format))
-    };
+    if let Err(error) = request.meter.hold(footprint::of_schema(source)) {
+        return (Err(error), None);
+    }
+    let invalid =
+        |error: SchemaError| Error::invalid_schema(format!("failed to parse it as {}: {error}", sent.format));
     let rejection = match is_strict.then(|| Schema::parse(source, Strictness::New)) {
         Some(Ok(schema)) => return (Ok(schema), None),
         Some(Err(error)) => Some(invalid(error)),

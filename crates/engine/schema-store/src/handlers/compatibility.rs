@@ -33,11 +33,15 @@ impl Verdict {
         config: &Config,
         (schema, content): (&Schema, &Content),
         versions: impl DoubleEndedIterator<Item = &'a Arc<Version>>,
-    ) -> Self {
-        let mut verdict = Self::default();
+    ) -> Result<Self, Error> {
+        let (unsupported, pattern_bytes) = schema.survey_patterns();
+        request.meter.hold(pattern_bytes)?;
+        let warn = |reason| format!("Warning: {reason}. Validation accepts every string in its place.");
+        let warnings = unsupported.iter().take(MESSAGES_MAX).map(warn).collect();
+        let mut verdict = Self { errors: Vec::new(), warnings };
         let (level, policy) = (config.level.unwrap_or_default(), config.policy.unwrap_or_default());
         if level == Level::None {
-            return verdict;
+            return Ok(verdict);
         }
         let mut budget = Budget::new();
         let group = config.group.as_deref();
@@ -54,7 +58,7 @@ impl Verdict {
                 ));
                 break;
             }
-            match request.state.parse(version) {
+            match request.parse(version)? {
                 Ok(old) => {
                     if level.is_backward() {
                         verdict.add(schema.can_read(&old, policy), "the new schema", &name);
@@ -62,6 +66,7 @@ impl Verdict {
                     if level.is_forward() {
                         verdict.add(old.can_read(schema, policy).with_older_reader(), &name, "the new schema");
                     }
+                    request.state.count_patterns(version, &old);
                 }
                 Err(error) => verdict.errors.push(format!(
                     "The new schema cannot be compared with {name}, which cannot be parsed: {error}. Fix: delete that \
@@ -75,7 +80,7 @@ impl Verdict {
                 break;
             }
         }
-        verdict
+        Ok(verdict)
     }
 
     fn add(&mut self, comparison: Comparison, reader: &str, writer: &str) {
@@ -92,7 +97,8 @@ impl Verdict {
             return Ok(());
         }
         let message = format!(
-            "the schema is incompatible with an earlier version of {subject}, whose compatibility level is {}:\n- {}\n\
+            "Schema being registered is incompatible with an earlier schema for {subject}, whose compatibility level \
+             is {}:\n- {}\n\
              If the change is intended, register the schema under a new subject, or change the compatibility level.",
             config.level.unwrap_or_default().name(),
             self.errors.join("\n- ")
@@ -140,8 +146,8 @@ fn judge(request: &Request<'_>, subject: &Subject, selector: Option<Selector>) -
     }
     let next = index.latest(subject, true).map_or(1, |it| it.number.saturating_add(1));
     let new = (candidate.validated()?, &candidate.completed(next));
-    Ok(match selector {
+    match selector {
         Some(_) => Verdict::new(request, &candidate.config, new, selected.into_iter()),
         None => Verdict::new(request, &candidate.config, new, index.of_subject(subject, false)),
-    })
+    }
 }

@@ -38,6 +38,7 @@ pub(super) fn register(request: &Request<'_>, subject: &Subject) -> Result<Decis
     request.require_writable(subject)?;
     let new =
         if is_import { import(request, subject, &candidate)? } else { evolve(request, subject, &candidate)? };
+    request.state.require_room_for_version(subject, (new.number, new.id), &new.content)?;
 
     let context = subject.context();
     let mut change = Change::new(request.state);
@@ -74,7 +75,7 @@ fn evolve(request: &Request<'_>, subject: &Subject, candidate: &Candidate<'_>) -
     if let Some(version) = candidate.version.filter(|it| *it != LATEST && *it != number) {
         let message =
             format!("the body has the version {version}, but the next version of {subject} is {number}");
-        return Err(Error::new(code::INVALID_SCHEMA, message));
+        return Err(Error::invalid_schema(message));
     }
     let content = candidate.completed(number);
     let verdict = Verdict::new(
@@ -82,7 +83,7 @@ fn evolve(request: &Request<'_>, subject: &Subject, candidate: &Candidate<'_>) -
         &candidate.config,
         (schema, &content),
         request.index.of_subject(subject, false),
-    );
+    )?;
     verdict.require_compatible(subject, &candidate.config)?;
     let context = subject.context();
     // Contents are compared too, because MD5 can collide.
@@ -131,7 +132,7 @@ fn import(request: &Request<'_>, subject: &Subject, candidate: &Candidate<'_>) -
     let resolver = Resolver::new(request.index, content.format, Some((subject, number)));
     if let Err(Failure::Invalid(message)) = resolver.resolve(subject.context(), &content.extras().references)
     {
-        return Err(Error::new(code::INVALID_SCHEMA, message));
+        return Err(Error::invalid_schema(message));
     }
     let warning = candidate
         .parsed()

@@ -3,24 +3,31 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use schema_formats::footprint;
 use schema_formats::framing::SchemaId;
 
 use crate::access::Access;
+use crate::cache::Parsed;
 use crate::call::{Call, Parameters, Selector};
 use crate::context::Context;
 use crate::error::{Error, code};
 use crate::index::Index;
 use crate::json::{Members, Object, ToJson};
+use crate::memory::Meter;
 use crate::response::Response;
 use crate::state::State;
 use crate::subject::Subject;
 use crate::version::Version;
+
+/// A call copies what it reads from the body: to compare it, for the record and for the response.
+const BODY_COPIES: usize = 2;
 
 pub(super) struct Request<'a> {
     pub(super) state: &'a State,
     pub(super) index: &'a Index,
     pub(super) parameters: &'a Parameters,
     pub(super) access: Access<'a>,
+    pub(super) meter: Meter<'a>,
     body: &'a [u8],
 }
 
@@ -28,14 +35,21 @@ impl<'a> Request<'a> {
     pub(super) fn new(state: &'a State, call: &'a Call, context: &Context<'a>) -> Self {
         let index = &state.index;
         let access = Access { index, permissions: context.permissions };
-        Self { state, index, parameters: &call.parameters, access, body: &call.body }
+        let meter = Meter::new(state.limits, context.memory);
+        Self { state, index, parameters: &call.parameters, access, meter, body: &call.body }
     }
 
     pub(super) fn body(&self) -> Result<Members<'a>, Error> {
         if matches!(self.body.trim_ascii(), b"" | b"null") {
             return Err(Error::new(code::UNPROCESSABLE, "the request has no body: send a JSON object"));
         }
+        self.meter.hold(BODY_COPIES * footprint::of_json(self.body))?;
         Members::parse("the body", self.body)
+    }
+
+    /// Parses a version, unless the call cannot get the memory. The result must be dropped before the next version is parsed.
+    pub(super) fn parse(&self, version: &Version) -> Result<Parsed, Error> {
+        self.state.parse_if(version, |bytes| self.meter.borrow(bytes))
     }
 
     /// Fails if the mode forbids changes.
@@ -57,7 +71,7 @@ impl<'a> Request<'a> {
     ) -> Result<&'a Arc<Version>, Error> {
         self.index.latest(subject, include_deleted).ok_or_else(|| {
             let hint = if self.index.latest(subject, true).is_some() { ": it is soft-deleted" } else { "" };
-            Error::new(code::SUBJECT_NOT_FOUND, format!("{subject} not found{hint}")).miss()
+            Error::subject_not_found(subject.as_str(), hint)
         })
     }
 
@@ -75,7 +89,7 @@ impl<'a> Request<'a> {
         let version = self.index.get(subject, number);
         version.filter(|it| include_deleted || !it.is_deleted).ok_or_else(|| {
             let hint = if version.is_some() { ": it is soft-deleted" } else { "" };
-            Error::new(code::VERSION_NOT_FOUND, format!("version {number} of {subject} not found{hint}"))
+            Error::new(code::VERSION_NOT_FOUND, format!("Version {number} not found in {subject}{hint}"))
                 .miss()
         })
     }
@@ -83,7 +97,8 @@ impl<'a> Request<'a> {
     /// Returns a version's text in the form that the parameter `format` asks for. An unparsable one is returned as stored.
     pub(super) fn text<'v>(&self, version: &'v Version) -> Cow<'v, str> {
         let rendering = self.parameters.rendering(version.format());
-        let rendered = rendering.and_then(|rendering| self.state.parse(version).ok()?.render(rendering));
+        let parse = || self.parse(version).map_err(|error| self.meter.fail(error)).ok()?.ok();
+        let rendered = rendering.and_then(|rendering| parse()?.render(rendering));
         rendered.map_or(Cow::Borrowed(&*version.content().text), Cow::Owned)
     }
 

@@ -19,6 +19,8 @@ const CHEAP_BYTES_MAX: u32 = 64 << 10;
 const CHEAP_VERSIONS_MAX: usize = 8;
 /// Maximum size of the response of `GET /schemas`.
 const LIST_BYTES_MAX: usize = 64 << 20;
+/// Size of the members of a listed version, apart from its subject and content.
+const ITEM_BYTES: usize = 128;
 
 /// The versions that have an id or GUID.
 struct Holders<'a> {
@@ -51,7 +53,7 @@ impl<'a> Holders<'a> {
             } else {
                 format!(" in context {}", Quoted(context))
             };
-            return Err(Error::new(code::SCHEMA_NOT_FOUND, format!("schema {id} not found{place}")).miss());
+            return Err(Error::new(code::SCHEMA_NOT_FOUND, format!("Schema {id} not found{place}")).miss());
         };
         Ok(Self { owner, preferred, all })
     }
@@ -213,6 +215,10 @@ pub(super) fn list(request: &Request<'_>) -> Result<Response, Error> {
         if position > 0 {
             body.push(b',');
         }
+        // The buffer grows by doubling.
+        request
+            .meter
+            .hold(2 * (version.schema.bytes as usize + version.subject.as_str().len() + ITEM_BYTES))?;
         request.describe(version).optional("aliases", aliases.get(&version.subject)).write_json(&mut body);
     }
     body.push(b']');

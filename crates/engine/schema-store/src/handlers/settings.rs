@@ -22,6 +22,10 @@ fn not_set(code: u32, setting: &str, scope: &Subject) -> Error {
     Error::new(code, format!("{scope} has no {setting} of its own")).miss()
 }
 
+fn nothing_to_delete(setting: &str, scope: &Subject) -> Error {
+    Error::subject_not_found(scope.as_str(), &format!(": it has no {setting} of its own"))
+}
+
 /// Responds with the config in effect, which always includes the level.
 fn config_response(request: &Request<'_>, scope: &Subject) -> Response {
     let mut config = request.state.config(scope);
@@ -61,6 +65,7 @@ pub(super) fn put_config(request: &Request<'_>, scope: &Subject) -> Result<Decis
     }
     let response = Response::ok(update.write(Object::new(), "compatibility").finish());
     let config = request.state.configs.get(scope.as_str()).cloned().unwrap_or_default().updated(update);
+    request.state.require_room_for_config(scope, &config)?;
     let mut change = Change::new(request.state);
     change.push(Record::config(scope, &config).within_limit()?);
     Ok(change.finish(response, description))
@@ -69,7 +74,7 @@ pub(super) fn put_config(request: &Request<'_>, scope: &Subject) -> Result<Decis
 pub(super) fn delete_config(request: &Request<'_>, scope: &Subject) -> Result<Decision, Error> {
     request.access.require(Operation::AlterConfigs, scope)?;
     if !request.state.configs.contains_key(scope.as_str()) && !is_top_level(scope) {
-        return Err(not_set(code::SUBJECT_NOT_FOUND, "config", scope));
+        return Err(nothing_to_delete("config", scope));
     }
     request.require_writable(scope)?;
     let mut change = Change::new(request.state);
@@ -94,6 +99,7 @@ pub(super) fn put_mode(request: &Request<'_>, scope: &Subject) -> Result<Decisio
     request.access.require(Operation::AlterConfigs, if is_import { &context } else { scope })?;
     scope.validate_scope()?;
     let mode = mode?;
+    request.state.require_room_for_mode(scope)?;
     let mut change = Change::new(request.state);
     if is_import && !request.state.mode(scope).is_import() && !request.parameters.flag("force") {
         purge(request, scope, &mut change)?;
@@ -141,7 +147,7 @@ pub(super) fn delete_mode(request: &Request<'_>, scope: &Subject) -> Result<Deci
         }
         description += " and of its subjects";
     } else if !modes.contains_key(scope) && !is_top_level(scope) {
-        return Err(not_set(code::SUBJECT_NOT_FOUND, "mode", scope));
+        return Err(nothing_to_delete("mode", scope));
     }
     change.remove(&Key::Mode(scope.clone()));
     let old = modes.get(scope).copied().unwrap_or_else(|| request.state.mode(scope));

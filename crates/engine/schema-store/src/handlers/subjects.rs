@@ -89,8 +89,11 @@ pub(super) fn by_metadata(request: &Request<'_>, subject: &Subject) -> Result<Re
     let found =
         versions.rfind(|it| properties.iter().all(|(key, value)| it.content().property(key) == Some(value)));
     let version = found.ok_or_else(|| {
-        Error::new(code::SCHEMA_NOT_FOUND, format!("no version of {subject} has these metadata properties"))
-            .miss()
+        Error::new(
+            code::SCHEMA_NOT_FOUND,
+            format!("Schema not found: no version of {subject} has these metadata properties"),
+        )
+        .miss()
     })?;
     Ok(Response::ok(request.describe(version).finish()))
 }
@@ -117,6 +120,6 @@ pub(super) fn look_up(request: &Request<'_>, subject: &Subject) -> Result<Respon
     request.require_subject(subject, include_deleted)?;
     candidate.parsed()?;
     let message =
-        format!("schema not found in {subject}: register it, or compare it with the subject's versions");
+        format!("Schema not found in {subject}: register it, or compare it with the subject's versions");
     Err(Error::new(code::SCHEMA_NOT_FOUND, message).miss())
 }

@@ -39,10 +39,9 @@ impl State {
     /// Returns an empty state that still knows the highest ids, for replaying a log that may have lost records.
     #[must_use]
     pub fn emptied(&self) -> Self {
-        let highest = |highest_id| super::ContextState { highest_id, ..Default::default() };
-        let contexts =
-            self.contexts.iter().map(|(name, context)| (name.clone(), highest(context.highest_id)));
-        Self { contexts: contexts.collect(), ..Self::default() }
+        let mut state = Self::new(self.limits.budget_bytes);
+        self.contexts.iter().for_each(|(name, context)| state.reserve_id(name, context.highest_id));
+        state
     }
 
     /// Returns records that have the effect of the last valid record with a key, and include that key.

@@ -86,8 +86,8 @@ impl State {
                     is_shadowed,
                 });
             }
-            Key::Config(scope) => self.configs.insert_mut(scope.as_str().to_owned(), Config::read(value)?),
-            Key::Mode(scope) => self.modes.insert_mut(scope, Mode::read(value, Mode::ALL)?),
+            Key::Config(scope) => self.set_config(&scope, Config::read(value)?),
+            Key::Mode(scope) => self.set_mode(scope, Mode::read(value, Mode::ALL)?),
             Key::DeleteSubject(subject) => {
                 let last = value.number("version")?.unwrap_or(i32::MAX);
                 let versions = self.index.of_subject(&subject, false).take_while(|it| it.number <= last);
@@ -134,8 +134,8 @@ impl State {
     fn remove(&mut self, key: &Key) {
         match key {
             Key::Schema(subject, number) => self.index.remove(subject, *number),
-            Key::Config(scope) => _ = self.configs.remove_mut(scope.as_str()),
-            Key::Mode(scope) => _ = self.modes.remove_mut(scope),
+            Key::Config(scope) => self.remove_config(scope),
+            Key::Mode(scope) => self.remove_mode(scope),
             Key::Context(context) => self.update_context(context, |it| it.is_declared = false),
             Key::Ids(context) => self.update_context(context, |it| it.saved_id = 0),
             Key::DeleteSubject(_) | Key::ClearSubject(_) => {}
@@ -148,10 +148,11 @@ impl State {
         }
         let mut context = ContextState::default();
         update(&mut context);
+        self.index.usage.add_context(name);
         self.contexts.insert_mut(name.to_owned(), context);
     }
 
-    fn reserve_id(&mut self, context: &str, id: i32) {
+    pub(super) fn reserve_id(&mut self, context: &str, id: i32) {
         self.update_context(context, |it| it.highest_id = it.highest_id.max(id));
     }
 

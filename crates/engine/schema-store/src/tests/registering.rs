@@ -99,6 +99,41 @@ fn differently_printed_schemas_are_found() {
 }
 
 #[test]
+fn a_protobuf_file_matches_only_a_version_with_the_same_message_paths() {
+    let file = |map: &str| {
+        let text = format!(
+            r#"syntax = "proto3"; message Order {{ {map} message Paid {{}} message Refunded {{}} }}"#
+        );
+        json!({"schemaType": "PROTOBUF", "schema": text})
+    };
+    let implied = file("map<bool, bool> a = 1;");
+    let declared = file(
+        "repeated AEntry a = 1; message AEntry { option map_entry = true; bool key = 1; bool value = 2; }",
+    );
+    let mut registry = Registry::default();
+    assert_eq!(registry.register("a", &implied), (1, 1));
+    registry.fails(40403, "POST /subjects/a", &declared);
+    assert_eq!(registry.register("a", &declared), (2, 2));
+    assert_eq!(registry.register("a", &implied), (1, 1));
+    // A client that normalizes does not count the entry.
+    let stored = json!({"schemaType": "PROTOBUF", "schema": registry.get("/schemas/ids/2")["schema"]});
+    for body in [declared, stored] {
+        assert_eq!(registry.ok("POST /subjects/a?normalize=true", &body)["id"], 1);
+    }
+}
+
+#[test]
+fn a_pattern_that_cannot_be_checked_gets_a_warning() {
+    let mut registry = Registry::default();
+    registry.ok("PUT /config", &json!({"compatibility": "NONE"}));
+    let body = json!({"schemaType": "JSON", "schema": r#"{"pattern":"(?<!a)b"}"#});
+    let checked = registry.ok("POST /compatibility/subjects/a/versions", &body);
+    let warnings = registry.ok("POST /subjects/a/versions", &body)["warnings"].clone();
+    assert!(warnings[0].as_str().unwrap().starts_with(r#"Warning: the pattern "(?<!a)b" is not supported"#));
+    assert_eq!(checked, json!({"is_compatible": true, "messages": warnings}));
+}
+
+#[test]
 fn new_schemas_are_validated_strictly_unless_the_config_says_otherwise() {
     let mut registry = Registry::default();
     let body = json!({"schema": record_text("R", r#"{"name":"f","type":"int","default":"text"}"#)});
@@ -207,6 +242,6 @@ fn the_produce_path_sees_the_default_context_with_soft_deleted_versions() {
     }
     let version = state.schema(first).unwrap();
     assert!(version.cached().is_none());
-    let parsed = state.parse(version).unwrap();
+    let parsed = state.parse_for_payloads(version).unwrap();
     assert!(std::sync::Arc::ptr_eq(&parsed, &version.cached().unwrap().unwrap()));
 }

@@ -1,5 +1,7 @@
 //! Routes, parameters and the shapes of responses.
 
+use bytes::Bytes;
+
 use super::*;
 use crate::BODY_BYTES_MAX;
 
@@ -15,9 +17,9 @@ fn server_information_and_associations_need_no_state() {
         ("/contexts/.prod/associations/resources/-/orders", json!([])),
     ] {
         assert_eq!(Registry::default().get(target), expected);
-        assert!(!Call::parse("GET", target, b"").unwrap().needs_state());
+        assert!(!Call::parse("GET", target, Bytes::new()).unwrap().needs_state());
     }
-    assert!(Call::parse("GET", "/subjects", b"").unwrap().needs_state());
+    assert!(Call::parse("GET", "/subjects", Bytes::new()).unwrap().needs_state());
 }
 
 #[test]
@@ -72,7 +74,7 @@ fn bad_bodies_are_refused() {
         (400, &deep, "must be a string"),
         (400, &rules, "more than 10000"),
         (42201, "{}", "empty"),
-        (42201, r#"{"schema":"nonsense"}"#, "invalid AVRO schema"),
+        (42201, r#"{"schema":"nonsense"}"#, "Invalid schema: failed to parse it as AVRO"),
         (42201, r#"{"schema":"\"int\"","schemaType":"XML"}"#, "'XML'"),
         (42201, r#"{"schema":"\"int\"","references":[{"name":"a"}]}"#, "a subject and a version"),
         (42202, r#"{"schema":"\"int\"","version":-2}"#, "-2"),
@@ -211,7 +213,8 @@ fn serving_threads_get_only_small_lookups_without_parsing() {
     registry.register("d", &with(schema(1), &json!({"metadata": {"sensitive": ["x"]}})));
     registry.register(":.prod:e", &schema(1));
     let is_cheap = |target| {
-        try_read(&registry.state, &Call::parse("GET", target, b"").unwrap(), &context(&AllowAll)).is_some()
+        try_read(&registry.state, &Call::parse("GET", target, Bytes::new()).unwrap(), &context(&AllowAll))
+            .is_some()
     };
     assert!(!is_cheap("/schemas/ids/1?subject=e") && is_cheap("/schemas/ids/4?subject=e"));
     assert!(!is_cheap("/schemas/ids/3") && is_cheap("/schemas/ids/4"));
@@ -227,11 +230,37 @@ fn nothing_changes_while_another_server_owns_the_topic() {
     registry.register("a", &schema(1));
     let context = Context { read_only: true, ..context(&AllowAll) };
     let register = |number| {
-        let call =
-            Call::parse("POST", "/subjects/a/versions", schema(number).to_string().as_bytes()).unwrap();
+        let call = Call::parse("POST", "/subjects/a/versions", schema(number).to_string().into()).unwrap();
         decide(&registry.state, &call, &context)
     };
     assert!(register(1).response.is_success());
     assert!(message_of(42205, &register(2).response).contains("another schema registry"));
     assert!(register(2).records.is_empty());
+}
+
+#[test]
+fn messages_begin_with_confluents_phrases() {
+    let mut registry = Registry::default();
+    registry.register("a", &schema(1));
+    let (none, string) = (Value::Null, json!({"schema": r#""string""#}));
+    for (code, request, body, start) in [
+        (40401, "GET /subjects/b/versions", &none, "Subject 'b' not found"),
+        (40401, "DELETE /config/b", &none, "Subject 'b' not found"),
+        (40402, "GET /subjects/a/versions/2", &none, "Version 2 not found"),
+        (40403, "GET /schemas/ids/9", &none, "Schema 9 not found"),
+        (40403, "POST /subjects/a", &string, "Schema not found"),
+        (
+            40901,
+            "POST /subjects/a/versions",
+            &string,
+            "Schema being registered is incompatible with an earlier schema",
+        ),
+        (42201, "POST /subjects/a", &json!({"schema": "{"}), "Invalid schema"),
+        (42201, "POST /subjects/b/versions", &referrer("B", &[("C", "c", 1)]), "Invalid schema"),
+        (42202, "GET /subjects/a/versions/x", &none, "The specified version 'x' is not a valid version id"),
+        (42203, "PUT /config", &json!({"compatibility": "x"}), "Invalid compatibility level"),
+    ] {
+        let message = registry.fails(code, request, body);
+        assert!(message.starts_with(start), "{request}: {message}");
+    }
 }

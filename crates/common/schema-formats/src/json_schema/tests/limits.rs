@@ -58,7 +58,7 @@ fn deeply_nested_input_is_handled() {
     assert_eq!(schema.identity(), text);
     assert!(refusal(&schema, &json!(1)).contains("`not`"));
     assert!(schema.validate("[".repeat(100_000).as_bytes()).is_err());
-    // The library compiles a constant at the walk's greatest depth.
+    // A deep constant is compared at the walk's greatest depth.
     let constant = nested(120, |inner| json!([inner]), json!(1));
     let link = |next| json!({"anyOf": [next, false]});
     assert!(accepts(&parse(&chain(149, link, json!({"const": constant}))), &constant));
@@ -70,16 +70,19 @@ fn patterns_are_bounded() {
     let error = |pattern: &str| refusal(&parse(&json!({"pattern": pattern})), &text);
     assert!(error("^(a+)+$").contains("does not match"));
     assert!(error("[ab]*a[ab]{5000}c").contains("too much work"));
-    assert!(error("((a{1000}){1000}){1000}").contains("too large"));
-    assert!(error(&("(".repeat(200) + &")".repeat(200))).contains("too many nested groups"));
+    let skipped = |schema: Value| parse(&schema).patterns().survey().0.concat();
+    assert!(skipped(json!({"pattern": "((a{1000}){1000}){1000}"})).contains("too large"));
+    assert!(
+        skipped(json!({"pattern": "(".repeat(200) + &")".repeat(200)})).contains("too many nested groups")
+    );
     assert!(error(&("(b|a".repeat(32) + &")*".repeat(32) + "c")).contains("does not match"));
     let many: Vec<_> = (0..3000).map(|index| json!({"pattern": format!("^{index}")})).collect();
-    assert!(refusal(&parse(&json!({"anyOf": many})), &json!("a")).contains("too large together"));
+    assert!(skipped(json!({"anyOf": many})).contains("too large together"));
 }
 
 #[test]
 fn unique_items_takes_linear_time() {
-    // The library gives all of these arrays the same hash.
+    // A hash that ignores nesting is equal for all of these arrays.
     let item =
         |bits: u32| (0..14).map(|bit| if bits >> bit & 1 == 1 { json!([[]]) } else { json!([]) }).collect();
     let mut items: Vec<Value> = (0..1 << 14).map(item).collect();
@@ -94,7 +97,7 @@ fn huge_numbers_are_bounded() {
     assert_eq!(schema.validate(b"1e308"), Ok(()));
     assert!(schema.validate(b"1e999999999").unwrap_err().0.contains("out of range"));
     let schema = Schema::parse(r#"{"multipleOf":1e999999999}"#, &[], Strictness::New).unwrap();
-    assert!(refusal(&schema, &json!(1)).contains("out of range"));
+    assert!(refusal(&schema, &json!(1)).contains("not a multiple"));
     assert!(schema.can_read(&schema, Policy::Strict).is_compatible());
 }
 

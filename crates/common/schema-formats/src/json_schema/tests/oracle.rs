@@ -1,10 +1,12 @@
-//! Compares payload validation with `jsonschema`'s own walk, on small random schemas.
+//! Validates random payloads with small random schemas.
 
 use rand::prelude::*;
 
 use super::*;
 
 const SCHEMAS_PER_DRAFT: usize = 200;
+/// The verdicts of version 0.66 of the `jsonschema` crate: one hexadecimal number for each case, with a bit for each payload.
+const RECORDED: &str = include_str!("../../../tests/data/json-schema-verdicts.txt");
 const NAMES: [&str; 3] = ["a", "b", "ab"];
 
 fn random_value(rng: &mut StdRng, depth: u32) -> Value {
@@ -60,20 +62,44 @@ fn random_keywords(rng: &mut StdRng, depth: u32, draft: &str) -> Value {
     }
 }
 
-#[test]
-fn validation_agrees_with_the_library() {
+/// Returns schemas, each with 20 payloads.
+fn cases() -> impl Iterator<Item = (Value, Vec<Value>)> {
     let mut rng = StdRng::seed_from_u64(1);
-    let mut counts = [0; 2];
-    for draft in ["http://json-schema.org/draft-07/schema#", DRAFT_2019, DRAFT_2020].repeat(SCHEMAS_PER_DRAFT)
-    {
+    let drafts =
+        ["http://json-schema.org/draft-07/schema#", DRAFT_2019, DRAFT_2020].repeat(SCHEMAS_PER_DRAFT);
+    drafts.into_iter().map(move |draft| {
         let mut schema = random_keywords(&mut rng, 3, draft);
         schema["$schema"] = json!(draft);
-        let (ours, theirs) = (parse(&schema), jsonschema::options().offline().build(&schema).unwrap());
-        for payload in (0..20).map(|_| random_value(&mut rng, 2)) {
-            let expected = theirs.is_valid(&payload);
-            assert_eq!(accepts(&ours, &payload), expected, "{payload} with {schema}");
+        (schema, (0..20).map(|_| random_value(&mut rng, 2)).collect())
+    })
+}
+
+#[test]
+fn validation_agrees_with_the_recorded_verdicts() {
+    let mut counts = [0; 2];
+    for ((schema, payloads), bits) in cases().zip(RECORDED.split_whitespace()) {
+        let (parsed, bits) = (parse(&schema), u32::from_str_radix(bits, 16).unwrap());
+        for (index, payload) in payloads.iter().enumerate() {
+            let expected = bits >> index & 1 == 1;
+            assert_eq!(accepts(&parsed, payload), expected, "{payload} with {schema}");
             counts[usize::from(expected)] += 1;
         }
     }
     assert!(counts.iter().all(|&count| count > SCHEMAS_PER_DRAFT * 5), "{counts:?}");
+}
+
+#[test]
+fn valid_payload_is_accepted_if_the_patterns_are_unsupported() {
+    let mut refused = 0;
+    for (schema, payloads) in cases() {
+        // An empty lookahead changes nothing, but is not supported.
+        let text = schema.to_string().replace(r#""pattern":""#, r#""pattern":"(?=)"#);
+        let text = text.replace(r#""patternProperties":{""#, r#""patternProperties":{"(?=)"#);
+        let (exact, unchecked) = (parse(&schema), parse(&serde_json::from_str(&text).unwrap()));
+        for payload in payloads.iter().filter(|payload| !accepts(&unchecked, payload)) {
+            assert!(!accepts(&exact, payload), "{payload} with {text}");
+            refused += usize::from(text.contains("(?=)"));
+        }
+    }
+    assert!(refused > SCHEMAS_PER_DRAFT, "the other keywords still apply: {refused}");
 }

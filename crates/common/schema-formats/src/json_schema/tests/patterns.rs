@@ -1,4 +1,4 @@
-//! Java's pattern syntax, the cost of groups, and payloads that cannot be validated.
+//! The syntax of patterns, their cost, and those that cannot be checked.
 
 use super::*;
 
@@ -37,14 +37,41 @@ fn plain_group_keeps_an_anchored_repetition_cheap() {
 }
 
 #[test]
+fn ecma_syntax_is_matched() {
+    for (pattern, good, bad) in [
+        (r"^\d\w\s\S$", "1_\u{feff}\u{85}", "١_ a"),
+        (r"^[^\W\d]+$", "a_", "a1"),
+        ("^.$", "é", "\r"),
+        ("(?s)^a.$", "a\n", "a"),
+        (r"^\cJ\0[\b]$", "\n\0\u{8}", "\n0b"),
+        ("^[[a&&~~]+$", "[a&~", "b"),
+        ("^[a-c--/]+$", "b-./", "d"),
+        (r"^[\x41-\u0043-]+$", "B-", "D"),
+        ("^[^-a][^]$|[]", "b\n", "-\n"),
+    ] {
+        let schema = parse(&json!({"pattern": pattern}));
+        assert!(schema.patterns().survey().0.is_empty(), "{pattern}");
+        assert!(accepts(&schema, &json!(good)) && !accepts(&schema, &json!(bad)), "{pattern}");
+    }
+}
+
+#[test]
 fn encoding_accepts_what_validation_cannot_decide() {
     let text = json!("a".repeat(500));
     let payload = text.to_string().into_bytes();
-    for (pattern, obstacle) in [(r"(a)\1", "is not supported"), ("a{1,4000}$", "too much work")] {
-        let schema = parse(&json!({"type": "string", "pattern": pattern}));
-        assert!(refusal(&schema, &text).contains(obstacle), "{pattern}");
-        assert_eq!(schema.encode(&payload).unwrap(), payload);
-        assert!(schema.encode(b"1").unwrap_err().0.contains("expected string"));
-        assert!(schema.encode(b"{").is_err());
+    let schema = parse(&json!({"type": "string", "pattern": "a{1,4000}$"}));
+    assert!(refusal(&schema, &text).contains("too much work"));
+    assert_eq!(schema.encode(&payload).unwrap(), payload);
+    assert!(schema.encode(b"1").unwrap_err().0.contains("expected string"));
+    assert!(schema.encode(b"{").is_err());
+}
+
+#[test]
+fn unsupported_pattern_is_reported_and_skipped() {
+    for pattern in [r"(a)\1", "a(?=b)", "(?<!a)b", "^(?=a)b|c", "^(?=a)*b", "(?x)a", "a++", r"\h"] {
+        let schema = parse(&json!({"items": {"pattern": pattern, "maxLength": 2}}));
+        assert!(schema.patterns().survey().0[0].contains("is not supported: it "), "{pattern}");
+        assert!(accepts(&schema, &json!(["z"])), "{pattern}");
+        assert!(refusal(&schema, &json!(["z", "long"])).starts_with("/1: the value is longer"), "{pattern}");
     }
 }

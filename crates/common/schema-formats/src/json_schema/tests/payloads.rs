@@ -56,10 +56,53 @@ fn common_patterns_are_matched() {
 }
 
 #[test]
-fn unsupported_pattern_refuses_the_strings_that_reach_it() {
-    for pattern in [r"(a)\1", "a(?=b)", "(?<!a)b", "^(?=a)b|c", "^(?=a)*b", "(?x)a", "a++"] {
-        let schema = parse(&json!({"not": {"type": "string", "pattern": pattern}}));
-        assert!(refusal(&schema, &json!("z")).contains("is not supported: it has"), "{pattern}");
+fn numbers_are_compared_by_their_value() {
+    for (schema, good, bad) in [
+        (r#"{"enum":[1.0,[2,{"a":0.5}]]}"#, r#"[2e0,{"a":0.50}]"#, r#"[2,{"a":0.5},1]"#),
+        (r#"{"const":12345678901234567890123}"#, "12345678901234567890123", "1"),
+        (r#"{"const":9007199254740993}"#, "9007199254740993", "9007199254740992.0"),
+        (r#"{"maximum":18446744073709551614}"#, "18446744073709551614", "18446744073709551615"),
+        (r#"{"exclusiveMinimum":0,"maximum":1e999}"#, "1e-300", "-0.0"),
+        (r#"{"multipleOf":0.01}"#, "19.99", "19.995"),
+        (r#"{"multipleOf":100}"#, "0", "10"),
+        (r#"{"multipleOf":10}"#, "1e23", "10000000000000000001"),
+        (r#"{"multipleOf":1024}"#, "18446744073709551616", "18446744073709551615"),
+        (r#"{"minLength":2.0}"#, r#""éé""#, r#""é""#),
+    ] {
+        let parsed = Schema::parse(schema, &[], Strictness::New).unwrap();
+        assert_eq!(parsed.validate(good.as_bytes()), Ok(()), "{schema}");
+        assert!(parsed.validate(bad.as_bytes()).is_err(), "{schema}");
+    }
+}
+
+#[test]
+fn formats_are_checked() {
+    let formats: [(&str, &[&str], &[&str]); 16] = [
+        ("date", &["2000-02-29"], &["1900-02-29", "2026-04-31", "2026-1-01", "2026-00-01", "+026-01-01"]),
+        ("time", &["23:59:60Z", "01:29:60.5+01:30"], &["12:00:60Z", "12:00:00", "12:00:00.Z", "24:00:00z"]),
+        ("date-time", &["2026-01-01t00:00:00-08:00"], &["2026-01-01 00:00:00Z", "2026-01-01T00:00:00Z1"]),
+        ("duration", &["P1Y2M3DT4H5M", "P2W", "PT0S"], &["P", "P1DT", "P1Y3D", "P1WT1H", "PD", "P1D2"]),
+        ("email", &["a.b+c@d.e", "\"a b\"@[IPv6:::1]", "A <a@b>"], &["a", "a..b@c", "é@b", "a@[1.2.3]"]),
+        (
+            "hostname",
+            &["a-1.b", "xn--bcher-kva.ch"],
+            &["", "a.", "-a", "a_b", "ab--c", "xn--al-0ea", "xn--X"],
+        ),
+        ("ipv4", &["10.0.0.1"], &["010.0.0.1", "1.2.3"]),
+        ("ipv6", &["::ffff:1.2.3.4"], &["::1%eth0"]),
+        ("uri", &["urn:a:b", "x://u:p@[::1]:1/%20?a#b"], &["/a", "x://a:b", "x:%2", "x:é", "x:a#b#c"]),
+        ("uri-reference", &["", "../a:b", "//[v1.a]"], &["1:a", "a b"]),
+        ("iri", &["x://é/é?\u{e000}"], &["é", "x:\u{e000}"]),
+        ("iri-reference", &["é"], &["\\"]),
+        ("uri-template", &["/a{+b.c,d:12}{e*}"], &["{a", "{}", "{a:0}", "a}", "%g0"]),
+        ("json-pointer", &["", "/a~0~1/"], &["a", "/~2", "/~"]),
+        ("relative-json-pointer", &["0", "10#", "1/a"], &["", "01", "1#/", "/a"]),
+        ("uuid", &["01234567-89ab-CDEF-0123-456789abcdef"], &["0123456789abcdef0123456789abcdef"]),
+    ];
+    for (format, good, bad) in formats {
+        let schema = parse(&json!({"format": format}));
+        good.iter().for_each(|text| assert!(accepts(&schema, &json!(text)), "{format}: {text}"));
+        bad.iter().for_each(|text| assert!(!accepts(&schema, &json!(text)), "{format}: {text}"));
         assert!(accepts(&schema, &json!(1)));
     }
 }

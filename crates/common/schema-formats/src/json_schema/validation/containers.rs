@@ -4,7 +4,8 @@ use std::collections::HashMap;
 
 use serde_json::{Map, Value};
 
-use super::{At, Evaluated, Outcome, Walk};
+use super::{At, Evaluated, Match, Outcome, Walk};
+use crate::json_schema::assertions;
 use crate::json_schema::failure::Reason;
 use crate::json_schema::graph::{ArrayKeywords, NodeId, ObjectKeywords};
 
@@ -30,9 +31,12 @@ impl<'a> Walk<'a> {
         self.check_names(at, keywords, members)?;
         for (index, (name, value)) in members.iter().enumerate() {
             self.charge(lookup_steps(name))?;
-            let mut schemas = self.matching_patterns(keywords, name)?;
+            let (mut schemas, may_match) = self.matching_patterns(keywords, name)?;
+            if may_match {
+                mark(&mut evaluated, index);
+            }
             let declared = keywords.properties.get(name).copied();
-            let first = declared.or_else(|| schemas.pop()).or(keywords.additional);
+            let first = declared.or_else(|| schemas.pop()).or(keywords.additional.filter(|_| !may_match));
             for schema in first.into_iter().chain(schemas) {
                 self.apply(at.child(schema, value), None)?;
                 mark(&mut evaluated, index);
@@ -50,17 +54,17 @@ impl<'a> Walk<'a> {
         self.charge(lookup_steps(name)).map(|()| members.contains_key(name))
     }
 
-    fn matching_patterns(&mut self, keywords: &ObjectKeywords, name: &str) -> Outcome<Vec<NodeId>> {
-        let mut schemas = Vec::new();
-        if !keywords.pattern_properties.is_empty() {
-            let name = Value::from(name);
-            for &(pattern, schema) in &keywords.pattern_properties {
-                if self.is_match(pattern, &name)? {
-                    schemas.push(schema);
-                }
+    /// Returns the subschemas whose patterns match a name, and whether an unsupported pattern may match it too.
+    fn matching_patterns(&mut self, keywords: &ObjectKeywords, name: &str) -> Outcome<(Vec<NodeId>, bool)> {
+        let (mut schemas, mut may_match) = (Vec::new(), false);
+        for &(pattern, schema) in &keywords.pattern_properties {
+            match self.search(pattern, name)? {
+                Match::Yes => schemas.push(schema),
+                Match::Maybe => may_match = true,
+                Match::No => {}
             }
         }
-        Ok(schemas)
+        Ok((schemas, may_match))
     }
 
     fn check_names(
@@ -99,7 +103,8 @@ impl<'a> Walk<'a> {
         let mut walk = Walk::new(self.graph, self.steps_left, self.scope.clone());
         let outcome = walk.attempt(At { node, value, level: 0 }, None);
         self.steps_left = walk.steps_left;
-        outcome.map_err(|_| self.give_up("propertyNames is too complex, or has an unsupported pattern"))
+        self.is_uncertain |= walk.is_uncertain;
+        outcome.map(|found| found != Match::No).map_err(|_| self.give_up(walk.obstacle))
     }
 
     pub(super) fn check_array(
@@ -116,27 +121,27 @@ impl<'a> Walk<'a> {
             mark(&mut evaluated, index);
         }
         if let Some(contains) = &keywords.contains {
-            let mut count = 0;
+            let (mut count, mut possible_count) = (0, 0);
             for (index, item) in items.iter().enumerate() {
-                let is_match = self.attempt(at.child(contains.schema, item), None)?;
-                count += usize::from(is_match);
-                if is_match && contains.evaluates {
+                let found = self.attempt(at.child(contains.schema, item), None)?;
+                count += usize::from(found == Match::Yes);
+                possible_count += usize::from(found != Match::No);
+                if found != Match::No && contains.evaluates {
                     mark(&mut evaluated, index);
                 }
             }
-            if count < contains.count_min || count > contains.count_max {
+            if possible_count < contains.count_min || count > contains.count_max {
                 return self.fail(at, Reason::Contains(count));
             }
         }
         if keywords.is_unique { self.check_unique(at, items) } else { Ok(()) }
     }
 
-    /// Checks `uniqueItems`. The library's hash is equal for `[[],[]]` and `[[[]]]`, so a payload could make it quadratic.
+    /// Checks `uniqueItems` in linear time.
     fn check_unique(&mut self, at: At<'a>, items: &[Value]) -> Outcome {
         let mut seen = HashMap::new();
         for (index, item) in items.iter().enumerate() {
-            let mut key = Vec::new();
-            write_key(item, &mut key);
+            let key = assertions::key(item, usize::MAX).unwrap_or_default();
             self.charge(2 + key.len() / 16)?;
             if let Some(first) = seen.insert(key, index) {
                 return self.fail(at, Reason::Duplicate(first, index));
@@ -168,43 +173,4 @@ impl<'a> Walk<'a> {
         }
         Ok(())
     }
-}
-
-/// Appends bytes that are equal exactly for equal values. `1` equals `1.0`, and `Map` is sorted by name.
-fn write_key(value: &Value, key: &mut Vec<u8>) {
-    let mut write = |tag: u8, bytes: &[u8]| {
-        key.push(tag);
-        key.extend_from_slice(bytes);
-    };
-    match value {
-        Value::Null => write(b'n', &[]),
-        Value::Bool(value) => write(b'b', &[u8::from(*value)]),
-        Value::Number(number) => {
-            let float = number.as_f64().unwrap_or(0.0);
-            let is_whole = float.fract() == 0.0 && float.abs() < 1e30;
-            match number.as_i128().or(is_whole.then_some(float as i128)) {
-                Some(integer) => write(b'i', &integer.to_le_bytes()),
-                None => write(b'f', &float.to_le_bytes()),
-            }
-        }
-        Value::String(text) => write_text(text, key),
-        Value::Array(items) => {
-            write(b'[', &items.len().to_le_bytes());
-            items.iter().for_each(|item| write_key(item, key));
-        }
-        Value::Object(members) => {
-            write(b'{', &members.len().to_le_bytes());
-            for (name, member) in members {
-                write_text(name, key);
-                write_key(member, key);
-            }
-        }
-    }
-}
-
-fn write_text(text: &str, key: &mut Vec<u8>) {
-    key.push(b'"');
-    key.extend_from_slice(text.as_bytes());
-    // UTF-8 never contains this byte.
-    key.push(0xFF);
 }

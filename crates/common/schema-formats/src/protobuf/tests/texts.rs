@@ -25,6 +25,26 @@ fn text_and_the_descriptor_from_protoc_have_the_same_identity() {
 }
 
 #[test]
+fn identity_differs_if_a_message_has_another_path() {
+    const ENTRY: &str = "message AEntry { option map_entry = true; string key = 1; string value = 2; }";
+    let file = |body: &str| parse(&proto3(&format!("message Outer {{ message M {{ {body} }} }}")));
+    let declared = |nested: [&str; 3]| file(&format!("repeated AEntry a = 1; {}", nested.join(" ")));
+    let implied = file("map<string, string> a = 1; message X {} message Y {}");
+    let first = declared([ENTRY, "message X {}", "message Y {}"]);
+    let second = declared(["message X {}", ENTRY, "message Y {}"]);
+    let last = declared(["message X {}", "message Y {}", ENTRY]);
+    assert_eq!(last.identity(), implied.identity());
+    assert_ne!(first.identity(), implied.identity());
+    assert_ne!(second.identity(), implied.identity());
+    assert_ne!(first.identity(), second.identity());
+    assert_eq!(parse(&first.serialized()).identity(), first.identity());
+    assert_eq!(
+        [implied, first, second, last].map(|it| it.normalizing_changes_paths()),
+        [false, true, true, false]
+    );
+}
+
+#[test]
 fn identity_depends_on_options_defaults_and_json_names() {
     let changes = [
         (ORDER, "-0x10", "-0x11"),

@@ -133,9 +133,9 @@ impl Identity {
         if (known_hash != 0 && known_hash != self.hash) || budget.is_spent() {
             return false;
         }
-        let parsed = request.state.parse(version);
+        let parsed = request.parse(version);
         budget.spend(&version.schema);
-        let Ok(schema) = parsed else { return false };
+        let Ok(Ok(schema)) = parsed else { return false };
         let identity = Self::of(&schema);
         version.schema.identity_hash.store(identity.hash, Ordering::Relaxed);
         identity.text == self.text
