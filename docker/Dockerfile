@@ -36,7 +36,7 @@ WORKDIR /opt/kafka
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
 COPY . .
-# The commit for `ottla version`, if the build context has no .git.
+# The commit for `ottla version`, because the build context has no .git: --build-arg OTTLA_COMMIT=$(git rev-parse --short=12 HEAD)
 ARG OTTLA_COMMIT
 RUN cargo build --release --locked --bin ottla && docker/pack.sh target/release/ottla /image \
     && cp -a /image /shell && docker/pack-shell.sh /shell
