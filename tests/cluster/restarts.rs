@@ -102,4 +102,7 @@ fn dedicated_controller_is_safe_to_stop_only_while_the_others_vote() {
     for check in ["--caught-up", "--safe-to-stop"] {
         await_refusal(&cluster, 1, check, "active controller");
     }
+    // The chart's readiness probe.
+    let serving = get(cluster.metrics_address(1), "/caught-up?quorum=optional");
+    assert!(serving.status == 200 && serving.body.contains("active controller"), "{}", serving.body);
 }

@@ -7,6 +7,7 @@ tests/kubernetes runs the chart's pods.
 
 import json
 import os
+import re
 import subprocess
 import tempfile
 from pathlib import Path
@@ -44,9 +45,12 @@ NODE_PORTS: Values = {
         "external": {"enabled": True, "type": "NodePort", "firstNodePort": 31000, "authentication": "mtls"},
     },
     "tls": {"secretName": "certificate", "externalSecretName": "public", "interNode": {"secretName": "nodes"}},
+    "authorization": {"enabled": True},
     "console": {"enabled": False},
     "config": {
         "log.retention.ms": 604800000,
+        "log.flush.interval.ms": 2**63 - 1,
+        "log.retention.bytes": 10**18,
         "log.cleaner.min.cleanable.ratio": 0.25,
         "log.cleanup.policy": ["compact", "delete"],
         "ssl.principal.mapping.rules": r"RULE:^CN=(\w+)$/$1/,DEFAULT",
@@ -84,9 +88,9 @@ REJECTED = [
 ]
 
 
-def run(*command: str | Path, stdin: str = "", succeeds: bool = True) -> str:
+def run(*command: str | Path, stdin: str = "", succeeds: bool = True, variables: dict[str, str] | None = None) -> str:
     # Without a home directory, neither program finds a configuration that names a cluster.
-    environment = {"PATH": os.environ["PATH"], "HOME": "/nonexistent"}
+    environment = {"PATH": os.environ["PATH"], "HOME": "/nonexistent", **(variables or {})}
     result = subprocess.run(command, input=stdin, env=environment, capture_output=True, text=True, check=False)
     assert (result.returncode == 0) == succeeds, f"{command}\n{result.stdout}{result.stderr}"
     return result.stdout if succeeds else result.stderr
@@ -99,6 +103,20 @@ def render(values: Values, *options: str) -> Objects:
 
 def pod_templates(objects: Objects, *kinds: str) -> list[Any]:
     return [each["spec"]["template"] for each in objects.values() if each["kind"] in kinds]
+
+
+def properties(template: Any) -> list[str]:
+    return template["metadata"]["annotations"]["ottla.io/config"].splitlines()
+
+
+def size_variables(objects: Objects, template: Any) -> dict[str, str]:
+    """Returns the variables that a pod gets from the ConfigMap."""
+    references = {each["name"]: each.get("valueFrom", {}).get("configMapKeyRef") for each in template["spec"]["containers"][0]["env"]}
+    return {name: objects[f"ConfigMap/{each['name']}"]["data"][each["key"]] for name, each in references.items() if each}
+
+
+def broker(objects: Objects) -> Any:
+    return objects["StatefulSet/ottla"]["spec"]["template"]
 
 
 def write_secrets(directory: Path) -> None:
@@ -114,16 +132,15 @@ def write_secrets(directory: Path) -> None:
 
 def check_variant(objects: Objects, directory: Path) -> None:
     """Checks that the binary accepts each configuration and command line, and that each pod mounts what it needs."""
-    config_map = objects["ConfigMap/ottla"]["data"]
     for template in pod_templates(objects, "StatefulSet"):
         (container,) = template["spec"]["containers"]
-        text = config_map[template["metadata"]["labels"]["app.kubernetes.io/component"] + ".properties"]
+        text = "\n".join(properties(template))
         mounts = {mount["mountPath"] for mount in container["volumeMounts"]}
         assert {line.split("=")[1] for line in text.splitlines() if "keystore.location" in line} <= mounts
         (directory / "server.properties").write_text(text.replace("/etc/tls", str(directory)))
         # The node would look up the controllers' names.
         servers = "controller.quorum.bootstrap.servers=127.0.0.1:1"
-        run(BINARY, "config", "check", "--config", directory / "server.properties", "--override", servers)
+        run(BINARY, "config", "check", "--config", directory / "server.properties", "--override", servers, variables=size_variables(objects, template))
         run(BINARY, *container["lifecycle"]["preStop"]["exec"]["command"][1:], "--help")
     for template in pod_templates(objects, "StatefulSet", "Job"):
         (container,) = template["spec"]["containers"]
@@ -137,15 +154,19 @@ def check_defaults(objects: Objects) -> None:
     assert objects == render({}), "rendering must be repeatable"
     assert not any(name.startswith(("Secret/", "ClusterRole/")) for name in objects)
     assert not objects["StatefulSet/ottla"]["spec"]["template"]["spec"]["automountServiceAccountToken"]
-    lines = objects["ConfigMap/ottla"]["data"]["broker.properties"].splitlines()
-    assert {"default.replication.factor=3", "min.insync.replicas=2", "listener.name.controller.ssl.client.auth=required"} <= set(lines)
+    assert "listener.name.controller.ssl.client.auth=required" in properties(broker(objects))
+    variables = size_variables(objects, broker(objects))
+    assert (variables["KAFKA_DEFAULT_REPLICATION_FACTOR"], variables["KAFKA_MIN_INSYNC_REPLICAS"]) == ("3", "2")
+    assert variables["KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS"].count(":9093") == 3
 
 
 def check_restarts(default: Objects, secured: Objects) -> None:
     """Checks that a change of the configuration restarts the pods, and a change of their number does not."""
     before = pod_templates(default, "StatefulSet")
     assert pod_templates(render({}, "--set=brokers.replicas=1"), "StatefulSet") == before
-    assert pod_templates(render({"config": {"num.partitions": 6}}), "StatefulSet") != before
+    changed = render({"config": {"num.partitions": 6, "min.insync.replicas": 1}})
+    assert pod_templates(changed, "StatefulSet") != before
+    assert changed["ConfigMap/ottla"] == default["ConfigMap/ottla"], "pods of the old revision must not see the change"
     grown = render(SECURED, "--set=brokers.replicas=6,controllers.replicas=5")
     assert pod_templates(grown, "StatefulSet") == pod_templates(secured, "StatefulSet")
     assert len(grown["ConfigMap/ottla"]["data"]["hosts"].split()) == 11
@@ -157,12 +178,33 @@ def check_details(secured: Objects, node_ports: Objects) -> None:
     assert secured["Service/ottla-external-2"]["metadata"]["annotations"] == {"example.com/host": "kafka-2.example.com"}
     ports = [node_ports[f"Service/ottla-external-{each}"]["spec"]["ports"][0]["nodePort"] for each in ("bootstrap", 0, 2)]
     assert ports == [31000, 31001, 31003]
-    lines = node_ports["ConfigMap/ottla"]["data"]["broker.properties"].splitlines()
+    lines = properties(broker(node_ports))
     assert {"log.retention.ms=604800000", r"ssl.principal.mapping.rules=RULE:^CN=(\\w+)$/$1/,DEFAULT"} <= set(lines)
-    assert "min.insync.replicas=2" not in lines
+    assert {f"log.flush.interval.ms={2**63 - 1}", f"log.retention.bytes={10**18}"} <= set(lines)
+    rounded = json.dumps({"config": {"log.retention.bytes": 2**53 + 1}})
+    assert "in quotes" in run(HELM, "template", CHART, "--values=-", stdin=rounded, succeeds=False)
+    assert "KAFKA_MIN_INSYNC_REPLICAS" not in size_variables(node_ports, broker(node_ports))
     assert not any("secrets" in rule["resources"] for rule in node_ports["Role/ottla-hook"]["rules"])
     names = "ottla,ottla.shop,ottla.shop.svc,ottla.shop.svc.cluster.local,kafka.example.com"
-    assert f"ottla.console.host.names={names}" in secured["ConfigMap/ottla"]["data"]["broker.properties"].splitlines()
+    assert f"ottla.console.host.names={names}" in properties(broker(secured))
+
+
+def check_node_subject(node_ports: Objects) -> None:
+    """Checks that the first mapping rule of each client listener renames whoever could become the nodes' super user."""
+
+    def renamed(objects: Objects, listener: str, rest: str) -> list[str]:
+        prefix = f"listener.name.{listener}.ssl.principal.mapping.rules=RULE:"
+        (line,) = (line for line in properties(broker(objects)) if line.startswith(prefix))
+        pattern, others = line.removeprefix(prefix).replace("\\\\", "\\").split("/client:$0/,")
+        assert others == rest
+        subjects = ["CN=ottla-node", "CN=ottla-node,O=shop", r"CN=CN\=ottla-node", "CN=ottla-node-exporter", "CN=alice"]
+        return [subject for subject in subjects if re.fullmatch(pattern, subject)]
+
+    for listener in ("internal", "external"):
+        assert renamed(render(NODE_PORTS | {"config": {}}), listener, "DEFAULT") == ["CN=ottla-node"]
+        assert len(renamed(node_ports, listener, NODE_PORTS["config"]["ssl.principal.mapping.rules"])) == 3
+    from_environment = NODE_PORTS | {"extraEnv": [{"name": "KAFKA_SSL_PRINCIPAL_MAPPING_RULES", "value": "DEFAULT"}]}
+    assert "set it in config" in run(HELM, "template", CHART, "--values=-", stdin=json.dumps(from_environment), succeeds=False)
 
 
 def check_config_hook(node_ports: Objects) -> None:
@@ -187,6 +229,7 @@ def main() -> None:
     check_defaults(default)
     check_restarts(default, secured)
     check_details(secured, node_ports)
+    check_node_subject(node_ports)
     check_config_hook(node_ports)
     for setting, message in REJECTED:
         error = run(HELM, "template", CHART, f"--set={setting}", succeeds=False)

@@ -104,7 +104,7 @@ tls:
     enabled: true
     # By default, a hook creates the Secret NAME-inter-node once, with a CA of its own.
     secretName: ""
-    # The certificate's subject, which is a super user.
+    # The certificate's subject, which is a super user. A client with this subject becomes User:client:SUBJECT.
     subject: CN=ottla-node
 
 # SCRAM users, which a hook creates or updates after each install and upgrade:

@@ -1,13 +1,16 @@
 """Node ports with mutual TLS, and a certificate from a Secret between the nodes. A pod that moves advertises its new node."""
 
+from confluent_kafka.admin import AdminClient
+
 from tests.kubernetes.certificates import Authority
 from tests.kubernetes.load import Load
 from tests.kubernetes.release import Release
-from tests.kubernetes.support import until
+from tests.kubernetes.support import Json, until
 
 VALUES = {
     "listeners": {"external": {"enabled": True, "type": "NodePort", "authentication": "mtls", "externalTrafficPolicy": "Local"}},
     "tls": {"secretName": "kafka-tls", "interNode": {"secretName": "nodes-tls"}},
+    "authorization": {"enabled": True, "superUsers": ["User:CN=client"]},
 }
 
 
@@ -23,6 +26,12 @@ def run(release: Release) -> None:
     client = {"security.protocol": "SSL", "ssl.ca.pem": authority.pem, "ssl.certificate.pem": identity["tls.crt"], "ssl.key.pem": identity["tls.key"]}
     load = Load(f"{external_ip(release, 0)}:{node_port(release, 'bootstrap')}", client=client)
     check_addresses(release, load)
+
+    twin = authority.issue(["client"], "CN=ottla-node")
+    settings: Json = client | {"ssl.certificate.pem": twin["tls.crt"], "ssl.key.pem": twin["tls.key"], "log_level": 0}
+    admin = AdminClient(settings | {"bootstrap.servers": f"{external_ip(release, 0)}:{node_port(release, 0)}"})
+    assert not admin.list_topics(timeout=60).topics, "the clients' CA made a super user"
+    del admin
 
     moved, node = release.pod("ottla-1"), release.node_of("ottla-1")["metadata"]["name"]
     release.kubectl("drain", node, "--delete-emptydir-data")

@@ -6,7 +6,7 @@ use protocol::UnknownTags;
 use crate::node::Node;
 
 /// Tagged field of ApiVersions and Metadata, always empty. A node that is cut off repeats it in the response.
-const CUT_OFF_TAG: u32 = 20_010;
+pub const CUT_OFF_TAG: u32 = 20_010;
 
 impl Node {
     /// Returns whether this node knows no active controller, or that controller does not hear from it.

@@ -43,4 +43,5 @@ pub mod slot_timer;
 pub mod topic_writer;
 pub mod topics;
 
+pub use cut_off::CUT_OFF_TAG;
 pub use node::{Node, Settings};

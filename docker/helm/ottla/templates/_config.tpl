@@ -11,6 +11,7 @@ The configuration that the pods of a StatefulSet share. Takes the context and th
 {{- $listeners := ternary (list "REPLICATION://:9091" "INTERNAL://:9092") list $isBroker -}}
 {{- $protocols := list (print "CONTROLLER:" $interNode) (print "REPLICATION:" $interNode) -}}
 {{- $clients := dict -}}
+{{- $config := deepCopy $values.config -}}
 {{- if $isBroker -}}
   {{- $_ := set $clients "internal" $values.listeners.internal -}}
   {{- if $values.listeners.external.enabled -}}
@@ -52,6 +53,9 @@ listener.name.{{ $name }}.ssl.truststore.location=/etc/tls/{{ $name }}/ca.crt
 {{- end }}
 {{- if eq $listener.authentication "mtls" }}
 listener.name.{{ $name }}.ssl.client.auth=required
+{{- if $values.authorization.enabled }}
+{{- $_ := set $config (printf "listener.name.%s.ssl.principal.mapping.rules" $name) (include "ottla.clientMappingRules" (list $values $name)) }}
+{{- end }}
 {{- else if eq $listener.authentication "scram" }}
 listener.name.{{ $name }}.sasl.enabled.mechanisms=SCRAM-SHA-512
 {{- end }}
@@ -88,34 +92,63 @@ ottla.registry.listener=none
 remote.log.storage.system.enable=true
 ottla.remote.storage={{ include "ottla.propertyValue" . }}
 {{- end }}
-{{- range $key, $value := $values.config }}
+{{- range $key, $value := $config }}
 {{- if not (kindIs "invalid" $value) }}
 {{ $key }}={{ include "ottla.propertyValue" $value }}
 {{- end }}
 {{- end }}
 {{- end }}
 
-{{/* The keys that depend on the number of pods. A change restarts nothing, and applies at a pod's next start. */}}
+{{/* The keys that depend on the number of pods. They are in the ConfigMap, so a change restarts nothing, and applies at a pod's next start. */}}
 {{- define "ottla.sizeConfig" -}}
 {{- $brokers := int .Values.brokers.replicas -}}
 {{- $controllers := list . "-controller" .Values.controllers.replicas ":9093" -}}
 {{- if not .Values.controllers.dedicated -}}
   {{- $controllers = list . "" (min $brokers .Values.controllers.replicas) ":9093" -}}
 {{- end -}}
-controller.quorum.bootstrap.servers={{ include "ottla.hosts" $controllers }}
-{{- range $key, $value := dict "default.replication.factor" (min $brokers 3) "min.insync.replicas" (ternary 2 1 (ge $brokers 3)) }}
-{{- if kindIs "invalid" (index $.Values.config $key) }}
-{{ $key }}={{ $value }}
-{{- end }}
-{{- end }}
+controller.quorum.bootstrap.servers: {{ include "ottla.hosts" $controllers | quote }}
+default.replication.factor: {{ min $brokers 3 | quote }}
+min.insync.replicas: {{ ternary 2 1 (ge $brokers 3) | quote }}
 {{- end }}
 
-{{/* Formats a value as text. Helm reads every number as a float, and would print a million as 1e+06. */}}
+{{/* The keys that extraEnv sets, each followed by a space. */}}
+{{- define "ottla.envKeys" -}}
+{{- range .Values.extraEnv -}}
+{{- if hasPrefix "KAFKA_" .name }}{{ .name | trimPrefix "KAFKA_" | trimPrefix "CFG_" | lower | replace "_" "." }} {{ end -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+The mapping rules of a client listener with mutual TLS. Takes the values and the listener's name. The nodes' subject is a super user, but
+only the inter-node CA may vouch for it, so a client with that subject gets another name. So does one whose subject contains it, if
+other rules could shorten it.
+*/}}
+{{- define "ottla.clientMappingRules" -}}
+{{- $values := index . 0 -}}
+{{- $key := "ssl.principal.mapping.rules" -}}
+{{- $rules := index $values.config (printf "listener.name.%s.%s" (index . 1) $key) | default (index $values.config $key) | default "DEFAULT" -}}
+{{- $subject := regexQuoteMeta $values.tls.interNode.subject | replace "/" "\\/" -}}
+{{- if ne (toString $rules) "DEFAULT" }}{{ $subject = printf "(.*[,+=])?%s([,+].*)?" (replace "=" "\\\\?=" $subject) }}{{ end -}}
+RULE:(?is)^{{ $subject }}$/client:$0/,{{ include "ottla.plainValue" $rules }}
+{{- end }}
+
+{{/*
+Formats a value as text. Helm reads every number as a float, and would print a million as 1e+06. A float has about 16 digits, and the
+largest 64-bit integer is rounded up to one that no longer fits.
+*/}}
 {{- define "ottla.plainValue" -}}
-{{- if and (kindIs "float64" .) (eq (floor .) .) -}}
-{{ int64 . }}
+{{- if kindIs "slice" . -}}
+{{ range $index, $item := . }}{{ if $index }},{{ end }}{{ include "ottla.plainValue" $item }}{{ end }}
+{{- else if and (kindIs "float64" .) (eq (floor .) .) -}}
+  {{- $digits := printf "%.0f" . -}}
+  {{- if not (regexMatch "^-?([0-9]{1,15}0*|9223372036854775808)$" $digits) -}}
+    {{- if or (ge . 9007199254740992.0) (le . -9007199254740992.0) -}}
+      {{- fail (printf "config has a number near %s, which Helm may have rounded: write it in quotes" $digits) -}}
+    {{- end -}}
+  {{- end -}}
+{{ ternary "9223372036854775807" $digits (eq $digits "9223372036854775808") }}
 {{- else -}}
-{{ ternary (join "," .) (toString .) (kindIs "slice" .) }}
+{{ toString . }}
 {{- end -}}
 {{- end }}
 

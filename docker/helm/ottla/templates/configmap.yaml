@@ -3,11 +3,16 @@ kind: ConfigMap
 metadata:
   {{- include "ottla.metadata" (list . "") | nindent 2 }}
 data:
-  {{- $sets := (include "ottla.sets" . | fromYaml).sets }}
-  {{- range $sets }}
-  {{ .role }}.properties: |
-    {{- include "ottla.sizeConfig" $ | nindent 4 }}
-    {{- include "ottla.config" (list $ .role) | nindent 4 }}
+  {{- include "ottla.sizeConfig" . | nindent 2 }}
+  {{- /* Pods of a chart version that kept the whole configuration here need their file until they are replaced. */}}
+  {{- $name := include "ottla.name" . }}
+  {{- $current := (lookup "v1" "ConfigMap" .Release.Namespace $name).data | default dict }}
+  {{- with pick $current "broker.properties" "controller.properties" }}
+  {{- $isMounted := false }}
+  {{- range (lookup "v1" "Pod" $.Release.Namespace "").items }}
+  {{- $isMounted = or $isMounted (hasKey (.metadata.annotations | default dict) "ottla.io/config-checksum") }}
+  {{- end }}
+  {{- if $isMounted }}{{ toYaml . | nindent 2 }}{{ end }}
   {{- end }}
   {{- /* A cluster is founded only if none of these pods has data. */}}
   hosts: |

@@ -1,4 +1,5 @@
 {{- $name := include "ottla.name" . }}
+{{- $envKeys := include "ottla.envKeys" . | splitList " " }}
 {{- range (include "ottla.sets" . | fromYaml).sets }}
 {{- $set := index $.Values .key }}
 {{- $isBroker := eq .role "broker" }}
@@ -35,7 +36,9 @@ spec:
       labels:
         {{- merge (dict) $selector $set.podLabels $.Values.commonLabels | toYaml | nindent 8 }}
       annotations:
-        ottla.io/config-checksum: {{ include "ottla.config" (list $ .role) | sha256sum | quote }}
+        {{- /* Each revision carries its own configuration, so a pod that an update has not reached restarts with the old one. */}}
+        ottla.io/config: |
+          {{- include "ottla.config" (list $ .role) | nindent 10 }}
         {{- if $isBroker }}
         {{- /* Ports and Service types are read only at startup. */}}
         ottla.io/external: {{ ternary (printf "%s/%d/%d" $external.type (int $external.port) (int $external.firstNodePort)) "none" $isExternal }}
@@ -89,6 +92,13 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             {{- include "ottla.profileEnv" $ | nindent 12 }}
+            {{- range $key := include "ottla.sizeConfig" $ | fromYaml | keys | sortAlpha }}
+            {{- $variable := print "KAFKA_" (upper $key | replace "." "_") }}
+            {{- if and (kindIs "invalid" (index $.Values.config $key)) (not (has $key $envKeys)) }}
+            - name: {{ $variable }}
+              valueFrom: {configMapKeyRef: {name: {{ $name }}, key: {{ $key }}}}
+            {{- end }}
+            {{- end }}
             {{- with $.Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           {{- if and $isBroker $.Values.tieredStorage.secretName }}
           envFrom:
@@ -124,9 +134,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
-          {{- /* Rolling updates and the disruption budget wait for this. */}}
+          {{- /* Rolling updates and the disruption budget wait for this. Without a quorum, brokers must stay in the bootstrap Services. */}}
           readinessProbe:
-            httpGet: {path: /caught-up, port: metrics}
+            httpGet: {path: "/caught-up?quorum=optional", port: metrics}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
@@ -154,12 +164,16 @@ spec:
         - name: tmp
           emptyDir: {}
         - name: config
-          configMap:
-            name: {{ $name }}
-            items:
-              - {key: {{ .role }}.properties, path: server.properties}
-              - {key: hosts, path: hosts}
-              - {key: profile.properties, path: profiles/node.properties}
+          projected:
+            sources:
+              - downwardAPI:
+                  items:
+                    - {path: server.properties, fieldRef: {fieldPath: "metadata.annotations['ottla.io/config']"}}
+              - configMap:
+                  name: {{ $name }}
+                  items:
+                    - {key: hosts, path: hosts}
+                    - {key: profile.properties, path: profiles/node.properties}
         {{- range $dir, $secret := $secrets }}
         - name: tls-{{ $dir }}
           secret: {secretName: {{ quote $secret }}}

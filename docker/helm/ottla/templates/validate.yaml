@@ -89,6 +89,13 @@
     {{- fail (printf "extraEnv must not set %s, which the chart manages: see %s in its values" .name (get $managed $key)) }}
   {{- end }}
 {{- end }}
+{{- range $name, $listener := $listeners }}
+  {{- range $key := list "ssl.principal.mapping.rules" (printf "listener.name.%s.ssl.principal.mapping.rules" $name) }}
+    {{- if and $values.authorization.enabled (eq $listener.authentication "mtls") (has $key (include "ottla.envKeys" $ | splitList " ")) }}
+      {{- fail (printf "extraEnv must not set %s, because the chart adds a rule that protects the nodes' subject: set it in config" $key) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 {{- range $key, $value := $values.config }}
   {{- with get $managed $key }}
     {{- fail (printf "config must not set %s, which the chart manages: see %s in its values" $key .) }}

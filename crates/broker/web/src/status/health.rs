@@ -4,6 +4,8 @@ use std::path::Path;
 
 use node::Node;
 
+pub(super) const NO_CONTROLLER: &str = "no active controller is known";
+
 /// Names a log directory, with its path only if the caller may see it.
 fn directory(path: &Path, shows_paths: bool) -> String {
     if shows_paths { format!("log directory {}", path.display()) } else { "a log directory".to_owned() }
@@ -33,7 +35,7 @@ pub(super) fn reasons(node: Option<&Node>, shows_paths: bool) -> Vec<String> {
         reasons.push("the broker is stopping".to_owned());
     }
     if node.controller.leader().is_none() {
-        reasons.push("no active controller is known".to_owned());
+        reasons.push(NO_CONTROLLER.to_owned());
     }
     let is_fenced =
         || node.live.applied_image().broker(node.node_id).is_none_or(|registered| registered.fenced);

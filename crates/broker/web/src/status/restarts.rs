@@ -33,6 +33,7 @@ const HEARTBEAT_WAIT_MAX: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(super) struct RestartChecks {
     caught_up: SharedCheck,
+    without_quorum: SharedCheck,
     safe_to_stop: SharedCheck,
     peers: Peers,
 }
@@ -41,6 +42,23 @@ impl RestartChecks {
     /// Checks that a ready node provides all the redundancy that is expected of it.
     pub(super) async fn caught_up(&self, node: &Arc<Node>) -> Arc<Verdict> {
         self.caught_up.run(async { caught_up(node).await.unwrap_or_else(Verdict::refusal) }).await
+    }
+
+    /// Like [`Self::caught_up`], but judges a broker by its last metadata while the cluster has no active controller. It still
+    /// serves clients then, and a failed readiness probe would take it out of their load balancer.
+    pub(super) async fn caught_up_or_without_quorum(&self, node: &Arc<Node>) -> Arc<Verdict> {
+        let evaluation = async {
+            let Err(error) = synchronize(node, SYNC_TIMEOUT).await else {
+                return applied_verdict(node).await;
+            };
+            if !node.is_broker() || !node.is_registered() || self.peers.any_has_controller(node).await {
+                return Err(unconfirmed(&error));
+            }
+            let mut verdict = applied_verdict(node).await?;
+            verdict.warnings.push(unconfirmed(&error));
+            Ok(verdict)
+        };
+        self.without_quorum.run(async { evaluation.await.unwrap_or_else(Verdict::refusal) }).await
     }
 
     /// Checks that the partitions and the quorum stay available without this node.
@@ -53,6 +71,11 @@ impl RestartChecks {
 
 async fn caught_up(node: &Arc<Node>) -> Result<Verdict, Remark> {
     synchronize(node, SYNC_TIMEOUT).await.map_err(|error| unconfirmed(&error))?;
+    applied_verdict(node).await
+}
+
+/// Returns whether the node is caught up according to the metadata that it has applied.
+async fn applied_verdict(node: &Arc<Node>) -> Result<Verdict, Remark> {
     let (image, me) = (node.live.applied_image(), node.node_id);
     if image.broker(me).is_some_and(|broker| node.is_broker() && broker.in_controlled_shutdown) {
         return Err(Remark::new("the broker is stopping"));

@@ -146,8 +146,14 @@ async fn readyz(State(state): State<Arc<HttpState>>, request: Request) -> Respon
 
 async fn caught_up(State(state): State<Arc<HttpState>>, request: Request) -> Response {
     let shows_names = check_access(&state, &request).is_ok();
-    let unready = health::reasons(state.node(), shows_names);
+    let mut unready = health::reasons(state.node(), shows_names);
+    let needs_quorum =
+        !request.uri().query().unwrap_or_default().split('&').any(|it| it == "quorum=optional");
+    unready.retain(|reason| needs_quorum || reason != health::NO_CONTROLLER);
     let remarks = match state.shared_node().filter(|_| unready.is_empty()) {
+        Some(node) if !needs_quorum => {
+            state.restarts.caught_up_or_without_quorum(node).await.render(shows_names)
+        }
         Some(node) => state.restarts.caught_up(node).await.render(shows_names),
         None => (unready, Vec::new()),
     };

@@ -1,19 +1,24 @@
-//! Asks other brokers whether they replicate. The ISR does not show that: it shrinks late, and never in an idle partition.
+//! Asks other brokers about their state. The ISR does not show whether they replicate: it shrinks late, and never in an idle partition.
 
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use health::{NODE_REPORT_TAG, NodeReport, checks};
 use model::BrokerId;
-use network::peer::{PeerClient, PeerPool};
-use node::Node;
+use network::peer::{NODE_SOFTWARE_NAME, PeerClient, PeerPool};
+use node::{CUT_OFF_TAG, Node};
 use protocol::Bytes;
+use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
 
 /// The first version of DescribeLogDirs with tagged fields.
 const VERSION: i16 = 2;
+/// The same for ApiVersions.
+const API_VERSIONS_VERSION: i16 = 3;
+/// Number of brokers that are asked whether they have a controller.
+const WITNESSES_MAX: usize = 5;
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
@@ -22,9 +27,7 @@ pub(super) struct Peers(OnceLock<PeerPool>);
 impl Peers {
     /// Returns those of `brokers` that do not respond, or that cannot fetch from one of their leaders.
     pub(super) async fn cut_off(&self, node: &Node, brokers: BTreeSet<BrokerId>) -> BTreeSet<BrokerId> {
-        let pool = self.0.get_or_init(|| {
-            node.live.broker_pool(&format!("broker-{}-restart-check", node.node_id), TIMEOUT)
-        });
+        let pool = self.pool(node);
         let mut probes = Vec::new();
         for id in brokers {
             let client = pool.broker(&node.image(), id);
@@ -37,6 +40,31 @@ impl Peers {
         }
         join_all(probes).await.into_iter().flatten().collect()
     }
+
+    /// Returns whether another broker knows an active controller, so that only this node has lost it.
+    pub(super) async fn any_has_controller(&self, node: &Node) -> bool {
+        let image = node.image();
+        let others = image.brokers().filter(|broker| broker.id != node.node_id && !broker.fenced);
+        let clients = others.filter_map(|broker| self.pool(node).broker(&image, broker.id));
+        let probes: Vec<_> = clients.take(WITNESSES_MAX).map(has_controller).collect();
+        join_all(probes).await.contains(&true)
+    }
+
+    fn pool(&self, node: &Node) -> &PeerPool {
+        self.0
+            .get_or_init(|| node.live.broker_pool(&format!("broker-{}-restart-check", node.node_id), TIMEOUT))
+    }
+}
+
+async fn has_controller(client: Arc<PeerClient>) -> bool {
+    let mut request = ApiVersionsRequest {
+        client_software_name: NODE_SOFTWARE_NAME.into(),
+        client_software_version: env!("CARGO_PKG_VERSION").into(),
+        ..ApiVersionsRequest::default()
+    };
+    request.unknown_tags.push(CUT_OFF_TAG, Bytes::new());
+    let response = client.send(API_VERSIONS_VERSION, &request).await;
+    response.is_ok_and(|response| response.unknown_tags.get(CUT_OFF_TAG).is_none())
 }
 
 /// A broker that responds without a report, because of its release or an ACL, counts as replicating.
