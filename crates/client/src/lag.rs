@@ -1,4 +1,4 @@
-//! Consumer lag, in records and in time.
+//! The lag of groups of every kind, in records and in time. Deleted records do not count.
 
 mod timestamps;
 
@@ -7,10 +7,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use model::ErrorCode;
+use protocol::messages::describe_share_group_offsets::DescribeShareGroupOffsetsResponseTopic;
 
-use crate::admin::Wait;
-use crate::admin::groups::{self, GroupOffset};
 use crate::admin::offsets::{self, Listed, OffsetSpec, Wanted};
+use crate::admin::{Wait, groups, shares};
 use crate::{ClientError, Cluster, now_ms};
 
 /// A group's position in one partition.
@@ -18,6 +18,8 @@ use crate::{ClientError, Cluster, now_ms};
 pub struct PartitionLag {
     pub topic: String,
     pub partition: i32,
+    /// The offset from which lag counts: the committed one, unless records after it are deleted or, in a share group,
+    /// finished. [`measure_with_commits`] also returns the offset as it is stored.
     pub committed: i64,
     pub end: i64,
     /// Age of the next record to read; 0 if only transaction markers are left.
@@ -56,7 +58,20 @@ impl GroupLag {
     }
 }
 
-/// Measures a group's lag in every partition for which it has committed an offset.
+/// A group's stored progress in one partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Commit {
+    pub topic: String,
+    pub partition: i32,
+    /// The committed offset, or a share group's start offset. −1 if the broker could not describe the partition.
+    pub offset: i64,
+    /// The number of a share group's unfinished records, if the broker reports it.
+    unfinished: Option<i64>,
+    error: ErrorCode,
+}
+
+/// Measures a group's lag in every partition for which it has committed an offset, or has a start offset.
 ///
 /// # Errors
 /// The coordinator or a partition leader fails or refuses.
@@ -70,13 +85,23 @@ pub async fn measure_all(
     groups: &[&str],
     wait: Wait,
 ) -> Vec<Result<GroupLag, ClientError>> {
-    let committed = groups::offsets_of_all(cluster, groups, wait).await;
-    let partitions = partitions_of(&committed);
-    let ends = end_offsets(cluster, partitions, wait).await;
-    let mut lags: Vec<_> = committed.iter().map(|committed| in_records(committed, &ends)).collect();
+    let measured = measure_with_commits(cluster, groups, wait).await;
+    measured.into_iter().map(|measured| measured.map(|(lag, _)| lag)).collect()
+}
+
+/// Like [`measure_all`], and also returns the [`Commit::offset`] of each of a group's partitions, in the same order.
+pub async fn measure_with_commits(
+    cluster: &Cluster,
+    groups: &[&str],
+    wait: Wait,
+) -> Vec<Result<(GroupLag, Vec<i64>), ClientError>> {
+    let commits = commits(cluster, groups, wait).await;
+    let partitions = commits.iter().flatten().flatten().map(|found| (found.topic.as_str(), found.partition));
+    let logs = log_ranges(cluster, partitions.collect(), wait).await;
+    let mut lags: Vec<_> = commits.iter().map(|commits| in_records(commits, &logs)).collect();
     let ages = ages(cluster, &lags, wait).await;
     for lag in &mut lags {
-        let aged = lag.iter_mut().flat_map(|lag| &mut lag.partitions).try_for_each(|partition| {
+        let aged = lag.iter_mut().flat_map(|(lag, _)| &mut lag.partitions).try_for_each(|partition| {
             let age = ages.get(&(partition.topic.clone(), partition.partition, partition.committed));
             partition.behind_ms = age.cloned().transpose()?.unwrap_or(0);
             Ok(())
@@ -88,6 +113,54 @@ pub async fn measure_all(
     lags
 }
 
+/// Returns the stored progress of groups of any kind, in input order, each sorted by topic and partition.
+pub async fn commits(
+    cluster: &Cluster,
+    groups: &[&str],
+    wait: Wait,
+) -> Vec<Result<Vec<Commit>, ClientError>> {
+    let commit = |found: groups::GroupOffset| Commit {
+        topic: found.topic,
+        partition: found.partition,
+        offset: found.offset,
+        unfinished: None,
+        error: ErrorCode::None,
+    };
+    let committed = groups::offsets_of_all(cluster, groups, wait).await.into_iter();
+    let mut all: Vec<Commits> = committed.map(|found| Ok(found?.into_iter().map(commit).collect())).collect();
+    let is_unknown = |error: &ClientError| error.code() == Some(ErrorCode::GroupIdNotFound);
+    // A group that has committed nothing may be a share group.
+    let (names, results): (Vec<&str>, Vec<&mut Commits>) = (groups.iter().copied().zip(&mut all))
+        .filter(|(_, commits)| commits.as_ref().map_or_else(is_unknown, Vec::is_empty))
+        .unzip();
+    for (result, described) in results.into_iter().zip(shares::offsets_of_all(cluster, &names, wait).await) {
+        match described {
+            Ok(topics) if topics.is_empty() => {}
+            Ok(topics) => *result = Ok(share_commits(&topics)),
+            Err(ClientError::UnsupportedVersion { .. }) => {}
+            Err(error) if is_unknown(&error) || error.code() == Some(ErrorCode::UnsupportedVersion) => {}
+            Err(error) => *result = Err(error),
+        }
+    }
+    all
+}
+
+fn share_commits(topics: &[DescribeShareGroupOffsetsResponseTopic]) -> Vec<Commit> {
+    let mut commits = Vec::new();
+    for topic in topics {
+        let started = topic.partitions.iter().filter(|it| it.start_offset >= 0 || it.error_code != 0);
+        commits.extend(started.map(|partition| Commit {
+            topic: topic.topic_name.to_string(),
+            partition: partition.partition_index,
+            offset: partition.start_offset,
+            unfinished: Some(partition.lag).filter(|lag| *lag >= 0),
+            error: ErrorCode::from_code(partition.error_code),
+        }));
+    }
+    commits.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+    commits
+}
+
 /// The end offset of each partition, by topic and index.
 pub type EndOffsets<'a> = BTreeMap<(&'a str, i32), Result<Listed, ClientError>>;
 
@@ -97,39 +170,73 @@ pub async fn end_offsets<'a>(
     partitions: BTreeSet<(&'a str, i32)>,
     wait: Wait,
 ) -> EndOffsets<'a> {
+    list(cluster, partitions, OffsetSpec::Latest, wait).await
+}
+
+/// The offsets from each partition's log start offset to its end, by topic and index.
+pub type LogRanges<'a> = BTreeMap<(&'a str, i32), Result<Range<i64>, ClientError>>;
+
+/// Looks up the start and end offsets of `partitions`.
+pub async fn log_ranges<'a>(
+    cluster: &Cluster,
+    partitions: BTreeSet<(&'a str, i32)>,
+    wait: Wait,
+) -> LogRanges<'a> {
+    let ends = end_offsets(cluster, partitions, wait).await;
+    // A leader that has failed is not waited for twice.
+    let available = ends.iter().filter(|(_, end)| end.is_ok()).map(|(id, _)| *id).collect();
+    let mut starts = list(cluster, available, OffsetSpec::Earliest, wait).await;
+    let ranges = ends.into_iter().map(|(id, end)| {
+        let start = starts.remove(&id).transpose();
+        (id, end.and_then(|end| Ok(start?.map_or(0, |start| start.offset)..end.offset)))
+    });
+    ranges.collect()
+}
+
+async fn list<'a>(
+    cluster: &Cluster,
+    partitions: BTreeSet<(&'a str, i32)>,
+    spec: OffsetSpec,
+    wait: Wait,
+) -> EndOffsets<'a> {
     let wanted: Vec<Wanted> =
-        partitions.iter().map(|(topic, index)| Wanted::new(topic, *index, OffsetSpec::Latest)).collect();
-    let ends = offsets::list_with(cluster, &wanted, wait).await;
-    partitions.into_iter().zip(ends).collect()
+        partitions.iter().map(|(topic, index)| Wanted::new(topic, *index, spec)).collect();
+    let listed = offsets::list_with(cluster, &wanted, wait).await;
+    partitions.into_iter().zip(listed).collect()
 }
 
-type Committed = Result<Vec<GroupOffset>, ClientError>;
+type Commits = Result<Vec<Commit>, ClientError>;
+type Measured = Result<(GroupLag, Vec<i64>), ClientError>;
 
-fn partitions_of(committed: &[Committed]) -> BTreeSet<(&str, i32)> {
-    committed.iter().flatten().flatten().map(|found| (found.topic.as_str(), found.partition)).collect()
-}
-
-fn in_records(committed: &Committed, ends: &EndOffsets<'_>) -> Result<GroupLag, ClientError> {
-    let mut partitions = Vec::new();
-    for found in committed.as_ref().map_err(Clone::clone)? {
-        let end = match ends.get(&(found.topic.as_str(), found.partition)) {
-            Some(Ok(end)) => end.offset,
+fn in_records(commits: &Commits, logs: &LogRanges<'_>) -> Measured {
+    let (mut partitions, mut stored) = (Vec::new(), Vec::new());
+    for Commit { topic, partition, offset, unfinished, error } in commits.as_ref().map_err(Clone::clone)? {
+        let Range { start, end } = match logs.get(&(topic.as_str(), *partition)) {
+            Some(Ok(log)) => log.clone(),
             Some(Err(error)) if error.code() != Some(ErrorCode::UnknownTopicOrPartition) => {
                 return Err(error.clone());
             }
             // The offsets of a deleted topic remain for a while.
             _ => continue,
         };
-        let (topic, partition, committed) = (found.topic.clone(), found.partition, found.offset);
-        partitions.push(PartitionLag { topic, partition, committed, end, behind_ms: 0 });
+        ClientError::check(error.code(), None, || format!("the start offset in {topic}-{partition}"))?;
+        let committed = unfinished.map_or(*offset, |count| end - count).max(*offset).max(start);
+        partitions.push(PartitionLag {
+            topic: topic.clone(),
+            partition: *partition,
+            committed,
+            end,
+            behind_ms: 0,
+        });
+        stored.push(*offset);
     }
-    Ok(GroupLag { partitions })
+    Ok((GroupLag { partitions }, stored))
 }
 
 /// Returns the age of the next record to read, by topic, partition and committed offset, wherever a group has lag.
 async fn ages(
     cluster: &Cluster,
-    lags: &[Result<GroupLag, ClientError>],
+    lags: &[Measured],
     wait: Wait,
 ) -> BTreeMap<(String, i32, i64), Result<i64, ClientError>> {
     let ranges = unread_ranges(lags);
@@ -143,9 +250,9 @@ async fn ages(
 }
 
 /// Returns the distinct ranges of offsets that groups have yet to read.
-fn unread_ranges(lags: &[Result<GroupLag, ClientError>]) -> Vec<(&str, i32, Range<i64>)> {
+fn unread_ranges(lags: &[Measured]) -> Vec<(&str, i32, Range<i64>)> {
     let behind =
-        lags.iter().flatten().flat_map(|lag| &lag.partitions).filter(|partition| partition.lag() > 0);
+        lags.iter().flatten().flat_map(|(lag, _)| &lag.partitions).filter(|partition| partition.lag() > 0);
     let distinct: BTreeSet<_> =
         behind.map(|it| (it.topic.as_str(), it.partition, it.committed, it.end)).collect();
     distinct.into_iter().map(|(topic, partition, start, end)| (topic, partition, start..end)).collect()

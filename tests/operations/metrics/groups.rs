@@ -144,6 +144,11 @@ fn lag_is_reported_for_partitions_that_the_coordinator_does_not_lead() {
             samples.get("kafka_consumergroup_lag", &partition) == Some(2.0)
                 && samples.get("ottla_group_lag_seconds", &partition).is_some_and(|seconds| seconds > 0.0)
         });
+        cluster.ottla(&["topic", "trim", topic, "--before", "2", "--yes"]).succeeds();
+        until("the deleted record is not lag", || {
+            let samples = Samples::parse(&get(([127, 0, 0, 1], port).into(), "/metrics").body);
+            samples.get("kafka_consumergroup_lag", &partition) == Some(1.0)
+        });
     }
 }
 

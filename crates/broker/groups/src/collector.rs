@@ -1,4 +1,4 @@
-//! Consumer groups as `kafka_exporter` tells of them, and how far behind they are in time.
+//! Metrics of all kinds of groups, named as by `kafka_exporter`, and their lag in time.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use node::Node;
 use timebase::Now;
 
 use crate::Groups;
-use crate::lag::{LagMeter, Lookups};
+use crate::lag::{LagMeter, Lookups, add_share_positions};
 
 #[derive(Debug)]
 pub(crate) struct GroupCollector {
@@ -32,12 +32,13 @@ impl Collector for GroupCollector {
             return;
         }
         let node = &*self.service.node;
-        let groups = self.service.coordinator.snapshot(usize::MAX);
+        let mut groups = self.service.coordinator.snapshot(usize::MAX);
         collect_counts(&groups, families);
         collect_types(&groups, families);
         let rebalances = self.service.coordinator.rebalances();
         families.set(catalog::CLASSIC_REBALANCES, &[], rebalances.classic());
         families.set(catalog::CONSUMER_REBALANCES, &[], rebalances.consumer());
+        add_share_positions(node, self.service.share_positions.get(), &mut groups);
         let image = node.image();
         let mut lookups = self.lag.begin(node, &image, &groups, now);
         let coordinator = node.node_id.to_string();
@@ -119,12 +120,10 @@ fn collect_offsets(
         let sum = sums.entry(topic).or_default();
         // Clients may commit any number.
         sum.offsets = sum.offsets.saturating_add(committed.0);
-        let Some((end, seconds)) =
-            lookups.position(node, image, &group.group_id, (topic, *index), *committed)
+        let Some((lag, seconds)) = lookups.lag(node, image, &group.group_id, (topic, *index), *committed)
         else {
             continue;
         };
-        let lag = end.0.saturating_sub(committed.0).max(0);
         sum.lag = Some(sum.lag.unwrap_or(0).saturating_add(lag));
         families.set(catalog::GROUP_LAG, &labels, lag);
         if let Some(seconds) = seconds {

@@ -3,11 +3,14 @@
 mod end_history;
 
 use std::collections::{BTreeSet, HashMap};
+use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::group::GroupSnapshot;
+use futures_util::future::BoxFuture;
+use futures_util::{StreamExt as _, stream};
 use metadata::MetadataImage;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, TimestampType};
 use model::{LeaderEpoch, Millis, Offset, TopicPartition};
@@ -19,13 +22,46 @@ use end_history::EndHistory;
 
 /// Records whose timestamps are looked up in one measurement. The others wait for a later one.
 const LOOKUPS_MAX: usize = 1000;
-/// How long a measurement waits for the end offsets of partitions that have no replica on this broker.
+/// How long a measurement waits for other brokers: once for the positions of share groups, and once for end offsets.
 const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
+/// Share groups whose positions are read concurrently.
+const SHARE_GROUPS_AT_ONCE: usize = 64;
 /// Consecutive transaction markers that are skipped in search of the next record.
 const MARKERS_MAX: usize = 16;
 
 /// The timestamps of the records that groups have to read next, by group, topic and partition. Known for one offset.
 type Timestamps = HashMap<(Arc<str>, Arc<str>, i32), (Offset, NextBatch)>;
+
+/// Offsets by topic and partition.
+pub type Positions = Vec<(Arc<str>, i32, Offset)>;
+
+/// Reads the positions of share groups, which commit no offsets.
+pub trait SharePositions: fmt::Debug + Send + Sync {
+    /// Returns the equivalent of the group's committed offsets, sorted, or `None` if one of them is unavailable.
+    fn positions<'a>(&'a self, group_id: &'a str) -> BoxFuture<'a, Option<Positions>>;
+}
+
+/// Fills in the offsets of the share groups among `groups`. Blocks while it asks the share coordinators.
+pub(crate) fn add_share_positions(
+    node: &Node,
+    source: Option<&Arc<dyn SharePositions>>,
+    groups: &mut [GroupSnapshot],
+) {
+    let Some(source) = source else { return };
+    let shares = stream::iter(groups.iter_mut().filter(|group| group.group_type == "share"));
+    let read = shares.for_each_concurrent(SHARE_GROUPS_AT_ONCE, |group| async move {
+        let positions = source.positions(&group.group_id).await;
+        group.offsets = positions.unwrap_or_default();
+    });
+    wait_for(node, read);
+}
+
+/// Blocks until other brokers have responded, or [`LEADERS_TIMEOUT`] has passed.
+fn wait_for<T>(node: &Node, responses: impl Future<Output = T>) -> Option<T> {
+    let timed = async { tokio::time::timeout(LEADERS_TIMEOUT, responses).await.ok() };
+    // A timer must not outlive the runtime.
+    Handle::current().block_on(node.shutdown.run_until_cancelled(timed)).flatten()
+}
 
 /// The state that carries over from one measurement to the next.
 #[derive(Debug, Default)]
@@ -55,12 +91,12 @@ fn local_replica(node: &Node, image: &MetadataImage, topic: &str, index: i32) ->
     node.replicas.topic_by_id(topic.id)?.partition(index)
 }
 
-/// Asks the leaders for the end offsets of the partitions that `groups` read and that have no replica here.
+/// Asks the leaders for the start and end offsets of the partitions that `groups` read and that have no replica here.
 fn remote_ends(
     node: &Node,
     image: &MetadataImage,
     groups: &[GroupSnapshot],
-) -> Vec<(TopicPartition, Option<Offset>)> {
+) -> Vec<(TopicPartition, Option<Range<Offset>>)> {
     let offsets = groups.iter().flat_map(|group| &group.offsets);
     let remote = offsets.filter(|(topic, index, _)| local_replica(node, image, topic, *index).is_none());
     let wanted: BTreeSet<TopicPartition> = remote
@@ -69,16 +105,13 @@ fn remote_ends(
     if wanted.is_empty() {
         return Vec::new();
     }
-    let request = node.end_offsets.get(wanted.iter().cloned().collect());
-    let timed = async { tokio::time::timeout(LEADERS_TIMEOUT, request).await.ok() };
-    // A timer must not outlive the runtime.
-    let ends =
-        Handle::current().block_on(node.shutdown.run_until_cancelled(timed)).flatten().unwrap_or_default();
-    let with_end = |id: TopicPartition| {
-        let end = ends.get(&id).and_then(|end| end.ok());
-        (id, end)
+    let mut ranges =
+        wait_for(node, node.end_offsets.ranges(wanted.iter().cloned().collect())).unwrap_or_default();
+    let with_range = |id: TopicPartition| {
+        let range = ranges.remove(&id).and_then(Result::ok);
+        (id, range)
     };
-    wanted.into_iter().map(with_end).collect()
+    wanted.into_iter().map(with_range).collect()
 }
 
 /// One measurement. It reuses the timestamps of the last one for offsets that have not changed.
@@ -91,25 +124,29 @@ pub(crate) struct Lookups<'a> {
 }
 
 impl Lookups<'_> {
-    /// Returns a partition's end offset and, if it is known, the age in seconds of the group's next record.
-    pub(crate) fn position(
+    /// Returns the group's lag in offsets and, if it is known, the age in seconds of its next record. Deleted records do not count.
+    pub(crate) fn lag(
         &mut self,
         node: &Node,
         image: &MetadataImage,
         group: &Arc<str>,
         (topic, index): (&Arc<str>, i32),
         committed: Offset,
-    ) -> Option<(Offset, Option<f64>)> {
+    ) -> Option<(i64, Option<f64>)> {
         let Some(partition) = local_replica(node, image, topic, index) else {
             let id = TopicPartition { topic: Arc::clone(topic), partition: index };
-            let (end, since) = self.remote_ends.position(&id, committed)?;
-            return Some((end, since.map_or(Some(0.0), |since| seconds_since(since.0, self.now))));
+            let (unread, since) = self.remote_ends.position(&id, committed)?;
+            return Some((
+                length(&unread),
+                since.map_or(Some(0.0), |since| seconds_since(since.0, self.now)),
+            ));
         };
         let status = partition.status()?;
         let unread = committed.max(status.log_start_offset)..status.high_watermark;
         let key = (Arc::clone(group), Arc::clone(topic), index);
+        let lag = length(&unread);
         let seconds = if unread.is_empty() { Some(0.0) } else { self.lag_seconds(key, &partition, unread) };
-        Some((status.high_watermark, seconds))
+        Some((lag, seconds))
     }
 
     /// Returns the age of the first record in `unread`, or 0 if the range holds only transaction markers.
@@ -133,6 +170,10 @@ impl Lookups<'_> {
             NextBatch::OnlyMarkers { .. } => Some(0.0),
         }
     }
+}
+
+fn length(offsets: &Range<Offset>) -> i64 {
+    offsets.end.0.saturating_sub(offsets.start.0).max(0)
 }
 
 #[derive(Clone, Copy, Debug)]

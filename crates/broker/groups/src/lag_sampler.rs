@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use supervisor::Task;
 
 use crate::group_coordinator::GroupCoordinator;
-use crate::lag::{LagMeter, Lookups};
+use crate::lag::{LagMeter, Lookups, SharePositions, add_share_positions};
 
 /// A sample ends at about this many committed offsets, which bounds its time and memory.
 const OFFSETS_MAX: usize = 10_000;
@@ -45,21 +45,28 @@ impl LagSampler {
     }
 
     /// Starts a sample on a blocking thread, if one is due and the last one has finished.
-    pub(crate) fn tick(self: &Arc<Self>, node: &Arc<Node>, coordinator: &Arc<GroupCoordinator>) {
+    pub(crate) fn tick(
+        self: &Arc<Self>,
+        node: &Arc<Node>,
+        coordinator: &Arc<GroupCoordinator>,
+        shares: Option<Arc<dyn SharePositions>>,
+    ) {
         let now = clock::now();
         let is_first_due =
             self.first_timer.is_due(now) && self.recorder.try_lock().is_some_and(|it| it.is_empty());
         if self.timer.is_due(now) || is_first_due {
             let (sampler, node, coordinator) = (Arc::clone(self), Arc::clone(node), Arc::clone(coordinator));
             drop(file_work::begin(Task::restarted("lag-sampler"), move || {
-                sampler.sample(&node, &coordinator);
+                sampler.sample(&node, &coordinator, shares.as_ref());
             }));
         }
     }
 
-    fn sample(&self, node: &Node, coordinator: &GroupCoordinator) {
+    fn sample(&self, node: &Node, coordinator: &GroupCoordinator, shares: Option<&Arc<dyn SharePositions>>) {
         let Some(mut meter) = self.meter.try_lock() else { return };
-        let (groups, image, now) = (coordinator.snapshot(OFFSETS_MAX), node.image(), clock::now());
+        let mut groups = coordinator.snapshot(OFFSETS_MAX);
+        add_share_positions(node, shares, &mut groups);
+        let (image, now) = (node.image(), clock::now());
         let mut lookups = meter.begin(node, &image, &groups, now);
         // A lookup may open a log, which must not happen while the logs are being closed.
         let groups = groups.iter().take_while(|_| !node.shutdown.is_cancelled());
@@ -88,14 +95,12 @@ fn lag(
         if lag.topics.last() != Some(topic) {
             lag.topics.push(Arc::clone(topic));
         }
-        let Some((end, seconds)) =
-            lookups.position(node, image, &group.group_id, (topic, *index), *committed)
+        let Some((records, seconds)) = lookups.lag(node, image, &group.group_id, (topic, *index), *committed)
         else {
             // The sum of the other partitions would look like a recovery.
             lag.records = None;
             continue;
         };
-        let records = end.0.saturating_sub(committed.0).max(0);
         lag.records = lag.records.map(|sum| sum.saturating_add(records));
         if records > 0 {
             lag.behind_ms = lag.behind_ms.max(seconds.map(|seconds| (seconds * 1e3) as i64));

@@ -12,7 +12,7 @@ pub mod lag_sampler;
 pub mod replies;
 mod streams_topics;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
 use metadata::{MetadataDelta, MetadataImage};
@@ -26,6 +26,7 @@ use supervisor::spawn_restarting;
 
 use collector::GroupCollector;
 use group_coordinator::GroupCoordinator;
+pub use lag::{Positions, SharePositions};
 use lag_sampler::LagSampler;
 use streams_topics::StreamsTopics;
 
@@ -36,6 +37,7 @@ pub struct Groups {
     node: Arc<Node>,
     pub coordinator: Arc<GroupCoordinator>,
     pub lag_history: Arc<LagSampler>,
+    share_positions: OnceLock<Arc<dyn SharePositions>>,
     streams_topics: StreamsTopics,
 }
 
@@ -47,8 +49,14 @@ impl Groups {
             node: Arc::clone(node),
             coordinator,
             lag_history: LagSampler::new(),
+            share_positions: OnceLock::new(),
             streams_topics: StreamsTopics::default(),
         })
+    }
+
+    /// Includes share groups in the lag metrics and the lag history.
+    pub fn measure_share_groups_with(&self, positions: Arc<dyn SharePositions>) {
+        self.share_positions.get_or_init(|| positions);
     }
 }
 
@@ -75,7 +83,7 @@ impl Service for Groups {
                 self.coordinator.retry_loads(&self.node.image());
             }
             if self.node.is_broker() {
-                self.lag_history.tick(&self.node, &self.coordinator);
+                self.lag_history.tick(&self.node, &self.coordinator, self.share_positions.get().cloned());
             }
         })
     }

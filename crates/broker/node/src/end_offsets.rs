@@ -1,11 +1,12 @@
-//! Looks up the high watermarks of partitions, whichever broker leads them.
+//! Looks up the start and end offsets of partitions, whichever broker leads them.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use model::{BrokerId, ErrorCode, LeaderEpoch, Offset, TopicPartition};
 use network::peer::PeerPool;
 use protocol::Str;
@@ -18,6 +19,8 @@ use crate::live_configs::LiveConfigs;
 const LIST_OFFSETS_VERSION: i16 = 7;
 /// ListOffsets timestamp that requests the latest offset.
 const LATEST: i64 = -1;
+/// ListOffsets timestamp that requests the log start offset.
+const EARLIEST: i64 = -2;
 /// ListOffsets replica id of a consumer, which sees only committed records.
 const CONSUMER: i32 = -1;
 
@@ -32,6 +35,12 @@ pub struct EndOffsets {
 /// End offsets by partition. Partitions without a response are omitted.
 pub type Ends = BTreeMap<TopicPartition, Result<Offset, ErrorCode>>;
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Bound {
+    Start,
+    End(FetchIsolation),
+}
+
 impl EndOffsets {
     #[must_use]
     pub fn new(live: &Arc<LiveConfigs>, replicas: &Arc<ReplicaManager>) -> Self {
@@ -43,15 +52,28 @@ impl EndOffsets {
 
     /// Returns the partitions' high watermarks, with one request per leader.
     pub async fn get(&self, partitions: Vec<TopicPartition>) -> Ends {
-        self.visible(partitions, FetchIsolation::HighWatermark).await
+        self.visible(partitions, Bound::End(FetchIsolation::HighWatermark)).await
     }
 
     /// Like [`Self::get`], for the last stable offsets.
     pub async fn stable(&self, partitions: Vec<TopicPartition>) -> Ends {
-        self.visible(partitions, FetchIsolation::TxnCommitted).await
+        self.visible(partitions, Bound::End(FetchIsolation::TxnCommitted)).await
     }
 
-    async fn visible(&self, partitions: Vec<TopicPartition>, isolation: FetchIsolation) -> Ends {
+    /// Like [`Self::get`], for the offsets from the log start offset to the high watermark.
+    pub async fn ranges(
+        &self,
+        partitions: Vec<TopicPartition>,
+    ) -> BTreeMap<TopicPartition, Result<Range<Offset>, ErrorCode>> {
+        let (starts, ends) = join(self.visible(partitions.clone(), Bound::Start), self.get(partitions)).await;
+        let ranges = ends.into_iter().filter_map(|(id, end)| {
+            let range = starts.get(&id)?.and_then(|start| Ok(start..end?));
+            Some((id, range))
+        });
+        ranges.collect()
+    }
+
+    async fn visible(&self, partitions: Vec<TopicPartition>, bound: Bound) -> Ends {
         let image = self.live.image();
         let mut ends = Ends::new();
         let mut by_leader: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
@@ -59,48 +81,45 @@ impl EndOffsets {
             let leader = image.topic(&id.topic).and_then(|topic| topic.partition(id.partition)?.leader);
             match leader {
                 Some(leader) if leader == self.replicas.host().node_id => {
-                    let end = self.end_offset(&id, isolation);
+                    let end = self.local_offset(&id, bound);
                     ends.insert(id, end);
                 }
                 Some(leader) => by_leader.entry(leader).or_default().push(id),
                 None => drop(ends.insert(id, Err(ErrorCode::LeaderNotAvailable))),
             }
         }
-        let requested = by_leader
-            .into_iter()
-            .map(|(leader, partitions)| self.query_leader(leader, partitions, isolation));
+        let requested =
+            by_leader.into_iter().map(|(leader, partitions)| self.query_leader(leader, partitions, bound));
         ends.extend(join_all(requested).await.into_iter().flatten());
         ends
     }
 
-    fn end_offset(&self, id: &TopicPartition, isolation: FetchIsolation) -> Result<Offset, ErrorCode> {
+    fn local_offset(&self, id: &TopicPartition, bound: Bound) -> Result<Offset, ErrorCode> {
         let topic = self.replicas.topic(&id.topic);
         let partition = topic.and_then(|topic| topic.partition(id.partition));
         let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let offsets = partition.offsets(LeaderEpoch::NONE, clock::now());
-        let end = offsets.and_then(|offsets| offsets.known_upper_bound(isolation));
-        end.map_err(|error| error.error_code())
+        let offset = offsets.and_then(|offsets| match bound {
+            Bound::Start => Ok(offsets.log_start_offset),
+            Bound::End(isolation) => offsets.known_upper_bound(isolation),
+        });
+        offset.map_err(|error| error.error_code())
     }
 
-    async fn query_leader(
-        &self,
-        leader: BrokerId,
-        partitions: Vec<TopicPartition>,
-        isolation: FetchIsolation,
-    ) -> Ends {
+    async fn query_leader(&self, leader: BrokerId, partitions: Vec<TopicPartition>, bound: Bound) -> Ends {
         let mut topics: BTreeMap<Str, Vec<ListOffsetsPartition>> = BTreeMap::new();
         for id in &partitions {
             topics.entry(Str::from(&*id.topic)).or_default().push(ListOffsetsPartition {
                 partition_index: id.partition,
                 current_leader_epoch: LeaderEpoch::NONE.0,
-                timestamp: LATEST,
+                timestamp: if bound == Bound::Start { EARLIEST } else { LATEST },
                 ..ListOffsetsPartition::default()
             });
         }
         let topic = |(name, partitions)| ListOffsetsTopic { name, partitions, ..ListOffsetsTopic::default() };
         let request = ListOffsetsRequest {
             replica_id: CONSUMER,
-            isolation_level: i8::from(isolation == FetchIsolation::TxnCommitted),
+            isolation_level: i8::from(bound == Bound::End(FetchIsolation::TxnCommitted)),
             topics: topics.into_iter().map(topic).collect(),
             ..ListOffsetsRequest::default()
         };

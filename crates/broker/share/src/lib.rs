@@ -10,6 +10,7 @@ mod collector;
 mod dead_letters;
 mod findings;
 mod handlers;
+mod positions;
 pub mod share_coordinator;
 mod share_group_states;
 mod share_partitions;
@@ -58,7 +59,7 @@ impl Share {
         let states =
             ShareStates::new(config, Arc::clone(&coordinator), Arc::clone(live), Arc::clone(channel));
         let dead_letters = DeadLetters::new(Arc::clone(live), Arc::clone(replicas), Arc::clone(channel));
-        Arc::new(Self {
+        let share = Arc::new(Self {
             node: Arc::clone(node),
             groups: Arc::clone(&groups.coordinator),
             coordinator,
@@ -66,7 +67,9 @@ impl Share {
             partitions: Arc::new(SharePartitions::new(config, live, replicas)),
             dead_letters: Arc::new(dead_letters),
             initializing: Initializing::default(),
-        })
+        });
+        groups.measure_share_groups_with(share.clone());
+        share
     }
 }
 

@@ -11,11 +11,12 @@ use protocol::messages::delete_share_group_offsets::{
 };
 use protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
-    DescribeShareGroupOffsetsResponseTopic,
+    DescribeShareGroupOffsetsResponseGroup, DescribeShareGroupOffsetsResponseTopic,
 };
 use protocol::messages::share_group_describe::{DescribedGroup, ShareGroupDescribeRequest};
 
-use super::Answers;
+use super::coordinators::AtCoordinators;
+use super::{Answers, Wait};
 use crate::{ClientError, Cluster, CoordinatorKind};
 
 /// # Errors
@@ -38,20 +39,39 @@ pub async fn offsets(
     cluster: &Cluster,
     group: &str,
 ) -> Result<Vec<DescribeShareGroupOffsetsResponseTopic>, ClientError> {
-    let wanted = DescribeShareGroupOffsetsRequestGroup {
-        group_id: group.into(),
-        topics: None,
-        ..DescribeShareGroupOffsetsRequestGroup::default()
+    offsets_of_all(cluster, &[group], Wait::ForFailover).await.pop().unwrap_or_else(|| Ok(Vec::new()))
+}
+
+/// Like [`offsets`] for many groups, with requests that they share. Returns one result per group, in input order.
+pub async fn offsets_of_all(
+    cluster: &Cluster,
+    groups: &[&str],
+    wait: Wait,
+) -> Vec<Result<Vec<DescribeShareGroupOffsetsResponseTopic>, ClientError>> {
+    let api = AtCoordinators::<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponseGroup> {
+        kind: CoordinatorKind::Group,
+        version_max: i16::MAX,
+        request: |groups| {
+            let all_topics = |group_id| DescribeShareGroupOffsetsRequestGroup {
+                group_id,
+                topics: None,
+                ..DescribeShareGroupOffsetsRequestGroup::default()
+            };
+            DescribeShareGroupOffsetsRequest {
+                groups: groups.into_iter().map(all_topics).collect(),
+                ..DescribeShareGroupOffsetsRequest::default()
+            }
+        },
+        entries: |response| response.groups,
+        status: |group| (group.group_id.clone(), group.error_code),
     };
-    let request = DescribeShareGroupOffsetsRequest {
-        groups: vec![wanted],
-        ..DescribeShareGroupOffsetsRequest::default()
-    };
-    let response = cluster.send_to_coordinator(CoordinatorKind::Group, group, &request).await?;
-    let found = response.groups.into_iter().next();
-    let found = found.ok_or_else(|| ClientError::Invalid(format!("no response for group {group}")))?;
-    ClientError::check(found.error_code, found.error_message.as_deref(), || format!("share group {group}"))?;
-    Ok(found.topics)
+    let checked = api.ask(cluster, groups, wait).await.into_iter().map(|found| {
+        let (_, group) = found?;
+        let what = || format!("share group {}", group.group_id);
+        ClientError::check(group.error_code, group.error_message.as_deref(), what)?;
+        Ok(group.topics)
+    });
+    checked.collect()
 }
 
 /// Sets the start offsets of an empty group from `(topic, partition, offset)` entries. Results are keyed by

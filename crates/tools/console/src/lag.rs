@@ -1,10 +1,14 @@
-//! Groups' committed offsets and lag.
+//! The positions and lag of groups of every kind.
 
 mod unread;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use model::{BrokerId, ErrorCode, Uuid};
+use protocol::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
+    DescribeShareGroupOffsetsResponseGroup,
+};
 use protocol::messages::list_groups::ListGroupsRequest;
 use protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchResponseGroup,
@@ -12,18 +16,18 @@ use protocol::messages::offset_fetch::{
 
 use crate::answer::describe_error;
 use crate::ask::{Missing, all, each};
-use crate::offsets::{LATEST, PartitionKey, find};
+use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::Topology;
 use crate::user::User;
 
 /// The type of share groups, whose members do not commit offsets.
 pub(crate) const SHARE: &str = "share";
 
-/// A group that commits offsets.
+/// A group with its positions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Group {
     pub(crate) id: String,
-    /// `classic`, `consumer` or `streams`
+    /// `classic`, `consumer`, `share` or `streams`
     pub(crate) kind: String,
     pub(crate) state: String,
     pub(crate) coordinator: BrokerId,
@@ -36,8 +40,12 @@ pub(crate) struct Group {
 pub(crate) struct Position {
     pub(crate) topic: String,
     pub(crate) partition: i32,
-    /// Offset of the next record that the group will read.
+    /// The committed offset, or a share group's start offset. −1 if that is unavailable.
     pub(crate) committed: i64,
+    /// The number of a share group's unfinished records, if its coordinator reports it.
+    pub(crate) unfinished: Option<i64>,
+    /// The log start offset, or 0 if it is unknown.
+    pub(crate) start: i64,
     /// End offset. `None` if the leader does not respond or the topic is gone.
     pub(crate) end: Option<i64>,
     /// Timestamp of the group's first unread record.
@@ -45,8 +53,14 @@ pub(crate) struct Position {
 }
 
 impl Position {
+    /// Returns the offset from which lag counts. It skips deleted records, and as many as a share group has finished.
+    pub(crate) fn next(&self) -> i64 {
+        let finished = self.end.zip(self.unfinished).map_or(0, |(end, unfinished)| end - unfinished);
+        self.committed.max(self.start).max(finished)
+    }
+
     pub(crate) fn lag(&self) -> Option<i64> {
-        self.end.map(|end| (end - self.committed).max(0))
+        self.end.map(|end| (end - self.next()).max(0))
     }
 
     /// Returns the age of the oldest unread record, or 0 if there is none.
@@ -103,7 +117,7 @@ pub(crate) async fn groups(user: &User, brokers: &[BrokerId], missing: &mut Miss
     listed.into_values().collect()
 }
 
-/// Fetches the groups' committed offsets, the end offsets, and the timestamps of their first unread records.
+/// Like [`measured`], with the timestamps of the groups' first unread records.
 pub(crate) async fn positions(
     user: &User,
     topology: &Topology,
@@ -111,15 +125,28 @@ pub(crate) async fn positions(
     missing: &mut Missing,
 ) -> Vec<Group> {
     user.clear_stale_timestamps();
+    let mut groups = measured(user, topology, listed, missing).await;
+    unread::date(user, topology, &mut groups).await;
+    groups
+}
+
+/// Fetches the groups' committed offsets, and the start and end offsets of their partitions.
+pub(crate) async fn measured(
+    user: &User,
+    topology: &Topology,
+    listed: Vec<Listed>,
+    missing: &mut Missing,
+) -> Vec<Group> {
     let mut groups = committed(user, topology, listed, missing).await;
     let key = |position: &Position| (position.topic.clone(), position.partition);
     let partition_keys: BTreeSet<PartitionKey> =
         groups.iter().flat_map(|group| &group.positions).map(key).collect();
+    let starts = find(user, topology, partition_keys.clone(), EARLIEST, missing).await;
     let ends = find(user, topology, partition_keys, LATEST, missing).await;
     for position in groups.iter_mut().flat_map(|group| &mut group.positions) {
-        position.end = ends.get(&key(position)).copied();
+        position.start = starts.get(&key(position)).copied().unwrap_or(0);
+        position.end = ends.get(&key(position)).copied().filter(|_| position.committed >= 0);
     }
-    unread::date(user, topology, &mut groups).await;
     groups
 }
 
@@ -130,9 +157,8 @@ pub(crate) async fn committed(
     listed: Vec<Listed>,
     missing: &mut Missing,
 ) -> Vec<Group> {
-    let readers: Vec<Listed> = listed.into_iter().filter(|group| group.kind != SHARE).collect();
     let mut requested: BTreeMap<BrokerId, Vec<OffsetFetchRequestGroup>> = BTreeMap::new();
-    for group in &readers {
+    for group in listed.iter().filter(|group| group.kind != SHARE) {
         // `None` requests all topics.
         let wanted = OffsetFetchRequestGroup {
             group_id: (&*group.id).into(),
@@ -153,11 +179,63 @@ pub(crate) async fn committed(
             committed.insert(group.group_id.to_string(), group_positions(group, topology));
         }
     }
+    for group in share_offsets(user, &listed, missing).await {
+        committed.insert(group.group_id.to_string(), share_positions(&group, missing));
+    }
     let group = |Listed { id, kind, state, coordinator }| {
         let positions = committed.remove(&id).unwrap_or_default();
         Group { id, kind, state, coordinator, positions }
     };
-    readers.into_iter().map(group).collect()
+    listed.into_iter().map(group).collect()
+}
+
+/// Fetches the start offsets and lag of the share groups among `listed`.
+pub(crate) async fn share_offsets(
+    user: &User,
+    listed: &[Listed],
+    missing: &mut Missing,
+) -> Vec<DescribeShareGroupOffsetsResponseGroup> {
+    let mut requests: BTreeMap<BrokerId, DescribeShareGroupOffsetsRequest> = BTreeMap::new();
+    for group in listed.iter().filter(|group| group.kind == SHARE) {
+        requests.entry(group.coordinator).or_default().groups.push(DescribeShareGroupOffsetsRequestGroup {
+            group_id: (&*group.id).into(),
+            // `None` requests all topics.
+            topics: None,
+            ..DescribeShareGroupOffsetsRequestGroup::default()
+        });
+    }
+    let responses = each(user, requests.into_iter().collect(), missing).await;
+    let groups: Vec<_> = responses.into_iter().flat_map(|(_, response)| response.groups).collect();
+    for group in &groups {
+        let code = ErrorCode::from_code(group.error_code);
+        if code.is_error() {
+            missing.add(format!("offsets of {}", group.group_id), describe_error(code));
+        }
+    }
+    groups
+}
+
+fn share_positions(group: &DescribeShareGroupOffsetsResponseGroup, missing: &mut Missing) -> Vec<Position> {
+    let mut positions = Vec::new();
+    for topic in &group.topics {
+        for partition in &topic.partitions {
+            let code = ErrorCode::from_code(partition.error_code);
+            if code.is_error() {
+                missing
+                    .add(format!("{}-{}", topic.topic_name, partition.partition_index), describe_error(code));
+            }
+            // The group reads an offline partition too, although its lag there is unknown.
+            positions.extend((partition.start_offset >= 0 || code.is_error()).then(|| Position {
+                topic: topic.topic_name.to_string(),
+                partition: partition.partition_index,
+                committed: if code.is_error() { -1 } else { partition.start_offset },
+                unfinished: Some(partition.lag).filter(|lag| *lag >= 0),
+                ..Position::default()
+            }));
+        }
+    }
+    positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+    positions
 }
 
 fn group_positions(group: OffsetFetchResponseGroup, topology: &Topology) -> Vec<Position> {

@@ -211,7 +211,7 @@ checks! {
             "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
         );
     GROUP_STALLED = "KafkaGroupStandsStill", Degraded, Clients,
-        "Look for a record that its consumers fail on; `ottla group describe GROUP` shows who reads each partition.",
+        "Look for a record that its consumers fail on; `ottla group describe GROUP`, or `ottla share describe GROUP` for a share group, shows its members.",
         alert(
             "sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) > 0 and sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0",
             "15m",

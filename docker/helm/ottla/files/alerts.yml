@@ -188,7 +188,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }} and commits nothing"
-          action: "Look for a record that its consumers fail on; `ottla group describe GROUP` shows who reads each partition."
+          action: "Look for a record that its consumers fail on; `ottla group describe GROUP`, or `ottla share describe GROUP` for a share group, shows its members."
       - alert: KafkaTransactionOpen
         expr: "kafka_server_transaction_coordinator_metrics_active_transaction_total_time_max > 900000"
         for: 5m

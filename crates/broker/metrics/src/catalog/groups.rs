@@ -42,11 +42,12 @@ metrics! {
     GROUP_INFO = Gauge "ottla_group_info" ["consumergroup", "type", "state", "coordinator"];
     /// Topics for which a group has committed offsets.
     GROUP_TOPICS = Gauge "ottla_group_topics" ["consumergroup"];
-    /// The group's committed offset, which is the next offset that it reads.
+    /// The group's committed offset, which is the next offset that it reads. For a share group, its start offset plus the
+    /// number of later records that are finished.
     GROUP_OFFSET = Gauge "kafka_consumergroup_current_offset" ["consumergroup", "topic", "partition"];
     /// Sum of the group's committed offsets over the topic's partitions.
     GROUP_OFFSET_SUM = Gauge "kafka_consumergroup_current_offset_sum" ["consumergroup", "topic"];
-    /// Offsets between the committed offset and the high watermark, including transaction markers.
+    /// Offsets between the committed offset and the high watermark, including transaction markers but not deleted records.
     GROUP_LAG = Gauge "kafka_consumergroup_lag" ["consumergroup", "topic", "partition"];
     /// Sum of the group's lag over the topic's partitions.
     GROUP_LAG_SUM = Gauge "kafka_consumergroup_lag_sum" ["consumergroup", "topic"];

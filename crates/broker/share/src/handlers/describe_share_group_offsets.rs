@@ -1,13 +1,12 @@
 //! DescribeShareGroupOffsets, versions 0 and 1 (KIP-932): returns the start offsets of share groups in their
 //! partitions.
 //!
-//! Version 1 (KIP-1226) adds the lag: the number of records whose delivery is not complete. A partition
+//! Version 1 (KIP-1226) adds the lag: the number of records whose delivery is not complete, and that the log still has. A partition
 //! without state has start offset −1 and no error.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
-use coordinator::group::{GroupRequest, GroupResponse, ShareStatesRequest, ShareStatesResponse};
 use coordinator::share::StateSummary;
 use futures_util::{StreamExt, stream};
 use groups::replies;
@@ -22,7 +21,7 @@ use protocol::messages::describe_share_group_offsets::{
 use security::acl::ResourceType;
 
 use crate::Context;
-use crate::Share;
+use crate::positions::position;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 
@@ -68,7 +67,7 @@ async fn describe(
     let image = service.node.image();
     let mut topics = Vec::new();
     let partitions = match group.topics {
-        None => match initialized(service, &group.group_id).await {
+        None => match service.initialized_partitions(&group.group_id).await {
             Ok(mut partitions) => {
                 partitions.retain(|topic_id, _| {
                     let topic = image.topic_by_id(*topic_id);
@@ -106,7 +105,7 @@ async fn describe(
     let with_lag = with_lag.filter_map(|((topic_id, partition), _)| {
         Some(TopicPartition { topic: name(*topic_id)?, partition: *partition })
     });
-    let ends = service.node.end_offsets.get(with_lag.collect()).await;
+    let logs = service.node.end_offsets.ranges(with_lag.collect()).await;
     let mut described: BTreeMap<Uuid, DescribeShareGroupOffsetsResponseTopic> = BTreeMap::new();
     for ((topic_id, partition), summary) in summaries {
         // Skip deleted topics.
@@ -117,24 +116,14 @@ async fn describe(
                 topic_id,
                 ..DescribeShareGroupOffsetsResponseTopic::default()
             });
-        let end = ends.get(&TopicPartition { topic, partition }).copied();
-        topic_entry.partitions.push(described_partition(partition, summary.ok(), end));
+        let log = logs.get(&TopicPartition { topic, partition }).cloned();
+        topic_entry.partitions.push(described_partition(partition, summary.ok(), log));
     }
     let topics = described.into_values().chain(topics).collect();
     DescribeShareGroupOffsetsResponseGroup {
         group_id: group.group_id,
         topics,
         ..DescribeShareGroupOffsetsResponseGroup::default()
-    }
-}
-
-/// Returns the partitions for which the group has state.
-async fn initialized(service: &Share, group_id: &Str) -> Result<Partitions, ErrorCode> {
-    let request = GroupRequest::ShareStates { group_id: group_id.clone(), request: ShareStatesRequest::List };
-    let submitted = service.groups.submit(group_id, request);
-    match submitted.outcome(service.groups.commit_timeout_ms()).await? {
-        GroupResponse::ShareStates(ShareStatesResponse::Partitions(partitions)) => Ok(partitions),
-        other => Err(replies::unexpected(&other)),
     }
 }
 
@@ -145,7 +134,7 @@ fn has_lag(summary: &StateSummary) -> bool {
 fn described_partition(
     partition_index: i32,
     summary: Option<StateSummary>,
-    end: Option<Result<Offset, ErrorCode>>,
+    log: Option<Result<Range<Offset>, ErrorCode>>,
 ) -> DescribeShareGroupOffsetsResponsePartition {
     let start_offset = summary.and_then(|summary| summary.start_offset);
     let described = DescribeShareGroupOffsetsResponsePartition {
@@ -155,10 +144,10 @@ fn described_partition(
         lag: UNKNOWN,
         ..DescribeShareGroupOffsetsResponsePartition::default()
     };
-    let (Some(summary), Some(start), Some(end)) = (summary, start_offset, end) else { return described };
-    match end {
-        Ok(end) => {
-            let lag = end.0 - start.0 - i64::from(summary.delivery_complete_count);
+    let (Some(position), Some(log)) = (summary.as_ref().and_then(position), log) else { return described };
+    match log {
+        Ok(log) => {
+            let lag = (log.end.0 - position.max(log.start).0).max(0);
             DescribeShareGroupOffsetsResponsePartition { lag, ..described }
         }
         Err(error) => DescribeShareGroupOffsetsResponsePartition {

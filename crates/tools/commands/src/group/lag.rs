@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use client::ClientError;
 use client::admin::{Wait, groups};
-use client::lag::{GroupLag, PartitionLag, measure_all};
+use client::lag::{GroupLag, PartitionLag, measure_with_commits};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
@@ -38,6 +38,9 @@ pub(crate) struct LagArgs {
     #[command(flatten)]
     pub(crate) common: Common,
 }
+
+/// A group's lag, and its committed offset in each of those partitions.
+type Measured = (GroupLag, Vec<i64>);
 
 const COLUMNS: &[Column] = &[
     col("GROUP", "group"),
@@ -71,17 +74,12 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     }
     let names: Vec<String> = if args.groups.is_empty() {
         let listed = groups::list(cluster, &[]).await?;
-        let reads = |kind: &str| !matches!(kind.to_ascii_lowercase().as_str(), "share");
-        listed
-            .iter()
-            .filter(|group| reads(&group.group_type))
-            .map(|group| group.group_id.to_string())
-            .collect()
+        listed.iter().map(|group| group.group_id.to_string()).collect()
     } else {
         args.groups.clone()
     };
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let mut before: Vec<GroupLag> = Vec::new();
+    let mut before: Vec<Measured> = Vec::new();
     if let Some(sample) = args.sample {
         before = measure(session, &names, args).await.into_iter().collect::<Result<_, _>>()?;
         tokio::time::sleep(sample).await;
@@ -89,13 +87,14 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     let (mut items, mut failures, mut is_late) = (Vec::new(), Vec::new(), false);
     let measured = measure(session, &names, args).await;
     for (at, (name, lag)) in names.iter().zip(measured).enumerate() {
-        let lag = match lag {
-            Ok(lag) => lag,
+        let measured = match lag {
+            Ok(measured) => measured,
             Err(error) => {
                 failures.push(Failure::from(error));
                 continue;
             }
         };
+        let (lag, commits) = &measured;
         if lag.partitions.is_empty() {
             if !args.groups.is_empty() {
                 let scope = args.topic.as_ref().map(|topic| format!(" in {topic}")).unwrap_or_default();
@@ -110,10 +109,12 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
         is_late |= args.max_lag.is_some_and(|max| lag.records() > max)
             || args.max_time.is_some_and(|max| lag.seconds() > max.as_secs());
         if args.partitions {
-            items.extend(lag.partitions.iter().map(|partition| partition_item(name, partition)));
+            items.extend(
+                lag.partitions.iter().zip(commits).map(|(lag, commit)| partition_item(name, lag, *commit)),
+            );
         } else {
             let sample = args.sample.and_then(|time| Some((before.get(at)?, time)));
-            items.push(group_item(name, &lag, sample));
+            items.push(group_item(name, &measured, sample));
         }
     }
     let columns = match (args.partitions, args.sample) {
@@ -125,23 +126,24 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     Ok(failures.into_iter().fold(outcome, Outcome::failed))
 }
 
-async fn measure(session: &Session, names: &[&str], args: &LagArgs) -> Vec<Result<GroupLag, ClientError>> {
-    let mut lags = measure_all(&session.cluster, names, Wait::ForFailover).await;
+async fn measure(session: &Session, names: &[&str], args: &LagArgs) -> Vec<Result<Measured, ClientError>> {
+    let mut lags = measure_with_commits(&session.cluster, names, Wait::ForFailover).await;
     if let Some(topic) = &args.topic {
-        for lag in lags.iter_mut().flatten() {
-            lag.partitions.retain(|partition| partition.topic == *topic);
+        for (lag, commits) in lags.iter_mut().flatten() {
+            let all = lag.partitions.drain(..).zip(commits.drain(..));
+            (lag.partitions, *commits) = all.filter(|(partition, _)| partition.topic == *topic).unzip();
         }
     }
     lags
 }
 
-fn partition_item(group: &str, partition: &PartitionLag) -> Value {
+fn partition_item(group: &str, partition: &PartitionLag, committed: i64) -> Value {
     let seconds = partition.behind_ms.unsigned_abs() / 1_000;
     json!({
         "group": group,
         "topic": partition.topic,
         "partition": partition.partition,
-        "committed": partition.committed,
+        "committed": committed,
         "end": partition.end,
         "lag": partition.lag(),
         "behind_seconds": seconds,
@@ -149,7 +151,7 @@ fn partition_item(group: &str, partition: &PartitionLag) -> Value {
     })
 }
 
-fn group_item(group: &str, lag: &GroupLag, sample: Option<(&GroupLag, Duration)>) -> Value {
+fn group_item(group: &str, (lag, commits): &Measured, sample: Option<(&Measured, Duration)>) -> Value {
     let mut item = json!({
         "group": group,
         "lag": lag.records(),
@@ -158,10 +160,10 @@ fn group_item(group: &str, lag: &GroupLag, sample: Option<(&GroupLag, Duration)>
         "partitions": lag.partitions.len(),
         "partitions_behind": lag.partitions.iter().filter(|partition| partition.lag() > 0).count(),
     });
-    if let Some((before, time)) = sample {
+    if let Some(((before, commits_before), time)) = sample {
         let seconds = time.as_secs_f64().max(0.001);
-        let per_second = |of: fn(&PartitionLag) -> i64| (lag.sum(of) - before.sum(of)) as f64 / seconds;
-        let (reads, writes) = (per_second(|p| p.committed), per_second(|p| p.end));
+        let reads = (commits.iter().sum::<i64>() - commits_before.iter().sum::<i64>()) as f64 / seconds;
+        let writes = (lag.sum(|p| p.end) - before.sum(|p| p.end)) as f64 / seconds;
         let left = catch_up(lag.records(), reads, writes);
         item["reads_per_second"] = json!(reads);
         item["writes_per_second"] = json!(writes);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use client::admin::groups::{self, GroupDescription, GroupMember, GroupOffset};
-use client::lag::{EndOffsets, end_offsets};
+use client::lag::{LogRanges, log_ranges};
 use model::ErrorCode;
 use serde_json::{Value, json};
 
@@ -32,14 +32,14 @@ pub(super) async fn read(session: &Session, groups: &[GroupDescription]) -> Vec<
         .map(|(group, offsets)| Some(positions(group, offsets.as_ref().ok()?)))
         .collect();
     let partitions = all.iter().flatten().flat_map(BTreeMap::keys).copied().collect();
-    let mut ends = end_offsets(&session.cluster, partitions, wait(session)).await;
+    let mut logs = log_ranges(&session.cluster, partitions, wait(session)).await;
     // The offsets of a deleted topic remain for a while.
-    ends.retain(|_, end| {
-        !end.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::UnknownTopicOrPartition))
+    logs.retain(|_, log| {
+        !log.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::UnknownTopicOrPartition))
     });
-    warn_of_gaps(session, "end offsets", ends.values().filter_map(|end| end.as_ref().err()));
+    warn_of_gaps(session, "end offsets", logs.values().filter_map(|log| log.as_ref().err()));
     all.iter()
-        .map(|positions| positions.as_ref().map(|positions| offsets(positions, &ends)).unwrap_or_default())
+        .map(|positions| positions.as_ref().map(|positions| offsets(positions, &logs)).unwrap_or_default())
         .collect()
 }
 
@@ -54,12 +54,14 @@ fn positions<'a>(group: &'a GroupDescription, committed: &'a [GroupOffset]) -> P
     positions
 }
 
-fn offsets(positions: &Positions<'_>, ends: &EndOffsets<'_>) -> Offsets {
+fn offsets(positions: &Positions<'_>, logs: &LogRanges<'_>) -> Offsets {
     let mut offsets = Offsets { rows: Vec::new(), lag: Some(0) };
     for (&(topic, partition), &(committed, owner)) in positions {
-        let Some(end) = ends.get(&(topic, partition)) else { continue };
-        let end = end.as_ref().ok().map(|end| end.offset);
-        let lag = end.zip(committed).map(|(end, committed)| end.saturating_sub(committed).max(0));
+        let Some(log) = logs.get(&(topic, partition)).map(|log| log.as_ref().ok()) else { continue };
+        let end = log.map(|log| log.end);
+        let lag = log
+            .zip(committed)
+            .map(|(log, committed)| log.end.saturating_sub(committed.max(log.start)).max(0));
         if committed.is_some() {
             offsets.lag = offsets.lag.zip(lag).map(|(total, lag)| total.saturating_add(lag));
         }

@@ -9,7 +9,7 @@ use super::permission::Permission;
 use super::preview::{Preview, applied, outdated};
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
-use crate::lag::{Listed, SHARE, groups, positions};
+use crate::lag::{Listed, SHARE, groups, measured};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -63,7 +63,7 @@ async fn find(user: &User, id: &str, missing: &mut Missing) -> Result<Found, Fai
             ),
         });
     };
-    let (mut offsets, mut lag) = (Vec::new(), None);
+    let mut offsets = Vec::new();
     if listed.kind == SHARE {
         for topic in shares::offsets(&user.cluster, id).await? {
             for partition in &topic.partitions {
@@ -72,18 +72,15 @@ async fn find(user: &User, id: &str, missing: &mut Missing) -> Result<Found, Fai
                     partition.partition_index,
                     partition.start_offset,
                 ));
-                lag = Some(lag.unwrap_or(0) + partition.lag.max(0));
             }
         }
     } else {
         // Unlike a page, a plan must not take offsets that could not be read for none.
         let committed = admin::offsets(&user.cluster, id).await?;
         offsets.extend(committed.into_iter().map(|found| (found.topic, found.partition, found.offset)));
-        lag = positions(user, &topology, vec![listed.clone()], missing)
-            .await
-            .pop()
-            .and_then(|group| group.lag());
     }
+    let lag =
+        measured(user, &topology, vec![listed.clone()], missing).await.pop().and_then(|group| group.lag());
     offsets.sort();
     Ok(Found { listed, offsets, lag })
 }

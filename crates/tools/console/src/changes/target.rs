@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::preview::outdated;
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
-use crate::lag::{committed, groups};
+use crate::lag::{groups, measured};
 use crate::offsets::{EARLIEST, LATEST, find};
 use crate::pages::log_dirs::{LogDir, log_dirs_of, sizes};
 use crate::topology::{Partition, Topology};
@@ -106,10 +106,9 @@ impl<'a> Target<'a> {
     pub(super) async fn readers(&self, ranges: &Ranges, missing: &mut Missing) -> Vec<Value> {
         let listed = groups(self.user, &self.topology.brokers, missing).await;
         let mut readers = Vec::new();
-        for group in committed(self.user, &self.topology, listed, missing).await {
+        for group in measured(self.user, &self.topology, listed, missing).await {
             let own = group.positions.iter().filter(|position| position.topic == self.name);
-            let own: BTreeMap<i32, i64> =
-                own.map(|position| (position.partition, position.committed)).collect();
+            let own: BTreeMap<i32, i64> = own.map(|position| (position.partition, position.next())).collect();
             if !own.is_empty() {
                 readers
                     .push(json!({ "group": group.id, "state": group.state, "unread": unread(ranges, &own) }));

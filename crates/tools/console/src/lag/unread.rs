@@ -31,7 +31,7 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
         .map(|position| FetchPosition {
             topic: position.topic.clone(),
             partition: position.partition,
-            offset: position.committed,
+            offset: position.next(),
         })
         .collect();
     let known =
@@ -69,7 +69,7 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
         let wanted = FetchPosition {
             topic: position.topic.clone(),
             partition: position.partition,
-            offset: position.committed,
+            offset: position.next(),
         };
         position.unread_since = dates.get(&wanted).copied();
     }

@@ -9,12 +9,14 @@ use client::admin::groups::decode_assignment;
 use protocol::Str;
 use protocol::messages::consumer_group_describe::{self as consumer, ConsumerGroupDescribeRequest};
 use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroupMember};
+use protocol::messages::share_group_describe::ShareGroupDescribeRequest;
 use protocol::messages::streams_group_describe::{self as streams, StreamsGroupDescribeRequest};
 use serde_json::{Value, json};
 
+use super::share_groups;
 use crate::answer::{Failure, Page, refused};
 use crate::ask::{Missing, each};
-use crate::lag::{Group, Position, groups, positions};
+use crate::lag::{Group, Position, SHARE, groups, positions};
 use crate::recorded::lag_curves;
 use crate::topology::Topology;
 use crate::user::User;
@@ -47,7 +49,8 @@ pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
     body["positions"] = group.positions.iter().map(|position| position_json(position, now)).collect();
     body["curve"] = json!(history.curves.get(id));
     body["since"] = history.since_ms.into();
-    Ok(Page::new(body, user.ottla_command("group describe").argument(id), missing))
+    let verb = if group.kind == SHARE { "share describe" } else { "group describe" };
+    Ok(Page::new(body, user.ottla_command(verb).argument(id), missing))
 }
 
 /// Finds a group and its offsets. Queries all brokers, because its coordinator may be down.
@@ -106,6 +109,16 @@ async fn members(user: &User, group: &Group, missing: &mut Missing) -> Result<Va
             let described = response.groups.into_iter().next().unwrap_or_default();
             refused(described.error_code, described.error_message.as_deref(), "members")?;
             Ok(described.members.iter().map(consumer_member).collect())
+        }
+        SHARE => {
+            let request =
+                ShareGroupDescribeRequest { group_ids: vec![id], ..ShareGroupDescribeRequest::default() };
+            let Some((_, response)) = each(user, vec![(coordinator, request)], missing).await.pop() else {
+                return Ok(Value::Null);
+            };
+            let described = response.groups.into_iter().next().unwrap_or_default();
+            refused(described.error_code, described.error_message.as_deref(), "members")?;
+            Ok(described.members.iter().map(share_groups::member).collect())
         }
         "streams" => {
             let request =

@@ -15,7 +15,7 @@ use super::groups::find as find_group;
 use crate::answer::{Failure, Page, describe_error};
 use crate::ask::{Missing, each};
 use crate::command::{Command, all_of};
-use crate::lag::Group;
+use crate::lag::{Group, SHARE};
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::Topology;
 use crate::user::User;
@@ -127,8 +127,11 @@ pub(crate) async fn apply(user: &User, id: &str, steps: Vec<Step>) -> Result<Pag
     Ok(Page::new(json!({ "group": id, "done": missing.is_empty(), "steps": steps }), "", missing))
 }
 
-/// Returns the reason why a reset is impossible: active members would overwrite the offsets.
+/// Returns the reason why a reset is impossible, if there is one.
 fn obstacle(group: &Group) -> Option<String> {
+    if group.kind == SHARE {
+        return Some("This is a share group: move it with ottla share seek.".to_owned());
+    }
     let is_free = matches!(&*group.state.to_lowercase(), "empty" | "dead");
     (!is_free).then(|| {
         format!(

@@ -2,17 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use model::{BrokerId, ErrorCode};
-use protocol::messages::describe_share_group_offsets::{
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
-    DescribeShareGroupOffsetsResponseGroup,
-};
+use model::BrokerId;
+use protocol::messages::describe_share_group_offsets::DescribeShareGroupOffsetsResponseGroup;
 use protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGroupDescribeRequest};
 use serde_json::{Value, json};
 
-use crate::answer::{Failure, Page, describe_error};
+use crate::answer::{Failure, Page};
 use crate::ask::{Missing, each};
-use crate::lag::{Listed, SHARE, groups};
+use crate::lag::{Listed, SHARE, groups, share_offsets};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -33,27 +30,10 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         )
     };
     let described = each(user, coordinators.iter().map(describe).collect(), &mut missing).await;
-    let offsets = |(broker, groups): (&BrokerId, &Vec<&Listed>)| {
-        let group = |group: &&Listed| DescribeShareGroupOffsetsRequestGroup {
-            group_id: (&*group.id).into(),
-            // `None` requests all topics.
-            topics: None,
-            ..DescribeShareGroupOffsetsRequestGroup::default()
-        };
-        let groups = groups.iter().map(group).collect();
-        (*broker, DescribeShareGroupOffsetsRequest { groups, ..DescribeShareGroupOffsetsRequest::default() })
-    };
-    let offsets = each(user, coordinators.iter().map(offsets).collect(), &mut missing).await;
-    let mut positions: BTreeMap<String, DescribeShareGroupOffsetsResponseGroup> = BTreeMap::new();
-    for group in offsets.into_iter().flat_map(|(_, response)| response.groups) {
-        let code = ErrorCode::from_code(group.error_code);
-        if code.is_error() {
-            missing.add(format!("offsets of {}", group.group_id), describe_error(code));
-        }
-        positions.insert(group.group_id.to_string(), group);
-    }
+    let offsets = share_offsets(user, &listed, &mut missing).await;
+    let positions: BTreeMap<&str, _> = offsets.iter().map(|group| (&*group.group_id, group)).collect();
     let described = described.into_iter().flat_map(|(_, response)| response.groups);
-    let rows = described.map(|group| to_json(&group, positions.get(&*group.group_id)));
+    let rows = described.map(|group| to_json(&group, positions.get(&*group.group_id).copied()));
     let body = json!({ "share_groups": rows.collect::<Value>() });
     Ok(Page::new(body, user.ottla_command("share describe"), missing))
 }
@@ -79,7 +59,7 @@ fn to_json(group: &DescribedGroup, offsets: Option<&DescribeShareGroupOffsetsRes
     })
 }
 
-fn member(member: &Member) -> Value {
+pub(super) fn member(member: &Member) -> Value {
     let topics = member.assignment.topic_partitions.iter();
     let assigned = topics.map(|topic| json!({ "topic": &*topic.topic_name, "partitions": topic.partitions }));
     json!({

@@ -1,4 +1,4 @@
-//! Checks of consumer groups and transactions.
+//! Checks of groups of every kind, and of transactions.
 
 use std::time::Duration;
 
@@ -23,19 +23,18 @@ pub(super) async fn groups(
     snapshot: &Snapshot,
     timeout: Duration,
 ) -> Result<Vec<Finding>, ClientError> {
-    let mut listed = within(timeout, groups::list(cluster, &[])).await?;
-    listed.retain(|group| !group.group_type.eq_ignore_ascii_case("share"));
+    let listed = within(timeout, groups::list(cluster, &[])).await?;
     let names: Vec<&str> = listed.iter().map(|group| &*group.group_id).collect();
     let wait = Wait::AtMost(timeout);
-    let lags = lag::measure_all(cluster, &names, wait).await;
+    let lags = lag::measure_with_commits(cluster, &names, wait).await;
     let mut findings = unmeasured(cluster, snapshot, &names, &lags, wait).await;
     let mut active = Vec::new();
     for (group, lag) in listed.iter().zip(lags) {
-        let Some(lag) = lag.ok().filter(is_far_behind) else { continue };
+        let Some((lag, commits)) = lag.ok().filter(is_far_behind) else { continue };
         if &*group.group_state == "Empty" {
             findings.push(finding(checks::GROUP_ABANDONED, &group.group_id, &lag, " and has no members"));
         } else {
-            active.push((&*group.group_id, lag));
+            active.push((&*group.group_id, lag.records(), commits));
         }
     }
     if active.is_empty() {
@@ -43,11 +42,12 @@ pub(super) async fn groups(
     }
     // Old timestamps alone prove nothing: the group may be replaying history at full speed.
     tokio::time::sleep(PROGRESS_WINDOW).await;
-    let names: Vec<&str> = active.iter().map(|(name, _)| *name).collect();
-    for ((name, before), after) in active.iter().zip(lag::measure_all(cluster, &names, wait).await) {
-        let Some(after) = after.ok().filter(is_far_behind) else { continue };
-        let committed = |lag: &GroupLag| lag.partitions.iter().map(|p| p.committed).collect::<Vec<_>>();
-        findings.push(if committed(before) == committed(&after) {
+    let names: Vec<&str> = active.iter().map(|(name, ..)| *name).collect();
+    let later = lag::measure_with_commits(cluster, &names, wait).await;
+    for ((name, records_before, commits_before), after) in active.iter().zip(later) {
+        let Some((after, commits)) = after.ok().filter(is_far_behind) else { continue };
+        // A share group can finish records while its start offset waits for an earlier one.
+        findings.push(if *commits_before == commits && after.records() >= *records_before {
             finding(checks::GROUP_STALLED, name, &after, " and commits nothing")
         } else {
             finding(checks::GROUP_BEHIND, name, &after, "")
@@ -61,7 +61,7 @@ async fn unmeasured(
     cluster: &Cluster,
     snapshot: &Snapshot,
     names: &[&str],
-    lags: &[Result<GroupLag, ClientError>],
+    lags: &[Result<(GroupLag, Vec<i64>), ClientError>],
     wait: Wait,
 ) -> Vec<Finding> {
     let (mut blocked, mut errors) = (Vec::new(), Vec::new());
@@ -72,7 +72,7 @@ async fn unmeasured(
             Err(error) => errors.push(error),
         }
     }
-    let committed = groups::offsets_of_all(cluster, &blocked, wait).await;
+    let committed = lag::commits(cluster, &blocked, wait).await;
     let offsets = blocked.iter().zip(&committed).flat_map(|(name, offsets)| {
         offsets.iter().flatten().map(|offset| (*name, &*offset.topic, offset.partition))
     });
@@ -83,7 +83,7 @@ async fn unmeasured(
     rules::blocked_groups(snapshot, offsets).into_iter().chain(skipped).collect()
 }
 
-fn is_far_behind(lag: &GroupLag) -> bool {
+fn is_far_behind((lag, _): &(GroupLag, Vec<i64>)) -> bool {
     lag.seconds() >= LAG_MAX_S
 }
 

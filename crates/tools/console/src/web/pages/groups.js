@@ -1,4 +1,4 @@
-// Consumer groups and their lag, now and over the last day.
+// Groups of every kind and their lag, now and over the last day.
 
 import { deleteGroupButton } from '/assets/changes/groups.js';
 import { lagCurves, spark } from '/assets/chart.js';
@@ -56,7 +56,7 @@ export const group = {
       table(keep, 'positions', POSITIONS, data.positions, { search: (row) => row.topic, hint: 'Search topics', none: 'The group has committed no offsets.' }),
       el('h2', null, 'Members'),
       data.members?.length ? table(keep, 'members', MEMBERS, data.members) : empty('The group has no members.'),
-      (keep.reset ??= reset(data, route)),
+      data.kind !== 'share' && (keep.reset ??= reset(data, route)),
       deleteGroupButton(data.id, () => route.go('/groups')),
     ];
   },
