@@ -7,6 +7,7 @@
 use std::time::{Duration, Instant};
 
 use protocol::Records;
+use protocol::diagnostics::DiagnosticsRequest;
 use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, OpData, RequestEntityData, RequestEntryData,
 };
@@ -161,6 +162,22 @@ fn request_quota_throttles_a_busy_client() {
         let wait = busy.answer(&MetadataRequest::default(), 9).throttle_time_ms;
         assert!(wait <= 1_000, "one window at most: {wait}");
         wait > 0
+    });
+}
+
+#[test]
+fn request_quota_applies_to_private_apis() {
+    let subject = Subject::start();
+    let mut admin = connect(&subject, "admin");
+    set(&mut admin, ("client-id", Some("busy")), "request_percentage", Some(0.001));
+    let mut busy = connect(&subject, "busy");
+    let request = DiagnosticsRequest { section: "metrics".into(), ..DiagnosticsRequest::default() };
+    until("the client is throttled", || {
+        let metrics = busy.answer(&request, 0).body;
+        let is_throttled = |line: &str| {
+            line.contains("request_throttle_time") && line.contains("busy") && !line.ends_with(" 0")
+        };
+        String::from_utf8_lossy(&metrics).lines().any(is_throttled)
     });
 }
 

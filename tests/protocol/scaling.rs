@@ -4,6 +4,8 @@
 //! an edit here. Each array is sent with some entries and with ten times as many, in several shapes, by a super user and by a
 //! user without permissions. The nodes' CPU time is the only clock.
 //!
+//! [`http`] does the same for HTTP routes and the private APIs.
+//!
 //! - `OTTLA_SCALING_ENTRIES=10000` raises the number of unknown and repeated entries from 2,000, which also reveals quadratic
 //!   work with a small constant.
 //! - `OTTLA_SCALING=DeleteTopics` runs only the cases whose name contains the text.
@@ -12,8 +14,10 @@
 mod cases;
 mod encode;
 mod fixture;
+mod http;
 mod limits;
 mod meter;
+mod routes;
 mod values;
 
 use std::cmp::Reverse;

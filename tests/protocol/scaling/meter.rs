@@ -115,6 +115,14 @@ impl Meter {
     }
 }
 
+/// Returns the cost to one node of `request`, which returns the size of its response.
+pub(super) fn observe(pid: u32, request: impl FnOnce() -> Option<usize>) -> Cost {
+    let (memory_before, cpu_before) = (reset_memory_peak(pid), ThreadTimes::read(pid));
+    let response_bytes = request();
+    let memory_growth_bytes = anonymous_peak(pid).saturating_sub(memory_before);
+    Cost { cpu: cpu_before.elapsed(pid), memory_growth_bytes, response_bytes, ..Cost::default() }
+}
+
 impl ThreadTimes {
     fn read(pid: u32) -> Self {
         let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("the node runs").flatten();

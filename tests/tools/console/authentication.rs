@@ -4,6 +4,7 @@ use serde_json::json;
 use tests::broker_process::BrokerProcess;
 use tests::certificates::Certificates;
 use tests::tool::Tool;
+use tests::wait;
 
 use super::ON;
 use super::http::Console;
@@ -49,6 +50,29 @@ fn login_uses_tls_on_a_tls_listener() {
     let value = "0123456789".repeat(90_000);
     curl("/api/topics/orders/messages", &cookie, json!({ "value": value }).to_string());
     assert!(curl("/api/topics/orders/messages/0/0", &cookie, String::new()).contains(&value));
+}
+
+#[test]
+#[ignore = "tier 2: needs openssl"]
+fn login_works_after_a_change_of_ca() {
+    let (old, new) = (Certificates::new(), Certificates::new());
+    let (keystore, truststore) = (old.issue("broker", "/CN=broker"), old.ca_cert());
+    let broker = BrokerProcess::start(&[
+        ON,
+        "listeners=SASL_SSL://127.0.0.1:0",
+        "sasl.enabled.mechanisms=PLAIN",
+        "listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+         required user_admin=\"admin-secret\";",
+        &format!("ssl.keystore.location={keystore}"),
+        &format!("ssl.truststore.location={truststore}"),
+    ]);
+    let console = Console::at(broker.console_address().expect("a console"));
+    let status = || console.try_login("admin", "admin-secret").status;
+    assert_eq!(status(), 200);
+    std::fs::rename(new.issue("broker", "/CN=broker"), keystore).unwrap();
+    wait::until("the listener presents the new certificate", || status() == 502);
+    std::fs::rename(new.ca_cert(), truststore).unwrap();
+    wait::until("the console trusts the new CA", || status() == 200);
 }
 
 #[test]

@@ -245,7 +245,7 @@ fn search_says_what_an_open_transaction_holds_back() {
 
 #[test]
 fn searches_are_limited_and_end_with_their_connection_or_session() {
-    let (_broker, mut console) = super::sessions::start(&[]);
+    let (_broker, mut console) = super::sessions::start(&["ottla.memory.budget.bytes=1073741824"]);
     // Each control character takes seven bytes in an event, so the export exceeds what the sockets can buffer.
     for _ in 0..12 {
         console.post("/topics/orders/messages", &json!({ "value": "\u{1}".repeat(150_000) }));
@@ -253,10 +253,17 @@ fn searches_are_limited_and_end_with_their_connection_or_session() {
     let begin = |console: &Console| Chunked::get(console, "/topics/orders/search?format=jsonl");
     let mut stalled: Vec<Chunked> = (0..4).map(|_| begin(&console)).collect();
     assert!(stalled.iter().all(Chunked::is_ok));
-    let refused = console.ask("GET", "/api/topics/orders/search", &[], "");
+    let refused = console.ask("GET", "/api/topics/orders/export", &[], "");
     assert!(refused.status == 503 && refused.body.contains("already running"), "{refused:?}");
+    assert!(Chunked::get(&console, "/topics/orders/search?text=x").is_ok(), "exports do not block searches");
+    // The refusal took a second, in which the exports released their batches. They continue where they stopped.
+    let exported: String =
+        stalled.pop().unwrap().events().map(|event| event["data"].as_str().unwrap().to_owned()).collect();
+    let offsets =
+        exported.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["offset"].as_i64().unwrap());
+    assert!(offsets.eq(0..12));
     stalled.truncate(1);
-    wait::until("a slot is free", || Chunked::get(&console, "/topics/orders/search?text=x").is_ok());
+    wait::until("a slot is free", || Chunked::get(&console, "/topics/orders/export?text=x").is_ok());
 
     console.post("/logout", &json!({}));
     let last = stalled.remove(0).events().last().unwrap();

@@ -150,3 +150,35 @@ fn other_brokers_and_the_controller_use_the_address_that_a_trusted_proxy_reports
         assert!(cluster.connect(1).answer(&request, 3).unknown_tags.is_empty());
     }
 }
+
+#[test]
+fn session_is_valid_on_every_broker_until_the_user_logs_out_on_any() {
+    let port = free_ports(1);
+    let settings = [
+        &format!("ottla.console.listener=127.0.0.{{id}}:{port}"),
+        "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+        "inter.broker.listener.name=PLAINTEXT",
+        "sasl.enabled.mechanisms=PLAIN",
+        "sasl.mechanism.inter.broker.protocol=PLAIN",
+        "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+         username=\"node\" password=\"node-secret\" user_node=\"node-secret\" user_bob=\"bob-secret\";",
+        AUTHORIZER,
+        "super.users=User:node;User:ANONYMOUS",
+    ];
+    let _cluster = Cluster::start(2, &settings);
+    let [mut first, mut second] =
+        [1, 2].map(|id| Console::at(SocketAddr::from((Ipv4Addr::new(127, 0, 0, id), port))));
+    let status = |console: &Console| console.ask("GET", "/api/topics", &[], "").status;
+    for logs_out_on_owner in [true, false] {
+        first.log_in("bob", "bob-secret");
+        second.cookie.clone_from(&first.cookie);
+        second.source = Some(OTHER_ADDRESS);
+        assert_eq!(status(&second), 401, "the session belongs to the first address");
+        second.source = None;
+        wait::until("the brokers know each other", || status(&second) == 200);
+        assert_eq!(second.get("/session")["user"], "bob");
+        assert_eq!(second.refused("/topics", &json!({ "name": "orders" })).0, 403, "bob has no permissions");
+        (if logs_out_on_owner { &first } else { &second }).post("/logout", &json!({}));
+        assert_eq!([status(&first), status(&second)], [401, 401]);
+    }
+}

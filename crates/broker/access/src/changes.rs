@@ -78,8 +78,8 @@ macro_rules! audited {
             context: &RequestContext,
             input: &Decoder,
         ) -> protocol::wire::Result<Option<RequestedChange>> {
-            match context.api_key {
-                $(ApiKey::$api => RequestedChange::decode::<$request>(trail, context, input),)*
+            match context.api_key.kafka() {
+                $(Some(ApiKey::$api) => RequestedChange::decode::<$request>(trail, context, input),)*
                 _ => Ok(None),
             }
         }

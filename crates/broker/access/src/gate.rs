@@ -5,6 +5,7 @@
 mod refusals;
 
 use network::connection::Reply;
+use node::api::ApiId;
 use node::authorization::{OnDenial, Permission, permissions};
 use node::context::RequestContext;
 use protocol::messages::{
@@ -51,8 +52,8 @@ macro_rules! gate {
         pub const APIS: &[ApiKey] = &[$(ApiKey::$api,)*];
 
         fn authorize_request(context: &RequestContext, input: &Decoder) -> protocol::wire::Result<Option<Reply>> {
-            match context.api_key {
-                $(ApiKey::$api => authorize_as::<$request>(context, input),)*
+            match context.api_key.kafka() {
+                $(Some(ApiKey::$api) => authorize_as::<$request>(context, input),)*
                 _ => Ok(None),
             }
         }
@@ -125,10 +126,10 @@ pub fn refuse(context: &RequestContext, input: &Decoder) -> protocol::wire::Resu
     if context.skips_authorization_and_audit() {
         return Ok(None);
     }
-    match context.api_key {
+    match context.api_key.kafka() {
         // Brokers serve these to any client, and authorize each topic or piece of cluster information
         // separately.
-        ApiKey::Fetch | ApiKey::DescribeCluster if !context.on_controller => Ok(None),
+        Some(ApiKey::Fetch | ApiKey::DescribeCluster) if !context.on_controller => Ok(None),
         _ => authorize_request(context, input),
     }
 }
@@ -150,7 +151,7 @@ fn authorize_as<Q: Refusable>(
 }
 
 /// Returns the request-level permissions for a resource type. Any one of them suffices.
-fn needed(api: ApiKey, kind: ResourceType) -> impl DoubleEndedIterator<Item = &'static Permission> {
+fn needed(api: ApiId, kind: ResourceType) -> impl DoubleEndedIterator<Item = &'static Permission> {
     permissions(api).iter().filter(move |permission| {
         permission.resource_type == kind && permission.on_denial == OnDenial::Refused
     })

@@ -6,6 +6,7 @@ use config::{Config, TlsConfig};
 use network::file_work;
 use network::tls::{ServerTls, Tls};
 use node::clock;
+use node::peers::anonymous_tls;
 use supervisor::Task;
 use tokio::time::Instant;
 
@@ -57,6 +58,9 @@ impl Authenticator {
         }
         for tls in self.live.peers.tls() {
             renew(tls, &config, TlsConfig::of_client);
+        }
+        if let Some(Some(tls)) = self.live.console_tls.get() {
+            renew(tls, &config, anonymous_tls);
         }
     }
 }

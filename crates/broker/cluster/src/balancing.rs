@@ -29,6 +29,7 @@ use metadata::{ConfigResourceKind, MetadataDelta, MetadataImage, PartitionImage}
 use metrics::Collector;
 use model::BrokerId;
 use network::file_work;
+use node::api::Api;
 use node::service::{Service, Tasks};
 use node::{Node, clock};
 use parking_lot::Mutex;
@@ -128,6 +129,10 @@ impl Balancing {
 }
 
 impl Service for Balancing {
+    fn apis(self: Arc<Self>) -> Vec<Api> {
+        vec![self.api()]
+    }
+
     fn runs_on_controllers(&self) -> bool {
         true
     }

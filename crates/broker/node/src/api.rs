@@ -5,8 +5,9 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+pub use network::api_id::ApiId;
 use network::connection::Reply;
-use protocol::{ApiKey, Decoder};
+use protocol::Decoder;
 
 use crate::context::{RequestContext, ServiceContext};
 
@@ -22,7 +23,7 @@ pub struct Api {
 /// Everything that dispatch knows about an API apart from its handler.
 #[derive(Clone, Debug)]
 pub struct ApiSpec {
-    pub key: ApiKey,
+    pub key: ApiId,
     pub versions: RangeInclusive<i16>,
     pub listeners: Listeners,
     /// Whether small requests run on the connection's thread instead of in the compute pool.
@@ -66,28 +67,28 @@ impl Api {
     /// compute pool.
     #[must_use]
     pub fn new(
-        key: ApiKey,
+        key: impl Into<ApiId>,
         versions: RangeInclusive<i16>,
         handler: fn(RequestContext, Decoder) -> protocol::wire::Result<Reply>,
     ) -> Self {
-        Self::boxed(key, versions, Box::new(handler))
+        Self::boxed(key.into(), versions, Box::new(handler))
     }
 
     /// Like [`Self::new`], for a handler that also needs its service.
     #[must_use]
     pub fn of<S: Send + Sync + 'static>(
         service: &Arc<S>,
-        key: ApiKey,
+        key: impl Into<ApiId>,
         versions: RangeInclusive<i16>,
         handler: fn(ServiceContext<S>, Decoder) -> protocol::wire::Result<Reply>,
     ) -> Self {
         let service = Arc::clone(service);
         let handler =
             move |request, input| handler(ServiceContext { request, service: Arc::clone(&service) }, input);
-        Self::boxed(key, versions, Box::new(handler))
+        Self::boxed(key.into(), versions, Box::new(handler))
     }
 
-    fn boxed(key: ApiKey, versions: RangeInclusive<i16>, handler: Handler) -> Self {
+    fn boxed(key: ApiId, versions: RangeInclusive<i16>, handler: Handler) -> Self {
         let spec =
             ApiSpec { key, versions, listeners: Listeners::Broker, is_inline: false, forwarding: None };
         Self { spec, handler }

@@ -18,10 +18,7 @@ use model::Millis;
 use security::acl::{AccessRequest, AclIndex, Authorizer, Decision, Operation, ResourceType};
 
 use denials::Denials;
-pub use table::{
-    BALANCING_PERMISSIONS, DIAGNOSTICS_PERMISSIONS, OnDenial, Permission, SCHEMA_REGISTRY_PERMISSIONS,
-    operation_on, permissions,
-};
+pub use table::{OnDenial, Permission, operation_on, permissions};
 
 /// The authorizer of this node.
 #[derive(Debug)]

@@ -1,4 +1,4 @@
-//! Authorization and auditing for calls that have no `ApiKey`, and so no `RequestContext`: Ottla's private and HTTP APIs.
+//! Authorization and auditing for Ottla's private and HTTP APIs, whose calls need not come with a `RequestContext`.
 
 use std::cell::OnceCell;
 use std::net::IpAddr;
@@ -8,7 +8,7 @@ use security::Principal;
 use security::acl::{AccessRequest, Operation, ResourceType};
 
 use crate::authorization::audit::{Event, Reason};
-use crate::context::java_host;
+use crate::context::{RequestContext, java_host};
 use crate::{Node, clock};
 
 /// The user who makes a call, for authorization and the audit log.
@@ -20,6 +20,18 @@ pub struct Caller {
     pub client_id: Arc<str>,
     /// Name of the listener on which the call arrived.
     pub listener: Arc<str>,
+}
+
+impl Caller {
+    #[must_use]
+    pub fn of(context: &RequestContext) -> Self {
+        Self {
+            principal: Arc::clone(&context.principal),
+            address: context.origin.ip,
+            client_id: (*context.client_id).into(),
+            listener: Arc::clone(&context.listener_name),
+        }
+    }
 }
 
 /// The permissions of one caller, by the node's current ACLs.

@@ -11,12 +11,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use network::api_id::ApiId;
 use network::connection::Reply;
 use network::counters::requests::RequestStamp;
 use network::file_work;
 use network::response::{Part, Response};
-use protocol::header::{begin_response, end_frame};
-use protocol::{ApiKey, Decoder, Encoder, Message, Str};
+use protocol::header::end_frame;
+use protocol::{Decoder, Encoder, Message, Str};
 use security::Principal;
 use storage::log::LogSlice;
 
@@ -41,7 +42,7 @@ pub struct RequestContext {
     pub on_controller: bool,
     /// Whether a broker forwarded the request for its client.
     pub is_forwarded: bool,
-    pub api_key: ApiKey,
+    pub api_key: ApiId,
     pub api_version: i16,
     pub correlation_id: i32,
     /// Empty if the client sent none.
@@ -168,7 +169,7 @@ impl RequestContext {
         charge: &dyn Fn(&Encoder) -> Duration,
     ) -> Option<Response> {
         self.count_errors(response);
-        let begun = begin_response(self.api_key, self.api_version, self.correlation_id);
+        let begun = self.api_key.begin_response(self.api_version, self.correlation_id);
         let written = begun.and_then(|mut out| {
             response.write(&mut out, self.api_version)?;
             Ok(out)

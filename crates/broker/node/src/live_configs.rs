@@ -1,6 +1,6 @@
 //! Broker and topic configuration, including dynamic changes.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -9,7 +9,7 @@ use config::{Config, DynamicBrokerConfigs, TopicConfig, Value, broker_value, key
 use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage};
 use model::{BrokerEpoch, BrokerId};
 use network::peer::{PeerPool, PeerPools};
-use network::tls::ServerTls;
+use network::tls::{ClientTls, ServerTls};
 use parking_lot::Mutex;
 use replication::{Brokers, ThrottledReplicas, TopicConfigs, TopicThrottles};
 use storage::log::LogConfig;
@@ -35,6 +35,8 @@ pub struct LiveConfigs {
     pub listeners_changed: Notify,
     /// TLS state of each listener that uses TLS.
     pub listener_tls: Mutex<Vec<Arc<ServerTls>>>,
+    /// TLS state of the console's connections to brokers, once the console is in use.
+    pub console_tls: OnceLock<Option<Arc<ClientTls>>>,
     /// Security settings for connections to other nodes.
     pub peers: Peers,
     pub(crate) pools: PeerPools,
@@ -61,6 +63,7 @@ impl LiveConfigs {
             image,
             listeners_changed,
             listener_tls,
+            console_tls: OnceLock::new(),
             peers,
             pools: PeerPools::default(),
             delegation_tokens,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use config::{ClientAuth, Config, OutboundCredentials, TlsConfig, keys};
+use config::{ClientAuth, Config, OutboundCredentials, Problem, TlsConfig, keys};
 use network::counters::peers::PeerTraffic;
 use network::kerberos::Initiator;
 use network::peer::{PeerLogin, PeerSecurity};
@@ -60,6 +60,14 @@ impl Peers {
     pub fn tls(&self) -> impl Iterator<Item = &Arc<ClientTls>> {
         [&self.brokers, &self.controllers].into_iter().filter_map(|security| security.tls.as_ref())
     }
+}
+
+/// Reads the TLS settings for connecting to a listener without this node's certificate.
+///
+/// # Errors
+/// The settings are invalid or unsupported.
+pub fn anonymous_tls(config: &Config, listener: &str) -> Result<TlsConfig, Problem> {
+    Ok(TlsConfig { keystore: None, key_password: None, ..TlsConfig::of_client(config, listener)? })
 }
 
 fn security(config: &Config, listener: &str, mechanism_key: &'static str) -> PeerSecurity {

@@ -15,6 +15,7 @@ use health::Finding;
 use metadata::{MetadataDelta, MetadataImage};
 use metrics::Collector;
 use model::Offset;
+use node::api::Api;
 use node::http::Endpoint;
 use node::service::{Service, Tasks, Tick};
 use node::topics::SCHEMAS;
@@ -279,6 +280,10 @@ impl Registry {
 }
 
 impl Service for Registry {
+    fn apis(self: Arc<Self>) -> Vec<Api> {
+        vec![self.api()]
+    }
+
     fn endpoint(self: Arc<Self>) -> Option<Arc<dyn Endpoint>> {
         Some(self)
     }

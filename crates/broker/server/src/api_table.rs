@@ -8,16 +8,16 @@ use std::sync::Arc;
 use access::changes::{self, Routed};
 use access::gate;
 use network::connection::Reply;
-use node::api::{Api, ApiSpec};
+use node::api::{Api, ApiId, ApiSpec};
 use node::context::RequestContext;
-use protocol::{ApiKey, Decoder};
+use protocol::Decoder;
 
 use crate::handlers::{self, ServedApis};
 
 #[derive(Debug)]
 pub(crate) struct ApiTable {
     apis: Vec<Api>,
-    /// For each API key's code, the index in `apis` on broker listeners and on controller listeners.
+    /// For each [`ApiId::index`], the index in `apis` on broker listeners and on controller listeners.
     indexes: Vec<[Option<usize>; 2]>,
 }
 
@@ -32,7 +32,7 @@ impl ApiTable {
         served.set(&apis);
         let mut indexes = Vec::new();
         for (index, Api { spec, .. }) in apis.iter().enumerate() {
-            let row = row(spec.key);
+            let row = usize::from(spec.key.index());
             indexes.resize(indexes.len().max(row + 1), [None; 2]);
             for on_controller in [false, true].into_iter().filter(|kind| spec.is_served(*kind)) {
                 let earlier = indexes[row][usize::from(on_controller)].replace(index);
@@ -43,7 +43,7 @@ impl ApiTable {
     }
 
     /// Returns the API if a controller listener (`on_controller`) or a broker listener serves it.
-    pub(crate) fn spec(&self, key: ApiKey, on_controller: bool) -> Option<&ApiSpec> {
+    pub(crate) fn spec(&self, key: ApiId, on_controller: bool) -> Option<&ApiSpec> {
         self.get(key, on_controller).map(|api| &api.spec)
     }
 
@@ -83,13 +83,9 @@ impl ApiTable {
         }
     }
 
-    fn get(&self, key: ApiKey, on_controller: bool) -> Option<&Api> {
-        self.apis.get(self.indexes.get(row(key))?[usize::from(on_controller)]?)
+    fn get(&self, key: ApiId, on_controller: bool) -> Option<&Api> {
+        self.apis.get(self.indexes.get(usize::from(key.index()))?[usize::from(on_controller)]?)
     }
-}
-
-fn row(key: ApiKey) -> usize {
-    usize::from(key.code().unsigned_abs())
 }
 
 #[cfg(test)]
@@ -97,6 +93,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use node::authorization::{OnDenial, permissions};
+    use protocol::ApiKey;
     use security::acl::{Operation, ResourceType};
 
     use super::*;

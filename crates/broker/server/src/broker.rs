@@ -1,13 +1,15 @@
 //! A running node: its shared state, its services and the table of their APIs.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use console::Console;
 use node::service::{Tasks, Tick};
 use node::{Node, clock};
 use supervisor::{Task, spawn_restarting};
 
 use crate::api_table::ApiTable;
+use crate::diagnostics::Diagnostics;
 use crate::introduction::Tickets;
 use crate::services::Services;
 
@@ -19,13 +21,17 @@ pub(crate) struct Broker {
     pub(crate) services: Services,
     pub(crate) apis: Arc<ApiTable>,
     pub(crate) tickets: Arc<Tickets>,
+    /// Set when the first browser connects.
+    pub(crate) console: Arc<OnceLock<Arc<Console>>>,
 }
 
 impl Broker {
     pub(crate) fn new(node: Arc<Node>, services: Services) -> Arc<Self> {
         let apis = services.all.iter().flat_map(|service| Arc::clone(service).apis());
+        let console = Arc::default();
+        let apis = apis.chain([Diagnostics::api(&node, &services, &console)]);
         let apis = Arc::new(ApiTable::new(apis.collect()));
-        Arc::new(Self { tickets: Tickets::new(&node), node, services, apis })
+        Arc::new(Self { tickets: Tickets::new(&node), node, services, apis, console })
     }
 
     /// Starts the background tasks of the node's roles.

@@ -6,20 +6,22 @@
 //! certificate as that listener. Plain HTTP is then limited to loopback connections.
 
 mod access;
+mod host;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::{Extension, Router};
 use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, Listener, SaslConfig, TlsConfig, keys};
-use console::{AccessControl, Arrival, Options, PeerAddress};
+use console::{AccessControl, Arrival, Console, Options, PeerAddress};
 use network::peer::PeerSecurity;
 use network::tls::{ClientTls, ServerTls};
 use node::clock;
 use node::live_configs::LiveConfigs;
+use node::peers::anonymous_tls;
 use security::Mechanism;
 use storage::fs::serving::run_blocking;
 use supervisor::Task;
@@ -29,6 +31,7 @@ use web::bind::{BoundListener, HttpBindError, listen};
 
 use crate::broker::Broker;
 use access::BrokerAccess;
+use host::BrokerHost;
 
 const REMOTE_REFUSAL: &str = "Ottla's console accepts only connections from inside its container.\n\n\
     To use it through a published port, start the container with\n\n    \
@@ -88,15 +91,19 @@ impl ConsoleListener {
         let access: Arc<dyn AccessControl> = Arc::new(BrokerAccess::new(&broker.node, &broker.tickets));
         let Self { socket, address, refuses_remote, .. } = self;
         let tls_listener = tls_listener(&live.config);
-        let router = OnceLock::new();
+        let (node, console) = (Arc::clone(&broker.node), Arc::clone(&broker.console));
         let service = move |peer: IpAddr| {
             if refuses_remote && !is_localhost(peer) {
                 let plain = Router::new().fallback(async || (StatusCode::FORBIDDEN, REMOTE_REFUSAL));
                 return Service { plain, encrypted: None };
             }
-            let options = || options(&live.config, &bound_listeners, address.port(), Arc::clone(&access));
-            let router = router.get_or_init(|| console::router(options()));
-            let router = router.clone().layer(Extension(PeerAddress(peer)));
+            let console = console.get_or_init(|| {
+                let options =
+                    options(&live.listeners_config(), &bound_listeners, address.port(), Arc::clone(&access));
+                live.console_tls.get_or_init(|| options.security.tls.clone());
+                Console::new(options, Arc::new(BrokerHost::new(&node)))
+            });
+            let router = Arc::clone(console).router().layer(Extension(PeerAddress(peer)));
             let tls = tls_listener.as_ref().and_then(|name| find_tls(&live, name));
             let plain = if tls.is_none() || peer.to_canonical().is_loopback() {
                 Arrival::Plain
@@ -194,13 +201,13 @@ fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanis
     let name = &*listener.name;
     let mut security = PeerSecurity::default();
     if listener.protocol.has_tls() {
-        let settings = match TlsConfig::of_client(config, name) {
+        let settings = match anonymous_tls(config, name) {
             Ok(settings) if settings.client_auth == ClientAuth::Required => {
                 return refused(format!(
                     "listener {name} requires client certificates; the console needs a SASL listener"
                 ));
             }
-            Ok(settings) => TlsConfig { keystore: None, key_password: None, ..settings },
+            Ok(settings) => settings,
             Err(problem) => return refused(problem.to_string()),
         };
         match ClientTls::new(settings) {

@@ -1,25 +1,29 @@
 //! Serves the sections of the private Diagnostics API, on broker and controller listeners.
 //!
-//! Each section authorizes its caller, as `DIAGNOSTICS_PERMISSIONS` lists. It runs on a blocking thread, so it may read files.
+//! Each section authorizes its caller, as the table of permissions lists. Those of `read_section` run on a blocking
+//! thread, so they may read files.
 
 mod charts;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use console::{Console, SessionAction};
+use groups::Groups;
 use metrics::dialect::Dialect;
 use model::{ApiError, ErrorCode};
-use monitoring::Scraper;
+use monitoring::{Monitoring, Scraper};
 use network::file_work;
+use node::api::{Api, ApiId, Listeners};
 use node::caller::{Caller, CallerAccess};
-use node::clock;
 use node::context::denial;
-use protocol::diagnostics::{DiagnosticsRequest, DiagnosticsResponse};
+use node::{Node, clock};
+use protocol::diagnostics::{DiagnosticsRequest, DiagnosticsResponse, VERSION};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
-use crate::broker::Broker;
+use crate::services::Services;
 
 /// The name of the API in the audit log and in logged denials.
 const API: &str = "Diagnostics";
@@ -30,21 +34,65 @@ const SECTION_CHARS_MAX: usize = 64;
 /// Limits the sections that are being built, and so their threads and memory.
 static BUILDERS: Semaphore = Semaphore::const_new(2);
 
+/// The section in which brokers ask about each other's console sessions. Its names are an action and a session id.
+pub(crate) const SESSION_SECTION: &str = "console-session";
+
+/// The sources of the sections.
+#[derive(Debug)]
+pub(crate) struct Diagnostics {
+    node: Arc<Node>,
+    monitoring: Arc<Monitoring>,
+    groups: Arc<Groups>,
+    console: Arc<OnceLock<Arc<Console>>>,
+}
+
+impl Diagnostics {
+    pub(crate) fn api(node: &Arc<Node>, services: &Services, console: &Arc<OnceLock<Arc<Console>>>) -> Api {
+        let sources = Arc::new(Self {
+            node: Arc::clone(node),
+            monitoring: Arc::clone(&services.monitoring),
+            groups: Arc::clone(&services.groups),
+            console: Arc::clone(console),
+        });
+        let api = Api::of(&sources, ApiId::Diagnostics, VERSION..=VERSION, |context, input| {
+            context.answer_later(input, |context, request| {
+                serve(Arc::clone(&context.service), request, Caller::of(&context))
+            })
+        });
+        api.on(Listeners::All)
+    }
+
+    /// Returns a sealed session of this broker's console, or nothing if it has ended.
+    fn console_session(&self, request: &DiagnosticsRequest, caller: &Caller) -> Result<Vec<u8>, ApiError> {
+        let access = CallerAccess::new(&self.node, caller, API);
+        require(&access, Operation::ClusterAction, (ResourceType::Cluster, CLUSTER_NAME))?;
+        // Without an authorizer, only the listener tells a broker from a client.
+        if !caller.listener.eq_ignore_ascii_case(&self.node.config.inter_broker_listener_name()) {
+            return Err(denial(ResourceType::Cluster));
+        }
+        let invalid =
+            || ApiError::new(ErrorCode::InvalidRequest, "names: expected an action and a session id");
+        let [action, id] = &*request.names else { return Err(invalid()) };
+        let action = SessionAction::from_name(action).ok_or_else(invalid)?;
+        Ok(self.console.get().and_then(|console| console.lend_session(id, action)).unwrap_or_default())
+    }
+}
+
 /// Returns the body of the requested section.
 fn read_section(
-    broker: &Broker,
+    sources: &Diagnostics,
     request: &DiagnosticsRequest,
     access: &CallerAccess<'_>,
     runtime: &Handle,
 ) -> Result<Vec<u8>, ApiError> {
     match request.section.as_str() {
-        history::SECTION => charts::traffic(broker, request, access),
-        history::LAG_SECTION => charts::lag(broker, request, access),
+        history::SECTION => charts::traffic(&sources.node, &sources.monitoring, request, access),
+        history::LAG_SECTION => charts::lag(&sources.groups, request, access),
         // These name every topic, group and user, so they are for administrators only.
         "metrics" => {
             require(access, Operation::Alter, (ResourceType::Cluster, CLUSTER_NAME))?;
             // A new scraper leaves the rates that Prometheus sees undisturbed.
-            let monitoring = Some(&*broker.services.monitoring);
+            let monitoring = Some(&*sources.monitoring);
             Ok(Scraper::default().scrape(Dialect::Kafka, monitoring, runtime, clock::read()).into_bytes())
         }
         "log" => {
@@ -68,19 +116,24 @@ fn require(
     if access.allows(operation, resource) { Ok(()) } else { Err(denial(resource.0)) }
 }
 
-pub(crate) async fn serve(
-    broker: Arc<Broker>,
+async fn serve(
+    sources: Arc<Diagnostics>,
     request: DiagnosticsRequest,
     caller: Caller,
 ) -> DiagnosticsResponse {
-    let runtime = Handle::current();
-    let permit = BUILDERS.acquire().await;
-    let read = file_work::run(move || {
-        // The thread owns the permit, because it continues if the client disconnects.
-        let _permit = permit;
-        read_section(&broker, &request, &CallerAccess::new(&broker.node, &caller, API), &runtime)
-    });
-    match read.await.and_then(check_size) {
+    let body = if request.section.as_str() == SESSION_SECTION {
+        sources.console_session(&request, &caller)
+    } else {
+        let runtime = Handle::current();
+        let permit = BUILDERS.acquire().await;
+        let read = file_work::run(move || {
+            // The thread owns the permit, because it continues if the client disconnects.
+            let _permit = permit;
+            read_section(&sources, &request, &CallerAccess::new(&sources.node, &caller, API), &runtime)
+        });
+        read.await
+    };
+    match body.and_then(check_size) {
         Ok(body) => DiagnosticsResponse { body: Bytes::from(body), ..DiagnosticsResponse::default() },
         Err(error) => DiagnosticsResponse {
             error_code: error.code.code(),

@@ -7,7 +7,6 @@
 //! (`cost.rs`).
 
 mod cost;
-mod private_apis;
 
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
@@ -26,14 +25,11 @@ use network::frame::FrameLens;
 use network::memory::Account;
 use network::response::Part;
 use node::Node;
-use node::api::ApiSpec;
+use node::api::{ApiId, ApiSpec};
 use node::authorization::Authorization;
 use node::authorization::audit::AuditTrail;
 use node::context::{Origin, RequestContext, Resources, Scheduler, Usage, settle};
 use node::controller_channel::{Caller, InProcessHandler};
-use protocol::balancing::BALANCING_API_KEY;
-use protocol::diagnostics::DIAGNOSTICS_API_KEY;
-use protocol::schema_registry::SCHEMA_REGISTRY_API_KEY;
 use protocol::{ApiKey, Decoder, RequestPrefix};
 use security::Principal;
 use tokio::time::Instant;
@@ -127,18 +123,12 @@ impl ClientService {
 
     /// Returns the response without its size prefix, or `None` where a listener would close the connection.
     async fn answer(&self, frame: Bytes) -> Option<Bytes> {
-        let routed = if frame.starts_with(&BALANCING_API_KEY.to_be_bytes()) {
-            self.call_balancing(frame).ok()
-        } else {
-            self.context(frame, Instant::now()).ok().and_then(|(_, context, input)| {
-                let name = context.api_key.name();
-                let routed = self.broker.apis.route(context, input);
-                routed
-                    .inspect_err(|error| tracing::debug!(api = name, %error, "failed to decode a request"))
-                    .ok()
-            })
-        };
-        let response = settle(routed?).await?;
+        let (_, context, input) = self.context(frame, Instant::now()).ok()?;
+        let name = context.api_key.name();
+        let routed = self.broker.apis.route(context, input);
+        let reply =
+            routed.inspect_err(|error| tracing::debug!(api = name, %error, "failed to decode a request"));
+        let response = settle(reply.ok()?).await?;
         if let Some(stamp) = &response.stamp {
             self.broker.node.metrics.requests.answered(stamp);
         }
@@ -159,7 +149,7 @@ impl ClientService {
         let (api_key, lane) = (context.api_key, cost::lane(frame_len));
         // A produce request reserves memory itself, by its number of partitions.
         let is_inline = cost::is_inline(&self.broker.node, api, frame_len)
-            && (matches!(api_key, ApiKey::Produce | ApiKey::ApiVersions)
+            && (matches!(api_key, ApiId::Kafka(ApiKey::Produce | ApiKey::ApiVersions))
                 || context.resources.try_hold(cost::handler_bytes(frame_len)));
         if !is_inline {
             return Ok(self.defer(context, input, frame));
@@ -205,7 +195,7 @@ impl ClientService {
     ) -> Result<(&ApiSpec, RequestContext, Decoder), String> {
         let prefix = RequestPrefix::peek(&frame).ok_or("frame too short for a request header")?;
         let RequestPrefix { api_key, api_version, correlation_id } = prefix;
-        let api_key = ApiKey::from_code(api_key).ok_or_else(|| format!("unknown API key {api_key}"))?;
+        let api_key = ApiId::from_code(api_key).ok_or_else(|| format!("unknown API key {api_key}"))?;
         let api = self
             .broker
             .apis
@@ -267,7 +257,7 @@ fn handle(
     apis.route(context, input)
 }
 
-fn decode_error(api_key: ApiKey, error: protocol::Error) -> String {
+fn decode_error(api_key: ApiId, error: protocol::Error) -> String {
     let remedy = match error {
         protocol::Error::Budget => ", or than ottla.memory.budget.bytes allows; split the request",
         _ => "",
@@ -338,16 +328,6 @@ impl Service for ClientService {
         }
         if let Some(address) = self.introduction.address().filter(|address| *address != self.peer) {
             (self.peer, self.origin) = (address, Origin::new((address, self.origin.port).into()));
-        }
-        // These APIs are Ottla's own, so they have no `ApiKey` and no row in the table.
-        if frame.starts_with(&DIAGNOSTICS_API_KEY.to_be_bytes()) {
-            return self.call_diagnostics(frame).unwrap_or_else(Reply::Close);
-        }
-        if frame.starts_with(&BALANCING_API_KEY.to_be_bytes()) {
-            return self.call_balancing(frame).unwrap_or_else(Reply::Close);
-        }
-        if !self.on_controller && frame.starts_with(&SCHEMA_REGISTRY_API_KEY.to_be_bytes()) {
-            return self.call_registry(frame).unwrap_or_else(Reply::Close);
         }
         self.start(frame).unwrap_or_else(Reply::Close)
     }

@@ -84,7 +84,7 @@ fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
     frame.put_i32(size);
     frame.extend_from_slice(answer);
     let mut muted_for = context.charge(frame.len());
-    if let Some(at) = throttle_time_at(context.api_key, context.api_version)
+    if let Some(at) = context.api_key.kafka().and_then(|key| throttle_time_at(key, context.api_version))
         && let Some(field) = frame.get_mut(at..).and_then(|rest| rest.first_chunk_mut::<4>())
     {
         let controller_ms = u64::try_from(i32::from_be_bytes(*field)).unwrap_or(0);
@@ -115,8 +115,8 @@ mod tests {
     impl Visitor for Responses {
         fn visit<M: Message>(&mut self) {
             let api_key = ApiKey::from_code(M::API_KEY).filter(|_| M::NAME.ends_with("Response"));
-            let api = APIS.iter().find(|api| Some(api.key) == api_key && api.forwarding.is_some());
-            let Some((api_key, versions)) = api.map(|api| (api.key, api.versions.clone())) else { return };
+            let api = APIS.iter().find(|api| api.key.kafka() == api_key && api.forwarding.is_some());
+            let Some((api_key, versions)) = api_key.zip(api.map(|api| api.versions.clone())) else { return };
             for version in versions {
                 let mut out = begin_response(api_key, version, 7).unwrap();
                 M::default().write(&mut out, version).unwrap();

@@ -8,7 +8,7 @@ mod sasl_handshake;
 
 use std::sync::{Arc, OnceLock};
 
-use node::api::{Api, ApiSpec, Listeners};
+use node::api::{Api, ApiId, ApiSpec, Listeners};
 use node::context::ServiceContext;
 use protocol::ApiKey;
 
@@ -21,7 +21,7 @@ pub(crate) struct ServedApis(OnceLock<Vec<ApiSpec>>);
 impl ServedApis {
     pub(crate) fn set(&self, apis: &[Api]) {
         let mut specs: Vec<ApiSpec> = apis.iter().map(|api| api.spec.clone()).collect();
-        specs.sort_by_key(|spec| spec.key.code());
+        specs.sort_by_key(|spec| spec.key.index());
         assert!(self.0.set(specs).is_ok(), "the list is filled once");
     }
 
@@ -29,7 +29,7 @@ impl ServedApis {
         self.0.get().into_iter().flatten()
     }
 
-    fn is_forwarded(&self, key: ApiKey) -> bool {
+    fn is_forwarded(&self, key: ApiId) -> bool {
         self.iter().any(|spec| spec.key == key && spec.forwarding.is_some())
     }
 }

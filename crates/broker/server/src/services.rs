@@ -25,10 +25,6 @@ pub(crate) struct Services {
     pub(crate) monitoring: Arc<Monitoring>,
     /// The Diagnostics API uses this one directly, for the lag history.
     pub(crate) groups: Arc<Groups>,
-    /// Dispatch uses this one directly, for its private API.
-    pub(crate) registry: Arc<Registry>,
-    /// Dispatch uses this one directly, for its private API.
-    pub(crate) balancing: Arc<Balancing>,
 }
 
 impl Services {
@@ -46,16 +42,16 @@ impl Services {
             membership.clone(),
             Records::new(node, &transactions, &registry),
             LogMaintenance::new(node, &membership, services),
-            balancing.clone(),
+            balancing,
             groups.clone(),
             transactions.clone(),
             share.clone(),
             Discovery::new(node, &groups, &transactions, &share),
             Admin::new(&groups, &share),
-            registry.clone(),
+            registry,
             monitoring.clone(),
         ];
         all.extend(Tiering::open(node)?.map(|tiering| tiering as _));
-        Ok(Self { all: all.into(), membership, monitoring, groups, registry, balancing })
+        Ok(Self { all: all.into(), membership, monitoring, groups })
     }
 }

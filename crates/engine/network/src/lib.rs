@@ -8,6 +8,7 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
 
+pub mod api_id;
 pub mod compute;
 pub mod connection;
 pub mod counters;

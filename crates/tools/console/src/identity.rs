@@ -24,6 +24,13 @@ struct Login {
     at: Instant,
 }
 
+/// The holder of a share of memory: a user or, if no authentication is required, an address.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Holder {
+    User(String),
+    Address(IpAddr),
+}
+
 /// The reason why the console may not act for a user.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Refusal {

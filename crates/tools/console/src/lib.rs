@@ -1,7 +1,7 @@
 //! The web console, which shows a cluster and supports a few changes to it.
 //!
 //! It is an ordinary client: it speaks the Kafka protocol with its user's credentials and its browser's
-//! address. The broker that hosts it adds only [`AccessControl`]. [`router`] is built on the first request;
+//! address. The broker that hosts it adds only [`AccessControl`] and [`Host`]. The [`Console`] is built on the first request;
 //! until then the console is just a listening socket.
 //!
 //! ```text
@@ -18,6 +18,7 @@ mod answer;
 mod arrival;
 mod ask;
 mod assets;
+mod body;
 mod browser;
 mod changes;
 mod command;
@@ -26,9 +27,11 @@ mod controller;
 mod events;
 mod forwarded;
 mod guard;
+mod host;
 mod identity;
 mod lag;
 mod lag_timestamps;
+mod memory;
 mod offsets;
 mod options;
 mod pages;
@@ -45,5 +48,6 @@ mod user;
 pub use access::AccessControl;
 pub use arrival::Arrival;
 pub use browser::PeerAddress;
+pub use host::{Host, SessionAction};
 pub use options::Options;
-pub use routes::router;
+pub use routes::Console;

@@ -2,7 +2,7 @@
 
 use config::Secret;
 use serde::{Deserialize, Deserializer};
-use serde_json::Value;
+use serde_json::value::RawValue;
 
 #[derive(Debug)]
 pub(crate) struct Password(pub(crate) Secret);
@@ -10,10 +10,9 @@ pub(crate) struct Password(pub(crate) Secret);
 /// Implemented by hand, because serde's error for a wrong type would include the value.
 impl<'de> Deserialize<'de> for Password {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        match Value::deserialize(deserializer)? {
-            Value::String(text) => Ok(Self(Secret(text))),
-            _ => Err(serde::de::Error::custom("the password is not a string")),
-        }
+        let text = serde_json::from_str(Box::<RawValue>::deserialize(deserializer)?.get());
+        text.map(|text| Self(Secret(text)))
+            .map_err(|_| serde::de::Error::custom("the password is not a string"))
     }
 }
 

@@ -2,25 +2,23 @@
 //! a client that accepts JSON but not HTML.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Router;
-use axum::body::{Body, to_bytes};
+use axum::body::Body;
 use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
-use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::json;
-use tokio::time::timeout;
 
 use crate::answer::{Failure, Page, not_found, parse, respond};
 use crate::arrival::Arrival;
 use crate::assets::{SHELL, asset};
 use crate::browser::{Browser, PeerAddress};
-use crate::changes;
 use crate::guard::{Guard, protect};
+use crate::host::{Host, SessionAction};
+use crate::memory::{Memory, Purpose, READING_BYTES, TAIL_BYTES};
 use crate::options::Options;
 use crate::pages::{
     acls, brokers, charts, create, groups, hot_keys, log_dirs, message, messages, overview, produce, quorum,
@@ -31,37 +29,45 @@ use crate::password::Password;
 use crate::reading::FetchPosition;
 use crate::sessions::Sessions;
 use crate::user::User;
+use crate::{body, changes};
 
-/// Maximum size of a request body. The largest is a record with its headers.
-const BODY_BYTES_MAX: usize = 4 << 20;
-/// Time limit for receiving a request body, because connections are limited.
-const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 const API: &str = "api";
 
+/// The console of one broker.
 #[derive(Debug)]
-struct Console {
+pub struct Console {
     options: Arc<Options>,
     guard: Guard,
     sessions: Arc<Sessions>,
-    tails: tail::Tails,
-}
-
-/// Returns the router for all console URLs. Each request needs the extension [`PeerAddress`].
-pub fn router(options: Options) -> Router {
-    let options = Arc::new(options);
-    let console = Arc::new(Console {
-        guard: Guard::new(&options.names),
-        sessions: Sessions::start(Arc::clone(&options)),
-        tails: tail::Tails::default(),
-        options,
-    });
-    Router::new().fallback(move |request: Request| {
-        let console = Arc::clone(&console);
-        async move { console.answer(request).await }
-    })
+    memory: Arc<Memory>,
 }
 
 impl Console {
+    #[must_use]
+    pub fn new(options: Options, host: Arc<dyn Host>) -> Arc<Self> {
+        let options = Arc::new(options);
+        Arc::new(Self {
+            guard: Guard::new(&options.names),
+            sessions: Sessions::start(Arc::clone(&options), Arc::clone(&host)),
+            memory: Memory::new(host),
+            options,
+        })
+    }
+
+    /// Returns the router for all console URLs. Each request needs the extension [`PeerAddress`].
+    pub fn router(self: Arc<Self>) -> Router {
+        Router::new().fallback(move |request: Request| {
+            let console = Arc::clone(&self);
+            async move { console.answer(request).await }
+        })
+    }
+
+    /// Returns the credentials of a session that began here, for another broker. Only the session's cookie decrypts them.
+    #[must_use]
+    pub fn lend_session(&self, id: &str, action: SessionAction) -> Option<Vec<u8>> {
+        self.sessions.lend(id, action)
+    }
+
     async fn answer(&self, request: Request) -> Response {
         let (parts, body) = request.into_parts();
         let (method, headers) = (&parts.method, &parts.headers);
@@ -103,41 +109,68 @@ impl Console {
         let browser = Browser::of(peer, headers, &self.options.trusted_proxies);
         match (&parts.method, path) {
             (&Method::POST, ["login"]) => {
-                let Login { user, password } = parse(&receive(body).await?)?;
+                let Login { user, password } = parse(&body::receive_login(body).await?)?;
                 let cookie = self.sessions.log_in(&user, &password.0, browser, arrival(parts)).await?;
                 return Ok(with_cookie(cookie));
             }
-            (&Method::POST, ["logout"]) => return Ok(with_cookie(self.sessions.log_out(headers))),
+            (&Method::POST, ["logout"]) => return Ok(with_cookie(self.sessions.log_out(headers).await)),
             _ => {}
         }
-        let user = self.sessions.user(headers, browser)?;
+        let user = self.sessions.user(headers, browser).await?;
         if self.options.is_read_only && parts.method == Method::POST {
             let message =
                 "this console is read-only (ottla.console.read.only=true); use the ottla command instead";
             return Err(Failure::new(StatusCode::FORBIDDEN, message));
         }
         let query = Parameters::parse(parts.uri.query().unwrap_or_default())?;
-        if parts.method == Method::GET
-            && let Some(response) = Box::pin(self.stream(&user, path, &query)).await
-        {
-            return response;
-        }
-        let page = match parts.method {
-            Method::GET => self.show(&user, path, &query).await?,
+        match parts.method {
+            Method::GET => Box::pin(self.get(&user, path, &query)).await,
             Method::POST => {
-                let body = receive(body).await?;
+                let (json, reservation) = body::receive(body, &self.memory, &user.holder()).await?;
                 // The session may have ended while the body arrived.
-                self.sessions.user(headers, browser)?;
-                change(&user, path, &body).await?
+                self.sessions.user(headers, browser).await?;
+                let changed = change(&user, path, &json).await;
+                // The response can repeat the request.
+                Ok(body::hold(changed.map_or_else(Failure::into_response, Page::into_response), reservation))
             }
-            _ => {
-                return Err(Failure::new(
-                    StatusCode::METHOD_NOT_ALLOWED,
-                    "method not allowed: use GET to read and POST to change",
-                ));
-            }
+            _ => Err(Failure::new(
+                StatusCode::METHOD_NOT_ALLOWED,
+                "method not allowed: use GET to read and POST to change",
+            )),
+        }
+    }
+
+    /// Serves a GET request within the user's share of memory.
+    async fn get(&self, user: &Arc<User>, path: &[&str], query: &Parameters) -> Result<Response, Failure> {
+        let holder = user.holder();
+        let reservation = match self.cost(path, query) {
+            Some((purpose, bytes)) => Some((purpose, self.memory.reserve(&holder, purpose, bytes).await?)),
+            None => None,
         };
-        Ok(page.into_response())
+        let response = match Box::pin(self.stream(user, path, query)).await {
+            Some(response) => response?,
+            None => self.show(user, path, query).await?.into_response(),
+        };
+        // Only a stream continues to work while it is sent.
+        if let Some((_, reservation)) = reservation.filter(|(purpose, _)| *purpose != Purpose::Request) {
+            return Ok(body::hold(response, reservation));
+        }
+        Ok(match body::large_response_bytes(&response) {
+            Some(bytes) => body::hold(response, self.memory.try_reserve(&holder, Purpose::Request, bytes)?),
+            None => response,
+        })
+    }
+
+    /// Returns the memory that a GET request needs, if it reads records.
+    fn cost(&self, path: &[&str], query: &Parameters) -> Option<(Purpose, usize)> {
+        let search_bytes = READING_BYTES + query.get("sql").map_or(0, |_| self.memory.sql_bytes_max());
+        Some(match path {
+            ["topics", _, "tail"] => (Purpose::Tail, TAIL_BYTES),
+            ["topics", _, "search"] if query.get("format").is_none() => (Purpose::Search, search_bytes),
+            ["topics", _, "search" | "export"] => (Purpose::Export, search_bytes),
+            ["topics", _, "messages" | "keys", ..] => (Purpose::Request, READING_BYTES),
+            _ => return None,
+        })
     }
 
     /// Serves the URLs whose responses are not one JSON object. Returns `None` for any other.
@@ -147,10 +180,11 @@ impl Console {
         path: &[&str],
         query: &Parameters,
     ) -> Option<Result<Response, Failure>> {
+        let sql_bytes_max = self.memory.sql_bytes_max();
         Some(match path {
-            ["topics", topic, "tail"] => self.tails.follow(user, topic, query).await,
-            ["topics", topic, "search"] => search::events(user, topic, query).await,
-            ["topics", topic, "export"] => search::file(user, topic, query).await,
+            ["topics", topic, "tail"] => tail::follow(user, topic, query).await,
+            ["topics", topic, "search"] => search::events(user, topic, query, sql_bytes_max).await,
+            ["topics", topic, "export"] => search::file(user, topic, query, sql_bytes_max).await,
             ["topics", topic, "messages", partition, offset, part] => {
                 match position(topic, partition, offset) {
                     Ok(position) => message::download(user, position, part).await,
@@ -264,18 +298,6 @@ fn with_cookie(cookie: HeaderValue) -> Response {
     let mut response = respond(StatusCode::OK, &json!({}));
     response.headers_mut().insert(header::SET_COOKIE, cookie);
     response
-}
-
-async fn receive(body: Body) -> Result<Bytes, Failure> {
-    let too_long = |_| {
-        Failure::new(
-            StatusCode::PAYLOAD_TOO_LARGE,
-            format!("the request body exceeds {BODY_BYTES_MAX} bytes"),
-        )
-    };
-    let too_late = |_| Failure::new(StatusCode::REQUEST_TIMEOUT, "timed out reading the request body");
-    let whole = timeout(BODY_TIMEOUT, to_bytes(body, BODY_BYTES_MAX)).await.map_err(too_late)?;
-    whole.map_err(too_long)
 }
 
 fn number<T: std::str::FromStr>(text: &str) -> Result<T, Failure> {

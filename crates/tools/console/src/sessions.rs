@@ -2,6 +2,12 @@
 //! credentials for all their requests. Only the brokers decide permissions.
 //!
 //! A session belongs to the address from which the user logged in, because its connections carry that address.
+//!
+//! The broker on which the user logged in owns the session. Another broker asks the owner at each request, so a load
+//! balancer may choose any broker, and a logout applies to all. The owner answers with the credentials, encrypted
+//! with a key that only the cookie has, so brokers need no shared secret.
+
+mod token;
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -11,6 +17,8 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use client::Topics;
 use config::Secret;
+use futures_util::future::join_all;
+use model::BrokerId;
 use parking_lot::Mutex;
 use security::Mechanism;
 use supervisor::spawn_restarting;
@@ -21,9 +29,11 @@ use transport::peer::PeerLogin;
 use crate::answer::Failure;
 use crate::arrival::Arrival;
 use crate::browser::Browser;
+use crate::host::{Host, SessionAction};
 use crate::identity::{Identity, check_address};
 use crate::options::Options;
 use crate::user::User;
+use token::{Credentials, Token};
 
 /// Idle time after which a session expires.
 const IDLE_MAX: Duration = Duration::from_hours(8);
@@ -38,7 +48,8 @@ const LOGINS_PENDING_MAX: usize = 16;
 #[derive(Debug)]
 pub(crate) struct Sessions {
     options: Arc<Options>,
-    /// By token. If no authentication is required, the browsers at one address share a session.
+    host: Arc<dyn Host>,
+    /// By id. If no authentication is required, the browsers at one address share a session.
     open: Mutex<HashMap<String, Session>>,
     logins: Semaphore,
     pending_logins: Semaphore,
@@ -48,12 +59,23 @@ pub(crate) struct Sessions {
 struct Session {
     user: Arc<User>,
     used: Instant,
+    ownership: Ownership,
+}
+
+#[derive(Debug)]
+enum Ownership {
+    /// The session has no login, so each broker has its own.
+    Anonymous,
+    /// The user logged in here. Other brokers get these sealed credentials.
+    Owned(Vec<u8>),
+    Borrowed(BrokerId),
 }
 
 impl Sessions {
-    pub(crate) fn start(options: Arc<Options>) -> Arc<Self> {
+    pub(crate) fn start(options: Arc<Options>, host: Arc<dyn Host>) -> Arc<Self> {
         let sessions = Arc::new(Self {
             options,
+            host,
             open: Mutex::default(),
             logins: Semaphore::new(LOGINS_AT_ONCE),
             pending_logins: Semaphore::new(LOGINS_PENDING_MAX),
@@ -63,28 +85,82 @@ impl Sessions {
     }
 
     /// Returns the user who sent the request, if the console may act for that user.
-    pub(crate) fn user(&self, headers: &HeaderMap, browser: Browser) -> Result<Arc<User>, Failure> {
+    pub(crate) async fn user(&self, headers: &HeaderMap, browser: Browser) -> Result<Arc<User>, Failure> {
         let user = if self.options.requires_authentication() {
-            let user = self.token(headers).and_then(|token| self.resume(token, browser));
+            let user = match self.token(headers) {
+                Some(token) if token.owner == self.host.id() => self.resume(&token.id(), browser),
+                Some(token) => Box::pin(self.resume_borrowed(&token, browser)).await,
+                None => None,
+            };
             user.ok_or_else(|| Failure::new(StatusCode::UNAUTHORIZED, "log in first"))?
         } else {
             let key = format!("{browser:?}");
             let anonymous = || User::new(&self.options, Identity::anonymous(browser), None);
-            self.resume(&key, browser).unwrap_or_else(|| self.insert(key, anonymous()))
+            self.resume(&key, browser).unwrap_or_else(|| self.insert(key, anonymous(), Ownership::Anonymous))
         };
         user.check()?;
         Ok(user)
     }
 
-    fn resume(&self, token: &str, browser: Browser) -> Option<Arc<User>> {
+    fn resume(&self, id: &str, browser: Browser) -> Option<Arc<User>> {
         let mut open = self.open.lock();
-        let session = open.get_mut(token).filter(|session| session.user.identity.browser == browser)?;
+        let session = open.get_mut(id).filter(|session| session.user.identity.browser == browser)?;
         if self.has_ended(session) {
-            open.remove(token);
+            open.remove(id);
             return None;
         }
         session.used = Instant::now();
         Some(Arc::clone(&session.user))
+    }
+
+    /// Returns the user of a session that another broker owns, if the owner confirms it.
+    async fn resume_borrowed(&self, token: &Token, browser: Browser) -> Option<Arc<User>> {
+        let id = token.id();
+        let Some(sealed) = self.host.borrow_session(token.owner, &id, SessionAction::Use).await else {
+            self.open.lock().remove(&id);
+            return None;
+        };
+        if let Some(user) = self.resume(&id, browser) {
+            return Some(user);
+        }
+        let Credentials { user, password, mechanism } = token.open(sealed, browser)?;
+        let mechanism = *self.options.mechanisms.iter().find(|known| known.name() == mechanism)?;
+        let user = self.new_user(&user, &Secret(password), mechanism, browser);
+        Some(self.insert(id, user, Ownership::Borrowed(token.owner)))
+    }
+
+    /// Applies another broker's action to a session that this one owns, and returns its sealed credentials.
+    pub(crate) fn lend(&self, id: &str, action: SessionAction) -> Option<Vec<u8>> {
+        let mut open = self.open.lock();
+        let session = open.get_mut(id).filter(|session| !self.has_ended(session))?;
+        let Ownership::Owned(sealed) = &session.ownership else { return None };
+        match action {
+            SessionAction::Use => session.used = Instant::now(),
+            SessionAction::Check => {}
+            SessionAction::End => return open.remove(id).and(None),
+        }
+        Some(sealed.clone())
+    }
+
+    /// Removes the sessions that have ended, here or on their owner.
+    async fn sweep(&self) {
+        self.open.lock().retain(|_, session| !self.has_ended(session));
+        let borrowed = |(id, session): (&String, &Session)| match session.ownership {
+            Ownership::Borrowed(owner) => Some((owner, id.clone())),
+            _ => None,
+        };
+        let borrowed: Vec<(BrokerId, String)> = self.open.lock().iter().filter_map(borrowed).collect();
+        let checks = borrowed.into_iter().map(|(owner, id)| async move {
+            if self.host.borrow_session(owner, &id, SessionAction::Check).await.is_none() {
+                self.open.lock().remove(&id);
+            }
+        });
+        join_all(checks).await;
+    }
+
+    fn new_user(&self, name: &str, password: &Secret, mechanism: Mechanism, browser: Browser) -> User {
+        let login = PeerLogin::Password { mechanism, user: name.to_owned(), password: password.clone() };
+        User::new(&self.options, Identity::of_user(&self.options, name, mechanism, browser), Some(login))
     }
 
     fn has_ended(&self, session: &Session) -> bool {
@@ -110,14 +186,17 @@ impl Sessions {
         let _turn = self.logins.acquire().await;
         let mut refusal = Failure::bad("this console does not require authentication");
         for &mechanism in &self.options.mechanisms {
-            let login = PeerLogin::Password { mechanism, user: name.to_owned(), password: password.clone() };
-            let identity = Identity::of_user(&self.options, name, mechanism, browser);
-            let user = User::new(&self.options, identity, Some(login));
+            let user = self.new_user(name, password, mechanism, browser);
             // Request no topics, to keep the response small.
             match user.cluster.metadata(Topics::None).await {
                 Ok(_) => {
                     user.check()?;
-                    return Ok(self.begin(user, arrival));
+                    let (password, mechanism) = (password.0.clone(), mechanism.name().to_owned());
+                    return Ok(self.begin(
+                        user,
+                        &Credentials { user: name.to_owned(), password, mechanism },
+                        arrival,
+                    ));
                 }
                 Err(error) => refusal = refused(mechanism, &error.to_string()),
             }
@@ -125,32 +204,36 @@ impl Sessions {
         Err(refusal)
     }
 
-    pub(crate) fn log_out(&self, headers: &HeaderMap) -> HeaderValue {
-        if let Some(token) = self.token(headers).filter(|_| self.options.requires_authentication()) {
-            self.open.lock().remove(token);
+    pub(crate) async fn log_out(&self, headers: &HeaderMap) -> HeaderValue {
+        if let Some(token) = self.token(headers) {
+            let id = token.id();
+            if token.owner != self.host.id() {
+                self.host.borrow_session(token.owner, &id, SessionAction::End).await;
+            }
+            self.open.lock().remove(&id);
         }
         self.cookie("", "; Max-Age=0")
     }
 
-    fn begin(&self, user: User, arrival: Arrival) -> HeaderValue {
-        let token = format!("{:032x}", rand::random::<u128>());
+    fn begin(&self, user: User, credentials: &Credentials, arrival: Arrival) -> HeaderValue {
+        let token = Token::random(self.host.id());
+        let sealed = token.seal(credentials, user.identity.browser).unwrap_or_default();
+        self.insert(token.id(), user, Ownership::Owned(sealed));
         // `Secure` stops the browser from sending the cookie without TLS.
-        let cookie = self.cookie(&token, if arrival == Arrival::Encrypted { "; Secure" } else { "" });
-        self.insert(token, user);
-        cookie
+        self.cookie(&token.to_string(), if arrival == Arrival::Encrypted { "; Secure" } else { "" })
     }
 
-    /// Returns the user of the session with this token, which is `user` unless another request was faster.
-    fn insert(&self, token: String, user: User) -> Arc<User> {
+    /// Returns the user of the session with this id, which is `user` unless another request was faster.
+    fn insert(&self, id: String, user: User, ownership: Ownership) -> Arc<User> {
         let mut open = self.open.lock();
         open.retain(|_, session| !self.has_ended(session));
         if open.len() >= SESSIONS_MAX
-            && let Some(token) = least_needed(&open)
+            && let Some(evicted) = least_needed(&open)
         {
-            open.remove(&token);
+            open.remove(&evicted);
         }
-        let session = Session { user: Arc::new(user), used: Instant::now() };
-        Arc::clone(&open.entry(token).or_insert(session).user)
+        let session = Session { user: Arc::new(user), used: Instant::now(), ownership };
+        Arc::clone(&open.entry(id).or_insert(session).user)
     }
 
     fn cookie_name(&self) -> String {
@@ -163,11 +246,11 @@ impl Sessions {
         HeaderValue::from_str(&cookie).unwrap_or_else(|_| HeaderValue::from_static(""))
     }
 
-    fn token<'a>(&self, headers: &'a HeaderMap) -> Option<&'a str> {
+    fn token(&self, headers: &HeaderMap) -> Option<Token> {
         let cookies = headers.get_all(header::COOKIE).into_iter().filter_map(|value| value.to_str().ok());
         let mut pairs =
             cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
-        pairs.find(|(name, _)| *name == self.cookie_name()).map(|(_, token)| token)
+        pairs.find(|(name, _)| *name == self.cookie_name()).and_then(|(_, token)| Token::parse(token))
     }
 }
 
@@ -178,14 +261,14 @@ fn least_needed(open: &HashMap<String, Session>) -> Option<String> {
     open.values().for_each(|session| *counts.entry(&session.user.name).or_default() += 1);
     let least =
         open.iter().min_by_key(|(_, session)| (Reverse(counts.get(&session.user.name)), session.used));
-    least.map(|(token, _)| token.clone())
+    least.map(|(id, _)| id.clone())
 }
 
 async fn sweep_periodically(sessions: Weak<Sessions>) {
     loop {
         tokio::time::sleep(SWEEP_INTERVAL).await;
         let Some(sessions) = sessions.upgrade() else { return };
-        sessions.open.lock().retain(|_, session| !sessions.has_ended(session));
+        sessions.sweep().await;
     }
 }
 
@@ -208,6 +291,7 @@ mod tests {
 
     use super::*;
     use crate::access::AccessControl;
+    use crate::host::SingleBroker;
 
     const BROWSER: Browser = Browser { address: IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), is_hidden: false };
 
@@ -237,28 +321,34 @@ mod tests {
     }
 
     fn sessions() -> Arc<Sessions> {
-        Sessions::start(Arc::new(Options {
-            bootstrap: ("localhost".to_owned(), 0),
-            bootstrap_advertised: ("localhost".to_owned(), 0),
-            is_read_only: false,
-            audit_topic: None,
-            security: PeerSecurity::default(),
-            mechanisms: vec![Mechanism::Plain],
-            names: Vec::new(),
-            port: 0,
-            advertised: String::new(),
-            version: "",
-            now: || Millis(0),
-            session_max: Duration::from_hours(24),
-            trusted_proxies: Vec::new(),
-            access: Arc::new(Unrestricted),
-        }))
+        Sessions::start(
+            Arc::new(Options {
+                bootstrap: ("localhost".to_owned(), 0),
+                bootstrap_advertised: ("localhost".to_owned(), 0),
+                is_read_only: false,
+                audit_topic: None,
+                security: PeerSecurity::default(),
+                mechanisms: vec![Mechanism::Plain],
+                names: Vec::new(),
+                port: 0,
+                advertised: String::new(),
+                version: "",
+                now: || Millis(0),
+                session_max: Duration::from_hours(24),
+                trusted_proxies: Vec::new(),
+                access: Arc::new(Unrestricted),
+            }),
+            Arc::new(SingleBroker(0)),
+        )
     }
 
     /// Starts a session without connecting, and returns the headers of its requests.
     fn begin(sessions: &Sessions, name: &str) -> HeaderMap {
         let identity = Identity::of_user(&sessions.options, name, Mechanism::Plain, BROWSER);
-        let cookie = sessions.begin(User::new(&sessions.options, identity, None), Arrival::Plain);
+        let credentials =
+            Credentials { user: name.to_owned(), password: String::new(), mechanism: String::new() };
+        let cookie =
+            sessions.begin(User::new(&sessions.options, identity, None), &credentials, Arrival::Plain);
         HeaderMap::from_iter([(header::COOKIE, cookie)])
     }
 
@@ -266,13 +356,25 @@ mod tests {
     async fn session_in_use_ends_at_its_maximum_age_and_an_idle_one_sooner() {
         let sessions = sessions();
         let busy = begin(&sessions, "alice");
-        let idle = Arc::downgrade(&sessions.user(&begin(&sessions, "bob"), BROWSER).unwrap());
+        let idle = Arc::downgrade(&sessions.user(&begin(&sessions, "bob"), BROWSER).await.unwrap());
         for _ in 0..4 {
-            assert!(sessions.user(&busy, BROWSER).is_ok());
+            assert!(sessions.user(&busy, BROWSER).await.is_ok());
             tokio::time::sleep(Duration::from_hours(6)).await;
         }
-        assert_eq!(sessions.user(&busy, BROWSER).unwrap_err().status, StatusCode::UNAUTHORIZED);
+        assert_eq!(sessions.user(&busy, BROWSER).await.unwrap_err().status, StatusCode::UNAUTHORIZED);
         assert!(idle.upgrade().is_none(), "its password and connections are gone");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn use_on_another_broker_keeps_a_session_alive_but_a_check_does_not() {
+        let sessions = sessions();
+        let [used, checked] =
+            ["alice", "bob"].map(|name| sessions.token(&begin(&sessions, name)).unwrap().id());
+        for is_alive in [true, false] {
+            tokio::time::sleep(Duration::from_hours(6)).await;
+            assert!(sessions.lend(&used, SessionAction::Use).is_some());
+            assert_eq!(sessions.lend(&checked, SessionAction::Check).is_some(), is_alive);
+        }
     }
 
     #[tokio::test]
@@ -289,7 +391,7 @@ mod tests {
         let sessions = sessions();
         let alice = begin(&sessions, "alice");
         (0..2 * SESSIONS_MAX).for_each(|_| drop(begin(&sessions, "script")));
-        assert!(sessions.user(&alice, BROWSER).is_ok());
+        assert!(sessions.user(&alice, BROWSER).await.is_ok());
         assert_eq!(sessions.open.lock().len(), SESSIONS_MAX);
     }
 }

@@ -7,7 +7,7 @@ use client::{ClientOptions, Cluster};
 use transport::peer::{PeerLogin, PeerSecurity};
 
 use crate::command::Command;
-use crate::identity::{Identity, Refusal};
+use crate::identity::{Holder, Identity, Refusal};
 use crate::lag_timestamps::LagTimestamps;
 use crate::options::Options;
 
@@ -49,6 +49,11 @@ impl User {
     /// Checks that the console may still act for this user. Work that outlasts a request must repeat this.
     pub(crate) fn check(&self) -> Result<(), Refusal> {
         self.identity.check(&self.options)
+    }
+
+    /// Returns the holder of this user's share of memory, which all of the user's sessions have in common.
+    pub(crate) fn holder(&self) -> Holder {
+        self.name.clone().map_or(Holder::Address(self.identity.browser.address), Holder::User)
     }
 
     /// Clears the cached data if it was read with other permissions than the user has now.

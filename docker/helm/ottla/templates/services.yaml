@@ -26,7 +26,7 @@ spec:
     app.kubernetes.io/component: broker
   {{- $hasConsole := and .Values.console.enabled .Values.console.remote }}
   {{- if $hasConsole }}
-  {{- /* A console session is valid on one broker. */}}
+  {{- /* A broker serves its own console sessions without asking another broker. */}}
   sessionAffinity: ClientIP
   {{- end }}
   ports:

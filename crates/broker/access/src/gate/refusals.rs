@@ -5,6 +5,7 @@ mod share_and_streams;
 
 use std::collections::BTreeSet;
 
+use node::api::ApiId;
 use node::context::denial;
 use protocol::messages::{
     add_offsets_to_txn::*, add_partitions_to_txn::*, add_raft_voter::*, allocate_producer_ids::*,
@@ -18,7 +19,7 @@ use protocol::messages::{
     share_group_heartbeat::*, sync_group::*, txn_offset_commit::*, unregister_broker::*,
     unregister_controller::*, update_features::*, update_raft_voter::*, write_txn_markers::*,
 };
-use protocol::{ApiKey, Request, Str};
+use protocol::{Request, Str};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 /// A resource by type and name.
@@ -31,7 +32,7 @@ pub(super) struct Denied {
 }
 
 impl Denied {
-    pub(super) fn new(api: ApiKey, operation: Operation, resource_type: ResourceType) -> Self {
+    pub(super) fn new(api: ApiId, operation: Operation, resource_type: ResourceType) -> Self {
         let denial = denial(resource_type);
         let message = match (resource_type, denial.message) {
             (ResourceType::Cluster, _) => format!("Request {} needs {operation} permission.", api.name()),
@@ -403,7 +404,8 @@ mod tests {
 
     #[test]
     fn denial_sets_every_error_field_that_clients_read() {
-        let denied = Denied::new(ApiKey::ElectLeaders, Operation::Alter, ResourceType::Cluster);
+        let denied =
+            Denied::new(protocol::ApiKey::ElectLeaders.into(), Operation::Alter, ResourceType::Cluster);
         assert_eq!(denied.message, "Request ElectLeaders needs ALTER permission.");
         let requested = TopicPartitions { topic: "t".into(), partitions: vec![0, 1], ..Default::default() };
         let request = ElectLeadersRequest { topic_partitions: Some(vec![requested]), ..Default::default() };

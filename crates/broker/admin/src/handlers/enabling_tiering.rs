@@ -75,12 +75,12 @@ pub(super) async fn refused(
 /// Returns whether this broker rejects such a change in a request that it would otherwise forward.
 pub(crate) async fn is_refused(context: &RequestContext, mut input: Decoder) -> bool {
     let version = context.api_version;
-    let refused = match context.api_key {
-        ApiKey::IncrementalAlterConfigs => {
+    let refused = match context.api_key.kafka() {
+        Some(ApiKey::IncrementalAlterConfigs) => {
             let Ok(request) = IncrementalAlterConfigsRequest::read(&mut input, version) else { return false };
             refused(context, &request).await
         }
-        ApiKey::AlterConfigs => {
+        Some(ApiKey::AlterConfigs) => {
             let Ok(request) = AlterConfigsRequest::read(&mut input, version) else { return false };
             refused(context, &request).await
         }

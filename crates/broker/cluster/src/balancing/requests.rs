@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use model::{ApiError, BrokerId, ErrorCode};
 use network::file_work;
 use network::peer::{ExpectedNode, NODE_SOFTWARE_NAME, PeerClient, PeerOptions};
+use node::api::{Api, ApiId, Listeners};
 use node::authorization::audit::{Change, Entry, Reason};
 use node::caller::{Caller, CallerAccess};
 use node::clock;
@@ -37,8 +38,20 @@ const SUPPORT_TIMEOUT: Duration = Duration::from_secs(2);
 const API_VERSIONS_VERSION: i16 = 3;
 
 impl Balancing {
+    pub(super) fn api(self: &Arc<Self>) -> Api {
+        let api =
+            Api::of(self, ApiId::Balancing, balancing::VERSION..=balancing::VERSION, |context, input| {
+                context.answer_later(input, |context, request| async move {
+                    Arc::clone(&context.service)
+                        .serve(request, Caller::of(&context), context.is_forwarded)
+                        .await
+                })
+            });
+        api.on(Listeners::All).inline()
+    }
+
     /// `is_forwarded` says that another node has sent the request for its client, so it is not forwarded again.
-    pub async fn serve(
+    async fn serve(
         self: Arc<Self>,
         request: BalancingRequest,
         caller: Caller,

@@ -2,6 +2,7 @@
 //! `docs/security.md`. Each entry needs a request in `server/tests/handlers/authorization`, which proves that it
 //! is enforced.
 
+use network::api_id::ApiId;
 use protocol::ApiKey;
 use security::acl::{Operation, ResourceType};
 
@@ -42,9 +43,9 @@ impl Permission {
     }
 }
 
-/// The permissions of Ottla's private API for its schema registry, which has no [`ApiKey`]. The route of a call selects
+/// The permissions of Ottla's private API for its schema registry. The route of a call selects
 /// among them, and a subject counts as its topic.
-pub const SCHEMA_REGISTRY_PERMISSIONS: &[Permission] = &[
+const SCHEMA_REGISTRY_PERMISSIONS: &[Permission] = &[
     permission(Operation::ClusterAction, ResourceType::Cluster, Refused)
         .when("for a change that a broker forwards"),
     permission(Operation::Read, ResourceType::Topic, PerResource)
@@ -60,17 +61,18 @@ pub const SCHEMA_REGISTRY_PERMISSIONS: &[Permission] = &[
     permission(Operation::Describe, ResourceType::Topic, Hidden),
 ];
 
-/// The permissions of Ottla's private Diagnostics API, which has no [`ApiKey`]. The section selects among them.
-pub const DIAGNOSTICS_PERMISSIONS: &[Permission] = &[
+/// The permissions of Ottla's private Diagnostics API. The section selects among them.
+const DIAGNOSTICS_PERMISSIONS: &[Permission] = &[
     permission(Operation::Alter, ResourceType::Cluster, Refused).when("for a node's metrics and log"),
+    permission(Operation::ClusterAction, ResourceType::Cluster, Refused).when("for a console session"),
     permission(Operation::Describe, ResourceType::Cluster, Refused).when("for a broker's history"),
     permission(Operation::Describe, ResourceType::Topic, Other).when("for a topic's history"),
     permission(Operation::Describe, ResourceType::Group, Hidden).when("for lag history"),
     permission(Operation::Describe, ResourceType::Topic, Hidden),
 ];
 
-/// The permissions of Ottla's private Balancing API, which has no [`ApiKey`]. The operation selects among them.
-pub const BALANCING_PERMISSIONS: &[Permission] = &[
+/// The permissions of Ottla's private Balancing API. The operation selects among them.
+const BALANCING_PERMISSIONS: &[Permission] = &[
     permission(Operation::Alter, ResourceType::Cluster, Refused).when("for a change"),
     permission(Operation::Describe, ResourceType::Cluster, Refused).when("for progress and a dry run"),
     permission(Operation::ClusterAction, ResourceType::Cluster, Refused)
@@ -82,9 +84,12 @@ macro_rules! table {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if
         /// only those serve it. Empty for the APIs that set up a connection.
         #[must_use]
-        pub fn permissions(api: ApiKey) -> &'static [Permission] {
-            match api {
-                $($(ApiKey::$api)|+ => const { &[$(
+        pub fn permissions(api: impl Into<ApiId>) -> &'static [Permission] {
+            match api.into() {
+                ApiId::SchemaRegistry => SCHEMA_REGISTRY_PERMISSIONS,
+                ApiId::Diagnostics => DIAGNOSTICS_PERMISSIONS,
+                ApiId::Balancing => BALANCING_PERMISSIONS,
+                $(ApiId::Kafka($(ApiKey::$api)|+) => const { &[$(
                     permission(Operation::$operation, ResourceType::$type, $on_denial)$(.when($condition))?
                 ),*] },)*
             }
@@ -226,7 +231,7 @@ table! {
 
 /// Returns the operation of the API's first permission on `resource_type`.
 #[must_use]
-pub fn operation_on(api: ApiKey, resource_type: ResourceType) -> Option<Operation> {
+pub fn operation_on(api: impl Into<ApiId>, resource_type: ResourceType) -> Option<Operation> {
     permissions(api)
         .iter()
         .find(|permission| permission.resource_type == resource_type)

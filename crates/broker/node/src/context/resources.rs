@@ -4,6 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use network::api_id::ApiId;
 use network::compute::{Job, JobOptions, Lane, Tenant};
 use network::connection::{Reply, ReplyFuture};
 use network::memory::{Kind, Reservation};
@@ -132,7 +133,7 @@ impl RequestContext {
 /// Moves the stages of one request to the compute pool, and charges their time to its quota.
 #[derive(Clone, Debug)]
 pub struct Scheduler {
-    api_key: ApiKey,
+    api_key: ApiId,
     usage: Option<Arc<Usage>>,
     resources: Arc<Resources>,
 }
@@ -172,8 +173,8 @@ impl Scheduler {
     /// Ordinary produce and fetch requests continue while other clients leave their responses unread.
     fn job_options(&self, lane: Lane) -> JobOptions {
         let held_bytes = self.resources.memory.lock().estimate.as_ref().map_or(0, Reservation::bytes);
-        let is_ordinary =
-            matches!(self.api_key, ApiKey::Produce | ApiKey::Fetch) && held_bytes < SMALL_HANDLER_BYTES;
+        let is_ordinary = matches!(self.api_key, ApiId::Kafka(ApiKey::Produce | ApiKey::Fetch))
+            && held_bytes < SMALL_HANDLER_BYTES;
         JobOptions { lane, needs_response_memory: !is_ordinary }
     }
 }

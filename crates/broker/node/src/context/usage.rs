@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use network::api_id::ApiId;
 use network::compute::Job;
 use network::connection::Reply;
 use protocol::ApiKey;
@@ -49,14 +50,17 @@ impl Usage {
     #[inline]
     pub fn of(
         quotas: &ClientQuotas,
-        api_key: ApiKey,
+        api_key: ApiId,
         request_len: usize,
         received: Instant,
     ) -> Option<Arc<Self>> {
-        let counts = match api_key {
-            ApiKey::Produce => quotas.is_any_set(&[QuotaKind::Produce, QuotaKind::Request]),
-            ApiKey::Fetch | ApiKey::ShareFetch => quotas.is_any_set(&[QuotaKind::Fetch, QuotaKind::Request]),
-            _ => quotas.is_any_set(&[QuotaKind::Request]) && !INTER_BROKER_APIS.contains(&api_key),
+        let counts = match api_key.kafka() {
+            Some(ApiKey::Produce) => quotas.is_any_set(&[QuotaKind::Produce, QuotaKind::Request]),
+            Some(ApiKey::Fetch | ApiKey::ShareFetch) => {
+                quotas.is_any_set(&[QuotaKind::Fetch, QuotaKind::Request])
+            }
+            Some(key) if INTER_BROKER_APIS.contains(&key) => false,
+            _ => quotas.is_any_set(&[QuotaKind::Request]),
         };
         counts.then(|| {
             Arc::new(Self {
@@ -154,9 +158,9 @@ impl RequestContext {
     pub fn charge(&self, response_len: usize) -> Duration {
         let Some(usage) = &self.usage else { return Duration::ZERO };
         let quotas = &self.node.live.client_quotas;
-        let (kind, wait) = match self.api_key {
-            ApiKey::Produce => (QuotaKind::Produce, self.charge_produced(usage)),
-            ApiKey::ShareFetch => (QuotaKind::Fetch, quotas.fetched(self.client(), response_len)),
+        let (kind, wait) = match self.api_key.kafka() {
+            Some(ApiKey::Produce) => (QuotaKind::Produce, self.charge_produced(usage)),
+            Some(ApiKey::ShareFetch) => (QuotaKind::Fetch, quotas.fetched(self.client(), response_len)),
             _ => (QuotaKind::Request, Duration::ZERO),
         };
         self.longer(kind, wait, self.charge_work())

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{ErrorCode, Offset, Uuid};
-use protocol::schema_registry::{ForwardedUser, SchemaRegistryRequest, SchemaRegistryResponse};
+use node::api::{Api, ApiId};
+use protocol::schema_registry::{ForwardedUser, SchemaRegistryRequest, SchemaRegistryResponse, VERSION};
 use schema_store::{Call, Error, Permissions as _, Resource, Response};
 use security::Principal;
 use security::acl::Operation;
@@ -22,12 +23,19 @@ const NO_POSITION: (Uuid, Offset) = (Uuid::ZERO, Offset::NONE);
 const CLIENT_ID_BYTES_MAX: usize = 256;
 
 impl Registry {
+    pub(super) fn api(self: &Arc<Self>) -> Api {
+        let api = Api::of(self, ApiId::SchemaRegistry, VERSION..=VERSION, |context, input| {
+            context.answer_later(input, |context, request| async move {
+                // The decoded request is a slice of its frame, and the registry bounds its own work.
+                context.resources.hold(0).await;
+                context.service.serve(request, Caller::of(&context)).await
+            })
+        });
+        api.inline()
+    }
+
     /// Authorizes and answers a request that arrived on a connection of `peer`.
-    pub async fn serve(
-        self: &Arc<Self>,
-        request: SchemaRegistryRequest,
-        peer: Caller,
-    ) -> SchemaRegistryResponse {
+    async fn serve(self: &Arc<Self>, request: SchemaRegistryRequest, peer: Caller) -> SchemaRegistryResponse {
         let Some(user) = &request.forwarded_for else {
             let answer = if self.node.config.registry_listener().is_some() {
                 self.call(&request.method, &request.target, request.body.clone(), peer).await

@@ -3,11 +3,9 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
+use node::api::ApiId;
 use node::authorization::OnDenial::{Hidden, Other, PerResource, Refused};
-use node::authorization::{
-    BALANCING_PERMISSIONS, DIAGNOSTICS_PERMISSIONS, Permission, SCHEMA_REGISTRY_PERMISSIONS, permissions,
-};
-use protocol::ApiKey;
+use node::authorization::{Permission, permissions};
 
 use crate::start::test_node::is_served;
 
@@ -16,15 +14,17 @@ const HEADING: &str = "## What each API needs\n\n";
 /// Renders the table for the manual. APIs with the same permissions share a row.
 fn table() -> String {
     let mut rows: Vec<(Vec<&str>, &[Permission])> = Vec::new();
-    for api in ApiKey::ALL.iter().filter(|api| is_served(**api)) {
-        match rows.iter_mut().find(|(_, known)| *known == permissions(*api)) {
-            Some((names, _)) => names.push(api.name()),
-            None => rows.push((vec![api.name()], permissions(*api))),
+    for api in ApiId::all().filter(|api| is_served(*api)) {
+        let name = match api {
+            ApiId::SchemaRegistry => "Schema registry calls",
+            ApiId::Balancing => "Maintenance, decommission and self-balancing",
+            _ => api.name(),
+        };
+        match rows.iter_mut().find(|(_, known)| *known == permissions(api)) {
+            Some((names, _)) => names.push(name),
+            None => rows.push((vec![name], permissions(api))),
         }
     }
-    rows.push((vec!["Schema registry calls"], SCHEMA_REGISTRY_PERMISSIONS));
-    rows.push((vec!["Diagnostics"], DIAGNOSTICS_PERMISSIONS));
-    rows.push((vec!["Maintenance, decommission and self-balancing"], BALANCING_PERMISSIONS));
     let mut table =
         "| API | refused without | error at the resource without | resource not shown without |\n\
                          |---|---|---|---|\n"

@@ -2,19 +2,21 @@
 
 use std::collections::HashSet;
 
+use groups::Groups;
 use history::LagCurve;
 use model::{ApiError, ErrorCode};
+use monitoring::Monitoring;
+use node::Node;
 use node::caller::CallerAccess;
 use node::context::denial;
 use protocol::diagnostics::DiagnosticsRequest;
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use serde::Serialize;
 
-use crate::broker::Broker;
-
 /// Returns the history of the broker, or of the one topic that the request names.
 pub(super) fn traffic(
-    broker: &Broker,
+    node: &Node,
+    monitoring: &Monitoring,
     request: &DiagnosticsRequest,
     access: &CallerAccess<'_>,
 ) -> Result<Vec<u8>, ApiError> {
@@ -30,24 +32,22 @@ pub(super) fn traffic(
         return Err(denial(resource_type));
     }
     let topic = match resource_type {
-        ResourceType::Topic => {
-            Some(broker.node.image().topic(name).ok_or(ErrorCode::UnknownTopicOrPartition)?.id)
-        }
+        ResourceType::Topic => Some(node.image().topic(name).ok_or(ErrorCode::UnknownTopicOrPartition)?.id),
         _ => None,
     };
-    json(&broker.services.monitoring.history.report(topic, request.range_ms))
+    json(&monitoring.history.report(topic, request.range_ms))
 }
 
 /// Returns the lag curves of the named groups, or downsampled ones of all groups. Omits those that the caller may not see.
 pub(super) fn lag(
-    broker: &Broker,
+    groups: &Groups,
     request: &DiagnosticsRequest,
     access: &CallerAccess<'_>,
 ) -> Result<Vec<u8>, ApiError> {
     let names: HashSet<&str> = request.names.iter().map(|name| name.as_str()).collect();
     let is_visible =
         |resource_type, name: &str| access.allows_quietly(Operation::Describe, (resource_type, name));
-    let mut report = broker.services.groups.lag_history.report(
+    let mut report = groups.lag_history.report(
         &|group| (names.is_empty() || names.contains(group)) && is_visible(ResourceType::Group, group),
         &|topic| is_visible(ResourceType::Topic, topic),
     );

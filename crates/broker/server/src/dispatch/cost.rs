@@ -29,11 +29,11 @@ pub(super) const NUMBER_DECODED_BYTES: usize = 32;
 
 /// Returns whether the request is cheap enough for the thread that serves its connection.
 pub(super) fn is_inline(node: &Node, api: &ApiSpec, frame_len: usize) -> bool {
-    match api.key {
-        ApiKey::ApiVersions => true,
-        ApiKey::Produce => frame_len <= INLINE_PRODUCE_BYTES_MAX,
+    match api.key.kafka() {
+        Some(ApiKey::ApiVersions) => true,
+        Some(ApiKey::Produce) => frame_len <= INLINE_PRODUCE_BYTES_MAX,
         _ if frame_len > INLINE_BYTES_MAX => false,
-        ApiKey::Metadata => {
+        Some(ApiKey::Metadata) => {
             node.image().partition_count() <= INLINE_METADATA_PARTITIONS_MAX
                 && !node.connections.budget().is_exhausted(Kind::Responses)
         }

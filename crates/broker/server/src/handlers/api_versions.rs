@@ -71,8 +71,9 @@ fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsRespon
         .service
         .iter()
         .filter(|api| api.is_served(context.on_controller))
-        .filter(|api| has_telemetry || !TELEMETRY.contains(&api.key))
-        .map(|api| advertised(api.key, api.versions.clone()))
+        .filter_map(|api| Some((api.key.kafka()?, api.versions.clone())))
+        .filter(|(key, _)| has_telemetry || !TELEMETRY.contains(key))
+        .map(|(key, versions)| advertised(key, versions))
         .collect();
     let mut response = ApiVersionsResponse {
         api_keys,

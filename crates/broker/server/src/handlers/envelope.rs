@@ -12,8 +12,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use model::ErrorCode;
 use network::connection::Reply;
+use node::api::ApiId;
 use node::controller_channel::{Caller, METADATA_OFFSET_TAG};
-use protocol::balancing::BALANCING_API_KEY;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use protocol::records::data::default_principal_data::DefaultPrincipalData;
 use protocol::{ApiKey, Decoder, Message as _, RequestPrefix};
@@ -39,9 +39,10 @@ async fn open(context: Context, request: EnvelopeRequest) -> EnvelopeResponse {
         return refused(ErrorCode::PrincipalDeserializationFailure);
     };
     let prefix = RequestPrefix::peek(&request.request_data);
-    let api_key = prefix.and_then(|prefix| ApiKey::from_code(prefix.api_key));
-    let is_forwarded = api_key.is_some_and(|key| context.service.is_forwarded(key))
-        || prefix.is_some_and(|prefix| prefix.api_key == BALANCING_API_KEY);
+    let api_key = prefix.and_then(|prefix| ApiId::from_code(prefix.api_key));
+    // The handler of Balancing forwards its requests itself.
+    let is_forwarded =
+        api_key.is_some_and(|key| key == ApiId::Balancing || context.service.is_forwarded(key));
     let Some(host) = address(&request.client_host_address).filter(|_| is_forwarded) else {
         return refused(ErrorCode::InvalidRequest);
     };
@@ -50,7 +51,7 @@ async fn open(context: Context, request: EnvelopeRequest) -> EnvelopeResponse {
     let Some(answer) = answer else { return refused(ErrorCode::UnsupportedVersion) };
     // If this controller is no longer active, let the broker retry with the new one. RemoveRaftVoter is
     // exempt: a leader that had to step down already has its response from its successor.
-    if !controller.is_active() && api_key != Some(ApiKey::RemoveRaftVoter) {
+    if !controller.is_active() && api_key != Some(ApiKey::RemoveRaftVoter.into()) {
         return refused(ErrorCode::NotController);
     }
     let mut response = EnvelopeResponse { response_data: Some(answer), ..EnvelopeResponse::default() };

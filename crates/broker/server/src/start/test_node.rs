@@ -3,8 +3,7 @@
 use std::sync::{Arc, LazyLock};
 
 use config::Config;
-use node::api::ApiSpec;
-use protocol::ApiKey;
+use node::api::{ApiId, ApiSpec};
 
 use super::mode::Mode;
 use super::runtimes::Runtimes;
@@ -25,10 +24,11 @@ pub(crate) static APIS: LazyLock<Vec<ApiSpec>> = LazyLock::new(|| {
         broker
     });
     runtimes.shut_down(CLOSE_TIMEOUT);
-    let spec = |key: &ApiKey| broker.apis.spec(*key, false).or_else(|| broker.apis.spec(*key, true));
-    ApiKey::ALL.iter().filter_map(spec).cloned().collect()
+    let spec = |key: ApiId| broker.apis.spec(key, false).or_else(|| broker.apis.spec(key, true));
+    ApiId::all().filter_map(spec).cloned().collect()
 });
 
-pub(crate) fn is_served(key: ApiKey) -> bool {
+pub(crate) fn is_served(key: impl Into<ApiId>) -> bool {
+    let key: ApiId = key.into();
     APIS.iter().any(|api| api.key == key)
 }

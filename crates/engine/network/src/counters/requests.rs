@@ -10,6 +10,7 @@ use protocol::ApiKey;
 
 use super::histogram::{Counted, Histogram};
 use super::shards::Shards;
+use crate::api_id::ApiId;
 
 pub use stamp::RequestStamp;
 
@@ -86,8 +87,8 @@ impl CountedRequests {
 impl RequestKind {
     /// Returns the kind for an API. For follower fetches, use [`RequestKind::fetch_of_follower`].
     #[must_use]
-    pub fn of(api_key: ApiKey) -> Self {
-        Self(u8::try_from(api_key.code()).unwrap_or(FETCH_FOLLOWER - 1))
+    pub fn of(api: impl Into<ApiId>) -> Self {
+        Self(api.into().index())
     }
 
     #[must_use]
@@ -98,9 +99,9 @@ impl RequestKind {
     /// Returns the value of the `request` label.
     #[must_use]
     pub fn name(self) -> &'static str {
-        match ApiKey::from_code(i16::from(self.0)) {
-            Some(ApiKey::Fetch) => "FetchConsumer",
-            Some(api_key) => api_key.name(),
+        match ApiId::all().find(|api| api.index() == self.0) {
+            Some(ApiId::Kafka(ApiKey::Fetch)) => "FetchConsumer",
+            Some(api) => api.name(),
             None => "FetchFollower",
         }
     }
@@ -112,7 +113,7 @@ impl RequestKind {
     }
 
     fn all() -> impl Iterator<Item = Self> {
-        ApiKey::ALL.iter().map(|api_key| Self::of(*api_key)).chain([Self(FETCH_FOLLOWER)])
+        ApiId::all().map(Self::of).chain([Self(FETCH_FOLLOWER)])
     }
 
     fn index(self) -> usize {
@@ -262,7 +263,7 @@ mod tests {
 
     #[test]
     fn every_api_and_version_has_a_counter() {
-        assert!(ApiKey::ALL.iter().all(|api| api.code() < i16::from(FETCH_FOLLOWER)));
+        assert!(ApiId::all().all(|api| api.index() < FETCH_FOLLOWER));
         assert!(ApiKey::ALL.iter().all(|api| usize::try_from(*api.versions().end()).unwrap() < VERSIONS));
     }
 }

@@ -33,14 +33,19 @@ pub(crate) async fn page(user: &User, at: FetchPosition) -> Result<Page, Failure
 pub(crate) async fn download(user: &User, at: FetchPosition, part: &str) -> Result<Response, Failure> {
     let name = format!("{}-{}-{}", at.topic, at.partition, at.offset);
     let (name, content) = match part {
-        "key" => (name + "-key.bin", read(user, at, |message, _| message.stored.key).await?),
-        "value" => (name + "-value.bin", read(user, at, |message, _| message.stored.value).await?),
+        "key" => (name + "-key.bin", read(user, at, |message, _| copy(message.stored.key)).await?),
+        "value" => (name + "-value.bin", read(user, at, |message, _| copy(message.stored.value)).await?),
         "record" => (name + ".json", Some(read(user, at, |message, _| json_line(&message)).await??)),
         _ => return Err(Failure::new(StatusCode::NOT_FOUND, "not found: expected key, value or record")),
     };
     let content =
         content.ok_or_else(|| Failure::new(StatusCode::NOT_FOUND, format!("the {part} is null")))?;
     Ok(attachment(&name, Body::from(content)))
+}
+
+/// Copies a part of a record, so that an unread download does not keep the record's whole batch.
+fn copy(part: Option<Bytes>) -> Option<Bytes> {
+    part.map(|bytes| Bytes::copy_from_slice(&bytes))
 }
 
 fn json_line(message: &Message) -> Result<Bytes, Failure> {

@@ -12,14 +12,10 @@ mod sink;
 mod sql;
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use axum::http::StatusCode;
 use axum::response::Response;
 use query::{Bounds, Query};
 use serde_json::json;
-use tokio::sync::Semaphore;
-use tokio::time::timeout;
 
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
@@ -33,11 +29,6 @@ use matches::{MatchExport, MatchList};
 use sink::{Format, Sink};
 use sql::{SqlExport, SqlTable};
 
-/// Maximum number of concurrent searches and exports, of all users together.
-const SEARCHES_MAX: usize = 4;
-static SEARCHES: Semaphore = Semaphore::const_new(SEARCHES_MAX);
-/// A search that has just been stopped needs a moment to release its slot.
-const SLOT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum number of matches or rows that are listed. An export has no limit.
 const LIMIT_MAX: usize = 1000;
 
@@ -68,25 +59,36 @@ pub(crate) async fn plan(user: &User, topic: &str, query: &Parameters) -> Result
 }
 
 /// Streams progress and results as events. With `format`, each event's `data` is the next part of the export.
-pub(crate) async fn events(user: &Arc<User>, topic: &str, query: &Parameters) -> Result<Response, Failure> {
+pub(crate) async fn events(
+    user: &Arc<User>,
+    topic: &str,
+    query: &Parameters,
+    sql_bytes_max: usize,
+) -> Result<Response, Failure> {
     let format = query.get("format").map(Format::parse).transpose()?;
-    Ok(delivery::events(user, start(user, topic, query, format).await?))
+    Ok(delivery::events(user, start(user, topic, query, format, sql_bytes_max).await?))
 }
 
 /// Streams the export as a file.
-pub(crate) async fn file(user: &Arc<User>, topic: &str, query: &Parameters) -> Result<Response, Failure> {
+pub(crate) async fn file(
+    user: &Arc<User>,
+    topic: &str,
+    query: &Parameters,
+    sql_bytes_max: usize,
+) -> Result<Response, Failure> {
     let name = query.get("format").unwrap_or("jsonl");
     let format = Format::parse(name)?;
-    let job = start(user, topic, query, Some(format)).await?;
+    let job = start(user, topic, query, Some(format), sql_bytes_max).await?;
     Ok(delivery::file(user, job, format, &format!("{topic}.{name}")))
 }
 
-async fn start(user: &User, topic: &str, query: &Parameters, format: Option<Format>) -> Result<Job, Failure> {
-    let Ok(Ok(slot)) = timeout(SLOT_TIMEOUT, SEARCHES.acquire()).await else {
-        let message =
-            format!("{SEARCHES_MAX} searches or exports are already running; stop one, or try again later");
-        return Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, message));
-    };
+async fn start(
+    user: &User,
+    topic: &str,
+    query: &Parameters,
+    format: Option<Format>,
+    sql_bytes_max: usize,
+) -> Result<Job, Failure> {
     let (search, limit) = (Search::parse(user, topic, query).await?, limit(query)?);
     let topology = Topology::of(user, topic).await?;
     let (bounds, direction, sink): (Bounds, Direction, Box<dyn Sink>) = match search {
@@ -99,14 +101,16 @@ async fn start(user: &User, topic: &str, query: &Parameters, format: Option<Form
             }
         }
         Search::Sql(sql, _) => match format {
-            Some(format) => (sql.bounds(), Direction::Forward, Box::new(SqlExport::new(sql, format))),
-            None => (sql.bounds(), Direction::Forward, Box::new(SqlTable::new(sql, limit))),
+            Some(format) => {
+                (sql.bounds(), Direction::Forward, Box::new(SqlExport::new(sql, format, sql_bytes_max)))
+            }
+            None => (sql.bounds(), Direction::Forward, Box::new(SqlTable::new(sql, limit, sql_bytes_max))),
         },
     };
     let mut missing = Missing::default();
     let (ranges, _) = ranges(user, &topology, topic, &bounds, &mut missing).await;
     let walk = Walk::new(user.dedicated_client(), (topic, topology.id(topic)), &ranges, direction, missing);
-    Ok(Job { walk: Box::new(walk), sink, _slot: slot })
+    Ok(Job { walk: Box::new(walk), sink })
 }
 
 fn limit(query: &Parameters) -> Result<usize, Failure> {

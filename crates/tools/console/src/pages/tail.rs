@@ -10,7 +10,6 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::http::StatusCode;
 use axum::response::Response;
 use bytes::Bytes;
 use client::{Cluster, FetchedEpochs};
@@ -20,7 +19,6 @@ use model::{BrokerId, ErrorCode};
 use protocol::Records;
 use protocol::messages::fetch::PartitionData;
 use serde_json::{Value, json};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::answer::{Failure, describe_error};
@@ -33,8 +31,6 @@ use crate::reading::{Cursor, FetchPosition, Filter, TopicDecoder, fetch_many, ro
 use crate::topology::Topology;
 use crate::user::User;
 
-/// Maximum number of concurrent tails.
-const TAILS_MAX: usize = 16;
 /// Maximum wait of a fetch. A record may be delayed this long while another broker has none.
 const WAIT_MS: i32 = 250;
 const FETCH_BYTES: i32 = 256 << 10;
@@ -43,15 +39,6 @@ const SHOWN_AT_ONCE: usize = 50;
 /// Interval between refreshes of partitions and leaders.
 const METADATA_REFRESH_INTERVAL: Duration = Duration::from_secs(30);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
-
-#[derive(Debug)]
-pub(crate) struct Tails(Arc<Semaphore>);
-
-impl Default for Tails {
-    fn default() -> Self {
-        Self(Arc::new(Semaphore::new(TAILS_MAX)))
-    }
-}
 
 struct Tail {
     user: Weak<User>,
@@ -65,56 +52,38 @@ struct Tail {
     /// The next offset of each partition, and the epochs of the records before it.
     next: HashMap<i32, (i64, FetchedEpochs)>,
     said: Instant,
-    _slot: OwnedSemaphorePermit,
 }
 
-impl Tails {
-    /// Starts a tail at the current end of the topic.
-    pub(crate) async fn follow(
-        &self,
-        user: &Arc<User>,
-        topic: &str,
-        query: &Parameters,
-    ) -> Result<Response, Failure> {
-        let full = || {
-            Failure::new(
-                StatusCode::SERVICE_UNAVAILABLE,
-                format!("{TAILS_MAX} live tails are already open: close one"),
-            )
-        };
-        let slot = Arc::clone(&self.0).try_acquire_owned().map_err(|_| full())?;
-        if query.get("sql").is_some() {
-            return Err(Failure::bad(
-                "the live tail takes text or a filter; for SQL, use ottla sql --follow",
-            ));
-        }
-        let conditions = query.clone();
-        let filter = compute::run(move || Filter::of(&conditions)).await??;
-        let cluster = Arc::new(user.dedicated_client());
-        let mut tail = Box::new(Tail {
-            user: Arc::downgrade(user),
-            decoder: TopicDecoder::new(&cluster, topic),
-            cluster,
-            topic: topic.to_owned(),
-            partition: query.number("partition")?,
-            filter,
-            topology: Topology::default(),
-            looked: Instant::now(),
-            next: HashMap::new(),
-            said: Instant::now(),
-            _slot: slot,
-        });
-        let missing = tail.refresh_partitions(user).await?;
-        let first = event(&json!({ "messages": [], "passed": 0, "missing": missing.to_json() }));
-        let events = stream::unfold((Some(first), tail), |(first, mut tail)| async move {
-            let (event, tail) = match first {
-                Some(first) => (Some(first), tail),
-                None => compute::drive(Box::pin(async move { (tail.event().await, tail) })).await.ok()?,
-            };
-            Some((Ok::<_, std::convert::Infallible>(event?), (None, tail)))
-        });
-        Ok(events::respond(Body::from_stream(events)))
+/// Starts a tail at the current end of the topic.
+pub(crate) async fn follow(user: &Arc<User>, topic: &str, query: &Parameters) -> Result<Response, Failure> {
+    if query.get("sql").is_some() {
+        return Err(Failure::bad("the live tail takes text or a filter; for SQL, use ottla sql --follow"));
     }
+    let conditions = query.clone();
+    let filter = compute::run(move || Filter::of(&conditions)).await??;
+    let cluster = Arc::new(user.dedicated_client());
+    let mut tail = Box::new(Tail {
+        user: Arc::downgrade(user),
+        decoder: TopicDecoder::new(&cluster, topic),
+        cluster,
+        topic: topic.to_owned(),
+        partition: query.number("partition")?,
+        filter,
+        topology: Topology::default(),
+        looked: Instant::now(),
+        next: HashMap::new(),
+        said: Instant::now(),
+    });
+    let missing = tail.refresh_partitions(user).await?;
+    let first = event(&json!({ "messages": [], "passed": 0, "missing": missing.to_json() }));
+    let events = stream::unfold((Some(first), tail), |(first, mut tail)| async move {
+        let (event, tail) = match first {
+            Some(first) => (Some(first), tail),
+            None => compute::drive(Box::pin(async move { (tail.event().await, tail) })).await.ok()?,
+        };
+        Some((Ok::<_, std::convert::Infallible>(event?), (None, tail)))
+    });
+    Ok(events::respond(Body::from_stream(events)))
 }
 
 impl Tail {

@@ -178,6 +178,13 @@ impl Walk {
         Ok(Step::Pause)
     }
 
+    /// Frees the fetched records. The next step fetches the rest of them again.
+    pub(crate) fn release_batch(&mut self) {
+        if let Some((part, _)) = self.current.take() {
+            self.queue.push_front(part);
+        }
+    }
+
     async fn fetch(&mut self, mut part: Part) -> Result<(), Failure> {
         if !part.has_more() {
             return Ok(());

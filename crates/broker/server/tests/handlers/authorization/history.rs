@@ -5,7 +5,7 @@ use model::ErrorCode;
 use protocol::diagnostics::DiagnosticsRequest;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::offset_commit::OffsetCommitRequest;
-use security::acl::Operation::Describe;
+use security::acl::Operation::{ClusterAction, Describe};
 use security::acl::ResourceType::{Cluster, Group, Topic};
 use serde::de::DeserializeOwned;
 use testkit::requests;
@@ -78,4 +78,16 @@ fn history_is_recorded_unasked_and_shown_only_to_those_who_may_describe() {
         }
     }
     user.ok(&request(SECTION, &["t"]));
+}
+
+#[test]
+fn private_apis_are_counted_and_console_sessions_need_cluster_action() {
+    let mut node = Secured::start();
+    let (mut user, session) = (node.user(Listener::Broker), request("console-session", &["use", "id"]));
+    node.allow_all_but(&[(ClusterAction, Cluster)], "");
+    assert_eq!(user.error(&session), ErrorCode::ClusterAuthorizationFailed);
+    let metrics = node.admin.ok(&request("metrics", &[])).body;
+    let is_counted =
+        |line: &str| line.contains("\"Diagnostics\"") && line.contains("CLUSTER_AUTHORIZATION_FAILED");
+    assert!(String::from_utf8_lossy(&metrics).lines().any(is_counted));
 }

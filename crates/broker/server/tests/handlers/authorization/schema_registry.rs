@@ -1,6 +1,7 @@
 //! The permissions of the schema registry's private API.
 
-use ::node::authorization::SCHEMA_REGISTRY_PERMISSIONS;
+use ::node::api::ApiId;
+use ::node::authorization::permissions;
 use model::ErrorCode;
 use protocol::schema_registry::VERSION;
 use security::acl::Operation::{AlterConfigs, ClusterAction, Delete, Describe, DescribeConfigs, Read, Write};
@@ -40,7 +41,7 @@ fn each_permission_of_the_table_is_needed_and_suffices() {
     assert_eq!(call(&mut user, &list), (200, json!([])));
     node.allow_only(&[(Describe, Topic)]);
     assert_eq!(call(&mut user, &list), (200, json!(["t-value"])));
-    for permission in SCHEMA_REGISTRY_PERMISSIONS {
+    for permission in permissions(ApiId::SchemaRegistry) {
         let access = (permission.operation, permission.resource_type);
         assert!(access == (Describe, Topic) || cases.iter().any(|case| case.0 == access), "{access:?}");
     }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use supervisor::Task;
-use tokio::sync::{SemaphorePermit, mpsc};
-use tokio::time::Instant;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout};
 
 use super::sink::Sink;
 use crate::answer::Failure;
@@ -15,11 +15,12 @@ use crate::reading::{Progress, Step, Walk};
 const UPDATE_INTERVAL: Duration = Duration::from_millis(200);
 /// A shorter interval at the start, so that the first matches appear at once.
 const FIRST_INTERVAL: Duration = Duration::from_millis(40);
+/// A search whose client reads nothing for this long releases its batch, because only a few large ones may be open.
+const STALL_MAX: Duration = Duration::from_secs(1);
 
 pub(super) struct Job {
     pub(super) walk: Box<Walk>,
     pub(super) sink: Box<dyn Sink>,
-    pub(super) _slot: SemaphorePermit<'static>,
 }
 
 /// A part of the response.
@@ -57,7 +58,14 @@ impl Job {
         if let Err(failure) = ended {
             last["error"] = failure.to_string().into();
         }
-        drop(sender.send(encode(last)).await);
+        self.send(sender, encode(last)).await;
+    }
+
+    async fn send(&mut self, sender: &mpsc::Sender<Chunk>, chunk: Chunk) {
+        if timeout(STALL_MAX, sender.reserve()).await.is_err() {
+            self.walk.release_batch();
+        }
+        drop(sender.send(chunk).await);
     }
 
     async fn scan(&mut self, sender: &mpsc::Sender<Chunk>, encode: &Encode) -> Result<(), Failure> {
@@ -70,7 +78,7 @@ impl Job {
                 let chunk = encode(update);
                 // An intermediate result of SQL can be expensive, and must not take most of the time.
                 due = Instant::now() + interval.max(started.elapsed() * 10);
-                drop(sender.send(chunk).await);
+                self.send(sender, chunk).await;
                 compute::pace().await;
                 if self.sink.is_full() {
                     continue;

@@ -32,9 +32,9 @@ pub(crate) struct SqlExport {
 }
 
 impl SqlExport {
-    pub(in crate::pages::search) fn new(query: Query, format: Format) -> Self {
+    pub(in crate::pages::search) fn new(query: Query, format: Format, bytes_max: usize) -> Self {
         Self {
-            run: Run::new(query),
+            run: Run::new(query, bytes_max),
             format,
             waiting: VecDeque::new(),
             waiting_bytes: 0,

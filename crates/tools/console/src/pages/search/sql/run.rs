@@ -7,20 +7,19 @@ use crate::answer::Failure;
 use crate::ask::Missing;
 use crate::reading::{Message, is_within_query_limit};
 
-/// Memory limit of one query's groups, keys and sorted rows.
-const MEMORY_BYTES_MAX: usize = 64 << 20;
-
 /// A query and its execution, which is gone once it has finished or failed.
 pub(super) struct Run {
     pub(super) query: Query,
     pub(super) execution: Option<Execution>,
     /// Explanations of a surprising result, once the execution has finished.
     pub(super) warnings: Vec<String>,
+    /// Memory limit of the groups, keys and sorted rows.
+    bytes_max: usize,
 }
 
 impl Run {
-    pub(super) fn new(query: Query) -> Self {
-        Self { execution: Some(query.execute(MEMORY_BYTES_MAX)), query, warnings: Vec::new() }
+    pub(super) fn new(query: Query, bytes_max: usize) -> Self {
+        Self { execution: Some(query.execute(bytes_max)), query, warnings: Vec::new(), bytes_max }
     }
 
     pub(super) fn push(&mut self, message: &Message, missing: &mut Missing) -> Result<Option<Row>, Failure> {
@@ -31,7 +30,7 @@ impl Run {
         message
             .queried(|record| execution.push(record))
             .inspect_err(|_| self.execution = None)
-            .map_err(failure)
+            .map_err(|error| failure(error, self.bytes_max))
     }
 
     pub(super) fn is_done(&self) -> bool {
@@ -40,16 +39,16 @@ impl Run {
 
     pub(super) fn finish(&mut self) -> Result<Vec<Row>, Failure> {
         let Some(mut execution) = self.execution.take() else { return Ok(Vec::new()) };
-        let rows = execution.finish().map_err(failure);
+        let rows = execution.finish().map_err(|error| failure(error, self.bytes_max));
         self.warnings = execution.warnings();
         rows
     }
 }
 
-fn failure(error: ExecutionError) -> Failure {
+fn failure(error: ExecutionError, bytes_max: usize) -> Failure {
     let message = match error {
         ExecutionError::Memory(text) => {
-            format!("{text}. The console allows {} MiB; ottla sql allows more", MEMORY_BYTES_MAX >> 20)
+            format!("{text}. The console allows {} MiB; ottla sql allows more", bytes_max >> 20)
         }
         ExecutionError::Value(text) => text,
     };

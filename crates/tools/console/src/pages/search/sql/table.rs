@@ -28,9 +28,17 @@ pub(crate) struct SqlTable {
 }
 
 impl SqlTable {
-    pub(crate) fn new(query: Query, limit: usize) -> Self {
+    pub(crate) fn new(query: Query, limit: usize, bytes_max: usize) -> Self {
         let (rows, positions) = (Vec::new(), Vec::new());
-        Self { run: Run::new(query), limit, rows, positions, bytes: 0, matched: 0, has_changed: true }
+        Self {
+            run: Run::new(query, bytes_max),
+            limit,
+            rows,
+            positions,
+            bytes: 0,
+            matched: 0,
+            has_changed: true,
+        }
     }
 
     fn add(&mut self, mut row: Row) {
