@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Checks the tests themselves: reintroduces known bugs one at a time, and expects the responsible test layer to catch each.
 #
-#   tests/bugs.sh [NAME...]      all of tests/bugs, or these
+#   tests/bugs.sh [NAME...]               all of tests/bugs, or these
+#   tests/bugs.sh --simulate [NAME...]    expects the simulator to find each one instead, within two minutes
 #
 # The first line of a patch names the crate and the `cargo test` filters that must catch the bug. The tests run first without
 # any bug, and then in a patched copy of the committed tree. A patch that does not compile proves nothing.
@@ -13,6 +14,8 @@ copy=$(mktemp -d)
 trap 'git worktree remove --force "$copy/tree"; rm -rf "$copy"' EXIT
 git worktree add --quiet --detach "$copy/tree" HEAD
 bugs=$PWD/tests/bugs
+simulate=''
+[ "${1:-}" != --simulate ] || { simulate=yes; shift; }
 names=("$@")
 [ $# -gt 0 ] || mapfile -t names < <(cd "$bugs" && ls -- *.patch | sed 's/\.patch$//')
 
@@ -21,6 +24,7 @@ found=0 missed=()
 declare -A sound
 for name in "${names[@]}"; do
   read -r crate tests < <(sed -n '1s/^Found by: //p' "$bugs/$name.patch")
+  [ -z "$simulate" ] || { crate=simulation tests=new_seeds; export FOR_SECONDS=${FOR_SECONDS:-120} FIRST_SEED=${FIRST_SEED:-$RANDOM}; }
   run=(cargo test --quiet --locked -p "$crate" --lib) options=()
   [ "$crate" != server ] || run=(cargo test --quiet --locked -p server --test handlers)
   [ "$crate" != tests ] || run=(cargo test --quiet --locked -p ottla --test all) options=(-- --include-ignored)
@@ -33,7 +37,7 @@ for name in "${names[@]}"; do
   if timeout 600 "${run[@]}" "$tests" "${options[@]}" >"$copy/log" 2>&1; then
     missed+=("$name"); echo "MISSED $name by $crate $tests"
   else
-    found=$((found + 1)); echo "found  $name by $crate: $(grep -m1 -o '^    [a-z_0-9:]*$' "$copy/log" || echo '    its tests do not end')"
+    found=$((found + 1)); echo "found  $name by $crate: $(grep -m1 -o -e '^    [a-z_0-9:]*$' -e '^seed .*' "$copy/log" || echo '    its tests do not end')"
   fi
   git checkout --quiet .
 done

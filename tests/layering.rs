@@ -13,6 +13,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("platform", &[]),
     ("supervisor", &[]),
     ("timebase", &["model"]),
+    ("virtual-os", &["model"]),
     ("protocol-derive", &[]),
     ("protocol", &["model", "protocol-derive"]),
     ("log-config", &["model"]),

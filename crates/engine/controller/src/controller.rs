@@ -495,7 +495,6 @@ mod elections;
 mod log_dirs;
 mod observing;
 mod quorum;
-mod simulated;
 mod snapshots;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -26,7 +26,6 @@ mod placement;
 mod published;
 mod quorum;
 mod raft;
-mod sim_quorum;
 #[cfg(test)]
 mod test_rules;
 mod topic_rules;
@@ -70,6 +69,5 @@ pub use quorum::{
     BoxFuture, NoTransport, QuorumConnection, QuorumOptions, QuorumOrigin, QuorumTransport, QuorumUnreachable,
 };
 pub use raft::{QuorumRecovery, SnapshotId, SnapshotOptions, write_first_voters};
-pub use sim_quorum::SimQuorum;
 pub use topic_rules::TopicRules;
 pub use voters::{Voter, VoterListener, VoterRequest, next_voter_request};

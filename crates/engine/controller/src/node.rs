@@ -9,7 +9,6 @@ use parking_lot::Mutex;
 use protocol::quorum::{QuorumRequest, QuorumResponse};
 
 use crate::raft::{RaftError, RaftNode, generation_of};
-use crate::sim_quorum::SimVoter;
 use crate::voters::Voter;
 
 /// Clones refer to the same node.
@@ -17,7 +16,6 @@ use crate::voters::Voter;
 pub(crate) enum Node {
     Voter(RaftNode),
     Observer(Observer),
-    Simulated(SimVoter),
 }
 
 /// A node that fetches the committed log and does not vote. It knows only what is reported to it.
@@ -76,7 +74,7 @@ impl Node {
     pub(crate) fn voter(&self) -> Option<&RaftNode> {
         match self {
             Self::Voter(node) => Some(node),
-            Self::Observer(_) | Self::Simulated(_) => None,
+            Self::Observer(_) => None,
         }
     }
 
@@ -85,7 +83,6 @@ impl Node {
         match self {
             Self::Voter(node) => node.term(),
             Self::Observer(_) => Err(RaftError::NotController),
-            Self::Simulated(voter) => voter.term(),
         }
     }
 
@@ -94,7 +91,6 @@ impl Node {
         match self {
             Self::Voter(node) => node.failure(),
             Self::Observer(observer) => observer.failure(),
-            Self::Simulated(_) => None,
         }
     }
 
@@ -120,7 +116,6 @@ impl Node {
         match self {
             Self::Voter(node) => node.append(records, term).await,
             Self::Observer(_) => Err(RaftError::NotController),
-            Self::Simulated(voter) => voter.append(records, term),
         }
     }
 
@@ -129,7 +124,6 @@ impl Node {
         match self {
             Self::Voter(node) => node.next_offset(),
             Self::Observer(_) => Offset(0),
-            Self::Simulated(voter) => voter.next_offset(),
         }
     }
 
@@ -137,7 +131,6 @@ impl Node {
         match self {
             Self::Voter(node) => node.leader(),
             Self::Observer(observer) => *observer.leader.lock(),
-            Self::Simulated(voter) => voter.leader(),
         }
     }
 
@@ -146,14 +139,13 @@ impl Node {
         match self {
             Self::Voter(node) => node.voter_set(),
             Self::Observer(observer) => observer.voters.lock().clone(),
-            Self::Simulated(_) => Vec::new(),
         }
     }
 
     pub(crate) async fn handle(&self, request: QuorumRequest) -> QuorumResponse {
         match self {
             Self::Voter(node) => node.handle(request).await,
-            Self::Observer(_) | Self::Simulated(_) => QuorumResponse {
+            Self::Observer(_) => QuorumResponse {
                 error_code: ErrorCode::InvalidVoterKey.code(),
                 error_message: Some("This node is not a controller.".into()),
                 ..QuorumResponse::default()

@@ -33,8 +33,24 @@ pub use real_fs::{FlushObserver, RealFs};
 /// Chunk size for copying between files.
 const COPIED_BYTES: usize = 1 << 20;
 
-/// The alignment for direct I/O: an upper bound on the disk block size, whatever the page size. See [`File::bypass_page_cache`].
-pub(crate) const BLOCK_BYTES: usize = 4096;
+/// The sizes of a log directory's flush journal, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct JournalSizes {
+    /// Limit for each of the two files. Recovery reads no further.
+    pub(crate) file_max: u64,
+    /// Limit for a frame, which must fit into an empty file. Tails that exceed it are synced in their logs.
+    pub(crate) frame_max: usize,
+    /// A file is zeroed ahead in such steps, so that a sync seldom has to store a new length.
+    pub(crate) step: u64,
+    /// The alignment for direct I/O: an upper bound on the disk block size, whatever the page size. See [`File::bypass_page_cache`].
+    pub(crate) block: usize,
+}
+
+impl JournalSizes {
+    pub const FULL: Self = Self { file_max: 64 << 20, frame_max: 8 << 20, step: 128 << 10, block: 4096 };
+    /// Makes a few records fill a file.
+    pub const TINY: Self = Self { file_max: 16 << 10, frame_max: 8 << 10, step: 1024, block: 1024 };
+}
 
 /// A buffer of zeros, aligned so that it can be written with direct I/O.
 #[repr(align(4096))]
@@ -111,9 +127,12 @@ pub trait Fs: Send + Sync + Debug {
     fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
         flush()
     }
+    /// Returns the sizes of the flush journal, which must be the same at every start.
+    fn journal_sizes(&self) -> JournalSizes {
+        JournalSizes::FULL
+    }
     /// Returns whether flushes are driven by calls to [`crate::flush::Flusher::begin_round`] instead of a
-    /// thread. A simulation is single-threaded and controls which events interleave with the steps of a
-    /// flush.
+    /// thread, so that a test controls which events interleave with the steps of a flush.
     fn flushes_manually(&self) -> bool {
         false
     }

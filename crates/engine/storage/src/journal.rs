@@ -30,8 +30,8 @@ use std::sync::{Arc, Weak};
 
 use crate::fault::Fault;
 use crate::flush_target::{FlushHandle, FlushTarget, Tail, address_of};
-use crate::fs::{File, Fs, Open};
-use blocks::{BLOCK_BYTES, BlockWriter};
+use crate::fs::{File, Fs, JournalSizes, Open};
+use blocks::BlockWriter;
 use frame::FrameWriter;
 pub(crate) use frame::JournaledTail;
 pub(crate) use left::{RecoveredTails, load, remove};
@@ -39,17 +39,9 @@ pub(crate) use left::{RecoveredTails, load, remove};
 /// Kafka ignores unknown files in a log directory. The names avoid the suffix `-0`, which would look like a
 /// partition.
 const FILE_NAMES: [&str; 2] = [".flush-journal.0", ".flush-journal.1"];
-const FILE_BYTES_MAX: u64 = if cfg!(test) { 16 << 10 } else { 64 << 20 };
-/// Rounds wait while a file grows, so it grows only as needed. Switching files costs one sync per log, so a file takes this much, and more
-/// for each log in it, before it is full.
-const FILE_BYTES_MIN: u64 = FILE_BYTES_MAX / 64;
-const FILE_BYTES_PER_LOG: u64 = FILE_BYTES_MAX / 256;
-/// Large frames would fill such a file within a few rounds, and the logs would be synced almost as often as without a journal. So a file
-/// also takes this many frames, within `FILE_BYTES_FOR_FRAMES`: a start after a crash reads both files.
+/// Large frames would fill a small file within a few rounds, and the logs would be synced almost as often as without a journal. So a file
+/// takes this many frames, within a quarter of its limit: a start after a crash reads both files.
 const FRAMES_MIN: u32 = 128;
-const FILE_BYTES_FOR_FRAMES: u64 = FILE_BYTES_MAX / 4;
-/// A file is zeroed ahead in steps, so that a sync seldom has to store a new length.
-const STEP_BYTES: u64 = if cfg!(test) { BLOCK_BYTES as u64 } else { 128 << 10 };
 /// Largest tail that is journaled whatever its batches. Writing a longer one twice usually costs more than syncing its log.
 pub(crate) const TAIL_BYTES_MAX: usize = 32 << 10;
 /// Limit for batches of up to `TAIL_BYTES_MAX`. It covers a Java producer with default settings, whose five requests of 16 KiB batches
@@ -59,9 +51,6 @@ const TAIL_OF_MEDIUM_BATCHES_MAX: usize = 128 << 10;
 /// next round longer still.
 const TAIL_OF_SMALL_BATCHES_MAX: usize = 512 << 10;
 const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
-/// Tails that do not fit are synced in their logs. Recovery reads no further than `FILE_BYTES_MAX`, so a frame must fit into an empty file.
-const FRAME_BYTES_MAX: usize = if cfg!(test) { 8 << 10 } else { 8 << 20 };
-const _: () = assert!(FRAME_BYTES_MAX as u64 <= FILE_BYTES_MAX / 2);
 
 impl Tail {
     /// Returns whether copying the tail into the journal is cheaper than syncing its log.
@@ -81,6 +70,7 @@ impl Tail {
 pub(crate) struct Journal {
     fs: Arc<dyn Fs>,
     dir: PathBuf,
+    sizes: JournalSizes,
     files: [JournalFile; 2],
     current: usize,
     /// Generation of the current file's frames. Incremented on each switch of files.
@@ -125,14 +115,16 @@ impl Written {
 
 impl Journal {
     pub(crate) fn new(fs: Arc<dyn Fs>, dir: PathBuf) -> Self {
+        let sizes = fs.journal_sizes();
         Self {
             fs,
             dir,
+            sizes,
             files: Default::default(),
             current: 0,
             generation: 1,
             number: 0,
-            writer: BlockWriter::default(),
+            writer: BlockWriter::new(sizes.block),
             members: Vec::new(),
             known: HashSet::new(),
             settling: HashSet::new(),
@@ -159,7 +151,7 @@ impl Journal {
             let Some(tail) = handle.tail.as_ref().filter(|tail| tail.is_worth_journaling()) else { continue };
             if tail.len == 0 {
                 written.journaled.insert(index);
-            } else if tails_len + frame::encoded_len(tail) <= FRAME_BYTES_MAX {
+            } else if tails_len + frame::encoded_len(tail) <= self.sizes.frame_max {
                 tails_len += frame::encoded_len(tail);
                 tails.push((index, tail));
             }
@@ -173,7 +165,7 @@ impl Journal {
             && let Some(to_settle) = self.turn()
         {
             written.to_settle = to_settle;
-        } else if end > FILE_BYTES_MAX {
+        } else if end > self.sizes.file_max {
             return Ok(Written::default());
         }
         match self.append(&mut tails, frame_len) {
@@ -213,13 +205,15 @@ impl Journal {
 
     /// Returns the size beyond which the journal switches to the other file, as soon as that is settled.
     fn full_at(&self) -> u64 {
+        let max = self.sizes.file_max;
         // A file that is abandoned without a new frame would still hold the frames of two generations ago.
         if self.writer.position() == 0 {
-            return FILE_BYTES_MAX;
+            return max;
         }
-        let wanted = FILE_BYTES_MIN + FILE_BYTES_PER_LOG * self.members.len() as u64;
-        let for_frames = if self.number < FRAMES_MIN { FILE_BYTES_FOR_FRAMES } else { 0 };
-        wanted.max(for_frames).max(self.files[self.current].prepared).min(FILE_BYTES_MAX)
+        // Rounds wait while a file grows, so it grows only as needed. Switching files costs one sync per log, so each log adds to the size.
+        let wanted = max / 64 + max / 256 * self.members.len() as u64;
+        let for_frames = if self.number < FRAMES_MIN { max / 4 } else { 0 };
+        wanted.max(for_frames).max(self.files[self.current].prepared).min(max)
     }
 
     /// Writes `tails` as one frame of at most `frame_len` bytes. Removes from `tails` those that were truncated meanwhile or cannot be
@@ -248,7 +242,7 @@ impl Journal {
             }
         };
         if journal_file.prepared < end {
-            let to = end.next_multiple_of(STEP_BYTES);
+            let to = end.next_multiple_of(self.sizes.step);
             file.allocate_zeroed(journal_file.prepared, to)?;
             journal_file.prepared = to;
         }

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use platform::Errno;
 
 use crate::fs::serving::{refuse, run_blocking_read};
-use crate::fs::{File, FileCache, Fs, Open, Viewed};
+use crate::fs::{File, FileCache, Fs, JournalSizes, Open, Viewed};
 pub use sim_disk::Counts;
 use sim_disk::{Fault, NodeId, Operation, SimDisk};
 use sim_inode::Dice;
@@ -119,6 +119,11 @@ impl SimFs {
     /// do.
     pub fn set_flushes_manually(&self, by_hand: bool) {
         self.disk.lock().flushes_manually = by_hand;
+    }
+
+    /// Replaces the default, [`JournalSizes::TINY`], also in crash images. Call this before a log directory is opened.
+    pub fn set_journal_sizes(&self, sizes: JournalSizes) {
+        self.disk.lock().journal_sizes = sizes;
     }
 
     /// See [`File::large_page_bytes`]. Enabled by default.
@@ -243,6 +248,10 @@ impl Fs for SimFs {
         refuse("modified");
         let disk = self.disk.lock();
         Ok(disk.file(disk.lookup(path)?)?.modified)
+    }
+
+    fn journal_sizes(&self) -> JournalSizes {
+        self.disk.lock().journal_sizes
     }
 
     fn flushes_manually(&self) -> bool {

@@ -1,5 +1,32 @@
-//! Randomized single-threaded simulations of whole clusters. This crate contains only tests; see
-//! `cluster.rs`.
+//! Simulates whole clusters from a seed. The nodes are those that `ottla serve` starts, on the machines of `virtual-os` and on
+//! disks that lose unsynced data.
+//!
+//! ```text
+//! seed ─▶ plan ─▶ scenario:  nodes start ─▶ workloads and faults ─▶ repair ─▶ convergence ─▶ final checks
+//!                                               │ what clients were told, and what they read      │
+//!                                               └──────────────────▶ ledger ◀─────────────────────┘
+//! ```
+//!
+//! Each seed runs in a process of its own (`runner`). A violation is a panic, which ends the process with its `history`.
+//! `docs/testing.md` has the commands.
+#![cfg(test)]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+#![expect(clippy::async_yields_async, reason = "a workload returns its final check")]
 
-#[cfg(test)]
-mod cluster;
+mod availability;
+mod clients;
+mod convergence;
+mod disk;
+mod faults;
+mod history;
+mod ledger;
+mod marks;
+mod nodes;
+mod object_store;
+mod plan;
+mod random;
+mod runner;
+mod scenario;
+mod seeds;
+mod workloads;
+mod world;

@@ -22,8 +22,8 @@ use parking_lot::Mutex;
 use replication::{
     FollowerContacts, Host, IsrChanges, ReplicaManager, ReplicationThrottles, UnflushedPartitions,
 };
+use storage::fs::Fs;
 use storage::fs::serving::run_blocking;
-use storage::fs::{Fs, RealFs};
 use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, Random};
 use supervisor::Task;
 use tokio::runtime::Handle;
@@ -74,11 +74,7 @@ pub(super) async fn open(
     mode: Mode<'_>,
 ) -> Result<NodeComponents, StartError> {
     let metrics = Arc::new(NodeCounters::new(listeners.iter().map(|bound| Arc::clone(&bound.name))));
-    let fs: Arc<dyn Fs> = Arc::new(if mode.is_ephemeral() {
-        RealFs::ephemeral()
-    } else {
-        RealFs::observed(Arc::clone(&metrics.flushes) as _)
-    });
+    let fs = mode.file_system(Arc::clone(&metrics.flushes) as _);
     // A controller that joins an existing quorum takes that cluster's id, unless it was already formatted
     // with one.
     let learns_cluster_id = !config.has_role(CONTROLLER) || follows_others(config) && is_new(config, &*fs);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use controller::NewTopic;
 use futures_util::future::BoxFuture;
 use node::Node;
+use storage::fs::{FlushObserver, Fs, RealFs};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
@@ -27,6 +28,8 @@ pub struct Embedding {
     pub ready: std::sync::mpsc::Sender<Vec<String>>,
     /// Stops the node gracefully when cancelled.
     pub stop: CancellationToken,
+    /// Replaces the machine's file system for the log directories.
+    pub fs: Option<Arc<dyn Fs>>,
 }
 
 /// Controls a node whose data is deleted when it stops (`ottla serve --ephemeral`).
@@ -39,6 +42,15 @@ pub struct Ephemeral {
 }
 
 impl<'a> Mode<'a> {
+    /// Returns the file system of the log directories. The machine's own reports its flushes to `observer`.
+    pub(super) fn file_system(self, observer: Arc<dyn FlushObserver>) -> Arc<dyn Fs> {
+        match self {
+            Self::Embedded(Embedding { fs: Some(fs), .. }) => Arc::clone(fs),
+            Self::Embedded(_) | Self::Standalone => Arc::new(RealFs::observed(observer)),
+            Self::Ephemeral(_) => Arc::new(RealFs::ephemeral()),
+        }
+    }
+
     pub(super) fn is_ephemeral(self) -> bool {
         matches!(self, Self::Ephemeral(_))
     }

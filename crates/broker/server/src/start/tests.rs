@@ -38,7 +38,7 @@ impl<'scope> Running<'scope> {
             ("ottla.registry.listener", "none"),
         ]);
         let ((ready, addresses), (started, handles)) = (mpsc::channel(), mpsc::channel());
-        let embedding = Embedding { ready, stop: CancellationToken::new() };
+        let embedding = Embedding { ready, stop: CancellationToken::new(), fs: None };
         let stop = embedding.stop.clone().drop_guard();
         let thread = scope.spawn(move || {
             Arc::new(Supervisor::default()).adopt_thread();

@@ -89,7 +89,7 @@ impl Running {
         let config = Config::from_pairs(&pairs).expect("valid settings");
         let (ready, addresses) = mpsc::channel();
         let stop = CancellationToken::new();
-        let embedding = Embedding { ready, stop: stop.clone() };
+        let embedding = Embedding { ready, stop: stop.clone(), fs: None };
         let thread = std::thread::spawn(move || run_embedded(config, &embedding));
         let Ok(addresses) = addresses.recv() else { panic!("the node failed to start: {:?}", thread.join()) };
         Self { address: addresses[0].parse().expect("an address"), stop, thread: Some(thread) }

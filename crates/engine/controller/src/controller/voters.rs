@@ -35,7 +35,6 @@ impl Controller {
         match &self.node {
             Node::Voter(node) => node.address_of(id),
             Node::Observer(observer) => observer.address_of(id, self.options.quorum.listener_name()),
-            Node::Simulated(_) => None,
         }
     }
 

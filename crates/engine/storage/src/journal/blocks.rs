@@ -9,15 +9,14 @@
 
 use std::io::{self, IoSlice};
 
-use crate::fs::{self, File};
+use crate::fs::File;
 
-pub(super) const BLOCK_BYTES: usize = if cfg!(test) { 1024 } else { fs::BLOCK_BYTES };
 /// A buffer that grew beyond this for one large frame is freed afterwards.
 const RETAINED_BYTES_MAX: usize = 1 << 20;
 
 /// Writes a file sequentially from its start.
-#[derive(Default)]
 pub(super) struct BlockWriter {
+    block_bytes: usize,
     position: u64,
     /// Contents of the current block before `position`.
     partial_block: Vec<u8>,
@@ -26,6 +25,10 @@ pub(super) struct BlockWriter {
 }
 
 impl BlockWriter {
+    pub(super) fn new(block_bytes: usize) -> Self {
+        Self { block_bytes, position: 0, partial_block: Vec::new(), buffer: Vec::new() }
+    }
+
     /// Returns the file position of the next frame.
     pub(super) fn position(&self) -> u64 {
         self.position
@@ -46,21 +49,21 @@ impl BlockWriter {
         len_max: usize,
         encode: impl FnOnce(&mut [u8]) -> usize,
     ) -> io::Result<()> {
-        let start = self.partial_block.len();
+        let (block, start) = (self.block_bytes, self.partial_block.len());
         // One block more, to align the address.
-        let capacity = (start + len_max).next_multiple_of(BLOCK_BYTES) + BLOCK_BYTES;
+        let capacity = (start + len_max).next_multiple_of(block) + block;
         if self.buffer.len() < capacity {
             self.buffer = vec![0; capacity];
         }
         let address = self.buffer.as_ptr().addr();
-        let aligned = &mut self.buffer[address.next_multiple_of(BLOCK_BYTES) - address..];
+        let aligned = &mut self.buffer[address.next_multiple_of(block) - address..];
         aligned[..start].copy_from_slice(&self.partial_block);
         let end = start + encode(&mut aligned[start..start + len_max]);
-        let blocks = &mut aligned[..end.next_multiple_of(BLOCK_BYTES)];
+        let blocks = &mut aligned[..end.next_multiple_of(block)];
         blocks[end..].fill(0);
         let written = file.write_at(&[IoSlice::new(blocks)], self.position - start as u64);
         if written.is_ok() {
-            blocks[end - end % BLOCK_BYTES..end].clone_into(&mut self.partial_block);
+            blocks[end - end % block..end].clone_into(&mut self.partial_block);
             self.position += (end - start) as u64;
         }
         if self.buffer.len() > RETAINED_BYTES_MAX {

@@ -6,8 +6,8 @@ use std::path::Path;
 
 use model::TopicPartition;
 
+use super::FILE_NAMES;
 use super::frame::{JournaledTail, decode};
-use super::{FILE_BYTES_MAX, FILE_NAMES};
 use crate::fs::{Fs, Open, read_exact_at, remove_if_exists};
 
 /// Journaled tails by partition, in write order.
@@ -24,7 +24,7 @@ pub(crate) fn load(fs: &dyn Fs, dir: &Path) -> io::Result<RecoveredTails> {
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             opened => opened?,
         };
-        let mut bytes = vec![0; usize::try_from(file.len()?.min(FILE_BYTES_MAX)).unwrap_or(0)];
+        let mut bytes = vec![0; usize::try_from(file.len()?.min(fs.journal_sizes().file_max)).unwrap_or(0)];
         read_exact_at(&*file, &mut bytes, 0)?;
         files.push(decode(bytes.into()));
     }

@@ -9,7 +9,7 @@ use model::Millis;
 
 use super::{Reserve, SHARE, User};
 use crate::fault::Fault;
-use crate::fs::{File, FileCache, Fs, Open, Viewed};
+use crate::fs::{File, FileCache, Fs, JournalSizes, Open, Viewed};
 
 /// One or all of a broker's log directories, as seen by one class of writer.
 #[derive(Clone, Debug)]
@@ -102,6 +102,10 @@ impl Fs for ReservedFs {
 
     fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
         self.inner.observe_flush(flush)
+    }
+
+    fn journal_sizes(&self) -> JournalSizes {
+        self.inner.journal_sizes()
     }
 
     fn flushes_manually(&self) -> bool {

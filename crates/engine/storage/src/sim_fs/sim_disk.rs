@@ -8,6 +8,7 @@ use model::Millis;
 use platform::Errno;
 
 use super::sim_inode::{Dice, SimInode};
+use crate::fs::JournalSizes;
 
 pub(super) type NodeId = usize;
 type Entries = BTreeMap<String, NodeId>;
@@ -26,6 +27,7 @@ pub(super) struct SimDisk {
     /// The modification time given to written files.
     pub(super) time: Millis,
     pub(super) flushes_manually: bool,
+    pub(super) journal_sizes: JournalSizes,
     pub(super) is_cold: bool,
     /// Number of calls to `File::view`.
     pub(super) views: u64,
@@ -89,6 +91,7 @@ impl SimDisk {
             counts: Counts::default(),
             time: Millis(0),
             flushes_manually: false,
+            journal_sizes: JournalSizes::TINY,
             is_cold: false,
             views: 0,
             has_large_pages: true,
@@ -321,8 +324,8 @@ impl SimDisk {
                 _ => {}
             }
         }
-        let Self { time, flushes_manually, fixed_below, reserve_bytes, .. } = *self;
-        Self { nodes, time, flushes_manually, fixed_below, reserve_bytes, ..Self::new() }
+        let Self { time, flushes_manually, journal_sizes, fixed_below, reserve_bytes, .. } = *self;
+        Self { nodes, time, flushes_manually, journal_sizes, fixed_below, reserve_bytes, ..Self::new() }
     }
 }
 

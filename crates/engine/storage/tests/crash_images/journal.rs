@@ -22,6 +22,7 @@ impl Random for Dice {
 
 fn open(fs: &SimFs) -> (LogManager, Vec<Arc<ManagedLog>>) {
     fs.set_flushes_manually(true);
+    fs.set_journal_sizes(storage::fs::JournalSizes::FULL);
     let options = LogManagerOptions {
         log_dirs: vec![PathBuf::from("/data")],
         metadata_log_dir: None,

@@ -1,0 +1,82 @@
+//! Checks that writes resume while a fault lasts, and that the health checks report a node that is gone.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use futures_util::future::{join_all, select_all};
+use model::{BatchBuilder, BrokerId};
+use tokio::time::sleep;
+use virtual_os::elapsed;
+
+use crate::clients::{PRODUCE_VERSION, connect, produce, produce_request, push};
+use crate::convergence;
+use crate::faults::Fault;
+use crate::plan::Settings;
+use crate::random::pick;
+use crate::world::World;
+
+const TOPIC: &str = "probes";
+const PARTITIONS: i32 = 3;
+/// The 15 s of `docs/reliability.md`, and the time that a probe takes.
+const OUTAGE_MAX: Duration = Duration::from_secs(17);
+const FAULT_TIME: Duration = Duration::from_secs(22);
+const FAULTS: [Fault; 8] = [
+    Fault::Kill,
+    Fault::Stop,
+    Fault::PowerCut,
+    Fault::Pause,
+    Fault::Isolation,
+    Fault::OneWayLoss,
+    Fault::BrokenLink,
+    Fault::SilentConnections,
+];
+
+pub(crate) async fn check(world: &World) {
+    world.create_topic(TOPIC, PARTITIONS, Settings::new()).await;
+    for _ in 0..2 {
+        convergence::cluster(world).await;
+        let fault = pick(&FAULTS);
+        let probes = (0..PARTITIONS).map(|partition| Box::pin(probe(world, partition, fault)));
+        let faulty = async { tokio::join!(fault.inject(world, FAULT_TIME), check_health(world, fault)) };
+        tokio::select! {
+            _ = faulty => {}
+            _ = select_all(probes) => {}
+        }
+    }
+}
+
+/// Writes to all brokers, like a client that always knows the leader.
+async fn probe(world: &World, partition: i32, fault: Fault) {
+    let written_at = Cell::new(elapsed());
+    let write_to = async |broker: &i32| {
+        let cluster = connect(&[*broker], Duration::from_millis(1_500));
+        loop {
+            let mut batch = BatchBuilder::new();
+            push(&mut batch, 0, 0, false);
+            let request = produce_request(TOPIC, partition, batch.build());
+            if produce(&cluster, BrokerId(*broker), PRODUCE_VERSION, &request).await.is_ok() {
+                written_at.set(elapsed());
+            }
+            let outage = elapsed() - written_at.get();
+            assert!(
+                outage < OUTAGE_MAX,
+                "{TOPIC}-{partition} has taken no write for {outage:.1?} of {fault:?}"
+            );
+            sleep(Duration::from_millis(500)).await;
+        }
+    };
+    join_all(world.plan.brokers.iter().map(write_to)).await;
+}
+
+async fn check_health(world: &World, fault: Fault) {
+    if matches!(fault, Fault::Kill | Fault::PowerCut) {
+        sleep(OUTAGE_MAX - Duration::from_secs(2)).await;
+        let running: Vec<i32> =
+            world.nodes.iter().filter(|node| node.process().is_some()).map(|node| node.id).collect();
+        let problems = convergence::problems(&connect(&running, Duration::from_secs(3))).await;
+        assert!(
+            running.len() == world.nodes.len() || !problems.unwrap().is_empty(),
+            "the health checks miss {fault:?}"
+        );
+    }
+}

@@ -1,0 +1,147 @@
+//! What the workloads need on top of the `client` crate: retries, and produce and fetch requests that they control in full.
+
+use std::cell::RefCell;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use client::{AbortedTransactions, ClientError, ClientOptions, Cluster, Target};
+use model::{BATCH_HEADER_LEN, BatchBuilder, Batches, BrokerId, ProducerEpoch, ProducerId};
+use protocol::Records;
+use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use tracing::debug;
+
+use crate::ledger::{Fetched, Seen};
+use crate::plan::{BROKER_PORT, host};
+use crate::random::{millis, one_in, pause, pick, shuffled};
+
+/// The last versions that name topics.
+pub(crate) const PRODUCE_VERSION: i16 = 12;
+const FETCH_VERSION: i16 = 12;
+
+pub(crate) struct Client {
+    brokers: Vec<i32>,
+    cluster: RefCell<Arc<Cluster>>,
+}
+
+impl Client {
+    pub(crate) fn new(brokers: &[i32]) -> Self {
+        Self { brokers: brokers.to_vec(), cluster: RefCell::new(connect(brokers, millis(2_000..=6_000))) }
+    }
+
+    pub(crate) fn cluster(&self) -> Arc<Cluster> {
+        Arc::clone(&self.cluster.borrow())
+    }
+
+    /// Backs off after an error, and drops the connections and metadata.
+    pub(crate) async fn recover(&self, operation: &str, error: &ClientError) {
+        debug!("{operation} failed: {error}");
+        pause(50..=700).await;
+        self.cluster.replace(connect(&self.brokers, millis(2_000..=6_000)));
+    }
+
+    /// Repeats an operation until it succeeds.
+    pub(crate) async fn retry<T>(
+        &self,
+        mut operation: impl AsyncFnMut(&Cluster) -> Result<T, ClientError>,
+    ) -> T {
+        loop {
+            match operation(&self.cluster()).await {
+                Ok(value) => return value,
+                Err(error) => self.recover("a request", &error).await,
+            }
+        }
+    }
+}
+
+pub(crate) fn connect(brokers: &[i32], request_timeout: Duration) -> Arc<Cluster> {
+    let bootstrap = shuffled(brokers.iter().map(|id| (host(*id), BROKER_PORT)).collect());
+    Arc::new(Cluster::new(ClientOptions { bootstrap, request_timeout, ..ClientOptions::new("", 0) }))
+}
+
+pub(crate) fn check(code: i16) -> Result<(), ClientError> {
+    ClientError::check(code, None, || "the response".to_owned())
+}
+
+/// A producer's id and epoch.
+pub(crate) type Identity = (i64, i16);
+
+pub(crate) fn new_batch((id, epoch): Identity, sequence: i32) -> BatchBuilder {
+    BatchBuilder::new().with_producer(ProducerId(id), ProducerEpoch(epoch), sequence)
+}
+
+/// Adds a record, whose id is in a header because a tombstone has no value.
+pub(crate) fn push(batch: &mut BatchBuilder, id: u64, key: u64, is_tombstone: bool) {
+    let value = vec![id as u8; if one_in(30) { 1_500 } else { rand::random_range(1..300) }];
+    let (id, key) = (id.to_be_bytes(), key.to_be_bytes());
+    batch.push(client::now_ms(), Some(&key), (!is_tombstone).then_some(&value), &[("id", Some(&id))]);
+}
+
+pub(crate) fn number(bytes: &[u8]) -> u64 {
+    u64::from_be_bytes(bytes.try_into().unwrap_or_else(|_| panic!("a corrupt record has {bytes:?}")))
+}
+
+pub(crate) fn produce_request(topic: &str, index: i32, batch: Bytes) -> ProduceRequest {
+    let data = PartitionProduceData { index, records: Records::Bytes(batch), ..Default::default() };
+    let topic = TopicProduceData { name: topic.into(), partition_data: vec![data], ..Default::default() };
+    ProduceRequest { acks: -1, timeout_ms: 1_500, topic_data: vec![topic], ..Default::default() }
+}
+
+/// Returns the offset of the request's only batch.
+pub(crate) async fn produce(
+    cluster: &Cluster,
+    broker: BrokerId,
+    version: i16,
+    request: &ProduceRequest,
+) -> Result<i64, ClientError> {
+    let response = cluster.send_at_most(Target::Broker(broker), version, request).await?;
+    let partition = &response.responses[0].partition_responses[0];
+    ClientError::check(partition.error_code, partition.error_message.as_deref(), || {
+        format!("broker {broker}")
+    })?;
+    Ok(partition.base_offset)
+}
+
+/// Reads committed records from a leader or a follower.
+pub(crate) async fn fetch(
+    cluster: &Cluster,
+    broker: BrokerId,
+    (topic, partition): (&str, i32),
+    from: i64,
+) -> Result<Fetched, ClientError> {
+    let partition_max_bytes = pick(&[3_000, 1 << 20, 1 << 20]);
+    let partitions =
+        vec![FetchPartition { partition, fetch_offset: from, partition_max_bytes, ..Default::default() }];
+    let topics = vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }];
+    let request =
+        FetchRequest { max_wait_ms: 200, min_bytes: 1, isolation_level: 1, topics, ..Default::default() };
+    let response = cluster.send_at_most(Target::Broker(broker), FETCH_VERSION, &request).await?;
+    check(response.error_code)?;
+    let data = &response.responses[0].partitions[0];
+    check(data.error_code)?;
+    let mut aborted = AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default());
+    let mut fetched = Fetched {
+        source: broker,
+        offsets: from..from,
+        records: Vec::new(),
+        log_start_offset: data.log_start_offset,
+        last_stable_offset: data.last_stable_offset,
+        high_watermark: data.high_watermark,
+    };
+    let Records::Bytes(bytes) = &data.records else { return Ok(fetched) };
+    for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
+        model::batch::check_crc(batch)
+            .unwrap_or_else(|error| panic!("{topic}-{partition} on {broker}: {error}"));
+        let is_visible = !aborted.skips(&header, batch);
+        fetched.offsets.end = fetched.offsets.end.max(header.next_offset().0);
+        let records =
+            model::Records::new(&batch[BATCH_HEADER_LEN..], header.records_count).map(Result::unwrap);
+        for mut record in records.filter(|_| !header.attributes.is_control()) {
+            let offset = header.base_offset.0 + i64::from(record.offset_delta);
+            let id = number(record.headers.next().and_then(|(_, value)| value).unwrap_or_default());
+            fetched.records.extend((offset >= from).then_some(Seen { offset, id, is_visible }));
+        }
+    }
+    Ok(fetched)
+}

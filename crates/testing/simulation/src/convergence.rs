@@ -1,0 +1,107 @@
+//! What must hold once the faults have ended.
+
+use std::time::Duration;
+
+use client::admin::offsets::{self, OffsetSpec, Wanted};
+use client::{ClientError, Cluster, Topics};
+use futures_util::future::join_all;
+use health::{Finding, Severity, Snapshot};
+use model::BrokerId;
+
+use crate::clients::fetch;
+use crate::ledger::{Fetched, Ledger};
+use crate::world::{World, eventually};
+
+/// Far more than the connections between five nodes, with those that faults have left half open.
+const SOCKETS_MAX: usize = 300;
+
+/// Waits until every broker reports all brokers alive and all replicas in sync, and the health checks are silent.
+pub(crate) async fn cluster(world: &World) {
+    let converged = async || {
+        for broker in &world.plan.brokers {
+            let cluster = crate::clients::connect(&[*broker], Duration::from_secs(5));
+            let metadata = cluster.metadata(Topics::All).await.map_err(|error| error.to_string())?;
+            if metadata.brokers.len() < world.plan.brokers.len() {
+                return Err(format!("broker {broker} lists only {:?}", metadata.brokers));
+            }
+            for topic in &metadata.topics {
+                let is_whole =
+                    |it: &&client::Partition| it.leader.is_some() && it.isr.len() == it.replicas.len();
+                if let Some(partition) = topic.partitions.iter().find(|partition| !is_whole(partition)) {
+                    return Err(format!("{} has {partition:?}", topic.name));
+                }
+            }
+        }
+        let problems = problems(&world.client().cluster()).await.map_err(|error| error.to_string())?;
+        problems.first().map_or(Ok(()), |problem| Err(format!("{}: {}", problem.check, problem.message)))
+    };
+    eventually("a healthy cluster", converged).await;
+}
+
+/// Returns what the health checks report as failed.
+pub(crate) async fn problems(cluster: &Cluster) -> Result<Vec<Finding>, ClientError> {
+    let snapshot = Box::pin(Snapshot::collect(cluster, cluster, Duration::from_secs(3))).await?;
+    Ok(health::evaluate(&snapshot)
+        .into_iter()
+        .filter(|finding| finding.severity != Severity::Warning)
+        .collect())
+}
+
+/// Reads every replica of every checked topic in full.
+pub(crate) async fn logs(world: &World) {
+    let ledgers: Vec<_> = world.ledgers.borrow().values().cloned().collect();
+    let partitions =
+        ledgers.iter().flat_map(|ledger| (0..ledger.partitions).map(move |index| (ledger, index)));
+    let read_replicas = async |(ledger, index): (&std::rc::Rc<Ledger>, i32)| {
+        let read = async || {
+            let cluster = world.client().cluster();
+            let topic = cluster.topic(ledger.topic).await.map_err(|error| error.to_string())?;
+            for replica in &topic.partitions[index as usize].replicas {
+                let whole = read_whole(&cluster, *replica, ledger, index).await;
+                ledger.check_whole(index, &whole.map_err(|error| format!("broker {replica}: {error}"))?);
+            }
+            Ok(())
+        };
+        eventually(&format!("the replicas of {}-{index}", ledger.topic), read).await;
+    };
+    join_all(partitions.map(read_replicas)).await;
+}
+
+/// Fails while the replica lags behind its leader, or has an open transaction.
+async fn read_whole(
+    cluster: &Cluster,
+    replica: BrokerId,
+    ledger: &Ledger,
+    index: i32,
+) -> Result<Fetched, ClientError> {
+    let wanted =
+        [OffsetSpec::Earliest, OffsetSpec::Latest].map(|spec| Wanted::new(ledger.topic, index, spec));
+    let mut bounds = Vec::new();
+    for wanted in wanted {
+        bounds.push(offsets::list(cluster, &[wanted], false).await?.remove(0).1?.offset);
+    }
+    let (start, end) = (bounds[0], bounds[1]);
+    let mut whole = fetch(cluster, replica, (ledger.topic, index), start).await?;
+    while whole.offsets.end < end {
+        let part = fetch(cluster, replica, (ledger.topic, index), whole.offsets.end).await?;
+        if part.offsets.is_empty() {
+            break;
+        }
+        whole.offsets.end = part.offsets.end;
+        whole.records.extend(part.records);
+    }
+    let Fetched { log_start_offset, last_stable_offset, high_watermark, .. } = whole;
+    if (log_start_offset, last_stable_offset, high_watermark) != (start, end, end) {
+        return Err(ClientError::Invalid(format!(
+            "it has {log_start_offset}..{high_watermark}, stable up to {last_stable_offset}; the leader has {start}..{end}"
+        )));
+    }
+    Ok(whole)
+}
+
+pub(crate) fn resources(world: &World) {
+    for node in &world.nodes {
+        let sockets = node.process().map_or(0, virtual_os::Process::open_sockets);
+        assert!(sockets <= SOCKETS_MAX, "node {} has {sockets} open sockets", node.id);
+    }
+}

@@ -1,0 +1,230 @@
+//! A node's disk: storage's `SimFs`, whose operations here take time, so that faults can strike between them.
+
+use std::fmt;
+use std::io::{self, IoSlice};
+use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+use std::thread::sleep;
+use std::time::Duration;
+
+use model::Millis;
+use parking_lot::Mutex;
+use platform::host::BOOT_ID_PATH;
+use storage::fs::{File, FileCache, Fs, JournalSizes, Open, Viewed};
+use storage::sim_fs::SimFs;
+use tokio::sync::oneshot;
+
+use crate::random::one_in;
+
+/// The operations that occur in rare sequences, such as a checkpoint, a truncation or a deletion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Operation {
+    Create,
+    Remove,
+    Rename,
+    Resize,
+    SyncDir,
+    SyncFile,
+}
+
+/// One process's view of the disk.
+#[derive(Clone)]
+pub(crate) struct Disk {
+    pub(crate) fs: SimFs,
+    /// Differs between a disk and a copy of its files.
+    identity: u64,
+    timing: Arc<Mutex<Timing>>,
+}
+
+struct Timing {
+    sync_time: Duration,
+    is_hung: bool,
+    /// Reports when an operation has been made so many more times.
+    trigger: Option<(Operation, u32, oneshot::Sender<()>)>,
+}
+
+impl Disk {
+    pub(crate) fn new() -> Self {
+        let fs = SimFs::new();
+        fs.set_journal_sizes(if one_in(4) { JournalSizes::FULL } else { JournalSizes::TINY });
+        fs.set_reserve(256 << 10);
+        Self::over(fs, rand::random()).with_new_boot_id()
+    }
+
+    fn over(fs: SimFs, identity: u64) -> Self {
+        let sync_time = Duration::from_micros(rand::random_range(200..8_000));
+        Self {
+            fs,
+            identity,
+            timing: Arc::new(Mutex::new(Timing { sync_time, is_hung: false, trigger: None })),
+        }
+    }
+
+    fn with_new_boot_id(self) -> Self {
+        let path = Path::new(BOOT_ID_PATH);
+        self.fs.create_dir_all(path.parent().unwrap()).unwrap();
+        let file = self.fs.open(path, Open::Write).or_else(|_| self.fs.open(path, Open::CreateNew)).unwrap();
+        file.write_at(&[IoSlice::new(format!("{:016x}", rand::random::<u64>()).as_bytes())], 0).unwrap();
+        self
+    }
+
+    pub(crate) fn after_kill(&self) -> Self {
+        Self::over(self.fs.crash_of_process(), self.identity)
+    }
+
+    pub(crate) fn after_power_cut(&self) -> Self {
+        Self::over(self.fs.crash(rand::random()), self.identity).with_new_boot_id()
+    }
+
+    /// Returns a backup of the files.
+    pub(crate) fn copy(&self) -> Self {
+        let fs = self.fs.crash_of_process();
+        fs.sync_all();
+        Self::over(fs.crash(0), rand::random()).with_new_boot_id()
+    }
+
+    pub(crate) fn set_sync_time(&self, time: Duration) {
+        self.timing.lock().sync_time = time;
+    }
+
+    pub(crate) fn set_hung(&self, is_hung: bool) {
+        self.timing.lock().is_hung = is_hung;
+    }
+
+    /// Resolves just after the `count`th such operation from now, while the thread that made it still waits.
+    pub(crate) fn after(&self, operation: Operation, count: u32) -> oneshot::Receiver<()> {
+        let (sender, receiver) = oneshot::channel();
+        self.timing.lock().trigger = Some((operation, count, sender));
+        receiver
+    }
+
+    /// The operation takes effect halfway through its time.
+    fn timed<T>(&self, operation: Operation, work: impl FnOnce() -> T) -> T {
+        while self.timing.lock().is_hung {
+            sleep(Duration::from_millis(200));
+        }
+        let is_sync = matches!(operation, Operation::SyncDir | Operation::SyncFile);
+        let half = self.timing.lock().sync_time.mul_f64(rand::random::<f64>()) / if is_sync { 1 } else { 20 };
+        sleep(half);
+        self.fs.set_time(Millis(client::now_ms()));
+        let result = work();
+        let is_due = |(awaited, count, _): &mut (Operation, u32, _)| {
+            *count -= u32::from(*awaited == operation);
+            *count == 0
+        };
+        let due = self.timing.lock().trigger.take_if(is_due);
+        if let Some((.., sender)) = due {
+            sender.send(()).unwrap_or_default();
+        }
+        sleep(half + Duration::from_micros(20));
+        result
+    }
+}
+
+impl fmt::Debug for Disk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Disk")
+    }
+}
+
+impl Fs for Disk {
+    fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>> {
+        let open = || self.fs.open(path, how);
+        let file = if how == Open::CreateNew { self.timed(Operation::Create, open) } else { open() }?;
+        Ok(Arc::new(DiskFile { disk: self.clone(), file, descriptor: OnceLock::new() }))
+    }
+    fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
+        self.fs.read_dir(path).map(crate::random::shuffled)
+    }
+    fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.timed(Operation::Create, || self.fs.create_dir_all(path))
+    }
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        self.timed(Operation::Remove, || self.fs.remove_file(path))
+    }
+    fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.timed(Operation::Remove, || self.fs.remove_dir_all(path))
+    }
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.timed(Operation::Rename, || self.fs.rename(from, to))
+    }
+    fn exchange(&self, one: &Path, other: &Path) -> io::Result<()> {
+        self.timed(Operation::Rename, || self.fs.exchange(one, other))
+    }
+    fn sync_dir(&self, path: &Path) -> io::Result<()> {
+        self.timed(Operation::SyncDir, || self.fs.sync_dir(path))
+    }
+    fn exists(&self, path: &Path) -> bool {
+        self.fs.exists(path)
+    }
+    fn file_len(&self, path: &Path) -> io::Result<u64> {
+        self.fs.file_len(path)
+    }
+    fn modified(&self, path: &Path) -> io::Result<Millis> {
+        self.fs.modified(path)
+    }
+    fn file_identity(&self, path: &Path) -> Option<String> {
+        self.fs.exists(path).then(|| self.identity.to_string())
+    }
+    fn journal_sizes(&self) -> JournalSizes {
+        self.fs.journal_sizes()
+    }
+    fn file_cache(&self) -> &FileCache {
+        self.fs.file_cache()
+    }
+    fn reserve_bytes(&self) -> u64 {
+        self.fs.reserve_bytes()
+    }
+}
+
+#[derive(Debug)]
+struct DiskFile {
+    disk: Disk,
+    file: Arc<dyn File>,
+    descriptor: OnceLock<OwnedFd>,
+}
+
+impl File for DiskFile {
+    fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
+        self.file.write_at(parts, at)
+    }
+    fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
+        self.file.read_at(buffer, at)
+    }
+    fn len(&self) -> io::Result<u64> {
+        self.file.len()
+    }
+    fn set_len(&self, len: u64) -> io::Result<()> {
+        self.disk.timed(Operation::Resize, || self.file.set_len(len))
+    }
+    fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()> {
+        self.file.allocate_zeroed(from, to)
+    }
+    fn sync_data(&self) -> io::Result<()> {
+        self.disk.timed(Operation::SyncFile, || self.file.sync_data())
+    }
+    fn large_page_bytes(&self) -> Option<u64> {
+        self.file.large_page_bytes()
+    }
+    fn set_inode_marker(&self) {
+        self.file.set_inode_marker();
+    }
+    fn has_inode_marker(&self) -> bool {
+        self.file.has_inode_marker()
+    }
+    fn as_fd(&self) -> Option<BorrowedFd<'_>> {
+        let file = Arc::clone(&self.file);
+        Some(
+            self.descriptor
+                .get_or_init(|| virtual_os::open_file(move |buffer, at| file.read_at(buffer, at)))
+                .as_fd(),
+        )
+    }
+    fn is_cached(&self, from: u64, to: u64) -> bool {
+        self.file.is_cached(from, to)
+    }
+    fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed {
+        self.file.view(at, len, visit)
+    }
+}

@@ -1,0 +1,94 @@
+//! The history of a run: the log events of all machines, in order. It is printed when the run ends.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write as _};
+use std::io::Write as _;
+
+use parking_lot::Mutex;
+use tracing::field::{Field, Visit};
+use tracing::span::{Attributes, Id, Record};
+use tracing::{Event, Level, Metadata, Subscriber};
+
+/// Begins a line with a log statement's location, and the number of its events.
+pub(crate) const MARK: &str = "mark ";
+/// Begins the line with the simulated seconds that a run took.
+pub(crate) const PASSED: &str = "passed after ";
+pub(crate) const FAILED: &str = "FAILED: ";
+/// More events from one statement mean that something retries without a pause.
+const EVENTS_MAX: u32 = 20_000;
+
+static LINES: Mutex<String> = Mutex::new(String::new());
+static MARKS: Mutex<BTreeMap<(&str, u32), u32>> = Mutex::new(BTreeMap::new());
+
+/// Records all events from now on, and makes any panic end the process.
+pub(crate) fn begin() {
+    tracing::subscriber::set_global_default(Recorder).unwrap();
+    std::panic::set_hook(Box::new(|panic| {
+        let location = panic.location().map(ToString::to_string).unwrap_or_default();
+        end(&format!("{FAILED}{} ({}, {location})", panic.payload_as_str().unwrap_or("a panic"), place()), 1);
+    }));
+}
+
+pub(crate) fn pass() -> ! {
+    end(&format!("{PASSED}{}", virtual_os::elapsed().as_secs()), 0)
+}
+
+pub(crate) fn contains(text: &str) -> bool {
+    LINES.lock().contains(text)
+}
+
+fn end(verdict: &str, code: i32) -> ! {
+    let mut text = LINES.lock().clone();
+    for ((file, line), count) in MARKS.lock().iter() {
+        writeln!(text, "{MARK}{file}:{line} {count}").unwrap();
+    }
+    writeln!(text, "{verdict}").unwrap();
+    std::io::stdout().write_all(text.as_bytes()).unwrap();
+    std::process::exit(code)
+}
+
+/// Returns the time and the machine.
+fn place() -> String {
+    let describe = |process: virtual_os::Process| {
+        format!("{:8.3} {:6}", virtual_os::elapsed().as_secs_f64(), process.machine().name())
+    };
+    virtual_os::current_process().map(describe).unwrap_or_default()
+}
+
+struct Recorder;
+
+impl Subscriber for Recorder {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        let is_ours = metadata.file().is_some_and(|file| file.starts_with("crates/"));
+        metadata.is_event() && *metadata.level() <= if is_ours { Level::DEBUG } else { Level::WARN }
+    }
+
+    fn event(&self, event: &Event<'_>) {
+        let metadata = event.metadata();
+        let mut line = Line(format!("{} {:5}", place(), metadata.level()));
+        event.record(&mut line);
+        writeln!(LINES.lock(), "{}", line.0).unwrap();
+        let location = (metadata.file().unwrap_or_default(), metadata.line().unwrap_or_default());
+        let count = *MARKS.lock().entry(location).and_modify(|count| *count += 1).or_insert(1);
+        assert!(count < EVENTS_MAX, "the log is flooded with: {}", line.0);
+    }
+
+    fn new_span(&self, _: &Attributes<'_>) -> Id {
+        Id::from_u64(1)
+    }
+    fn record(&self, _: &Id, _: &Record<'_>) {}
+    fn record_follows_from(&self, _: &Id, _: &Id) {}
+    fn enter(&self, _: &Id) {}
+    fn exit(&self, _: &Id) {}
+}
+
+struct Line(String);
+
+impl Visit for Line {
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        match field.name() {
+            "message" => write!(self.0, " {value:?}").unwrap(),
+            name => write!(self.0, " {name}={value:?}").unwrap(),
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! The checker for a topic's records. It knows only what clients sent, were told, and read. It does no I/O.
+//!
+//! Every record has a unique id. Ids increase in the order in which records are first sent.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use model::BrokerId;
+
+/// The ways in which a topic's records may disappear, besides DeleteRecords.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Policy {
+    KeepAll,
+    Retention,
+    Compaction,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sent {
+    pub(crate) key: u64,
+    pub(crate) is_tombstone: bool,
+    /// The transaction that has it.
+    pub(crate) transaction: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    /// The producer has not asked to commit, and may never do so.
+    Uncommitted,
+    Unknown,
+    Committed,
+}
+
+/// One partition of a `read_committed` fetch response.
+#[derive(Debug)]
+pub(crate) struct Fetched {
+    pub(crate) source: BrokerId,
+    pub(crate) offsets: Range<i64>,
+    pub(crate) records: Vec<Seen>,
+    pub(crate) log_start_offset: i64,
+    pub(crate) last_stable_offset: i64,
+    pub(crate) high_watermark: i64,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Seen {
+    pub(crate) offset: i64,
+    pub(crate) id: u64,
+    /// Whether a consumer gets it, rather than skipping it as aborted.
+    pub(crate) is_visible: bool,
+}
+
+pub(crate) struct Ledger {
+    pub(crate) topic: &'static str,
+    pub(crate) partitions: i32,
+    pub(crate) policy: Policy,
+    logs: Vec<RefCell<Log>>,
+    transactions: RefCell<BTreeMap<u64, Outcome>>,
+}
+
+#[derive(Default)]
+struct Log {
+    sent: BTreeMap<u64, Sent>,
+    /// The latest record of each key.
+    latest: BTreeMap<u64, u64>,
+    /// The records that were acknowledged or read, by offset and by id.
+    ids: BTreeMap<i64, u64>,
+    offsets: BTreeMap<u64, i64>,
+    /// The largest offset that any DeleteRecords has named.
+    deletable_before: i64,
+    /// Each acknowledged DeleteRecords, by the first id that was sent after it.
+    deletions: BTreeMap<u64, i64>,
+}
+
+impl Ledger {
+    pub(crate) fn new(topic: &'static str, partitions: i32, policy: Policy) -> Self {
+        let logs = (0..partitions).map(|_| RefCell::default()).collect();
+        Self { topic, partitions, policy, logs, transactions: RefCell::default() }
+    }
+
+    fn log(&self, partition: i32) -> std::cell::RefMut<'_, Log> {
+        self.logs[partition as usize].borrow_mut()
+    }
+
+    pub(crate) fn send(&self, partition: i32, id: u64, sent: Sent) {
+        let mut log = self.log(partition);
+        log.sent.insert(id, sent);
+        log.latest.insert(sent.key, id);
+    }
+
+    /// Records where a producer was told, or a consumer saw, that a record is.
+    pub(crate) fn place(&self, partition: i32, offset: i64, id: u64) {
+        let (name, may_shrink) = (format!("{}-{partition}", self.topic), self.may_shrink(partition));
+        let mut log = self.log(partition);
+        let sent =
+            *log.sent.get(&id).unwrap_or_else(|| panic!("{name} has record {id}, which was not sent there"));
+        let other = *log.ids.entry(offset).or_insert(id);
+        assert!(other == id, "offset {offset} of {name} had record {other}, and has record {id}");
+        let first = *log.offsets.entry(id).or_insert(offset);
+        // A leader that never had a batch cannot recognize its retry.
+        if !may_shrink {
+            assert!(first == offset, "record {id} of {name} is at offsets {first} and {offset}");
+            let (before, after) = (log.ids.range(..offset).next_back(), log.ids.range(offset + 1..).next());
+            let is_ordered =
+                before.is_none_or(|(_, other)| *other < id) && after.is_none_or(|(_, other)| id < *other);
+            assert!(
+                is_ordered || sent.transaction.is_some(),
+                "{name} has record {id} at offset {offset}, between {before:?} and {after:?}"
+            );
+        }
+    }
+
+    /// Returns whether the start of the partition may have been deleted.
+    pub(crate) fn may_shrink(&self, partition: i32) -> bool {
+        self.policy == Policy::Retention || self.log(partition).deletable_before > 0
+    }
+
+    /// Returns the offset after the last record that is known.
+    pub(crate) fn end(&self, partition: i32) -> i64 {
+        self.log(partition).ids.last_key_value().map_or(0, |(offset, _)| offset + 1)
+    }
+
+    pub(crate) fn placed_ids(&self) -> BTreeSet<u64> {
+        self.logs.iter().flat_map(|log| log.borrow().offsets.keys().copied().collect::<Vec<_>>()).collect()
+    }
+
+    pub(crate) fn begin_deletion(&self, partition: i32, before: i64) {
+        let mut log = self.log(partition);
+        log.deletable_before = log.deletable_before.max(before);
+    }
+
+    /// `next_id` is below the ids of all records that are yet to be sent, and above the others.
+    pub(crate) fn complete_deletion(&self, partition: i32, before: i64, next_id: u64) {
+        let mut log = self.log(partition);
+        let before = log.deletions.values().copied().fold(before, i64::max);
+        log.deletions.insert(next_id, before);
+    }
+
+    pub(crate) fn set_outcome(&self, transaction: u64, outcome: Outcome) {
+        self.transactions.borrow_mut().insert(transaction, outcome);
+    }
+
+    pub(crate) fn outcome(&self, transaction: u64) -> Outcome {
+        self.transactions.borrow().get(&transaction).copied().unwrap_or(Outcome::Uncommitted)
+    }
+
+    /// Checks a response of any replica at any time. It may come from a broker that is cut off, and so be out of date.
+    pub(crate) fn check_fetched(&self, partition: i32, fetched: &Fetched) {
+        let name = format!("{}-{partition} on broker {}", self.topic, fetched.source);
+        for Seen { offset, id, is_visible } in fetched.records.iter().copied() {
+            self.place(partition, offset, id);
+            let Some(transaction) = self.log(partition).sent[&id].transaction else {
+                assert!(is_visible, "{name} hides record {id} at offset {offset}");
+                continue;
+            };
+            // The first read decides an unknown outcome, for all records of the transaction.
+            let shown = if is_visible { Outcome::Committed } else { Outcome::Uncommitted };
+            let outcome = self.outcome(transaction);
+            assert!(
+                outcome == shown || outcome == Outcome::Unknown,
+                "transaction {transaction} is {outcome:?}, but {shown:?} at offset {offset} of {name}"
+            );
+            self.set_outcome(transaction, shown);
+        }
+        let log = self.log(partition);
+        let present: BTreeSet<i64> = fetched.records.iter().map(|seen| seen.offset).collect();
+        for (offset, id) in
+            log.ids.range(fetched.offsets.clone()).filter(|(offset, _)| !present.contains(offset))
+        {
+            assert!(self.may_be_cleaned(&log, *id), "{name} has lost record {id} at offset {offset}");
+        }
+        let start = fetched.log_start_offset;
+        let is_start_explained = self.policy == Policy::Retention || start <= log.deletable_before;
+        assert!(is_start_explained, "{name} has lost the records before offset {start}");
+    }
+
+    /// Checks a leader's log start offset. A leader that has a record is not older than a deletion from before that record.
+    pub(crate) fn check_deletions(&self, partition: i32, fetched: &Fetched) {
+        let (log, start) = (self.log(partition), fetched.log_start_offset);
+        let newest = fetched.records.last().map_or(0, |seen| seen.id);
+        let deleted = log.deletions.range(..=newest).next_back().map_or(0, |(_, before)| *before);
+        assert!(
+            start >= deleted,
+            "{}-{partition} starts at {start} again, after a deletion up to {deleted}",
+            self.topic
+        );
+    }
+
+    fn may_be_cleaned(&self, log: &Log, id: u64) -> bool {
+        let Sent { key, is_tombstone, transaction } = log.sent[&id];
+        let is_aborted =
+            transaction.is_some_and(|transaction| self.outcome(transaction) != Outcome::Committed);
+        self.policy == Policy::Compaction && (is_tombstone || is_aborted || log.latest[&key] != id)
+    }
+
+    /// Checks all that a replica has, once everything has been acknowledged and replicated. Each part was checked when it was fetched.
+    pub(crate) fn check_whole(&self, partition: i32, whole: &Fetched) {
+        let name = format!("{}-{partition} on broker {}", self.topic, whole.source);
+        let end = self.end(partition).max(whole.offsets.end);
+        self.check_fetched(
+            partition,
+            &Fetched { offsets: whole.offsets.start..end, records: whole.records.clone(), ..*whole },
+        );
+        let log = self.log(partition);
+        let (start, deleted) = (whole.log_start_offset, log.deletions.values().copied().max().unwrap_or(0));
+        assert!(start >= deleted, "{name} starts at {start} again, after a deletion up to {deleted}");
+        let last_of_keys: BTreeMap<u64, u64> =
+            whole.records.iter().map(|seen| (log.sent[&seen.id].key, seen.id)).collect();
+        for (key, id) in last_of_keys {
+            let latest = log.latest[&key];
+            assert!(
+                id == latest,
+                "{name} has record {id} for key {key}, which record {latest} has replaced or deleted"
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,67 @@
+//! The checker must object to each kind of anomaly.
+
+use super::*;
+
+/// Has records 1 and 2 at offsets 0 and 1. The second is a tombstone for the first.
+fn ledger(policy: Policy, transaction: Option<u64>) -> Ledger {
+    let ledger = Ledger::new("t", 1, policy);
+    for id in [1, 2] {
+        ledger.send(0, id, Sent { key: 7, is_tombstone: id == 2, transaction });
+        ledger.place(0, id as i64 - 1, id);
+    }
+    ledger
+}
+
+fn fetched(records: &[(i64, u64, bool)]) -> Fetched {
+    Fetched {
+        source: BrokerId(1),
+        offsets: 0..2,
+        records: records.iter().map(|&(offset, id, is_visible)| Seen { offset, id, is_visible }).collect(),
+        log_start_offset: 0,
+        last_stable_offset: 2,
+        high_watermark: 2,
+    }
+}
+
+#[test]
+#[should_panic(expected = "has lost record 2")]
+fn a_lost_record() {
+    ledger(Policy::KeepAll, None).check_whole(0, &fetched(&[(0, 1, true)]));
+}
+
+#[test]
+#[should_panic(expected = "is at offsets 1 and 2")]
+fn a_duplicate() {
+    ledger(Policy::KeepAll, None).place(0, 2, 2);
+}
+
+#[test]
+#[should_panic(expected = "had record 1, and has record 2")]
+fn a_reused_offset() {
+    ledger(Policy::Retention, None).place(0, 0, 2);
+}
+
+#[test]
+#[should_panic(expected = "replaced or deleted")]
+fn a_value_that_outlives_its_tombstone() {
+    let ledger = ledger(Policy::Compaction, None);
+    ledger.check_whole(0, &fetched(&[]));
+    ledger.check_whole(0, &fetched(&[(0, 1, true)]));
+}
+
+#[test]
+#[should_panic(expected = "is Committed, but Uncommitted")]
+fn half_a_transaction() {
+    let ledger = ledger(Policy::KeepAll, Some(0));
+    ledger.set_outcome(0, Outcome::Unknown);
+    ledger.check_fetched(0, &fetched(&[(0, 1, true), (1, 2, false)]));
+}
+
+#[test]
+#[should_panic(expected = "starts at 0 again")]
+fn deleted_records_that_return() {
+    let ledger = ledger(Policy::KeepAll, None);
+    ledger.begin_deletion(0, 1);
+    ledger.complete_deletion(0, 1, 2);
+    ledger.check_deletions(0, &fetched(&[(0, 1, true), (1, 2, true)]));
+}

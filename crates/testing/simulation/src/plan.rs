@@ -1,0 +1,174 @@
+//! The shape of one run: its nodes and their settings. Leaving out a random half of the workloads and faults lets the others meet
+//! more often than they would in a run that has everything.
+
+use std::collections::BTreeMap;
+
+use crate::random::{one_in, pick};
+
+pub(crate) const BROKER_PORT: u16 = 9092;
+pub(crate) const CONTROLLER_PORT: u16 = 9093;
+
+pub(crate) type Settings = BTreeMap<String, String>;
+
+#[derive(Debug)]
+pub(crate) struct Plan {
+    pub(crate) brokers: Vec<i32>,
+    pub(crate) controllers: Vec<i32>,
+    pub(crate) quorum: Quorum,
+    pub(crate) log_dirs: Vec<&'static str>,
+    pub(crate) is_tiered: bool,
+    /// Faults come one at a time and last long, and writes must resume in time.
+    pub(crate) checks_availability: bool,
+    /// The settings that vary between runs.
+    tuning: Settings,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Quorum {
+    Static,
+    Dynamic,
+    /// Dynamic, and voters are removed and added again.
+    Changing,
+}
+
+impl Plan {
+    pub(crate) fn new() -> Self {
+        let (brokers, controllers) = pick(&[
+            (1..=1, 1..=1),
+            (1..=3, 1..=3),
+            (1..=3, 1..=3),
+            (1..=3, 1..=3),
+            (1..=3, 1..=3),
+            (1..=4, 1..=3),
+            (1..=3, 4..=4),
+            (1..=4, 3..=5),
+        ]);
+        let (brokers, controllers): (Vec<i32>, Vec<i32>) = (brokers.collect(), controllers.collect());
+        let checks_availability = brokers.len() == 3 && brokers == controllers && one_in(4);
+        let mut tuning = vec![
+            ("log.retention.check.interval.ms", pick(&["500", "3000"])),
+            ("log.segment.delete.delay.ms", pick(&["0", "1000", "60000"])),
+            ("log.cleaner.backoff.ms", pick(&["200", "2000"])),
+            ("log.flush.offset.checkpoint.interval.ms", pick(&["1000", "60000"])),
+            ("log.flush.start.offset.checkpoint.interval.ms", pick(&["1000", "60000"])),
+            ("log.index.interval.bytes", pick(&["100", "4096"])),
+            ("replica.fetch.max.bytes", pick(&["2000", "1048576"])),
+            ("num.replica.fetchers", pick(&["1", "2"])),
+            ("leader.imbalance.check.interval.seconds", pick(&["5", "300"])),
+            ("metadata.log.max.record.bytes.between.snapshots", pick(&["4096", "20971520"])),
+            ("metadata.max.retention.bytes", pick(&["0", "104857600"])),
+            ("share.coordinator.snapshot.update.records.per.snapshot", pick(&["5", "500"])),
+            ("offsets.topic.segment.bytes", pick(&["1048576", "104857600"])),
+            ("ottla.balance.enable", pick(&["false", "false", "true"])),
+        ];
+        if !checks_availability {
+            tuning.push(("replica.lag.time.max.ms", pick(&["3000", "30000"])));
+            tuning.push(("broker.session.timeout.ms", pick(&["4000", "9000"])));
+            tuning.push(("broker.heartbeat.interval.ms", pick(&["500", "1000"])));
+        }
+        Self {
+            quorum: if controllers.len() > 1 && !checks_availability && one_in(3) {
+                pick(&[Quorum::Dynamic, Quorum::Changing])
+            } else {
+                Quorum::Static
+            },
+            brokers,
+            controllers,
+            log_dirs: if one_in(3) { vec!["/disk/a", "/disk/b"] } else { vec!["/disk/a"] },
+            is_tiered: one_in(4),
+            checks_availability,
+            tuning: settings(&tuning),
+        }
+    }
+
+    pub(crate) fn nodes(&self) -> Vec<i32> {
+        let last = self.brokers.iter().chain(&self.controllers).max().unwrap();
+        (1..=*last).collect()
+    }
+
+    pub(crate) fn replicas(&self) -> usize {
+        self.brokers.len().min(3)
+    }
+
+    pub(crate) fn settings_of(&self, node: i32) -> Settings {
+        let (replicas, min_isr) = (self.replicas().to_string(), self.replicas().min(2).to_string());
+        let mut all = self.tuning.clone();
+        all.extend(self.addresses_of(node));
+        all.extend(settings(&[
+            ("log.dirs", &self.log_dirs.join(",")),
+            ("default.replication.factor", &replicas),
+            ("min.insync.replicas", &min_isr),
+            ("transaction.state.log.min.isr", &min_isr),
+            ("share.coordinator.state.topic.min.isr", &min_isr),
+            ("auto.create.topics.enable", "false"),
+            ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            ("super.users", "User:ANONYMOUS"),
+            ("ottla.memory.budget.bytes", "268435456"),
+            ("ottla.metrics.listener", ""),
+            ("ottla.console.listener", "none"),
+            ("ottla.registry.listener", "none"),
+            ("log.initial.task.delay.ms", "1000"),
+            ("log.cleaner.dedupe.buffer.size", "2097152"),
+            ("group.initial.rebalance.delay.ms", "100"),
+            ("group.share.record.lock.duration.ms", "15000"),
+            ("group.share.delivery.count.limit", "10"),
+            ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "2000"),
+        ]));
+        for protocol in ["group.consumer", "group.share"] {
+            for (key, value) in [("session.timeout.ms", "8000"), ("heartbeat.interval.ms", "1000")] {
+                all.extend(
+                    [format!("{protocol}.{key}"), format!("{protocol}.min.{key}")]
+                        .map(|key| (key, value.to_owned())),
+                );
+            }
+        }
+        let remote_metadata = "rlmm.config.remote.log.metadata.topic";
+        for topic in
+            ["offsets.topic", "transaction.state.log", "share.coordinator.state.topic", remote_metadata]
+        {
+            all.insert(format!("{topic}.replication.factor"), replicas.clone());
+            all.insert(format!("{topic}.num.partitions"), "2".to_owned());
+        }
+        if self.is_tiered {
+            all.extend(settings(&[
+                ("remote.log.storage.system.enable", "true"),
+                (
+                    "ottla.remote.storage",
+                    "s3://bucket/logs?region=here&endpoint=http://store:80&allow_http=true",
+                ),
+                ("remote.log.manager.task.interval.ms", "1000"),
+            ]));
+        }
+        all
+    }
+
+    fn addresses_of(&self, node: i32) -> Settings {
+        let roles = [
+            ("broker", "PLAINTEXT", BROKER_PORT, &self.brokers),
+            ("controller", "CONTROLLER", CONTROLLER_PORT, &self.controllers),
+        ];
+        let own: Vec<_> = roles.iter().filter(|(.., nodes)| nodes.contains(&node)).collect();
+        let listeners =
+            |host: &str| join(own.iter().map(|(_, name, port, _)| format!("{name}://{host}:{port}")));
+        let voter = |id: &i32| format!("{id}@{}:{CONTROLLER_PORT}", host(*id));
+        settings(&[
+            ("node.id", &node.to_string()),
+            ("process.roles", &join(own.iter().map(|(role, ..)| (*role).to_owned()))),
+            ("listeners", &listeners("0.0.0.0")),
+            ("advertised.listeners", &listeners(&host(node))),
+            ("controller.quorum.voters", &join(self.controllers.iter().map(voter))),
+        ])
+    }
+}
+
+pub(crate) fn host(node: i32) -> String {
+    format!("node-{node}")
+}
+
+pub(crate) fn join(items: impl Iterator<Item = String>) -> String {
+    items.collect::<Vec<_>>().join(",")
+}
+
+pub(crate) fn settings(pairs: &[(&str, &str)]) -> Settings {
+    pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
+}

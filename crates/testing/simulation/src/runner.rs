@@ -1,0 +1,75 @@
+//! Runs each seed in a process of its own, so that no static variable or memory address carries over from another seed.
+
+use std::process::Command;
+
+use crate::history::{self, FAILED, MARK, PASSED};
+
+const CHILD_SEED: &str = "OTTLA_SIMULATED_SEED";
+/// Lines of the history that a failure shows.
+const SHOWN_LINES: usize = 60;
+/// CPU seconds after which a run counts as an endless loop.
+const CPU_SECONDS_MAX: u32 = 600;
+
+pub(crate) struct Run {
+    pub(crate) seed: u64,
+    pub(crate) history: String,
+}
+
+impl Run {
+    pub(crate) fn of(seed: u64) -> Self {
+        let mut command = Command::new("/bin/sh");
+        command.args([
+            "-c",
+            &format!("ulimit -t {CPU_SECONDS_MAX}; exec \"$0\" --exact runner::child --test-threads 1 2>&1"),
+        ]);
+        command
+            .arg(std::env::current_exe().unwrap())
+            .current_dir("/")
+            .env_clear()
+            .env(CHILD_SEED, seed.to_string());
+        // The object store accepts any credentials. Without these, nodes would look for an instance role.
+        command.envs([("AWS_ACCESS_KEY_ID", "simulated"), ("AWS_SECRET_ACCESS_KEY", "simulated")]);
+        let output = virtual_os::without_address_randomization(&mut command).output().unwrap();
+        let mut history = String::from_utf8_lossy(&output.stdout).into_owned();
+        if !output.status.success() && !history.contains(FAILED) {
+            history += &format!("\n{FAILED}the process ended with {}\n", output.status);
+        }
+        Self { seed, history }
+    }
+
+    /// Returns the simulated seconds, or the violation.
+    pub(crate) fn verdict(&self) -> Result<u64, &str> {
+        match self.history.split_once(FAILED) {
+            Some((_, violation)) => Err(violation.trim_end()),
+            None => Ok(self.history.rsplit_once(PASSED).expect("a verdict").1.trim().parse().unwrap()),
+        }
+    }
+
+    pub(crate) fn events(&self) -> impl DoubleEndedIterator<Item = &str> {
+        self.history.lines().filter(|line| !line.starts_with(MARK))
+    }
+
+    pub(crate) fn assert_passed(&self) {
+        if self.verdict().is_err() {
+            let mut last: Vec<&str> =
+                self.events().rev().filter(|line| !line.contains(" DEBUG ")).take(SHOWN_LINES).collect();
+            last.reverse();
+            panic!("{}\n\nFor the whole history: {}", last.join("\n"), self.command());
+        }
+    }
+
+    pub(crate) fn command(&self) -> String {
+        format!("SEED={} cargo test -p simulation one_seed -- --nocapture", self.seed)
+    }
+}
+
+/// The entry point of the process that [`Run::of`] starts. Otherwise it does nothing.
+#[test]
+fn child() {
+    let Ok(seed) = std::env::var(CHILD_SEED) else { return };
+    history::begin();
+    virtual_os::run(seed.parse().unwrap(), || {
+        crate::scenario::run();
+        history::pass()
+    });
+}

@@ -1,0 +1,70 @@
+//! The course of one run.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::task::{LocalSet, spawn_local};
+use tokio::time::timeout;
+use tracing::info;
+
+use crate::plan::Plan;
+use crate::random::{pause, pick};
+use crate::world::{Phase, World};
+use crate::{availability, convergence, faults, workloads};
+
+/// Limit for each step that follows the faults, or precedes them.
+const STEP_TIME_MAX: Duration = Duration::from_secs(400);
+
+pub(crate) fn run() {
+    virtual_os::set_preemption(pick(&[0, 10, 100]));
+    let world = Rc::new(World::new(Plan::new()));
+    info!("{:?}", world.plan);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    LocalSet::new().block_on(&runtime, play(world));
+}
+
+async fn play(world: Rc<World>) {
+    spawn_local(restart_nodes(Rc::clone(&world)));
+    let workloads = step("the setup", async {
+        convergence::cluster(&world).await;
+        workloads::prepare(&world).await
+    })
+    .await;
+    let running: Vec<_> =
+        workloads.into_iter().map(|(name, workload)| (name, spawn_local(workload))).collect();
+    pause(0..=3_000).await;
+
+    world.phase.set(Phase::Faults);
+    if world.plan.checks_availability {
+        availability::check(&world).await;
+    } else {
+        faults::inject(&world).await;
+    }
+
+    info!("the faults have ended");
+    world.phase.set(Phase::Recovery);
+    let finish = async |(name, task): (&str, tokio::task::JoinHandle<_>)| step(name, task).await.unwrap();
+    let final_checks: Vec<workloads::FinalCheck> = join_all(running.into_iter().map(finish)).await;
+    step("convergence", convergence::cluster(&world)).await;
+    step("reading the replicas", convergence::logs(&world)).await;
+    step("the final checks", join_all(final_checks)).await;
+    convergence::resources(&world);
+}
+
+async fn step<T>(name: &str, work: impl Future<Output = T>) -> T {
+    timeout(STEP_TIME_MAX, work).await.unwrap_or_else(|_| panic!("{name} did not finish"))
+}
+
+/// Does what a service manager would.
+async fn restart_nodes(world: Rc<World>) {
+    loop {
+        for node in &world.nodes {
+            if !node.is_held.get() {
+                node.start();
+            }
+            node.reap();
+        }
+        pause(200..=600).await;
+    }
+}

@@ -1,0 +1,65 @@
+//! The tests: fixed seeds in every run, and others on demand.
+
+use std::time::{Duration, Instant};
+
+use crate::marks::Marks;
+use crate::runner::Run;
+
+fn number(variable: &str) -> Option<u64> {
+    std::env::var(variable)
+        .ok()
+        .map(|text| text.parse().unwrap_or_else(|_| panic!("{variable}={text} is not a number")))
+}
+
+#[test]
+fn fixed_seeds_pass() {
+    (1..=3).for_each(|seed| Run::of(seed).assert_passed());
+}
+
+#[test]
+fn a_seed_repeats_its_history() {
+    let (first, second) = (Run::of(4), Run::of(4));
+    first.assert_passed();
+    first.history.lines().zip(second.history.lines()).for_each(|(first, second)| assert_eq!(first, second));
+    assert_eq!(first.history.len(), second.history.len());
+}
+
+/// Prints the history of `SEED`, if that is set.
+#[test]
+fn one_seed() {
+    let Some(run) = number("SEED").map(Run::of) else { return };
+    run.events().for_each(|line| println!("{line}"));
+    assert!(run.verdict().is_ok());
+}
+
+/// Runs new seeds for `FOR_SECONDS`, if that is set, or until `FAILURES` have failed. They begin at `FIRST_SEED`, or at a random one.
+#[test]
+#[expect(clippy::disallowed_methods, reason = "real time decides only how many seeds run")]
+fn new_seeds() {
+    let Some(duration) = number("FOR_SECONDS").map(Duration::from_secs) else { return };
+    let first = number("FIRST_SEED").unwrap_or_else(|| rand::random::<u32>().into());
+    let (started, mut marks) = (Instant::now(), Marks::default());
+    let (mut passed, mut failed, mut simulated) = (0, 0, 0);
+    for run in (first..).take_while(|_| started.elapsed() < duration).map(Run::of) {
+        marks.add(&run.history);
+        match run.verdict() {
+            Ok(seconds) => (passed, simulated) = (passed + 1, simulated + seconds),
+            Err(violation) => {
+                failed += 1;
+                println!("seed {}: {violation}\n    {}", run.seed, run.command());
+            }
+        }
+        if failed == number("FAILURES").unwrap_or(1) {
+            break;
+        }
+    }
+    let (summary, table) = marks.report();
+    let path = std::env::current_exe().unwrap().with_file_name("simulation-marks.txt");
+    std::fs::write(&path, table).unwrap();
+    println!(
+        "{passed} seeds from {first} passed, with {simulated} simulated seconds in {:.0?}",
+        started.elapsed()
+    );
+    println!("{summary}: {}", path.display());
+    assert_eq!(failed, 0, "seeds failed");
+}

@@ -1,0 +1,64 @@
+//! The workloads. Each is a module with a `prepare` function, which runs before the faults and returns the workload.
+//!
+//! A workload makes requests while [`World::is_active`], finishes those that it has begun, and returns its final check.
+
+mod administration;
+mod groups;
+mod metadata;
+mod offsets;
+mod queue;
+mod quorum;
+mod records;
+mod schemas;
+mod transactions;
+
+use std::rc::Rc;
+
+use futures_util::future::LocalBoxFuture;
+use tracing::info;
+
+use crate::plan::Quorum;
+use crate::random::one_in;
+use crate::world::World;
+
+pub(crate) type Workload = LocalBoxFuture<'static, FinalCheck>;
+/// Runs once the cluster has converged, and all ledgers are checked.
+pub(crate) type FinalCheck = LocalBoxFuture<'static, ()>;
+
+/// Prepares a random subset of the workloads.
+pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> {
+    let mut chosen = Vec::new();
+    macro_rules! choose {
+        ($($module:ident::$prepare:ident if $condition:expr;)*) => {$(
+            if $condition {
+                chosen.push((stringify!($module::$prepare), $module::$prepare(Rc::clone(world)).await));
+            }
+        )*};
+    }
+    choose! {
+        records::compacted if one_in(3);
+        records::trimmed if one_in(3);
+        records::tiered if world.plan.is_tiered;
+        transactions::prepare if one_in(2);
+        groups::prepare if one_in(4);
+        queue::prepare if one_in(4);
+        records::plain if chosen.is_empty() || one_in(3);
+        offsets::prepare if one_in(4);
+        schemas::prepare if one_in(5);
+        metadata::topics if one_in(4);
+        metadata::settings if one_in(4);
+        quorum::prepare if world.plan.quorum != Quorum::Static;
+        administration::undelete if one_in(5);
+        administration::moves if !world.plan.checks_availability && one_in(3);
+    }
+    info!(workloads = ?chosen.iter().map(|(name, _)| name).collect::<Vec<_>>());
+    chosen
+}
+
+/// Returns a workload whose ledger is its only check.
+fn without_final_check(work: impl Future + 'static) -> Workload {
+    Box::pin(async {
+        work.await;
+        Box::pin(async {}) as FinalCheck
+    })
+}

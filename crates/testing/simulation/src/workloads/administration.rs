@@ -1,0 +1,129 @@
+//! What an operator does to the topics of the other workloads, whose checks must hold all the same.
+
+use std::rc::Rc;
+
+use client::admin::balancing::{self, NodeChange, Throttle};
+use client::admin::{deleted_topics, partitions, topic_by_id};
+use client::{ClientError, Cluster, Topics};
+use model::BrokerId;
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
+};
+use tracing::info;
+
+use super::{FinalCheck, Workload, without_final_check};
+use crate::ledger::Policy;
+use crate::random::{pause, pick, shuffled};
+use crate::world::{World, eventually};
+
+/// Deletes topics and restores them.
+pub(super) async fn undelete(world: Rc<World>) -> Workload {
+    let is_kept = |topic: &&str| {
+        world.ledgers.borrow().get(topic).is_some_and(|ledger| ledger.policy == Policy::KeepAll)
+    };
+    let topics: Vec<&str> = ["plain", "transactions", "tiered"].into_iter().filter(is_kept).collect();
+    Box::pin(async move {
+        let client = world.client();
+        while world.is_active() && !topics.is_empty() {
+            pause(1_000..=10_000).await;
+            let (cluster, name) = (client.cluster(), pick(&topics));
+            let Ok(topic) = cluster.topic(name).await else { continue };
+            let result = topic_by_id::delete(&cluster, &[(name, topic.id)]).await;
+            info!(?result, "topic {name} is deleted");
+            pause(0..=4_000).await;
+            client.retry(async |cluster| restore(cluster, &topics).await).await;
+        }
+        // A deletion can arrive late, and a broker that lags may not list it yet.
+        tokio::task::spawn_local(async move {
+            loop {
+                client.retry(async |cluster| restore(cluster, &topics).await).await;
+                pause(1_000..=2_000).await;
+            }
+        });
+        Box::pin(async {}) as FinalCheck
+    })
+}
+
+async fn restore(cluster: &Cluster, names: &[&str]) -> Result<(), ClientError> {
+    for topic in deleted_topics::list(cluster)
+        .await?
+        .unwrap_or_default()
+        .iter()
+        .filter(|it| names.contains(&&*it.name))
+    {
+        deleted_topics::bring_back(cluster, topic, false).await?;
+        info!("topic {} is restored", topic.name);
+    }
+    Ok(())
+}
+
+/// Moves replicas between brokers and directories, elects leaders, and puts brokers into maintenance or decommissions them.
+pub(super) async fn moves(world: Rc<World>) -> Workload {
+    without_final_check(async move {
+        let client = world.client();
+        while world.is_active() {
+            if let Err(error) = Box::pin(move_something(&world, &client.cluster())).await {
+                client.recover("a move", &error).await;
+            }
+            pause(200..=3_000).await;
+        }
+        let finished = async || {
+            let cluster = world.client().cluster();
+            for broker in &world.plan.brokers {
+                for change in [NodeChange::CancelDecommission, NodeChange::EndMaintenance] {
+                    balancing::change(&cluster, &[BrokerId(*broker)], change)
+                        .await
+                        .map_err(|error| error.to_string())?;
+                }
+            }
+            let ongoing = partitions::reassignments(&cluster).await.map_err(|error| error.to_string())?;
+            if ongoing.is_empty() { Ok(()) } else { Err(format!("{ongoing:?}")) }
+        };
+        eventually("reassignments", finished).await;
+    })
+}
+
+async fn move_something(world: &World, cluster: &Cluster) -> Result<(), ClientError> {
+    let Some(topic) = shuffled(cluster.metadata(Topics::All).await?.topics).pop() else { return Ok(()) };
+    let (name, partition) = (topic.name.to_string(), pick(&topic.partitions));
+    let broker = pick(&partition.replicas);
+    let spare =
+        world.plan.brokers.iter().find(|broker| **broker > 3 && !world.plan.controllers.contains(broker));
+    match rand::random_range(0..7) {
+        0 | 1 => {
+            let replicas = shuffled(world.plan.brokers.clone())[..world.plan.replicas()].to_vec();
+            info!("{name}-{} moves to {replicas:?}", partition.index);
+            partitions::reassign(cluster, &[(name, partition.index, Some(replicas))]).await?;
+        }
+        2 => drop(partitions::elect(cluster, None, false).await?),
+        3 => {
+            info!("broker {broker} is in maintenance");
+            balancing::change(cluster, &[broker], NodeChange::StartMaintenance).await?;
+            pause(0..=4_000).await;
+            balancing::change(cluster, &[broker], NodeChange::EndMaintenance).await?;
+        }
+        4 if let Some(spare) = spare => {
+            info!("broker {spare} is decommissioned");
+            balancing::change(
+                cluster,
+                &[BrokerId(*spare)],
+                NodeChange::StartDecommission(Throttle::ClusterDefault),
+            )
+            .await?;
+            pause(0..=15_000).await;
+            balancing::change(cluster, &[BrokerId(*spare)], NodeChange::CancelDecommission).await?;
+        }
+        _ => {
+            let path = pick(&world.plan.log_dirs);
+            info!("{name}-{} on broker {broker} moves to {path}", partition.index);
+            let topics = vec![AlterReplicaLogDirTopic {
+                name: topic.name,
+                partitions: vec![partition.index],
+                ..Default::default()
+            }];
+            let dirs = vec![AlterReplicaLogDir { path: path.into(), topics, ..Default::default() }];
+            cluster.send_to(broker, &AlterReplicaLogDirsRequest { dirs, ..Default::default() }).await?;
+        }
+    }
+    Ok(())
+}

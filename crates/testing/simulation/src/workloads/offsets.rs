@@ -1,0 +1,54 @@
+//! Offset commits. Each group commits only twice, so that no later commit hides a lost one.
+
+use std::rc::Rc;
+
+use client::admin::groups;
+use client::{ClientError, Cluster};
+
+use super::{FinalCheck, Workload};
+use crate::plan::Settings;
+use crate::random::pause;
+use crate::world::{World, eventually};
+
+pub(super) const TOPIC: &str = "positions";
+
+pub(super) async fn create_topic(world: &World) {
+    world.create_topic(TOPIC, 1, Settings::new()).await;
+}
+
+pub(super) async fn prepare(world: Rc<World>) -> Workload {
+    create_topic(&world).await;
+    Box::pin(async move {
+        let (client, mut committed) = (world.client(), Vec::new());
+        while world.is_active() {
+            let group = format!("committer-{}", world.new_id());
+            let commit = async |cluster: &Cluster, offset| -> Result<(), ClientError> {
+                groups::commit(cluster, &group, &[(TOPIC.to_owned(), 0, offset)]).await?.remove(0).1
+            };
+            // A first commit that failed may yet arrive, and replace the second.
+            if let Err(error) = commit(&client.cluster(), 1).await {
+                client.recover("OffsetCommit", &error).await;
+                continue;
+            }
+            pause(0..=500).await;
+            client.retry(async |cluster| commit(cluster, 2).await).await;
+            committed.push(group);
+        }
+        Box::pin(async move {
+            let offsets = eventually("offsets", async || committed_offsets(&world, &committed).await).await;
+            committed
+                .iter()
+                .zip(offsets)
+                .for_each(|(group, offset)| assert_eq!(offset, Some(2), "the offset of {group}"));
+        }) as FinalCheck
+    })
+}
+
+pub(super) async fn committed_offsets(world: &World, groups: &[String]) -> Result<Vec<Option<i64>>, String> {
+    let (cluster, mut offsets) = (world.client().cluster(), Vec::new());
+    for group in groups {
+        let all = groups::offsets(&cluster, group).await.map_err(|error| error.to_string())?;
+        offsets.push(groups::find_offset(&all, TOPIC, 0).map(|found| found.offset));
+    }
+    Ok(offsets)
+}

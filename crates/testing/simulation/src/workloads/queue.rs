@@ -1,0 +1,127 @@
+//! A share group with a dead-letter topic. Every record is delivered, none is completed twice, and each rejected one has its letter.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use client::admin::configs::{self, Change, Resource, ResourceKind};
+use client::admin::offsets::{self, OffsetSpec, Wanted};
+use client::share::Acknowledgement::{self, Accept, Reject, Release};
+use client::{ClientError, Reader, ReaderOptions, ShareConsumer};
+use futures_util::future::join_all;
+use tracing::debug;
+
+use super::groups::{Received, receive, receive_all};
+use super::records::write_and_read;
+use super::{FinalCheck, Workload};
+use crate::clients::{connect, number};
+use crate::history;
+use crate::ledger::{Ledger, Policy};
+use crate::plan::{Settings, settings};
+use crate::random::{millis, one_in, pause, pick};
+use crate::world::{World, eventually};
+
+const GROUP: &str = "workers";
+const DEAD_LETTERS: &str = "dlq.jobs";
+
+#[derive(Default)]
+struct Progress {
+    received: Received,
+    /// The acknowledgements that the broker has confirmed.
+    completed: RefCell<BTreeMap<u64, Acknowledgement>>,
+}
+
+pub(super) async fn prepare(world: Rc<World>) -> Workload {
+    let ledger = world.create_ledger("jobs", Policy::KeepAll, Settings::new()).await;
+    world.create_topic(DEAD_LETTERS, 1, settings(&[("errors.deadletterqueue.group.enable", "true")])).await;
+    let changes = settings(&[
+        ("share.auto.offset.reset", "earliest"),
+        ("errors.deadletterqueue.topic.name", DEAD_LETTERS),
+        ("errors.deadletterqueue.copy.record.enable", "true"),
+    ]);
+    let changes = changes.into_iter().map(|(key, value)| (key, Change::Set, Some(value))).collect();
+    let changes = [(Resource::new(ResourceKind::Group, GROUP), changes)];
+    world.client().retry(async |cluster| configs::alter(cluster, &changes, false).await.remove(0).1).await;
+    Box::pin(async move {
+        let progress = Progress::default();
+        let complete = async {
+            write_and_read(&world, &ledger).await;
+            receive_all(&ledger, GROUP, &progress.received).await;
+        };
+        tokio::select! {
+            _ = join_all([0, 1].map(|_| worker(&world, &ledger, &progress))) => {}
+            () = complete => {}
+        }
+        Box::pin(
+            async move { eventually("dead letters", async || check_letters(&world, &progress).await).await },
+        ) as FinalCheck
+    })
+}
+
+async fn worker(world: &World, ledger: &Ledger, progress: &Progress) {
+    loop {
+        let cluster = connect(&world.plan.brokers, millis(3_000..=8_000));
+        let mut member = ShareConsumer::join(cluster, GROUP, vec![ledger.topic.to_owned()]);
+        let mut result = Ok(());
+        while result.is_ok() && !(world.is_active() && one_in(60)) {
+            result = Box::pin(work(&mut member, ledger, progress)).await;
+        }
+        debug!("a worker ends: {result:?}");
+        if !one_in(3) {
+            drop(member.close().await);
+        }
+        pause(100..=1_000).await;
+    }
+}
+
+async fn work(member: &mut ShareConsumer, ledger: &Ledger, progress: &Progress) -> Result<(), ClientError> {
+    let mut acknowledged = Vec::new();
+    for record in member.next(pick(&[5, 100])).await? {
+        let (id, kind) = (
+            receive(ledger, &record),
+            pick(&[Accept, Accept, Accept, Accept, Accept, Accept, Release, Reject]),
+        );
+        progress.received.borrow_mut().insert(id);
+        member.acknowledge(&record.topic, record.partition, record.offset, kind);
+        acknowledged.push((id, kind));
+    }
+    pause(50..=400).await;
+    member.commit().await?;
+    debug!("a worker has acknowledged {acknowledged:?}");
+    for (id, kind) in acknowledged.into_iter().filter(|(_, kind)| *kind != Release) {
+        let earlier = progress.completed.borrow_mut().insert(id, kind);
+        assert!(earlier.is_none(), "job {id} was completed with {earlier:?}, and again with {kind:?}");
+    }
+    Ok(())
+}
+
+async fn check_letters(world: &World, progress: &Progress) -> Result<(), String> {
+    let read = async {
+        let cluster = world.client().cluster();
+        let end = offsets::list(&cluster, &[Wanted::new(DEAD_LETTERS, 0, OffsetSpec::Latest)], false)
+            .await?
+            .remove(0)
+            .1?
+            .offset;
+        let (mut reader, mut letters) = (Reader::new(cluster, ReaderOptions::default()), BTreeSet::new());
+        reader.add(DEAD_LETTERS, 0, 0, Some(end));
+        while !reader.is_done() {
+            // A job's key is its id.
+            letters
+                .extend(reader.next().await?.iter().filter_map(|letter| letter.key.as_deref().map(number)));
+        }
+        Ok::<_, ClientError>(letters)
+    };
+    let letters = read.await.map_err(|error| error.to_string())?;
+    // Letters are dropped, with this message, if their topic is unavailable for long.
+    let may_lack = history::contains("failed to write dead letters");
+    match progress
+        .completed
+        .borrow()
+        .iter()
+        .find(|(id, kind)| **kind == Reject && !letters.contains(id) && !may_lack)
+    {
+        Some((id, _)) => Err(format!("job {id} was rejected, and has no letter")),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,276 @@
+//! Idempotent producers and their readers, on topics that keep all records, compact them, delete them or upload them.
+
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+use client::admin::offsets::{self, OffsetSpec, Wanted};
+use client::admin::topics;
+use client::{ClientError, Cluster};
+use futures_util::future::join_all;
+use model::ErrorCode;
+use protocol::messages::init_producer_id::InitProducerIdRequest;
+use protocol::messages::produce::ProduceRequest;
+use tracing::debug;
+
+use super::{FinalCheck, Workload, without_final_check};
+use crate::clients::{
+    Client, Identity, PRODUCE_VERSION, check, fetch, new_batch, produce, produce_request, push,
+};
+use crate::ledger::{Ledger, Policy, Sent};
+use crate::plan::{Settings, settings};
+use crate::random::{one_in, pause, pick};
+use crate::world::{World, eventually};
+
+/// The most that a broker can recognize as retries.
+const IN_FLIGHT_MAX: usize = 5;
+
+pub(super) async fn plain(world: Rc<World>) -> Workload {
+    let ledger = world.create_ledger("plain", Policy::KeepAll, restorable()).await;
+    without_final_check(async move { write_and_read(&world, &ledger).await })
+}
+
+pub(super) async fn compacted(world: Rc<World>) -> Workload {
+    let ledger = world.create_ledger("compacted", Policy::Compaction, compaction()).await;
+    without_final_check(async move { write_and_read(&world, &ledger).await })
+}
+
+pub(super) async fn trimmed(world: Rc<World>) -> Workload {
+    let (policy, configs) = pick(&[
+        (Policy::KeepAll, Settings::new()),
+        (Policy::Retention, settings(&[("retention.bytes", "20000")])),
+        (Policy::Retention, settings(&[("retention.ms", "4000")])),
+    ]);
+    let ledger = world.create_ledger("trimmed", policy, configs).await;
+    without_final_check(async move {
+        tokio::join!(write_and_read(&world, &ledger), delete_records(&world, &ledger))
+    })
+}
+
+pub(super) async fn tiered(world: Rc<World>) -> Workload {
+    let mut configs = restorable();
+    configs.extend(settings(&[
+        ("remote.storage.enable", "true"),
+        ("local.retention.ms", pick(&["1000", "8000"])),
+    ]));
+    let ledger = world.create_ledger("tiered", Policy::KeepAll, configs).await;
+    Box::pin(async move {
+        let trim = async {
+            if one_in(3) {
+                delete_records(&world, &ledger).await;
+            }
+        };
+        tokio::join!(write_and_read(&world, &ledger), trim);
+        Box::pin(async move { check_uploads(&world, &ledger).await }) as FinalCheck
+    })
+}
+
+/// Keeps a deleted topic's files for longer than a run.
+pub(super) fn restorable() -> Settings {
+    settings(&[("file.delete.delay.ms", "86400000")])
+}
+
+pub(super) fn compaction() -> Settings {
+    settings(&[
+        ("cleanup.policy", "compact"),
+        ("min.cleanable.dirty.ratio", "0.01"),
+        ("delete.retention.ms", pick(&["500", "3000"])),
+        ("segment.ms", pick(&["1000", "5000"])),
+    ])
+}
+
+pub(super) async fn write_and_read(world: &World, ledger: &Ledger) {
+    let both = async |partition| {
+        tokio::join!(Producer::run(world, ledger, partition), read(world, ledger, partition))
+    };
+    join_all((0..ledger.partitions).map(both)).await;
+}
+
+/// The only producer of a partition. It keeps several batches in flight, and retries each until it is acknowledged.
+struct Producer<'a> {
+    world: &'a World,
+    ledger: &'a Ledger,
+    partition: i32,
+    identity: Identity,
+    sequence: i32,
+    /// The requests in flight, with the ids of their records.
+    window: VecDeque<(ProduceRequest, Vec<u64>)>,
+}
+
+impl<'a> Producer<'a> {
+    async fn run(world: &'a World, ledger: &'a Ledger, partition: i32) {
+        let client = world.client();
+        while world.is_active() {
+            let identity = new_identity(&client).await;
+            let mut producer =
+                Self { world, ledger, partition, identity, sequence: 0, window: VecDeque::new() };
+            producer.write(&client).await;
+        }
+    }
+
+    /// Returns when the workload ends, or the producer restarts.
+    async fn write(&mut self, client: &Client) {
+        let pause_max = pick(&[150, 600]);
+        while !self.window.is_empty() || self.world.is_active() && !one_in(100) {
+            for _ in 0..pick(&[1, 1, 2, IN_FLIGHT_MAX]) {
+                if self.world.is_active() && self.window.len() < IN_FLIGHT_MAX {
+                    self.add_batch();
+                }
+            }
+            match self.send(&client.cluster()).await {
+                Ok(()) => pause(0..=pause_max).await,
+                Err(error) if error.code() == Some(ErrorCode::OutOfOrderSequenceNumber) => {
+                    let may_shrink = self.ledger.may_shrink(self.partition);
+                    return assert!(
+                        may_shrink,
+                        "{}-{} refuses the next batch: {error}",
+                        self.ledger.topic, self.partition
+                    );
+                }
+                Err(error) => {
+                    client
+                        .recover(&format!("produce to {}-{}", self.ledger.topic, self.partition), &error)
+                        .await;
+                }
+            }
+        }
+    }
+
+    fn add_batch(&mut self) {
+        let mut batch = new_batch(self.identity, self.sequence);
+        let ids: Vec<u64> = (0..rand::random_range(1..=4)).map(|_| self.world.new_id()).collect();
+        for id in ids.iter().copied() {
+            // Keys fall out of use, so that a tombstone often stays the last word.
+            let is_compacted = self.ledger.policy == Policy::Compaction;
+            let key = if is_compacted { id / 100 * 4 + rand::random_range(0..12) } else { id };
+            let is_tombstone = is_compacted && one_in(3);
+            self.ledger.send(self.partition, id, Sent { key, is_tombstone, transaction: None });
+            push(&mut batch, id, key, is_tombstone);
+        }
+        self.sequence += batch.records_count();
+        self.window.push_back((produce_request(self.ledger.topic, self.partition, batch.build()), ids));
+    }
+
+    /// Sends the whole window on one connection. Returns the error of the first batch that remains.
+    async fn send(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
+        let (topic, partition) = (self.ledger.topic, self.partition);
+        let leader = cluster.leader(topic, partition).await?;
+        cluster.versions(Some(leader)).await?;
+        let results = join_all(
+            self.window.iter().map(|(request, _)| produce(cluster, leader, PRODUCE_VERSION, request)),
+        )
+        .await;
+        for ((_, ids), result) in self.window.iter().zip(&results) {
+            debug!("{topic}-{partition}: {ids:?} of producer {:?}: {result:?}", self.identity);
+            let offsets = result.iter().flat_map(|base| *base..);
+            offsets.zip(ids).for_each(|(offset, id)| self.ledger.place(partition, offset, *id));
+        }
+        // librdkafka answers this error by raising its epoch, which duplicates its unacknowledged batches in other partitions.
+        let codes: Vec<_> =
+            results.iter().map(|result| result.as_ref().err().and_then(ClientError::code)).collect();
+        let is_out_of_order = |code: &Option<ErrorCode>| *code == Some(ErrorCode::OutOfOrderSequenceNumber);
+        let follows_refusal = codes
+            .windows(2)
+            .any(|pair| pair[0].is_some() && !is_out_of_order(&pair[0]) && is_out_of_order(&pair[1]));
+        assert!(
+            !follows_refusal || self.ledger.may_shrink(partition),
+            "{topic}-{partition} answered batches in order with {codes:?}"
+        );
+        results.into_iter().try_for_each(|result| result.map(|_| drop(self.window.pop_front())))
+    }
+}
+
+async fn new_identity(client: &Client) -> Identity {
+    let request = InitProducerIdRequest { transactional_id: None, ..Default::default() };
+    let init = async |cluster: &Cluster| {
+        let response = cluster.send_any(&request).await?;
+        check(response.error_code).map(|()| (response.producer_id, response.producer_epoch))
+    };
+    client.retry(init).await
+}
+
+/// Follows a partition, mostly at its leader. Now and then it starts again.
+pub(super) async fn read(world: &World, ledger: &Ledger, partition: i32) {
+    let (client, mut position) = (world.client(), None);
+    while world.is_active() {
+        let cluster = client.cluster();
+        let next = async {
+            let from = match position.filter(|_| !one_in(40)) {
+                Some(from) => from,
+                None => list_offset(&cluster, ledger, partition, OffsetSpec::Earliest).await?,
+            };
+            let leader = cluster.leader(ledger.topic, partition).await?;
+            let replica = pick(
+                &cluster.topic(ledger.topic).await?.partitions[partition as usize]
+                    .isr
+                    .iter()
+                    .chain([&leader; 6])
+                    .collect::<Vec<_>>(),
+            )
+            .0;
+            let fetched = fetch(&cluster, model::BrokerId(replica), (ledger.topic, partition), from).await?;
+            ledger.check_fetched(partition, &fetched);
+            if fetched.source == leader {
+                ledger.check_deletions(partition, &fetched);
+            }
+            Ok::<_, ClientError>(fetched.offsets.end)
+        };
+        match next.await {
+            Ok(next) => position = Some(next),
+            Err(error) => {
+                position = position.filter(|_| error.code() != Some(ErrorCode::OffsetOutOfRange));
+                client.recover("fetch", &error).await;
+            }
+        }
+        pause(100..=900).await;
+    }
+}
+
+async fn list_offset(
+    cluster: &Cluster,
+    ledger: &Ledger,
+    partition: i32,
+    spec: OffsetSpec,
+) -> Result<i64, ClientError> {
+    Ok(offsets::list(cluster, &[Wanted::new(ledger.topic, partition, spec)], false)
+        .await?
+        .remove(0)
+        .1?
+        .offset)
+}
+
+async fn delete_records(world: &World, ledger: &Ledger) {
+    let client = world.client();
+    while world.is_active() {
+        pause(500..=6_000).await;
+        let partition = rand::random_range(0..ledger.partitions);
+        let before = (ledger.end(partition) - pick(&[0, 3, 40])).max(0);
+        ledger.begin_deletion(partition, before);
+        let result =
+            topics::delete_records(&client.cluster(), &[(ledger.topic.to_owned(), partition, before)])
+                .await
+                .remove(0);
+        debug!("{}-{partition}: deleting before {before}: {result:?}", ledger.topic);
+        match result {
+            Ok(_) => ledger.complete_deletion(partition, before, world.new_id()),
+            Err(error) => client.recover("DeleteRecords", &error).await,
+        }
+    }
+}
+
+/// Local retention is short, so in the end all records are only in the store. They must be readable there.
+async fn check_uploads(world: &World, ledger: &Ledger) {
+    for partition in 0..ledger.partitions {
+        let uploaded = async || {
+            let local =
+                list_offset(&world.client().cluster(), ledger, partition, OffsetSpec::EarliestLocal).await;
+            let (local, end) = (local.map_err(|error| error.to_string())?, ledger.end(partition));
+            if local >= end {
+                Ok(())
+            } else {
+                Err(format!("partition {partition} still has offsets {local}..{end}"))
+            }
+        };
+        eventually("uploads", uploaded).await;
+    }
+    crate::convergence::logs(world).await;
+}

@@ -1,0 +1,295 @@
+//! Transactions of both versions, each with records in several partitions and a group offset.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use client::{ClientError, Cluster, CoordinatorKind, Target};
+use futures_util::future::join_all;
+use model::ErrorCode;
+use protocol::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
+use protocol::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic};
+use protocol::messages::end_txn::EndTxnRequest;
+use protocol::messages::init_producer_id::InitProducerIdRequest;
+use protocol::messages::produce::ProduceRequest;
+use protocol::messages::txn_offset_commit::{
+    TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
+};
+use tracing::debug;
+
+use super::offsets::{self, committed_offsets};
+use super::records::{compaction, read, restorable};
+use super::{FinalCheck, Workload};
+use crate::clients::{Client, Identity, check, new_batch, produce, produce_request, push};
+use crate::ledger::{Ledger, Outcome, Policy, Sent};
+use crate::random::{one_in, pause, pick};
+use crate::world::{World, eventually};
+
+const ATTEMPTS_MAX: usize = 8;
+
+/// The last versions of the requests in a version of the transaction protocol.
+#[derive(Clone, Copy)]
+struct Protocol {
+    version: u8,
+    produce: i16,
+    offset_commit: i16,
+    end: i16,
+}
+
+const PROTOCOLS: [Protocol; 2] = [
+    Protocol { version: 1, produce: 11, offset_commit: 4, end: 4 },
+    Protocol { version: 2, produce: 12, offset_commit: 5, end: 5 },
+];
+
+pub(super) async fn prepare(world: Rc<World>) -> Workload {
+    let (policy, configs) = pick(&[(Policy::KeepAll, restorable()), (Policy::Compaction, compaction())]);
+    let ledger = world.create_ledger("transactions", policy, configs).await;
+    offsets::create_topic(&world).await;
+    Box::pin(async move {
+        let producers = join_all(PROTOCOLS.map(|protocol| Producer::run(&world, &ledger, protocol)));
+        let readers = join_all((0..ledger.partitions).map(|partition| read(&world, &ledger, partition)));
+        let with_offsets = tokio::join!(producers, readers).0.concat();
+        Box::pin(async move {
+            eventually("offsets of transactions", async || {
+                check_offsets(&world, &ledger, &with_offsets).await
+            })
+            .await;
+        }) as FinalCheck
+    })
+}
+
+/// Each transaction commits an offset for a group of its own, which must exist exactly if its records do.
+async fn check_offsets(world: &World, ledger: &Ledger, transactions: &[u64]) -> Result<(), String> {
+    let groups: Vec<String> = transactions.iter().map(|transaction| group_of(*transaction)).collect();
+    for (transaction, offset) in transactions.iter().zip(committed_offsets(world, &groups).await?) {
+        let outcome = ledger.outcome(*transaction);
+        if offset != (outcome == Outcome::Committed).then_some(*transaction as i64) {
+            return Err(format!("transaction {transaction} is {outcome:?}, and its offset is {offset:?}"));
+        }
+    }
+    Ok(())
+}
+
+fn group_of(transaction: u64) -> String {
+    format!("transaction-{transaction}")
+}
+
+struct Producer<'a> {
+    world: &'a World,
+    ledger: &'a Ledger,
+    client: Client,
+    protocol: Protocol,
+    id: String,
+    identity: Identity,
+    sequences: BTreeMap<i32, i32>,
+    /// A request got no response, and may yet arrive.
+    has_stray_request: std::cell::Cell<bool>,
+    /// The transactions that have tried to commit an offset.
+    with_offsets: Vec<u64>,
+}
+
+impl<'a> Producer<'a> {
+    async fn run(world: &'a World, ledger: &'a Ledger, protocol: Protocol) -> Vec<u64> {
+        let mut producer = Self {
+            world,
+            ledger,
+            client: world.client(),
+            protocol,
+            id: format!("version-{}", protocol.version),
+            identity: (-1, -1),
+            sequences: BTreeMap::new(),
+            has_stray_request: false.into(),
+            with_offsets: Vec::new(),
+        };
+        while world.is_active() {
+            producer.init().await;
+            // In version 1, only a new epoch keeps a late request out of the next transaction.
+            while world.is_active() && !(protocol.version == 1 && producer.has_stray_request.get()) {
+                let transaction = world.new_id();
+                let result = producer.transact(transaction).await;
+                debug!("transaction {transaction} of {} {:?}: {result:?}", producer.id, producer.identity);
+                if result.is_err() {
+                    break;
+                }
+                pause(0..=500).await;
+            }
+        }
+        producer.with_offsets
+    }
+
+    fn coordinator(&self) -> Target<'_> {
+        Target::Coordinator(CoordinatorKind::Transaction, &self.id)
+    }
+
+    /// Fences the previous epoch, and aborts its transaction.
+    async fn init(&mut self) {
+        let transactional_id = Some(self.id.as_str().into());
+        let request = InitProducerIdRequest {
+            transactional_id,
+            transaction_timeout_ms: pick(&[3_000, 20_000]),
+            ..Default::default()
+        };
+        let init = async |cluster: &Cluster| {
+            let response = cluster.send(self.coordinator(), &request).await?;
+            check(response.error_code).map(|()| (response.producer_id, response.producer_epoch))
+        };
+        self.identity = self.client.retry(init).await;
+        self.sequences.clear();
+        self.has_stray_request.set(false);
+    }
+
+    /// Retries a request a few times, unless the producer is fenced.
+    async fn attempt<T>(
+        &self,
+        request: impl AsyncFn(&Cluster) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        use ErrorCode::{
+            ConcurrentTransactions, InvalidProducerEpoch, InvalidTxnState, ProducerFenced,
+            TransactionAbortable,
+        };
+        for _ in 1..ATTEMPTS_MAX {
+            let error = match request(&self.client.cluster()).await {
+                Ok(value) => return Ok(value),
+                Err(error) => error,
+            };
+            self.has_stray_request
+                .set(self.has_stray_request.get() || error.code() != Some(ConcurrentTransactions));
+            match error.code() {
+                Some(InvalidProducerEpoch | ProducerFenced | InvalidTxnState | TransactionAbortable) => {
+                    return Err(error);
+                }
+                Some(ConcurrentTransactions) => pause(10..=100).await,
+                _ => self.client.recover(&self.id, &error).await,
+            }
+        }
+        request(&self.client.cluster()).await
+    }
+
+    async fn transact(&mut self, transaction: u64) -> Result<(), ClientError> {
+        for _ in 0..rand::random_range(1..=4) {
+            self.write(transaction, rand::random_range(0..self.ledger.partitions)).await?;
+        }
+        if one_in(3) {
+            self.with_offsets.push(transaction);
+            self.commit_offset(transaction).await?;
+        }
+        if one_in(8) {
+            pause(0..=5_000).await;
+        }
+        if one_in(20) {
+            return Err(ClientError::Invalid("the producer crashes".to_owned()));
+        }
+        let committed = !one_in(4);
+        if committed {
+            self.ledger.set_outcome(transaction, Outcome::Unknown);
+        }
+        let (producer_id, producer_epoch) = self.identity;
+        let request = EndTxnRequest {
+            transactional_id: self.id.as_str().into(),
+            producer_id,
+            producer_epoch,
+            committed,
+            ..Default::default()
+        };
+        let end = async |cluster: &Cluster| {
+            let response = cluster.send_at_most(self.coordinator(), self.protocol.end, &request).await?;
+            check(response.error_code).map(|()| (response.producer_id, response.producer_epoch))
+        };
+        let identity = self.attempt(end).await?;
+        if committed {
+            assert_ne!(
+                self.ledger.outcome(transaction),
+                Outcome::Uncommitted,
+                "transaction {transaction} was read as aborted"
+            );
+            self.ledger.set_outcome(transaction, Outcome::Committed);
+        }
+        if self.protocol.version == 2 {
+            self.identity = identity;
+            self.sequences.clear();
+        }
+        Ok(())
+    }
+
+    async fn write(&mut self, transaction: u64, partition: i32) -> Result<(), ClientError> {
+        let topic = self.ledger.topic;
+        if self.protocol.version == 1 {
+            let request = AddPartitionsToTxnRequest {
+                v3_and_below_transactional_id: self.id.as_str().into(),
+                v3_and_below_producer_id: self.identity.0,
+                v3_and_below_producer_epoch: self.identity.1,
+                v3_and_below_topics: vec![AddPartitionsToTxnTopic {
+                    name: topic.into(),
+                    partitions: vec![partition],
+                    ..Default::default()
+                }],
+                ..Default::default()
+            };
+            let add = async |cluster: &Cluster| {
+                let response = cluster.send_at_most(self.coordinator(), 3, &request).await?;
+                check(response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code)
+            };
+            self.attempt(add).await?;
+        }
+        let (id, sequence) =
+            (self.world.new_id(), self.sequences.entry(partition).and_modify(|next| *next += 1).or_default());
+        let mut batch = new_batch(self.identity, *sequence).transactional();
+        self.ledger.send(
+            partition,
+            id,
+            Sent { key: id, is_tombstone: false, transaction: Some(transaction) },
+        );
+        push(&mut batch, id, id, false);
+        let request = ProduceRequest {
+            transactional_id: Some(self.id.as_str().into()),
+            ..produce_request(topic, partition, batch.build())
+        };
+        let send = async |cluster: &Cluster| {
+            produce(cluster, cluster.leader(topic, partition).await?, self.protocol.produce, &request).await
+        };
+        let offset = self.attempt(send).await?;
+        debug!("transaction {transaction} has record {id} at offset {offset} of partition {partition}");
+        self.ledger.place(partition, offset, id);
+        Ok(())
+    }
+
+    async fn commit_offset(&self, transaction: u64) -> Result<(), ClientError> {
+        let (group, (producer_id, producer_epoch)) = (group_of(transaction), self.identity);
+        let (transactional_id, group_id) = (self.id.as_str().into(), group.as_str().into());
+        let add = AddOffsetsToTxnRequest {
+            transactional_id,
+            producer_id,
+            producer_epoch,
+            group_id,
+            ..Default::default()
+        };
+        if self.protocol.version == 1 {
+            self.attempt(async |cluster| check(cluster.send(self.coordinator(), &add).await?.error_code))
+                .await?;
+        }
+        let partitions = vec![TxnOffsetCommitRequestPartition {
+            committed_offset: transaction as i64,
+            ..Default::default()
+        }];
+        let request = TxnOffsetCommitRequest {
+            transactional_id: add.transactional_id.clone(),
+            group_id: add.group_id.clone(),
+            producer_id,
+            producer_epoch,
+            topics: vec![TxnOffsetCommitRequestTopic {
+                name: offsets::TOPIC.into(),
+                partitions,
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        let commit = async |cluster: &Cluster| {
+            let coordinator = Target::Coordinator(CoordinatorKind::Group, &group);
+            check(
+                cluster.send_at_most(coordinator, self.protocol.offset_commit, &request).await?.topics[0]
+                    .partitions[0]
+                    .error_code,
+            )
+        };
+        self.attempt(commit).await
+    }
+}

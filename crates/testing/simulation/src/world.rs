@@ -1,0 +1,120 @@
+//! What the workloads and faults of a run share. They are tasks of one thread, on the clients' machine.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::topics::{self, NewTopic};
+use model::ErrorCode;
+use tracing::debug;
+use virtual_os::Machine;
+
+use crate::clients::Client;
+use crate::ledger::{Ledger, Policy};
+use crate::nodes::Node;
+use crate::object_store::ObjectStore;
+use crate::plan::{Plan, Settings};
+use crate::random::pause;
+
+pub(crate) struct World {
+    pub(crate) plan: Plan,
+    pub(crate) nodes: Vec<Node>,
+    pub(crate) clients: Machine,
+    pub(crate) store: Arc<ObjectStore>,
+    /// By topic. Each is checked at the end against all replicas.
+    pub(crate) ledgers: RefCell<BTreeMap<&'static str, Rc<Ledger>>>,
+    pub(crate) phase: Cell<Phase>,
+    next_id: Cell<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Phase {
+    Setup,
+    Faults,
+    /// The faults have ended. Workloads finish what they have begun.
+    Recovery,
+}
+
+impl World {
+    pub(crate) fn new(plan: Plan) -> Self {
+        Self {
+            nodes: plan.nodes().into_iter().map(|id| Node::new(id, plan.settings_of(id))).collect(),
+            plan,
+            clients: virtual_os::current_process().unwrap().machine(),
+            store: ObjectStore::start(),
+            ledgers: RefCell::default(),
+            phase: Cell::new(Phase::Setup),
+            next_id: Cell::new(0),
+        }
+    }
+
+    pub(crate) fn client(&self) -> Client {
+        Client::new(&self.plan.brokers)
+    }
+
+    /// Returns whether workloads begin new operations.
+    pub(crate) fn is_active(&self) -> bool {
+        self.phase.get() < Phase::Recovery
+    }
+
+    /// Returns a number above all earlier ones.
+    pub(crate) fn new_id(&self) -> u64 {
+        self.next_id.replace(self.next_id.get() + 1)
+    }
+
+    pub(crate) async fn create_topic(&self, name: &str, partitions: i32, configs: Settings) {
+        let configs = configs.into_iter().collect();
+        let topic = [NewTopic {
+            name: name.to_owned(),
+            partitions: Some(partitions),
+            replicas: None,
+            assignments: Vec::new(),
+            configs,
+        }];
+        let client = self.client();
+        let create =
+            async |cluster: &client::Cluster| match topics::create(cluster, &topic, false).await?.remove(0).1
+            {
+                Err(error) if error.code() == Some(ErrorCode::InvalidConfig) => panic!("{error}"),
+                Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => Err(error),
+                _ => Ok(()),
+            };
+        client.retry(create).await;
+    }
+
+    /// Creates a topic whose records are checked.
+    pub(crate) async fn create_ledger(
+        &self,
+        topic: &'static str,
+        policy: Policy,
+        mut configs: Settings,
+    ) -> Rc<Ledger> {
+        let ledger = Rc::new(Ledger::new(topic, rand::random_range(1..=3), policy));
+        configs.insert(
+            "internal.segment.bytes".to_owned(),
+            crate::random::pick(&["9000", "30000", "1000000"]).to_owned(),
+        );
+        tracing::info!(topic, ledger.partitions, ?policy, ?configs, "topic is created");
+        self.create_topic(topic, ledger.partitions, configs).await;
+        self.ledgers.borrow_mut().insert(topic, Rc::clone(&ledger));
+        ledger
+    }
+}
+
+/// Time in which a repaired cluster must have converged.
+const CONVERGENCE_TIME: Duration = Duration::from_secs(180);
+
+/// Repeats `check` until it succeeds. Fails the run with its last complaint if that takes too long.
+pub(crate) async fn eventually<T>(what: &str, mut check: impl AsyncFnMut() -> Result<T, String>) -> T {
+    let deadline = virtual_os::elapsed() + CONVERGENCE_TIME;
+    loop {
+        match check().await {
+            Ok(value) => return value,
+            Err(complaint) if virtual_os::elapsed() > deadline => panic!("{what}: {complaint}"),
+            Err(complaint) => debug!("waiting for {what}: {complaint}"),
+        }
+        pause(500..=1000).await;
+    }
+}

@@ -1,0 +1,81 @@
+//! Machines, their processes, and the network between them.
+
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+use crate::state::{Fd, MachineId, MachineState, ProcessId, ProcessState, State, Status, ThreadId};
+
+const FIRST_EPHEMERAL_PORT: u16 = 32_768;
+const LATENCY_MICROS: (i64, i64) = (50, 400);
+
+impl State {
+    pub(crate) fn add_machine(&mut self, name: &str) -> MachineId {
+        let id = self.machines.len();
+        let address = Ipv4Addr::from_bits(Ipv4Addr::new(10, 0, 0, 1).to_bits() + id as u32);
+        self.machines.push(MachineState { name: name.to_owned(), address, is_on: true, next_port: 0 });
+        id
+    }
+
+    pub(crate) fn add_process(&mut self, machine: MachineId) -> ProcessId {
+        self.machines[machine].is_on = true;
+        self.processes.push(ProcessState { machine, status: Status::Running, held: Vec::new() });
+        self.processes.len() - 1
+    }
+
+    pub(crate) fn machine_of(&self, thread: ThreadId) -> MachineId {
+        self.processes[self.threads[thread].process].machine
+    }
+
+    pub(crate) fn resolve(&self, name: &str) -> Option<Ipv4Addr> {
+        let named = self.machines.iter().find(|machine| machine.name == name).map(|machine| machine.address);
+        named.or_else(|| (name == "localhost").then_some(Ipv4Addr::LOCALHOST))
+    }
+
+    pub(crate) fn ephemeral_port(&mut self, machine: MachineId) -> u16 {
+        let next = &mut self.machines[machine].next_port;
+        *next = (*next + 1) % FIRST_EPHEMERAL_PORT;
+        FIRST_EPHEMERAL_PORT + *next
+    }
+
+    /// Returns the running machine that has `address`, as seen from `from`.
+    pub(crate) fn machine_at(&self, from: MachineId, address: Ipv4Addr) -> Option<MachineId> {
+        let has_it = |machine: &MachineState| machine.is_on && machine.address == address;
+        if address.is_loopback() { Some(from) } else { self.machines.iter().position(has_it) }
+    }
+
+    /// Decides whether a packet arrives.
+    pub(crate) fn passes(&mut self, from: MachineId, to: MachineId) -> bool {
+        self.links.get(&(from, to)).is_none_or(|link| self.random.below(100) >= link.loss)
+    }
+
+    pub(crate) fn latency(&mut self, from: MachineId, to: Ipv4Addr) -> Duration {
+        let link = self.machine_at(from, to).and_then(|to| self.links.get(&(from, to))).copied();
+        let base = self.random.between(LATENCY_MICROS.0, LATENCY_MICROS.1).unsigned_abs();
+        Duration::from_micros(base) + link.unwrap_or_default().delay
+    }
+
+    /// Stops a process for good, and closes its sockets. None of its threads may be ready.
+    pub(crate) fn kill(&mut self, process: ProcessId) {
+        self.processes[process].status = Status::Killed;
+        // Its other descriptors stay, because a thread of another process may still wake one of its tasks.
+        for fd in self.sockets_of(process) {
+            self.close(fd);
+        }
+    }
+
+    pub(crate) fn sockets_of(&self, process: ProcessId) -> Vec<Fd> {
+        let own = self.sockets.iter().filter(|(_, socket)| socket.process == process);
+        own.map(|(fd, _)| *fd).filter(|fd| self.descriptors.contains_key(fd)).collect()
+    }
+
+    /// Kills a machine's processes. Its peers are told nothing.
+    pub(crate) fn power_off(&mut self, machine: MachineId) {
+        for process in 0..self.processes.len() {
+            if self.processes[process].machine == machine {
+                self.kill(process);
+            }
+        }
+        self.sockets.retain(|_, socket| socket.machine != machine);
+        self.machines[machine].is_on = false;
+    }
+}
