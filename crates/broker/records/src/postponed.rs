@@ -1,4 +1,4 @@
-//! Keeps an idempotent producer's batches in order when its first one is refused with a retriable error.
+//! Keeps an idempotent producer's batches in order when one of them is refused with a retriable error.
 //!
 //! A log accepts any sequence number from a producer that it does not know. So if that producer's first batch is refused because the
 //! partition, its replicas or the schema registry are not ready, the log would append the next one in flight, and then refuse the first

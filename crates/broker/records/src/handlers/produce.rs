@@ -348,7 +348,8 @@ impl<'a> Appender<'a> {
         let now = clock::now();
         let info = partition
             .append_as_leader(&batch, self.is_awaited, now)
-            .map_err(|error| not_appended(partition, data.index, &error, now))?;
+            .map_err(|error| not_appended(partition, data.index, &error, now))
+            .map_err(|response| ordering::explain_gap(self, &batch.header, response))?;
         if !info.is_duplicate {
             let records = u64::try_from(batch.header.records_count).unwrap_or(0);
             partition.counters.messages_in.add(records);

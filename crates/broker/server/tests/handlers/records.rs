@@ -177,6 +177,25 @@ fn a_batch_cannot_overtake_one_that_was_refused_before_its_partition_existed() {
 }
 
 #[test]
+fn a_batch_that_follows_a_refused_one_is_not_reported_as_out_of_order() {
+    let node = Node::start();
+    let mut client = node.client();
+    let topic = client.create_topic("t", 1);
+    let numbered = |sequence| topic.produce(&batch(&["a"]).by(7, 0, sequence));
+    client.ok(&numbered(0));
+    client.ok(&topic.delete());
+    eventually(|| client.error(&topic.produce(&batch(&["b"]))), &ErrorCode::UnknownTopicId);
+    assert_eq!(client.error(&numbered(1)), ErrorCode::UnknownTopicId);
+    client.ok(&topic.undelete());
+    eventually(|| client.error(&topic.produce(&batch(&["b"]))), &ErrorCode::None);
+
+    assert_eq!(client.error(&numbered(2)), ErrorCode::NotEnoughReplicas);
+    client.ok(&numbered(1));
+    client.ok(&numbered(2));
+    assert_eq!(client.error(&numbered(4)), ErrorCode::OutOfOrderSequenceNumber);
+}
+
+#[test]
 fn a_changed_size_limit_applies_to_an_open_partition() {
     let node = Node::start();
     let mut client = node.client();

@@ -1,4 +1,4 @@
-//! Refuses a batch that has overtaken its producer's first batch in a partition (KAFKA-15591).
+//! Refuses a batch that has overtaken an earlier batch of its producer (KAFKA-15591).
 //!
 //! The log checks the sequence numbers only of producers that it knows. For any other producer, two facts show that an earlier batch is
 //! still to come: this broker has refused one with a retriable error (`postponed.rs`), or the partition has never had a record, so that
@@ -13,6 +13,10 @@ use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse
 use replication::Partition;
 
 use super::{Appender, failed, not_appended};
+
+/// Every client retries this error, and knows that nothing was written.
+const RETRY_IN_ORDER: (ErrorCode, &str) =
+    (ErrorCode::NotEnoughReplicas, "An earlier batch of the producer has to be retried first.");
 
 /// Returns a hash of a topic's name and id, of which a request has only one.
 pub(super) fn topic_key(name: &str, id: Uuid) -> u64 {
@@ -31,8 +35,7 @@ pub(super) fn refusal(
         return None;
     }
     let (service, index) = (appender.service, partition.id().partition);
-    let follows_postponed =
-        service.postponed.has_any() && service.postponed.has_earlier((appender.topic_key, index), batch);
+    let follows_postponed = follows_postponed(appender, index, batch);
     // The counter spares all other batches the partition's lock.
     if !follows_postponed && partition.counters.messages_in.get() > 0 {
         return None;
@@ -46,8 +49,7 @@ pub(super) fn refusal(
         Err(error) => return Some(not_appended(partition, index, &error, clock::now())),
     };
     let (error, message) = if follows_postponed && !is_known {
-        // Every client retries this error, and knows that nothing was written.
-        (ErrorCode::NotEnoughReplicas, "An earlier batch of the producer has to be retried first.")
+        RETRY_IN_ORDER
     } else if is_new_partition && !service.deleted_names.contains(&appender.topic.name) {
         // A recreated topic is exempt: its producers continue their sequences, and librdkafka would treat this error as fatal.
         (
@@ -58,6 +60,26 @@ pub(super) fn refusal(
         return None;
     };
     Some(PartitionProduceResponse { error_message: Some(message.into()), ..failed(index, error) })
+}
+
+/// Replaces the log's OUT_OF_ORDER_SEQUENCE_NUMBER if this broker has caused the gap. librdkafka answers that error by raising its
+/// epoch, after which the retries of its batches in other partitions are stored twice.
+pub(super) fn explain_gap(
+    appender: &Appender<'_>,
+    batch: &BatchHeader,
+    response: PartitionProduceResponse,
+) -> PartitionProduceResponse {
+    let is_gap = response.error_code == ErrorCode::OutOfOrderSequenceNumber.code();
+    if !is_gap || !follows_postponed(appender, response.index, batch) {
+        return response;
+    }
+    let (error, message) = RETRY_IN_ORDER;
+    PartitionProduceResponse { error_message: Some(message.into()), ..failed(response.index, error) }
+}
+
+fn follows_postponed(appender: &Appender<'_>, index: i32, batch: &BatchHeader) -> bool {
+    let postponed = &appender.service.postponed;
+    postponed.has_any() && postponed.has_earlier((appender.topic_key, index), batch)
 }
 
 /// Records the response to a batch, so that [`refusal`] can hold back later ones.

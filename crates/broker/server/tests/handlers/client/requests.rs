@@ -1,6 +1,7 @@
 //! Requests that the tests of several features need.
 
 use model::{BATCH_HEADER_LEN, BatchHeader, ErrorCode, Uuid};
+use protocol::deleted_topics::DELETED_ID_TAG;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
@@ -77,6 +78,12 @@ impl Topic {
     pub(crate) fn delete(&self) -> DeleteTopicsRequest {
         let topic = DeleteTopicState { topic_id: self.id, ..Default::default() };
         DeleteTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, ..Default::default() }
+    }
+
+    pub(crate) fn undelete(&self) -> CreateTopicsRequest {
+        let mut topic = CreatableTopic { name: self.name.clone(), ..Default::default() };
+        topic.unknown_tags.push(DELETED_ID_TAG, self.id.0.to_vec().into());
+        CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, ..Default::default() }
     }
 
     pub(crate) fn offset_fetch(&self, group: &str) -> OffsetFetchRequest {
