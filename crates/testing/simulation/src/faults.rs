@@ -93,6 +93,8 @@ pub(crate) async fn inject(world: &World) {
         }
     };
     join_all((0..rand::random_range(1..=2)).map(series)).await;
+    // Whatever has a timestamp from before a step back would otherwise stay young for minutes.
+    virtual_os::step_wall_clock(world.clock_lag_ms.get());
 }
 
 impl Fault {
@@ -140,7 +142,12 @@ impl Fault {
             SlowDisk | HungDisk | FullDisk | FailingDisk | ReplacedDisk | RestoredBackup => {
                 self.strike_disk(nodes[0], duration).await;
             }
-            ClockStep => virtual_os::step_wall_clock(pick(&[-600_000, -3_000, 3_000, 600_000])),
+            ClockStep => {
+                let step_ms = pick(&[-600_000, -3_000, 3_000, 600_000]);
+                info!(step_ms, "the clock steps");
+                world.clock_lag_ms.set((world.clock_lag_ms.get() - step_ms).max(0));
+                virtual_os::step_wall_clock(step_ms);
+            }
             StoreErrors => {
                 world.store.failures.store(pick(&[30, 100]), Ordering::Relaxed);
                 sleep(duration).await;

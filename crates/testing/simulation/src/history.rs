@@ -1,5 +1,6 @@
 //! The history of a run: the log events of all machines, in order. It is printed when the run ends.
 
+use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 use std::io::Write as _;
@@ -16,6 +17,8 @@ pub(crate) const PASSED: &str = "passed after ";
 pub(crate) const FAILED: &str = "FAILED: ";
 /// More events from one statement mean that something retries without a pause.
 const EVENTS_MAX: u32 = 20_000;
+/// Stack frames that are shown for a panic of the product.
+const FRAMES_MAX: usize = 15;
 
 static LINES: Mutex<String> = Mutex::new(String::new());
 static MARKS: Mutex<BTreeMap<(&str, u32), u32>> = Mutex::new(BTreeMap::new());
@@ -25,6 +28,13 @@ pub(crate) fn begin() {
     tracing::subscriber::set_global_default(Recorder).unwrap();
     std::panic::set_hook(Box::new(|panic| {
         let location = panic.location().map(ToString::to_string).unwrap_or_default();
+        if !location.starts_with("crates/testing") {
+            let backtrace = Backtrace::force_capture().to_string();
+            let frames = backtrace
+                .lines()
+                .filter(|line| !["core::", "std::", "tokio::", " at "].iter().any(|it| line.contains(it)));
+            frames.take(FRAMES_MAX).for_each(|frame| writeln!(LINES.lock(), "{frame}").unwrap());
+        }
         end(&format!("{FAILED}{} ({}, {location})", panic.payload_as_str().unwrap_or("a panic"), place()), 1);
     }));
 }

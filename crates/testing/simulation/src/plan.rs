@@ -106,7 +106,6 @@ impl Plan {
             ("ottla.memory.budget.bytes", "268435456"),
             ("ottla.metrics.listener", ""),
             ("ottla.console.listener", "none"),
-            ("ottla.registry.listener", "none"),
             ("log.initial.task.delay.ms", "1000"),
             ("log.cleaner.dedupe.buffer.size", "2097152"),
             ("group.initial.rebalance.delay.ms", "100"),

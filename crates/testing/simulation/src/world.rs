@@ -26,6 +26,8 @@ pub(crate) struct World {
     /// By topic. Each is checked at the end against all replicas.
     pub(crate) ledgers: RefCell<BTreeMap<&'static str, Rc<Ledger>>>,
     pub(crate) phase: Cell<Phase>,
+    /// How far the wall clock is behind the latest time that it has shown.
+    pub(crate) clock_lag_ms: Cell<i64>,
     next_id: Cell<u64>,
 }
 
@@ -46,6 +48,7 @@ impl World {
             store: ObjectStore::start(),
             ledgers: RefCell::default(),
             phase: Cell::new(Phase::Setup),
+            clock_lag_ms: Cell::new(0),
             next_id: Cell::new(0),
         }
     }

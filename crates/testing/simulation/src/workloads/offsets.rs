@@ -20,7 +20,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
     create_topic(&world).await;
     Box::pin(async move {
         let (client, mut committed) = (world.client(), Vec::new());
-        while world.is_active() {
+        while world.is_active() || committed.is_empty() {
             let group = format!("committer-{}", world.new_id());
             let commit = async |cluster: &Cluster, offset| -> Result<(), ClientError> {
                 groups::commit(cluster, &group, &[(TOPIC.to_owned(), 0, offset)]).await?.remove(0).1

@@ -13,7 +13,7 @@ use crate::world::{World, eventually};
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
     Box::pin(async move {
         let (client, mut registered) = (world.client(), BTreeMap::new());
-        while world.is_active() {
+        while world.is_active() || registered.is_empty() {
             let name = format!("Schema{}x", world.new_id());
             let schema =
                 Definition::new("AVRO", format!(r#"{{"type":"record","name":"{name}","fields":[]}}"#));
