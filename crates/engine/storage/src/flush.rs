@@ -30,6 +30,7 @@ use supervisor::Task;
 use crate::boot_marker;
 pub use crate::flush_target::{FlushHandle, FlushTarget};
 use crate::flush_target::{Tail, address_of};
+use crate::fs::serving::run_blocking;
 use crate::fs::{File, Fs};
 use crate::journal::{Journal, Written};
 use crate::wakeups;
@@ -335,7 +336,7 @@ impl Shared {
             tracing::error!(log_dir = %self.dir.display(), %error, "log directory is offline");
             // The kernel may have dropped the data that it failed to write, so the next startup must verify
             // every batch. It does so whenever the boot marker is missing.
-            drop(boot_marker::remove(&*self.fs, &self.dir));
+            drop(run_blocking(|| boot_marker::remove(&*self.fs, &self.dir)));
         }
     }
 

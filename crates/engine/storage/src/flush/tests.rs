@@ -143,6 +143,13 @@ fn a_failed_sync_takes_the_directory_offline_for_ever_and_is_not_repeated() {
 }
 
 #[test]
+fn a_serving_thread_can_take_the_directory_offline() {
+    let (_, flusher) = setup();
+    crate::fs::serving::while_serving(|| flusher.take_offline(&io::Error::other("a failed write")));
+    assert!(flusher.is_offline());
+}
+
+#[test]
 fn a_failed_sync_of_the_directory_counts_too() {
     let (fs, flusher) = setup();
     let (target, events) = target(vec![file(&fs, "a")]);

@@ -214,7 +214,10 @@ impl Log {
         self.catch_up()?;
         let bytes = parts.iter().map(|part| part.len() as u64).sum();
         if self.stored.is_none() {
-            run_blocking(|| self.create(first.base_offset, now))?;
+            // Recovery starts a log no earlier than its first segment, so that includes a gap before the first batch.
+            let is_in_range = last.last_offset().0 - self.log_end_offset.0 <= i64::from(i32::MAX);
+            let base_offset = if is_in_range { self.log_end_offset } else { first.base_offset };
+            run_blocking(|| self.create(base_offset, now))?;
         } else if self.must_roll(headers, bytes, now)? && (self.may_roll() || !self.has_room(last, bytes)) {
             run_blocking(|| self.roll(first.base_offset, now))?;
         }

@@ -143,6 +143,16 @@ fn read_in_a_gap_returns_the_next_batch() {
 }
 
 #[test]
+fn a_log_that_begins_with_a_gap_keeps_its_start_offset() {
+    let fs = disk();
+    let mut log = new_log(&fs, &LogConfig::default());
+    log.append_as_follower(BatchOf { base_offset: 5, ..BatchOf::default() }.bytes(), NOW).unwrap();
+    log.close_clean().unwrap();
+    let log = reopen(&fs, &log, true);
+    assert_eq!((log.log_start_offset(), log.log_end_offset()), (Offset(0), Offset(6)));
+}
+
+#[test]
 fn a_full_disk_refuses_the_append_and_leaves_the_log_as_it_was() {
     let fs = disk();
     let mut log = new_log(&fs, &LogConfig { segment_bytes: 2000, ..LogConfig::default() });
