@@ -88,7 +88,7 @@ impl Bounds {
 
     fn compared(a: &Expr, how: Comparison, b: &Expr) -> Self {
         let all = Self::default();
-        let (Expr::Part(part), Expr::Literal(literal @ (Value::Int(_) | Value::Time(_)))) = (a, b) else {
+        let (Expr::Part(part), Expr::Literal(literal @ (Value::Int(_) | Value::Time(..)))) = (a, b) else {
             return all;
         };
         let Some(Number::Int(number)) = &literal.to_number() else { return all };

@@ -120,6 +120,7 @@ impl Execution {
                 let bytes = columns.iter().map(|value| value.bytes().len()).sum();
                 let input = Input::of_columns(&columns, budget.for_next_group(bytes));
                 if let Some(values) = evaluate(grouping.having.as_ref(), &grouping.outputs, &input)? {
+                    check_sort_keys(plan, &values, &input);
                     rows.add(plan, &values, None, &mut memory)?;
                 }
                 remarks |= input.remarks();
@@ -145,17 +146,10 @@ impl Execution {
 
 /// Notes the values that a sum skips, and text that is ordered although it looks like a number.
 fn check_inputs(plan: &Plan, values: &[Value<'_>], input: &Input<'_>) {
-    let check_ordered = |value: &Value<'_>| {
-        if matches!(value, Value::Text(text) if number_in(text).is_some()) {
-            input.note(Remark::NumbersAsText);
-        }
-    };
-    let Some(grouping) = &plan.grouping else {
-        return plan.order.first().into_iter().for_each(|key| check_ordered(&values[key.index]));
-    };
+    let Some(grouping) = &plan.grouping else { return check_sort_keys(plan, values, input) };
     for (aggregate, value) in grouping.aggregates.iter().zip(values) {
         match aggregate.kind {
-            AggregateKind::Min | AggregateKind::Max => check_ordered(value),
+            AggregateKind::Min | AggregateKind::Max => check_ordered(value, input),
             AggregateKind::Sum | AggregateKind::Avg
                 if !value.is_null() && !value.is_number() && value.to_number().is_none() =>
             {
@@ -163,6 +157,16 @@ fn check_inputs(plan: &Plan, values: &[Value<'_>], input: &Input<'_>) {
             }
             _ => {}
         }
+    }
+}
+
+fn check_sort_keys(plan: &Plan, row: &[Value<'_>], input: &Input<'_>) {
+    plan.order.iter().filter(|key| !key.is_tie_breaker).for_each(|key| check_ordered(&row[key.index], input));
+}
+
+fn check_ordered(value: &Value<'_>, input: &Input<'_>) {
+    if matches!(value, Value::Text(text) if number_in(text).is_some()) {
+        input.note(Remark::NumbersAsText);
     }
 }
 

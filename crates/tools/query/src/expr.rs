@@ -113,6 +113,7 @@ impl Comparison {
                     input.note(Remark::NumbersAsText);
                 }
             }
+            _ if a.is_unit_ambiguous(b) || b.is_unit_ambiguous(a) => input.note(Remark::AmbiguousUnit),
             _ => {}
         }
         let Some(order) = a.compare(b) else {
@@ -201,7 +202,14 @@ fn call<'a>(op: &'a Op, operands: &'a [Expr], input: &Input<'a>) -> Value<'a> {
         Op::Regex(pattern) => at(0).to_text().and_then(|text| pattern.is_match(&text, &input.budget)).into(),
         Op::Function(function) => {
             let arguments: Vec<_> = all.collect();
-            or_null((function.run)(&arguments, &input.budget), &arguments, input)
+            let result = or_null((function.run)(&arguments, &input.budget), &arguments, input);
+            if function.is_extreme() {
+                // Gives the same warnings as `<`.
+                for argument in &arguments {
+                    Comparison::Less.of(argument, &result, input);
+                }
+            }
+            result
         }
         Op::Exists => Value::Bool(!matches!(at(0), Value::Null | Value::Bool(false))),
         Op::Matches(pattern) => containers::text(&at(0), &input.budget)

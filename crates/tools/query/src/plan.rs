@@ -59,6 +59,8 @@ pub(crate) struct SortKey {
     pub(crate) index: usize,
     pub(crate) is_descending: bool,
     pub(crate) nulls_first: bool,
+    /// Whether the key was added to those of the statement.
+    pub(crate) is_tie_breaker: bool,
 }
 
 impl Plan {

@@ -28,8 +28,8 @@ pub enum Value<'a> {
     Decimal(Cow<'a, str>),
     /// Days since the epoch.
     Date(i32),
-    /// Nanoseconds since the epoch.
-    Time(i128),
+    /// Nanoseconds since the epoch, and the nanoseconds in the unit in which a schema stores the time.
+    Time(i128, i64),
     Text(Cow<'a, str>),
     /// The valid JSON text of an array or an object.
     Json(Cow<'a, str>),
@@ -53,7 +53,7 @@ impl Value<'_> {
             Self::Int(number) => number.to_string().into(),
             Self::Float(number) => format!("{number:?}").into(),
             Self::Date(days) => rfc3339(i128::from(*days) * DAY_NS).replace("T00:00:00.000Z", "").into(),
-            Self::Time(ns) => rfc3339(*ns).into(),
+            Self::Time(ns, _) => rfc3339(*ns).into(),
             Self::Text(text) | Self::Json(text) | Self::Decimal(text) => Cow::Borrowed(text),
             Self::Bytes(bytes) => hex(bytes).into(),
         })
@@ -66,7 +66,7 @@ impl Value<'_> {
             Self::Bool(value) => (*value).into(),
             Self::Int(number) => (*number).into(),
             Self::Float(number) => (*number).into(),
-            Self::Date(_) | Self::Time(_) | Self::Text(_) => self.to_text().into(),
+            Self::Date(_) | Self::Time(..) | Self::Text(_) => self.to_text().into(),
             // `serde_json` refuses some valid JSON, such as very deep nesting.
             Self::Json(text) | Self::Decimal(text) => {
                 serde_json::from_str(text).unwrap_or_else(|_| (**text).into())
@@ -100,7 +100,12 @@ impl Value<'_> {
     }
 
     pub(crate) fn time(ms: i64) -> Value<'static> {
-        Value::Time(i128::from(ms) * MILLISECOND_NS)
+        Value::time_ns(i128::from(ms) * MILLISECOND_NS)
+    }
+
+    /// Returns a time that no schema stores, whose unit is the millisecond.
+    pub(crate) fn time_ns(ns: i128) -> Value<'static> {
+        Value::Time(ns, MILLISECOND_NS as i64)
     }
 
     /// Returns null for NaN.
@@ -116,7 +121,7 @@ impl Value<'_> {
             Self::Float(number) => Value::Float(number),
             Self::Decimal(text) => Value::Decimal(text.into_owned().into()),
             Self::Date(days) => Value::Date(days),
-            Self::Time(ns) => Value::Time(ns),
+            Self::Time(ns, unit_ns) => Value::Time(ns, unit_ns),
             Self::Text(text) => Value::Text(text.into_owned().into()),
             Self::Json(text) => Value::Json(text.into_owned().into()),
             Self::Bytes(bytes) => Value::Bytes(bytes.into_owned().into()),
@@ -151,7 +156,7 @@ impl Value<'_> {
             Self::Decimal(text) => {
                 Fixed::parse(text).map(Number::Decimal).or_else(|| text.parse().ok().map(Number::Float))
             }
-            Self::Date(_) | Self::Time(_) => self.to_time_ns().map(Number::milliseconds),
+            Self::Date(_) | Self::Time(..) => self.to_time_ns().map(Number::milliseconds),
             Self::Text(text) => number_in(text)?.to_number(),
             Self::Null | Self::Json(_) | Self::Bytes(_) => None,
         }
@@ -160,7 +165,7 @@ impl Value<'_> {
     /// Converts a time, ISO 8601 text, or a number of milliseconds, to nanoseconds since the epoch.
     pub(crate) fn to_time_ns(&self) -> Option<i128> {
         match self {
-            Self::Time(ns) => Some(*ns),
+            Self::Time(ns, _) => Some(*ns),
             Self::Date(days) => Some(i128::from(*days) * DAY_NS),
             Self::Text(text) if let Some(ns) = date_time_ns(text) => Some(ns),
             _ => self.to_number().map(Number::to_ns),
@@ -254,7 +259,7 @@ pub(crate) fn number_in(text: &str) -> Option<Value<'_>> {
 /// Like [`parse_time`], but keeps fractions of a millisecond.
 pub(crate) fn time_literal(text: &str, now_ms: i64) -> Result<Value<'static>, String> {
     date_time_ns(text.trim())
-        .map_or_else(|| parse_time(text, now_ms).map(Value::time), |ns| Ok(Value::Time(ns)))
+        .map_or_else(|| parse_time(text, now_ms).map(Value::time), |ns| Ok(Value::time_ns(ns)))
 }
 
 /// Returns the time that text such as `5m ago` stands for in an order comparison, whatever the other side is.

@@ -22,10 +22,12 @@ impl Arithmetic {
                 Number::milliseconds(a.checked_sub(b)?).into()
             }
             (Self::Subtract, Operand::Time(ns), Operand::Number(ms)) => {
-                Value::Time(ns.checked_sub(ms.to_ns())?)
+                Value::time_ns(ns.checked_sub(ms.to_ns())?)
             }
             (Self::Add, Operand::Time(ns), Operand::Number(ms))
-            | (Self::Add, Operand::Number(ms), Operand::Time(ns)) => Value::Time(ns.checked_add(ms.to_ns())?),
+            | (Self::Add, Operand::Number(ms), Operand::Time(ns)) => {
+                Value::time_ns(ns.checked_add(ms.to_ns())?)
+            }
             (_, a, b) => {
                 let (a, b) = (a.to_number(), b.to_number());
                 self.of_decimals(a, b).or_else(|| self.of_numbers(a, b)).map_or(Value::Null, Value::from)

@@ -19,6 +19,13 @@ pub(crate) struct Function {
     pub(super) run: fn(&[Value<'_>], &Budget) -> Output,
 }
 
+impl Function {
+    /// Returns whether the result is the argument that comparing them selects.
+    pub(super) fn is_extreme(&self) -> bool {
+        matches!(self.names, ["least" | "greatest"])
+    }
+}
+
 impl PartialEq for Function {
     fn eq(&self, other: &Self) -> bool {
         self.names == other.names
@@ -94,7 +101,7 @@ pub(crate) static NAMED: &[Function] = &[
     function(&["epoch_ms"], (1, 1), |args, _| args[0].to_time().map(Value::Int)),
     function(&["to_timestamp"], (1, 1), |args, _| match float(&args[0]) {
         Some(seconds) if !args[0].is_time() => Some(Value::time((seconds * 1_000.0).round() as i64)),
-        _ => args[0].to_time_ns().map(Value::Time),
+        _ => args[0].to_time_ns().map(Value::time_ns),
     }),
 ];
 
@@ -122,13 +129,13 @@ pub(crate) static TO_BOOLEAN: Function = function(&["boolean"], (1, 1), |args, _
     other => Some(Value::Bool(float(other)? != 0.0)),
 });
 pub(crate) static TO_TIME: Function =
-    function(&["timestamp"], (1, 1), |args, _| args[0].to_time_ns().map(Value::Time));
+    function(&["timestamp"], (1, 1), |args, _| args[0].to_time_ns().map(Value::time_ns));
 pub(crate) static BUCKET: Function = function(&["bucket"], (2, 2), |args, _| shift(args, calendar::bucket));
 pub(crate) static MONTH_BUCKET: Function =
     function(&["month_bucket"], (2, 2), |args, _| shift(args, calendar::month_bucket));
 pub(crate) static ADD_MONTHS: Function = function(&["add_months"], (2, 2), |args, _| {
     let rest_ns = args[0].to_time_ns()?.rem_euclid(MILLISECOND_NS);
-    Some(Value::Time(shift(args, calendar::add_months)?.to_time_ns()? + rest_ns))
+    Some(Value::time_ns(shift(args, calendar::add_months)?.to_time_ns()? + rest_ns))
 });
 pub(crate) static DATE_PART: Function = function(&["date_part"], (2, 2), |args, _| {
     calendar::part(&args[0].to_text()?, args[1].to_time()?).map(Value::Int)
@@ -185,7 +192,8 @@ fn round(args: &[Value<'_>], _: &Budget) -> Output {
 fn extreme(args: &[Value<'_>], wanted: Ordering) -> Output {
     // As in SQLite, a tie goes to the last argument of `min` and the first of `max`.
     let is_better = |order: Ordering| order == wanted || (order.is_eq() && wanted.is_lt());
-    let best = args.iter().reduce(|best, next| if is_better(next.total_cmp(best)) { next } else { best })?;
+    let order = |a: &Value<'_>, b: &Value<'_>| a.compare(b).unwrap_or_else(|| a.total_cmp(b));
+    let best = args.iter().reduce(|best, next| if is_better(order(next, best)) { next } else { best })?;
     (!args.iter().any(Value::is_null)).then(|| best.clone().into_owned())
 }
 
@@ -229,7 +237,7 @@ fn type_name(value: &Value<'_>) -> &'static str {
         Value::Bool(_) => "boolean",
         Value::Float(_) => "real",
         Value::Date(_) => "date",
-        Value::Time(_) => "timestamp",
+        Value::Time(..) => "timestamp",
         Value::Text(_) => "text",
         Value::Json(json) if json.starts_with('{') => "object",
         Value::Json(_) => "array",

@@ -77,6 +77,7 @@ pub(crate) enum Remark {
     Incomparable,
     Unconvertible,
     NumbersAsText,
+    AmbiguousUnit,
 }
 
 pub(crate) struct Input<'a> {

@@ -9,12 +9,13 @@ use client::text::plural;
 use super::{Input, Path, Paths};
 
 /// The warning of each [`Remark`](super::Remark), before and after the number of records.
-const TEXTS: [(&str, &str); 5] = [
+const TEXTS: [(&str, &str); 6] = [
     ("the fields of", "were read as null, because the data is not JSON and was not decoded"),
     ("NaN in", "was read as null"),
     ("values in", "could not be compared, because their types differ"),
     ("values in", "were read as null, because an operator, function or aggregate cannot use them"),
     ("text in", "looks like numbers but was ordered as text: compare it with a number, or cast it in SQL"),
+    ("times in", "were compared with a number whose unit is ambiguous: write it as ISO 8601 text"),
 ];
 
 /// The remarks on all records of a search, which may read several partitions at once.

@@ -164,7 +164,7 @@ fn value_of(scalar: Scalar<'_>) -> Value<'static> {
         Scalar::Double(number) => Value::Float(number),
         Scalar::Decimal(number) => Value::Decimal(number.to_string().into()),
         Scalar::Date(days) => Value::Date(days),
-        Scalar::Timestamp { count, unit_ns } => Value::Time(count.saturating_mul(unit_ns.into())),
+        Scalar::Timestamp { count, unit_ns } => Value::Time(count.saturating_mul(unit_ns.into()), unit_ns),
         Scalar::Duration { ns } => Number::milliseconds(ns).into(),
         Scalar::String(text) => Value::text(text),
         Scalar::Bytes(bytes) => Value::Bytes(bytes.to_vec().into()),

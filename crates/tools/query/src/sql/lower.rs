@@ -221,7 +221,7 @@ impl<'a> Lowering<'a> {
 
     fn is_time(&self, expr: &Expr) -> bool {
         match expr {
-            Expr::Part(Part::Time) | Expr::Literal(Value::Time(_)) => true,
+            Expr::Part(Part::Time) | Expr::Literal(Value::Time(..)) => true,
             Expr::Call(Op::Function(function), _) => function.returns_time(),
             Expr::Column(index) => {
                 let (aggregate, argument) = &self.aggregates[*index];

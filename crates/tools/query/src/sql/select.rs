@@ -46,7 +46,8 @@ pub(super) fn plan(source: Source, query: &ast::Query, now_ms: i64) -> Result<Pl
     // Among records with the same time, `order by _time desc` should start with the highest offset.
     let is_descending = !is_grouped && order.last().is_some_and(|key| key.is_descending);
     for expr in tie_breakers {
-        order.push(SortKey { index: index_in(&mut row, expr), is_descending, nulls_first: !is_descending });
+        let index = index_in(&mut row, expr);
+        order.push(SortKey { index, is_descending, nulls_first: !is_descending, is_tie_breaker: true });
     }
 
     let (inputs, grouping) = if is_grouped {
@@ -256,7 +257,8 @@ fn sort_keys<'a>(
         ])?;
         let index = index_in(row, lower_term(expr, items, Scope::RESULT, lowering)?);
         let is_descending = matches!(sort, Some(ast::OrderBySort::Desc));
-        keys.push(SortKey { index, is_descending, nulls_first: nulls_first.unwrap_or(!is_descending) });
+        let nulls_first = nulls_first.unwrap_or(!is_descending);
+        keys.push(SortKey { index, is_descending, nulls_first, is_tie_breaker: false });
     }
     Ok(keys)
 }

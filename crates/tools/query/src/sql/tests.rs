@@ -356,6 +356,13 @@ fn values_that_are_left_out_of_a_result_are_reported() {
         ("select sum(x) from t", "1", "NaN in 1 record"),
         ("select max(s) from t", "9", "text in 2 records (first: t-0@0) looks like numbers"),
         ("select s from t where s > '8'", "9", "text in 1 record (first: t-0@1) looks like numbers"),
+        ("select s from t group by s order by s", "10, 9", "text in some groups looks like numbers"),
+        ("select s from t order by _partition, s", "10, 9", "text in 2 records"),
+        ("select s from latest(t) group by s order by 1", "10, 9", "text in some groups looks like numbers"),
+        ("select greatest(s, '8') from t", "9, 8", "text in 1 record (first: t-0@1) looks like numbers"),
+        ("select least(s, '8') from t", "8, 10", "text in 1 record (first: t-0@1) looks like numbers"),
+        ("select greatest(s, 9.5) from t", "9.5, 10", ""),
+        ("select count(*) from t group by s", "1, 1", ""),
         ("select count(*) from t where o.b = 1", "0", "has the field \"o.b\""),
         ("select count(*) from t having max(n) > 1", "", "values in some groups could not be compared"),
         ("select o.a from t group by o", "null, 1", ""),
@@ -370,4 +377,13 @@ fn values_that_are_left_out_of_a_result_are_reported() {
         );
         assert_eq!(run(text, &all), result, "{text}");
     }
+}
+
+#[test]
+fn times_in_text_are_sorted_as_they_are_compared() {
+    let (early, late) = ("2026-07-01T12:00+02:00", "2026-07-01T11:00Z");
+    let all = records([late, early].map(|at| format!(r#"{{"at": "{at}"}}"#)));
+    assert_eq!(run("select min(at), max(at) from t", &all), format!("{early} {late}"));
+    assert_eq!(run("select at from t order by at", &all), format!("{early}, {late}"));
+    assert_eq!(run(&format!("select least(at, '{late}') from t"), &all), format!("{late}, {early}"));
 }

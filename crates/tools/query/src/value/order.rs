@@ -11,6 +11,10 @@ use crate::time::{MILLISECOND_NS, MILLISECONDS_END, date_time_ns};
 
 /// A smaller number that is compared with a date counts days. As milliseconds, it would be in the first hours of 1970.
 const DAYS_END: u64 = 10_000_000;
+/// A smaller number is milliseconds, also for a time with a finer unit. That covers the years 1653 to 2286.
+const USUAL_MS_END: u64 = 10_000_000_000_000;
+/// The end of the year 9999, which is a common way to write "never".
+const CALENDAR_MS_END: u64 = 253_402_300_800_000;
 
 impl Value<'_> {
     /// Returns the total order of sorting and grouping: by type, with null first, and then by value.
@@ -18,7 +22,8 @@ impl Value<'_> {
         let floats = |a: f64, b: f64| a.partial_cmp(&b).unwrap_or(Ordering::Equal);
         match (self, other) {
             (Value::Int(a), Value::Int(b)) => a.cmp(b),
-            (Value::Text(a), Value::Text(b)) => a.cmp(b),
+            (Value::Text(a), Value::Text(b)) if a == b => Ordering::Equal,
+            (Value::Text(a), Value::Text(b)) => sort_key(a).cmp(&sort_key(b)),
             (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
             (Value::Float(a), Value::Float(b)) => floats(*a, *b),
             // Exact, also where an integer has no float.
@@ -39,7 +44,7 @@ impl Value<'_> {
         match self {
             Self::Bool(value) => value.hash(hasher),
             Self::Int(number) => number.hash(hasher),
-            Self::Date(_) | Self::Time(_) => self.to_time_ns().hash(hasher),
+            Self::Date(_) | Self::Time(..) => self.to_time_ns().hash(hasher),
             Self::Float(number) if number.fract() != 0.0 => number.to_bits().hash(hasher),
             Self::Float(number) if number.abs() < i64::MAX as f64 => (*number as i64).hash(hasher),
             Self::Float(number) => Value::Decimal(format!("{number:.0}").into()).hash_into(hasher),
@@ -88,7 +93,7 @@ impl Value<'_> {
             }
             Self::Bytes(own) => Some((**own).cmp(text.as_bytes())),
             Self::Bool(own) if let Ok(value) = text.parse::<bool>() => Some(own.cmp(&value)),
-            _ => self.compare(&number_in(text).or_else(|| date_time_ns(text).map(Value::Time))?),
+            _ => self.compare(&number_in(text).or_else(|| date_time_ns(text).map(Value::time_ns))?),
         }
     }
 
@@ -96,6 +101,12 @@ impl Value<'_> {
     /// stores times, and in which `ottla consume` prints them: days, microseconds or nanoseconds.
     fn compare_with_number(&self, number: &Value<'_>) -> Option<Ordering> {
         let ns = self.to_time_ns()?;
+        if let Some(unit_ns) = self.fine_unit_ns()
+            && let count = number.to_number()?.to_i64()
+            && count.unsigned_abs() >= USUAL_MS_END
+        {
+            return Some(ns.cmp(&(i128::from(count) * unit_ns)));
+        }
         let Value::Int(count) = number else { return Some(ns.cmp(&number.to_time_ns()?)) };
         let unit_ns = match count.unsigned_abs() {
             ..DAYS_END if matches!(self, Self::Date(_)) => DAY_NS,
@@ -107,8 +118,29 @@ impl Value<'_> {
         Some(ns.cmp(&(i128::from(*count) * unit_ns)))
     }
 
+    /// Returns the unit of a time that its schema stores in microseconds or nanoseconds.
+    fn fine_unit_ns(&self) -> Option<i128> {
+        let Self::Time(_, unit_ns) = self else { return None };
+        Some(i128::from(*unit_ns)).filter(|unit_ns| (1..MILLISECOND_NS).contains(unit_ns))
+    }
+
+    /// Returns whether this is a time, and `other` a number that may count another unit than [`Self::compare`] assumes.
+    pub(crate) fn is_unit_ambiguous(&self, other: &Value<'_>) -> bool {
+        let Self::Time(ns, _) = self else { return false };
+        let Some(number) = (!other.is_time()).then(|| other.to_number()).flatten() else { return false };
+        match (self.fine_unit_ns(), number.to_i64().unsigned_abs()) {
+            // The time itself is stored as such a small number.
+            (Some(unit_ns), 1..USUAL_MS_END) => {
+                (1..u128::from(USUAL_MS_END)).contains(&(ns / unit_ns).unsigned_abs())
+            }
+            (Some(1), count) => (USUAL_MS_END..USUAL_MS_END * 1000).contains(&count),
+            (Some(_), count) => (USUAL_MS_END..=CALENDAR_MS_END).contains(&count),
+            (None, count) => count > CALENDAR_MS_END && count < MILLISECONDS_END,
+        }
+    }
+
     pub(crate) fn is_time(&self) -> bool {
-        matches!(self, Self::Date(_) | Self::Time(_))
+        matches!(self, Self::Date(_) | Self::Time(..))
     }
 
     fn rank(&self) -> u8 {
@@ -116,11 +148,20 @@ impl Value<'_> {
             Self::Null => 0,
             Self::Bool(_) => 1,
             Self::Int(_) | Self::Float(_) | Self::Decimal(_) => 2,
-            Self::Date(_) | Self::Time(_) => 3,
+            Self::Date(_) | Self::Time(..) => 3,
             Self::Text(_) => 4,
             Self::Json(_) => 5,
             Self::Bytes(_) => 6,
         }
+    }
+}
+
+/// Sorts ISO 8601 text by its time, as `<` compares it. To keep the order total, all such text is in one run, before
+/// other text that starts with a digit.
+fn sort_key(text: &str) -> (u8, i128, &str) {
+    match date_time_ns(text) {
+        Some(ns) => (1, ns, text),
+        None => (if text < "0" { 0 } else { 2 }, 0, text),
     }
 }
 
@@ -147,9 +188,14 @@ mod tests {
             Value::Float(9_223_372_036_854_775_808.0),
             Value::Decimal("18446744073709551614".into()),
             Value::Decimal("18446744073709551615".into()),
-            Value::Time(0),
+            Value::time(0),
             Value::Date(1),
             Value::text(""),
+            Value::text("2026-07-01T12:00+02:00"),
+            Value::text("2026-07-01T11:00:00Z"),
+            Value::text("2026-07-01T11:00Z"),
+            Value::text("2026-07-01T11:00:00.5Z"),
+            Value::text("2026-07-01T11:30 or so"),
             Value::Json("[]".into()),
             Value::Bytes(vec![0xff].into()),
         ];

@@ -100,3 +100,36 @@ fn protobuf_integers_and_durations_are_numbers() {
     ];
     check(Format::Protobuf, schema, &values, &cases);
 }
+
+#[test]
+fn a_number_is_compared_with_a_time_in_the_unit_of_its_schema() {
+    // 1990-01-01, which is 631,152,000,000 in milliseconds.
+    for (unit, zeros) in [("micros", "000"), ("nanos", "000000")] {
+        let schema = format!(r#"{{"type": "long", "logicalType": "timestamp-{unit}"}}"#);
+        let stored = format!("631152000000{zeros}");
+        let filter = format!("value == {stored} and value > 600000000000{zeros} and value == 631152000000");
+        check(Format::Avro, &schema, &[&stored], &[(&filter, "1")]);
+    }
+}
+
+#[test]
+fn a_number_that_fits_two_units_of_time_is_reported() {
+    let text = r#"{"type": "long", "logicalType": "timestamp-micros"}"#;
+    let schema =
+        Schema::parse(Source { format: Format::Avro, text, dependencies: &[] }, Strictness::New).unwrap();
+    for (stored, number, is_reported) in [
+        ("631152000000000", "631152000000000", false),
+        ("631152000000000", "631152000000", false),
+        ("631152000000000", "253402300799000", true),
+        ("5000", "5000", true),
+    ] {
+        let payload = Payload(&schema, schema.encode(&[], stored.as_bytes()).unwrap());
+        let filter = Filter::parse(&format!("value <= {number}")).unwrap();
+        filter.is_true(Decoded { record: &records([stored])[0], key: None, value: Some(&payload) });
+        assert_eq!(
+            filter.warnings().concat().contains("unit is ambiguous"),
+            is_reported,
+            "{stored} {number}"
+        );
+    }
+}
