@@ -154,7 +154,38 @@ impl Schema {
         visitor: &mut dyn Visitor,
     ) -> Result<(), PayloadError> {
         let message = self.message_of(message_path, payload)?;
-        decode::visit(&self.types, (message, self.message(&[])?), payload, visitor)
+        let is_first = std::ptr::eq(message, self.message(&[])?);
+        let is_ambiguous = |names: &[&str]| {
+            // An object whose only member has the name of a message would be taken for that message.
+            let is_namesake = |other: &types::Message| names == [other.descriptor.name()];
+            self.message_with_fields(names).is_some_and(|name| name != message.name())
+                || self.find_message(&self.file.definitions, &is_namesake).is_some()
+        };
+        decode::visit(&self.types, message, (!is_first).then_some(&is_ambiguous), payload, visitor)
+    }
+
+    /// Returns the full name of the first message that has all these fields.
+    pub(crate) fn message_with_fields(&self, names: &[&str]) -> Option<&str> {
+        let has_fields = |message: &types::Message| {
+            names.iter().all(|name| {
+                message.field_named(name).is_some()
+                    || message.descriptor.get_field_by_json_name(name).is_some()
+                    || message.descriptor.get_extension_by_json_name(name).is_some()
+            })
+        };
+        self.find_message(&self.file.definitions, &has_fields).map(types::Message::name)
+    }
+
+    /// Searches the messages that can be the type of a record, in the order of the file.
+    fn find_message(
+        &self,
+        definitions: &tree::Definitions,
+        is_wanted: &dyn Fn(&types::Message) -> bool,
+    ) -> Option<&types::Message> {
+        definitions.messages.iter().filter(|message| !message.is_map_entry).find_map(|message| {
+            let own = Some(&self.types.messages[message.index]).filter(|own| is_wanted(own));
+            own.or_else(|| self.find_message(&message.definitions, is_wanted))
+        })
     }
 
     pub(crate) fn encode_json(&self, message_path: &[u32], json: &Json) -> Result<Vec<u8>, PayloadError> {

@@ -159,6 +159,16 @@ impl Schema {
         }
     }
 
+    /// Returns the full name of the first Protobuf message that has all these fields. Decoded JSON names its message
+    /// unless it is this one.
+    #[must_use]
+    pub fn message_with_fields(&self, names: &[&str]) -> Option<&str> {
+        match &self.0 {
+            Parsed::Protobuf(schema) => schema.message_with_fields(names),
+            Parsed::Avro(_) | Parsed::Json(_) => None,
+        }
+    }
+
     /// Returns the top-level fields and their types.
     #[must_use]
     pub fn layout(&self, message_path: &[u32]) -> Layout {

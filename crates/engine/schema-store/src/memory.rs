@@ -7,7 +7,7 @@
 //! | Names of contexts, which are never forgotten | 1/16 | A new context is refused |
 //! | Cached parsed schemas | 1/4 | Others are evicted |
 //! | The work of one call, reserved through [`Memory`] | 1/2 | The call is refused |
-//! | Parsing a stored schema to validate records, one at a time | 1 | The records are rejected |
+//! | Parsing a stored schema to validate records or to look it up, one at a time | 1 | The records or the call are refused |
 
 use std::cell::{Cell, OnceCell};
 use std::fmt;

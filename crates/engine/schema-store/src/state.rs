@@ -130,11 +130,15 @@ impl State {
     /// # Errors
     /// The schema was adopted or imported, and is invalid or lacks a reference. Or it is too large for this broker.
     pub fn parse_for_payloads(&self, version: &Version) -> Result<Arc<Schema>, SchemaError> {
-        let parsed = self.parse_if(version, |bytes| memory::check_work(bytes, self.limits.budget_bytes));
-        let schema = parsed.map_err(|error| SchemaError(error.to_string()))??;
+        let schema = self.parse_unreserved(version).map_err(|error| SchemaError(error.to_string()))??;
         schema.compile_patterns();
         self.count_patterns(version, &schema);
         Ok(schema)
+    }
+
+    /// Parses a version that fits the whole budget, without a reservation. Large ones take turns.
+    pub(crate) fn parse_unreserved(&self, version: &Version) -> Result<Parsed, Error> {
+        self.parse_if(version, |bytes| memory::check_work(bytes, self.limits.budget_bytes))
     }
 
     /// Returns the parsed schema of a version if `admit` accepts the memory that parsing needs. It is asked even if the schema is

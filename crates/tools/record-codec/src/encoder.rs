@@ -19,12 +19,13 @@ pub struct Encoder {
     part: Part,
     schema: Schema,
     message_path: Vec<u32>,
+    is_message_selected: bool,
     id: framing::SchemaId,
     bytes_max: usize,
 }
 
 impl Encoder {
-    /// `message` selects a Protobuf message by name. The default is the first one in the file.
+    /// `message` selects a Protobuf message by name. The default is the first one that has all of a record's fields.
     ///
     /// # Errors
     /// The schema has no such message.
@@ -40,7 +41,14 @@ impl Encoder {
             SchemaId::Number(number) => framing::SchemaId::Number(number),
             SchemaId::Guid(guid) => framing::SchemaId::Guid(guid),
         };
-        Ok(Self { part, schema, message_path, id, bytes_max: ENCODED_BYTES_MAX })
+        Ok(Self {
+            part,
+            schema,
+            message_path,
+            is_message_selected: message.is_some(),
+            id,
+            bytes_max: ENCODED_BYTES_MAX,
+        })
     }
 
     /// Limits the size to which defaults and fixed types may expand a value.
@@ -72,7 +80,7 @@ impl Encoder {
         let Some(data) = data else { return Ok(()) };
         let encoded = match self.payload(data) {
             Ok(payload) => Ok((framing::tag(self.id, &self.message_path), payload)),
-            Err(error) => self.encode_named_message(data).unwrap_or(Err(error)),
+            Err(error) => self.encode_other_message(data).unwrap_or(Err(error)),
         };
         let (tag, payload) =
             encoded.map_err(|reason| PayloadError(format!("{}: {reason}", self.part.name())))?;
@@ -87,18 +95,20 @@ impl Encoder {
         Ok(())
     }
 
-    /// Encodes `{"shop.Refund": {…}}` as that Protobuf message. Returns the tag and the payload, or `None` if the JSON
-    /// names no message.
-    fn encode_named_message(&self, json: &[u8]) -> Option<Result<Tagged, PayloadError>> {
+    /// Encodes `{"shop.Refund": {…}}` as that Protobuf message, and other JSON as the first message that has all its fields.
+    /// Returns the tag and the payload, or `None` if there is no such message.
+    fn encode_other_message(&self, json: &[u8]) -> Option<Result<Tagged, PayloadError>> {
         (self.schema.format() == Format::Protobuf).then_some(())?;
         let members: HashMap<String, &RawValue> = serde_json::from_slice(json).ok()?;
-        let (name, inner) = members.iter().next().filter(|_| members.len() == 1)?;
-        let path = self.schema.message_path(Some(name)).ok()?;
-        Some(
-            self.schema
-                .encode(&path, inner.get().as_bytes())
-                .map(|payload| (framing::tag(self.id, &path), payload)),
-        )
+        let path_of = |name: &str| self.schema.message_path(Some(name)).ok();
+        let only = members.iter().next().filter(|_| members.len() == 1);
+        let named = only.and_then(|(name, inner)| Some((path_of(name)?, inner.get().as_bytes())));
+        let (path, json) = named.or_else(|| {
+            let names: Vec<&str> = members.keys().map(String::as_str).collect();
+            let message = self.schema.message_with_fields(&names).filter(|_| !self.is_message_selected)?;
+            Some((path_of(message)?, json))
+        })?;
+        Some(self.schema.encode(&path, json).map(|payload| (framing::tag(self.id, &path), payload)))
     }
 
     fn payload(&self, json: &[u8]) -> Result<Vec<u8>, PayloadError> {
@@ -165,5 +175,32 @@ mod tests {
         assert_eq!(encode(None, named), encode(Some("B"), "{}"));
         assert!(encoder(Format::Protobuf, text, Some("C")).is_err());
         assert!(encoder(Format::Avro, "\"int\"", Some("A")).is_err());
+    }
+
+    #[test]
+    fn every_message_of_a_file_is_encoded_again_as_itself() {
+        let text = "syntax = \"proto3\"; message Order { int32 id = 1; } message Paid { string by = 1; }
+            message Refunded { string by = 1; } message Note { string Paid = 1; } message User { string id = 1; }";
+        let encode = |message, json: &str| {
+            let mut record = NewRecord { key: Some(json.to_owned().into()), ..NewRecord::default() };
+            let encoder = encoder(Format::Protobuf, text, message).unwrap();
+            encoder.encode(&mut record).map(|()| record.key.unwrap())
+        };
+        let schema = encoder(Format::Protobuf, text, None).unwrap().schema;
+        for (index, json) in [
+            (1, r#"{"by":"x"}"#),
+            (2, r#"{"Refunded":{"by":"x"}}"#),
+            (3, r#"{"Note":{"Paid":"x"}}"#),
+            (4, r#"{"User":{"id":"x"}}"#),
+        ] {
+            assert_eq!(schema.decode(&[index.into()], b"\x0a\x01x").unwrap(), json);
+            assert_eq!(
+                encode(None, json).unwrap(),
+                [0, 0, 0, 0, 7, 2, 2 * index, 0x0a, 1, b'x'][..],
+                "{json}"
+            );
+        }
+        assert!(encode(None, r#"{"id":"x"}"#).is_err(), "a wrong value does not select another message");
+        assert!(encode(Some("Order"), r#"{"by":"x"}"#).is_err());
     }
 }

@@ -21,14 +21,18 @@ const NANOS_MAX: i32 = 999_999_999;
 /// The encodings of one message, or the occurrences of one value.
 type Parts<'p, 'a> = &'p mut dyn Iterator<Item = Result<Raw<'a>, Malformed>>;
 
-/// Visits a valid payload. `default` is the message that JSON is encoded with unless it names another one.
+/// Returns whether JSON with these fields would be encoded as another message. `None` if no JSON would.
+type IsAmbiguous<'a> = Option<&'a dyn Fn(&[&str]) -> bool>;
+
+/// Visits a valid payload.
 pub(super) fn visit(
     types: &Types,
-    (message, default): (&Message, &Message),
+    message: &Message,
+    is_ambiguous: IsAmbiguous<'_>,
     payload: &[u8],
     visitor: &mut dyn Visitor,
 ) -> Result<(), PayloadError> {
-    let walked = Decoder { types, visitor }.root(message, default, Raw { bits: 0, bytes: payload });
+    let walked = Decoder { types, visitor }.root(message, is_ambiguous, Raw { bits: 0, bytes: payload });
     outcome(walked).map_err(|problem| PayloadError(format!("{}: {problem}", message.name())))
 }
 
@@ -75,14 +79,14 @@ struct Decoder<'a> {
 }
 
 impl Decoder<'_> {
-    fn root(&mut self, message: &Message, default: &Message, payload: Raw<'_>) -> Walked {
+    fn root(&mut self, message: &Message, is_ambiguous: IsAmbiguous<'_>, payload: Raw<'_>) -> Walked {
         let fields = split(message, payload)?;
-        let fits_default = |position: &usize| {
-            let name = &*message.fields[*position].name;
-            default.field_named(name).is_some() || default.descriptor.get_field_by_json_name(name).is_some()
-        };
-        let is_ambiguous = !std::ptr::eq(message, default)
-            && fields.runs.keys().chain(&message.without_presence).all(fits_default);
+        let is_ambiguous = is_ambiguous.is_some_and(|is_ambiguous| {
+            let absent =
+                message.without_presence.iter().filter(|position| !fields.runs.contains_key(position));
+            let shown = fields.runs.keys().chain(absent).map(|position| &*message.fields[*position].name);
+            is_ambiguous(&shown.collect::<Vec<_>>())
+        });
         emit(self.visitor, Event::Branch { name: message.name(), is_ambiguous })?;
         self.message(message, fields, 0)
     }

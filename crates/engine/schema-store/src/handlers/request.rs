@@ -52,6 +52,16 @@ impl<'a> Request<'a> {
         self.state.parse_if(version, |bytes| self.meter.borrow(bytes))
     }
 
+    /// Like [`Self::parse`], but a failure ends the call, which cannot tell whether it has found its schema. A version that
+    /// does not fit beside the call's own schema is parsed as for validation.
+    pub(super) fn parse_for_identity(&self, version: &Version) -> Result<Parsed, Error> {
+        let alone = |error| match self.meter.failure() {
+            Some(_) => Err(error),
+            None => self.state.parse_unreserved(version),
+        };
+        self.parse(version).or_else(alone).map_err(|error| self.meter.fail(error))
+    }
+
     /// Fails if the mode forbids changes.
     pub(super) fn require_writable(&self, scope: &Subject) -> Result<(), Error> {
         let mode = self.state.mode(scope);

@@ -108,6 +108,18 @@ fn references_and_compared_versions_count_towards_a_call() {
 }
 
 #[test]
+fn a_large_schema_is_found_although_two_do_not_fit_one_call() {
+    let mut registry = small_registry();
+    registry.ok("PUT /config", &json!({"compatibility": "NONE"}));
+    let json = |text: String| json!({"schemaType": "JSON", "schema": text});
+    let values = json!(vec![0; 36_000]);
+    assert_eq!(registry.register("a", &json(format!(r#"{{"const":{values},"title":"t"}}"#))), (1, 1));
+    let reordered = json(format!(r#"{{"title":"t","const":{values}}}"#));
+    assert_eq!(registry.ok("POST /subjects/a", &reordered)["id"], 1);
+    assert_eq!(registry.register("a", &reordered), (1, 1));
+}
+
+#[test]
 fn a_stored_schema_that_is_too_large_to_parse_is_served_as_text() {
     let mut registry = small_registry();
     let body = zeros("A", 150_000);
@@ -118,6 +130,7 @@ fn a_stored_schema_that_is_too_large_to_parse_is_served_as_text() {
     assert_eq!(registry.get("/schemas/ids/1")["schema"], body["schema"]);
     assert_eq!(registry.register("a", &body), (1, 1));
     registry.refuses(42209, "GET /schemas/ids/1?format=resolved");
+    registry.fails(42209, "POST /subjects/a", &zeros("A", 1));
     let version = registry.state.schema(schema_formats::framing::SchemaId::Number(1)).unwrap();
     assert!(registry.state.parse_for_payloads(version).unwrap_err().0.contains("ottla.memory.budget.bytes"));
 }

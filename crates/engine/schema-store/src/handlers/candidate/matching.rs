@@ -133,7 +133,7 @@ impl Identity {
         if (known_hash != 0 && known_hash != self.hash) || budget.is_spent() {
             return false;
         }
-        let parsed = request.parse(version);
+        let parsed = request.parse_for_identity(version);
         budget.spend(&version.schema);
         let Ok(Ok(schema)) = parsed else { return false };
         let identity = Self::of(&schema);
