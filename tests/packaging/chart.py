@@ -115,6 +115,14 @@ def size_variables(objects: Objects, template: Any) -> dict[str, str]:
     return {name: objects[f"ConfigMap/{each['name']}"]["data"][each["key"]] for name, each in references.items() if each}
 
 
+def shared_inputs(objects: Objects, template: Any) -> dict[str, str]:
+    """Returns the variables and files that a pod gets from ConfigMaps."""
+    (volume,) = (each for each in template["spec"]["volumes"] if each["name"] == "config")
+    sources = [each["configMap"] for each in volume["projected"]["sources"] if "configMap" in each]
+    files = {item["path"]: objects[f"ConfigMap/{each['name']}"]["data"][item["key"]] for each in sources for item in each["items"]}
+    return size_variables(objects, template) | files
+
+
 def broker(objects: Objects) -> Any:
     return objects["StatefulSet/ottla"]["spec"]["template"]
 
@@ -166,11 +174,23 @@ def check_restarts(default: Objects, secured: Objects) -> None:
     assert pod_templates(render({}, "--set=brokers.replicas=1"), "StatefulSet") == before
     changed = render({"config": {"num.partitions": 6, "min.insync.replicas": 1}})
     assert pod_templates(changed, "StatefulSet") != before
-    assert changed["ConfigMap/ottla"] == default["ConfigMap/ottla"], "pods of the old revision must not see the change"
+    assert shared_inputs(changed, broker(default)) == shared_inputs(default, broker(default)), "pods of the old revision must not see the change"
     grown = render(SECURED, "--set=brokers.replicas=6,controllers.replicas=5")
     assert pod_templates(grown, "StatefulSet") == pod_templates(secured, "StatefulSet")
     assert len(grown["ConfigMap/ottla"]["data"]["hosts"].split()) == 11
     assert grown["Role/ottla"]["rules"][0]["resourceNames"][-1] == "ottla-external-5"
+
+
+def check_other_chart_versions(secured: Objects) -> None:
+    """Checks that pods can restart during an upgrade from, or a rollback to, a chart whose one ConfigMap has the configuration."""
+    for role, name in (("broker", "ottla"), ("controller", "ottla-controller")):
+        template = secured[f"StatefulSet/{name}"]["spec"]["template"]
+        variables = size_variables(secured, template)
+        sizes = [f"{name.removeprefix('KAFKA_').lower().replace('_', '.')}={value}" for name, value in variables.items()]
+        assert secured["ConfigMap/ottla"]["data"][f"{role}.properties"].splitlines() == sizes + properties(template)
+        kept = {name: each for name, each in secured.items() if each["metadata"].get("annotations", {}).get("helm.sh/resource-policy") == "keep"}
+        older = {"ConfigMap/ottla": {"data": {key: secured["ConfigMap/ottla"]["data"][key] for key in ("hosts", "profile.properties")}}}
+        assert shared_inputs(kept | older, template) == shared_inputs(secured, template)
 
 
 def check_details(secured: Objects, node_ports: Objects) -> None:
@@ -228,6 +248,7 @@ def main() -> None:
             check_variant(objects, Path(directory))
     check_defaults(default)
     check_restarts(default, secured)
+    check_other_chart_versions(secured)
     check_details(secured, node_ports)
     check_node_subject(node_ports)
     check_config_hook(node_ports)

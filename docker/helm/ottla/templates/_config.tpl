@@ -99,7 +99,7 @@ ottla.remote.storage={{ include "ottla.propertyValue" . }}
 {{- end }}
 {{- end }}
 
-{{/* The keys that depend on the number of pods. They are in the ConfigMap, so a change restarts nothing, and applies at a pod's next start. */}}
+{{/* The keys that depend on the number of pods. They are in a ConfigMap, so a change restarts nothing, and applies at a pod's next start. */}}
 {{- define "ottla.sizeConfig" -}}
 {{- $brokers := int .Values.brokers.replicas -}}
 {{- $controllers := list . "-controller" .Values.controllers.replicas ":9093" -}}

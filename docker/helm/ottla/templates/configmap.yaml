@@ -3,16 +3,15 @@ kind: ConfigMap
 metadata:
   {{- include "ottla.metadata" (list . "") | nindent 2 }}
 data:
-  {{- include "ottla.sizeConfig" . | nindent 2 }}
-  {{- /* Pods of a chart version that kept the whole configuration here need their file until they are replaced. */}}
-  {{- $name := include "ottla.name" . }}
-  {{- $current := (lookup "v1" "ConfigMap" .Release.Namespace $name).data | default dict }}
-  {{- with pick $current "broker.properties" "controller.properties" }}
-  {{- $isMounted := false }}
-  {{- range (lookup "v1" "Pod" $.Release.Namespace "").items }}
-  {{- $isMounted = or $isMounted (hasKey (.metadata.annotations | default dict) "ottla.io/config-checksum") }}
-  {{- end }}
-  {{- if $isMounted }}{{ toYaml . | nindent 2 }}{{ end }}
+  {{- /* Only pods of a chart version without the annotation ottla.io/config mount these, until they are replaced. */}}
+  {{- range (include "ottla.sets" . | fromYaml).sets }}
+  {{ .role }}.properties: |
+    {{- range $key, $value := include "ottla.sizeConfig" $ | fromYaml }}
+    {{- if kindIs "invalid" (index $.Values.config $key) }}
+    {{ $key }}={{ $value }}
+    {{- end }}
+    {{- end }}
+    {{- include "ottla.config" (list $ .role) | nindent 4 }}
   {{- end }}
   {{- /* A cluster is founded only if none of these pods has data. */}}
   hosts: |
@@ -27,3 +26,13 @@ data:
     ssl.keystore.location=/etc/tls/inter-node
     ssl.truststore.location=/etc/tls/inter-node/ca.crt
     {{- end }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "ottla.metadata" (list . "-size") | nindent 2 }}
+  annotations:
+    {{- /* Pods need it until they are replaced, also in a rollback to a chart version without it. */}}
+    helm.sh/resource-policy: keep
+data:
+  {{- include "ottla.sizeConfig" . | nindent 2 }}

@@ -96,7 +96,7 @@ spec:
             {{- $variable := print "KAFKA_" (upper $key | replace "." "_") }}
             {{- if and (kindIs "invalid" (index $.Values.config $key)) (not (has $key $envKeys)) }}
             - name: {{ $variable }}
-              valueFrom: {configMapKeyRef: {name: {{ $name }}, key: {{ $key }}}}
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-size, key: {{ $key }}}}
             {{- end }}
             {{- end }}
             {{- with $.Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
