@@ -1,4 +1,4 @@
-//! The lag of groups of every kind, in records and in time. Deleted records do not count.
+//! The lag of groups of every kind, in records and in time.
 
 mod timestamps;
 
@@ -18,8 +18,7 @@ use crate::{ClientError, Cluster, now_ms};
 pub struct PartitionLag {
     pub topic: String,
     pub partition: i32,
-    /// The offset from which lag counts: the committed one, unless records after it are deleted or, in a share group,
-    /// finished. [`measure_with_commits`] also returns the offset as it is stored.
+    /// The committed offset, or a share group's start offset.
     pub committed: i64,
     pub end: i64,
     /// Age of the next record to read; 0 if only transaction markers are left.
@@ -32,6 +31,7 @@ pub struct GroupLag {
 }
 
 impl PartitionLag {
+    /// Returns the number of offsets after the committed one. [`PartitionBacklog::records`] omits the deleted ones.
     #[must_use]
     pub fn lag(&self) -> i64 {
         (self.end - self.committed).max(0)
@@ -55,6 +55,41 @@ impl GroupLag {
     #[must_use]
     pub fn sum(&self, of: fn(&PartitionLag) -> i64) -> i64 {
         self.partitions.iter().map(of).sum()
+    }
+}
+
+/// The records that a group has yet to process in one partition.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PartitionBacklog {
+    pub position: PartitionLag,
+    /// The lag without the records that are deleted or, in a share group, finished.
+    pub records: i64,
+    /// The offset of the oldest of these records.
+    oldest: i64,
+}
+
+/// The records that a group has yet to process.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Backlog {
+    pub partitions: Vec<PartitionBacklog>,
+}
+
+impl Backlog {
+    #[must_use]
+    pub fn records(&self) -> i64 {
+        self.partitions.iter().map(|partition| partition.records).sum()
+    }
+
+    /// Returns the age of the oldest record.
+    #[must_use]
+    pub fn seconds(&self) -> u64 {
+        self.positions().map(|position| position.behind_ms).max().unwrap_or(0).unsigned_abs() / 1_000
+    }
+
+    pub fn positions(&self) -> impl Iterator<Item = &PartitionLag> {
+        self.partitions.iter().map(|partition| &partition.position)
     }
 }
 
@@ -85,25 +120,23 @@ pub async fn measure_all(
     groups: &[&str],
     wait: Wait,
 ) -> Vec<Result<GroupLag, ClientError>> {
-    let measured = measure_with_commits(cluster, groups, wait).await;
-    measured.into_iter().map(|measured| measured.map(|(lag, _)| lag)).collect()
+    let lag = |backlog: Backlog| GroupLag { partitions: backlog.positions().cloned().collect() };
+    backlogs(cluster, groups, wait).await.into_iter().map(|backlog| backlog.map(lag)).collect()
 }
 
-/// Like [`measure_all`], and also returns the [`Commit::offset`] of each of a group's partitions, in the same order.
-pub async fn measure_with_commits(
-    cluster: &Cluster,
-    groups: &[&str],
-    wait: Wait,
-) -> Vec<Result<(GroupLag, Vec<i64>), ClientError>> {
+/// Like [`measure_all`], but does not count records that are deleted, or that a share group has finished.
+pub async fn backlogs(cluster: &Cluster, groups: &[&str], wait: Wait) -> Vec<Result<Backlog, ClientError>> {
     let commits = commits(cluster, groups, wait).await;
     let partitions = commits.iter().flatten().flatten().map(|found| (found.topic.as_str(), found.partition));
     let logs = log_ranges(cluster, partitions.collect(), wait).await;
     let mut lags: Vec<_> = commits.iter().map(|commits| in_records(commits, &logs)).collect();
     let ages = ages(cluster, &lags, wait).await;
     for lag in &mut lags {
-        let aged = lag.iter_mut().flat_map(|(lag, _)| &mut lag.partitions).try_for_each(|partition| {
-            let age = ages.get(&(partition.topic.clone(), partition.partition, partition.committed));
-            partition.behind_ms = age.cloned().transpose()?.unwrap_or(0);
+        let partitions = lag.iter_mut().flat_map(|lag| &mut lag.partitions);
+        let aged = partitions.filter(|partition| partition.records > 0).try_for_each(|partition| {
+            let position = &mut partition.position;
+            let age = ages.get(&(position.topic.clone(), position.partition, partition.oldest));
+            position.behind_ms = age.cloned().transpose()?.unwrap_or(0);
             Ok(())
         });
         if let Err(error) = aged {
@@ -206,10 +239,10 @@ async fn list<'a>(
 }
 
 type Commits = Result<Vec<Commit>, ClientError>;
-type Measured = Result<(GroupLag, Vec<i64>), ClientError>;
+type Measured = Result<Backlog, ClientError>;
 
 fn in_records(commits: &Commits, logs: &LogRanges<'_>) -> Measured {
-    let (mut partitions, mut stored) = (Vec::new(), Vec::new());
+    let mut partitions = Vec::new();
     for Commit { topic, partition, offset, unfinished, error } in commits.as_ref().map_err(Clone::clone)? {
         let Range { start, end } = match logs.get(&(topic.as_str(), *partition)) {
             Some(Ok(log)) => log.clone(),
@@ -220,20 +253,21 @@ fn in_records(commits: &Commits, logs: &LogRanges<'_>) -> Measured {
             _ => continue,
         };
         ClientError::check(error.code(), None, || format!("the start offset in {topic}-{partition}"))?;
-        let committed = unfinished.map_or(*offset, |count| end - count).max(*offset).max(start);
-        partitions.push(PartitionLag {
+        let oldest = start.max(*offset);
+        let records = (end - oldest).min(unfinished.unwrap_or(i64::MAX)).max(0);
+        let position = PartitionLag {
             topic: topic.clone(),
             partition: *partition,
-            committed,
+            committed: *offset,
             end,
             behind_ms: 0,
-        });
-        stored.push(*offset);
+        };
+        partitions.push(PartitionBacklog { position, records, oldest });
     }
-    Ok((GroupLag { partitions }, stored))
+    Ok(Backlog { partitions })
 }
 
-/// Returns the age of the next record to read, by topic, partition and committed offset, wherever a group has lag.
+/// Returns the age of the next record to read, by topic, partition and offset, wherever a group has lag.
 async fn ages(
     cluster: &Cluster,
     lags: &[Measured],
@@ -252,8 +286,27 @@ async fn ages(
 /// Returns the distinct ranges of offsets that groups have yet to read.
 fn unread_ranges(lags: &[Measured]) -> Vec<(&str, i32, Range<i64>)> {
     let behind =
-        lags.iter().flatten().flat_map(|(lag, _)| &lag.partitions).filter(|partition| partition.lag() > 0);
-    let distinct: BTreeSet<_> =
-        behind.map(|it| (it.topic.as_str(), it.partition, it.committed, it.end)).collect();
+        lags.iter().flatten().flat_map(|lag| &lag.partitions).filter(|partition| partition.records > 0);
+    let distinct: BTreeSet<_> = behind
+        .map(|it| (it.position.topic.as_str(), it.position.partition, it.oldest, it.position.end))
+        .collect();
     distinct.into_iter().map(|(topic, partition, start, end)| (topic, partition, start..end)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn committed_offset_is_kept_and_the_age_is_that_of_the_oldest_record_left() {
+        let logs = LogRanges::from([(("t", 0), Ok(30..50))]);
+        for (offset, unfinished, records, unread) in [(1, None, 20, 30..50), (35, Some(1), 1, 35..50)] {
+            let commit =
+                Commit { topic: "t".to_owned(), partition: 0, offset, unfinished, error: ErrorCode::None };
+            let measured = [in_records(&Ok(vec![commit]), &logs)];
+            let partition = &measured[0].as_ref().unwrap().partitions[0];
+            assert_eq!((partition.position.committed, partition.records), (offset, records));
+            assert_eq!(unread_ranges(&measured), [("t", 0, unread)]);
+        }
+    }
 }

@@ -1,7 +1,15 @@
 //! Share groups appear wherever consumer groups do, and no lag counts deleted records.
 
+use std::net::{Ipv4Addr, SocketAddr};
+
 use serde_json::{Value, json};
+use testkit::RawBatch;
+use testkit::requests::assigned_topic;
 use tests::broker_process::BrokerProcess;
+use tests::cluster::Cluster;
+use tests::ports::free_ports;
+use tests::subject::KEEPS_OLD_RECORDS;
+use tests::wait;
 
 use super::http::Console;
 use crate::operations::metrics::http;
@@ -60,4 +68,60 @@ fn backlog_of_any_group_is_shown_until_its_records_are_deleted() {
     }
     let partition = &json_of(&broker, &["group", "lag", "billing", "--partitions"])["items"][0];
     assert_eq!((&partition["committed"], &partition["end"]), (&json!(1), &json!(50)));
+}
+
+#[test]
+fn age_of_a_queue_is_that_of_its_oldest_unfinished_job() {
+    let (broker, console) = super::start();
+    broker.ottla(&["config", "set", "group:packers", "share.auto.offset.reset=earliest"]).succeeds();
+    broker.ottla(&["topic", "create", "jobs", "--partitions", "1"]).succeeds();
+    broker.ottla(&["produce", "jobs", "--timestamp", "1h ago"]).stdin("old\n").succeeds();
+    broker.ottla(&["produce", "jobs"]).stdin("new\n".repeat(5)).succeeds();
+    let only_new = ["--filter", "value == 'new'", "--unmatched", "release"];
+    broker.ottla(&["consume", "jobs", "--share-group", "packers", "-n", "5"]).args(only_new).succeeds();
+
+    let item = &json_of(&broker, &["group", "lag", "packers"])["items"][0];
+    assert!(item["lag"] == 1 && item["behind_seconds"].as_u64() >= Some(3_600), "{item}");
+    let page = console.get("/groups/packers");
+    assert!(page["lag"] == 1 && page["behind_ms"].as_u64() >= Some(3_600_000), "{page}");
+    let samples = Samples::parse(&http::get(broker.metrics_address().unwrap(), "/metrics").body);
+    let labels = [("consumergroup", "packers"), ("topic", "jobs"), ("partition", "0")];
+    assert_eq!(samples.value("kafka_consumergroup_lag", &labels), 1.0);
+    assert!(samples.value("ottla_group_lag_seconds", &labels) >= 3_600.0);
+}
+
+#[test]
+fn unavailable_share_coordinator_hides_no_other_lag() {
+    /// So many that both share coordinators have some.
+    const PARTITIONS: usize = 40;
+    let port = free_ports(1);
+    let settings = [
+        &format!("ottla.console.listener=127.0.0.{{id}}:{port}"),
+        "offsets.topic.num.partitions=1",
+        "share.coordinator.state.topic.num.partitions=2",
+        "share.coordinator.state.topic.min.isr=1",
+        KEEPS_OLD_RECORDS,
+    ];
+    let mut cluster = Cluster::start(3, &settings);
+    let console = Console::at(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+    cluster.create_topic(assigned_topic("__consumer_offsets", &[&[1]]));
+    cluster.create_topic(assigned_topic("__share_group_state", &[&[1], &[3]]));
+    cluster.create_topic(assigned_topic("jobs", &[&[1][..]; PARTITIONS]));
+    let mut client = cluster.client();
+    client.produce("jobs", 0, RawBatch::of(&["a", "b", "c"], 1));
+    client.commit_offset("billing", "jobs", 0, 1);
+    cluster.ottla(&["share", "seek", "packers", "jobs", "--to", "start"]).succeeds();
+    cluster.stop(3);
+
+    wait::until("the metrics have the partitions of the other share coordinator", || {
+        let body = http::get(cluster.metrics_address(1), "/metrics").body;
+        let is_lag = |line: &&str| line.starts_with("kafka_consumergroup_lag{") && line.contains("packers");
+        (1..PARTITIONS).contains(&body.lines().filter(is_lag).count())
+    });
+    wait::until("the console has the lag of the consumer group", || {
+        let page = console.get("/topics");
+        let jobs = page["topics"].as_array().unwrap().iter().find(|row| row["name"] == "jobs");
+        let is_reported = page["missing"].to_string().contains("share groups of broker 1");
+        is_reported && jobs.is_some_and(|jobs| jobs["readers"][0]["lag"] == 2)
+    });
 }

@@ -165,7 +165,7 @@ fn session_is_valid_on_every_broker_until_the_user_logs_out_on_any() {
         AUTHORIZER,
         "super.users=User:node;User:ANONYMOUS",
     ];
-    let _cluster = Cluster::start(2, &settings);
+    let mut cluster = Cluster::start(2, &settings);
     let [mut first, mut second] =
         [1, 2].map(|id| Console::at(SocketAddr::from((Ipv4Addr::new(127, 0, 0, id), port))));
     let status = |console: &Console| console.ask("GET", "/api/topics", &[], "").status;
@@ -181,4 +181,9 @@ fn session_is_valid_on_every_broker_until_the_user_logs_out_on_any() {
         (if logs_out_on_owner { &first } else { &second }).post("/logout", &json!({}));
         assert_eq!([status(&first), status(&second)], [401, 401]);
     }
+    first.log_in("bob", "bob-secret");
+    second.cookie.clone_from(&first.cookie);
+    assert_eq!(status(&second), 200);
+    cluster.kill(1);
+    wait::until("the user is asked to log in again", || status(&second) == 401);
 }

@@ -38,9 +38,9 @@ impl Collector for GroupCollector {
         let rebalances = self.service.coordinator.rebalances();
         families.set(catalog::CLASSIC_REBALANCES, &[], rebalances.classic());
         families.set(catalog::CONSUMER_REBALANCES, &[], rebalances.consumer());
-        add_share_positions(node, self.service.share_positions.get(), &mut groups);
+        let shares = add_share_positions(node, self.service.share_positions.get(), &mut groups, usize::MAX);
         let image = node.image();
-        let mut lookups = self.lag.begin(node, &image, &groups, now);
+        let mut lookups = self.lag.begin(node, &image, &groups, shares, now);
         let coordinator = node.node_id.to_string();
         for group in &groups {
             families.set(catalog::GROUP_MEMBERS, &[&group.group_id], group.members);

@@ -1,16 +1,15 @@
 //! Measures how far groups are behind, in records and in time, for metrics and for the lag history.
 
 mod end_history;
+mod shares;
 
+use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
-use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::group::GroupSnapshot;
-use futures_util::future::BoxFuture;
-use futures_util::{StreamExt as _, stream};
 use metadata::MetadataImage;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, TimestampType};
 use model::{LeaderEpoch, Millis, Offset, TopicPartition};
@@ -19,41 +18,33 @@ use replication::{FetchIsolation, Partition, ReadRequest};
 use tokio::runtime::Handle;
 
 use end_history::EndHistory;
+pub(crate) use shares::ShareProgress;
+pub use shares::{SharePosition, SharePositions};
 
 /// Records whose timestamps are looked up in one measurement. The others wait for a later one.
 const LOOKUPS_MAX: usize = 1000;
 /// How long a measurement waits for other brokers: once for the positions of share groups, and once for end offsets.
 const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
-/// Share groups whose positions are read concurrently.
-const SHARE_GROUPS_AT_ONCE: usize = 64;
 /// Consecutive transaction markers that are skipped in search of the next record.
 const MARKERS_MAX: usize = 16;
 
 /// The timestamps of the records that groups have to read next, by group, topic and partition. Known for one offset.
 type Timestamps = HashMap<(Arc<str>, Arc<str>, i32), (Offset, NextBatch)>;
 
-/// Offsets by topic and partition.
-pub type Positions = Vec<(Arc<str>, i32, Offset)>;
-
-/// Reads the positions of share groups, which commit no offsets.
-pub trait SharePositions: fmt::Debug + Send + Sync {
-    /// Returns the equivalent of the group's committed offsets, sorted, or `None` if one of them is unavailable.
-    fn positions<'a>(&'a self, group_id: &'a str) -> BoxFuture<'a, Option<Positions>>;
-}
-
-/// Fills in the offsets of the share groups among `groups`. Blocks while it asks the share coordinators.
+/// Fills in the offsets of the share groups among `groups`, until all groups together have `offsets_max`. Blocks while it
+/// asks the share coordinators.
 pub(crate) fn add_share_positions(
     node: &Node,
     source: Option<&Arc<dyn SharePositions>>,
     groups: &mut [GroupSnapshot],
-) {
-    let Some(source) = source else { return };
-    let shares = stream::iter(groups.iter_mut().filter(|group| group.group_type == "share"));
-    let read = shares.for_each_concurrent(SHARE_GROUPS_AT_ONCE, |group| async move {
-        let positions = source.positions(&group.group_id).await;
-        group.offsets = positions.unwrap_or_default();
-    });
-    wait_for(node, read);
+    offsets_max: usize,
+) -> ShareProgress {
+    let progress = RefCell::default();
+    if let Some(source) = source {
+        wait_for(node, shares::read(&**source, groups, offsets_max, &progress));
+        groups.iter_mut().for_each(|group| group.offsets.sort());
+    }
+    progress.into_inner()
 }
 
 /// Blocks until other brokers have responded, or [`LEADERS_TIMEOUT`] has passed.
@@ -77,11 +68,19 @@ impl LagMeter {
         node: &Node,
         image: &MetadataImage,
         groups: &[GroupSnapshot],
+        shares: ShareProgress,
         now: Millis,
     ) -> Lookups<'_> {
         self.remote_ends.update(remote_ends(node, image, groups), now);
         let known = std::mem::take(&mut self.timestamps);
-        Lookups { remote_ends: &self.remote_ends, known, next: &mut self.timestamps, left: LOOKUPS_MAX, now }
+        Lookups {
+            shares,
+            remote_ends: &self.remote_ends,
+            known,
+            next: &mut self.timestamps,
+            left: LOOKUPS_MAX,
+            now,
+        }
     }
 }
 
@@ -116,6 +115,7 @@ fn remote_ends(
 
 /// One measurement. It reuses the timestamps of the last one for offsets that have not changed.
 pub(crate) struct Lookups<'a> {
+    pub(crate) shares: ShareProgress,
     remote_ends: &'a EndHistory,
     known: Timestamps,
     next: &'a mut Timestamps,
@@ -124,7 +124,7 @@ pub(crate) struct Lookups<'a> {
 }
 
 impl Lookups<'_> {
-    /// Returns the group's lag in offsets and, if it is known, the age in seconds of its next record. Deleted records do not count.
+    /// Returns the group's lag in offsets and, if it is known, the age in seconds of its oldest unfinished record. Deleted records do not count.
     pub(crate) fn lag(
         &mut self,
         node: &Node,
@@ -133,20 +133,18 @@ impl Lookups<'_> {
         (topic, index): (&Arc<str>, i32),
         committed: Offset,
     ) -> Option<(i64, Option<f64>)> {
+        let key = (Arc::clone(group), Arc::clone(topic), index);
+        let oldest = self.shares.starts.get(&key).copied().unwrap_or(committed);
         let Some(partition) = local_replica(node, image, topic, index) else {
             let id = TopicPartition { topic: Arc::clone(topic), partition: index };
-            let (unread, since) = self.remote_ends.position(&id, committed)?;
-            return Some((
-                length(&unread),
-                since.map_or(Some(0.0), |since| seconds_since(since.0, self.now)),
-            ));
+            let lag = length(&self.remote_ends.position(&id, committed)?.0);
+            let since = self.remote_ends.position(&id, oldest)?.1.filter(|_| lag > 0);
+            return Some((lag, since.map_or(Some(0.0), |since| seconds_since(since.0, self.now))));
         };
         let status = partition.status()?;
-        let unread = committed.max(status.log_start_offset)..status.high_watermark;
-        let key = (Arc::clone(group), Arc::clone(topic), index);
-        let lag = length(&unread);
-        let seconds = if unread.is_empty() { Some(0.0) } else { self.lag_seconds(key, &partition, unread) };
-        Some((lag, seconds))
+        let from = |offset: Offset| offset.max(status.log_start_offset)..status.high_watermark;
+        let lag = length(&from(committed));
+        Some((lag, if lag == 0 { Some(0.0) } else { self.lag_seconds(key, &partition, from(oldest)) }))
     }
 
     /// Returns the age of the first record in `unread`, or 0 if the range holds only transaction markers.

@@ -65,9 +65,9 @@ impl LagSampler {
     fn sample(&self, node: &Node, coordinator: &GroupCoordinator, shares: Option<&Arc<dyn SharePositions>>) {
         let Some(mut meter) = self.meter.try_lock() else { return };
         let mut groups = coordinator.snapshot(OFFSETS_MAX);
-        add_share_positions(node, shares, &mut groups);
+        let shares = add_share_positions(node, shares, &mut groups, OFFSETS_MAX);
         let (image, now) = (node.image(), clock::now());
-        let mut lookups = meter.begin(node, &image, &groups, now);
+        let mut lookups = meter.begin(node, &image, &groups, shares, now);
         // A lookup may open a log, which must not happen while the logs are being closed.
         let groups = groups.iter().take_while(|_| !node.shutdown.is_cancelled());
         let lags: Vec<_> = groups.filter_map(|group| lag(node, &image, group, &mut lookups)).collect();
@@ -85,7 +85,7 @@ fn lag(
     let mut lag = GroupLag {
         group: Arc::clone(&group.group_id),
         topics: Vec::new(),
-        records: Some(0),
+        records: (!lookups.shares.is_partial(group)).then_some(0),
         behind_ms: None,
     };
     for (topic, index, committed) in &group.offsets {

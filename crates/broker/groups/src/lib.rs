@@ -26,7 +26,7 @@ use supervisor::spawn_restarting;
 
 use collector::GroupCollector;
 use group_coordinator::GroupCoordinator;
-pub use lag::{Positions, SharePositions};
+pub use lag::{SharePosition, SharePositions};
 use lag_sampler::LagSampler;
 use streams_topics::StreamsTopics;
 

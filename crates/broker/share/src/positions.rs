@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use coordinator::group::{GroupRequest, GroupResponse, ShareStatesRequest, ShareStatesResponse};
 use coordinator::share::StateSummary;
-use futures_util::future::BoxFuture;
-use groups::{Positions, SharePositions, replies};
+use futures_util::stream::{self, BoxStream};
+use futures_util::{FutureExt as _, StreamExt as _};
+use groups::{SharePosition, SharePositions, replies};
 use model::{ErrorCode, Offset, Uuid};
 use protocol::Str;
 
 use crate::Share;
+use crate::share_group_states::{CONCURRENCY_MAX, each, key};
 
 /// Returns the offset that the group would have reached if it had finished its records in order, which makes it
 /// comparable to a committed offset. Returns `None` before the group's first fetch.
@@ -33,21 +35,39 @@ impl Share {
             other => Err(replies::unexpected(&other)),
         }
     }
+
+    /// Returns `None` if the topic is deleted, or the group has not fetched from the partition.
+    async fn share_position(
+        &self,
+        group_id: Arc<str>,
+        (topic_id, partition): (Uuid, i32),
+    ) -> Option<Result<SharePosition, ErrorCode>> {
+        let topic = Arc::clone(&self.node.image().topic_by_id(topic_id)?.name);
+        let summary = match self.states.read_summary_once(&key(&group_id, topic_id, partition)).await {
+            Ok(summary) => summary,
+            Err(error) => return Some(Err(error.code)),
+        };
+        Some(Ok(SharePosition {
+            topic,
+            partition,
+            start: summary.start_offset?,
+            offset: position(&summary)?,
+        }))
+    }
 }
 
 impl SharePositions for Share {
-    fn positions<'a>(&'a self, group_id: &'a str) -> BoxFuture<'a, Option<Positions>> {
-        Box::pin(async move {
-            let partitions = self.initialized_partitions(&Str::from(group_id)).await.ok()?;
-            let summaries = self.share_state_summaries(group_id, &partitions).await;
-            let (image, mut positions) = (self.node.image(), Vec::new());
-            for ((topic_id, partition), summary) in summaries {
-                let Some(topic) = image.topic_by_id(topic_id) else { continue };
-                let offset = position(&summary.ok()?);
-                positions.extend(offset.map(|offset| (Arc::clone(&topic.name), partition, offset)));
-            }
-            positions.sort();
-            Some(positions)
-        })
+    fn positions<'a>(&'a self, group_id: &'a str) -> BoxStream<'a, Result<SharePosition, ErrorCode>> {
+        let positions = async move {
+            let partitions = match self.initialized_partitions(&Str::from(group_id)).await {
+                Ok(partitions) => each(&partitions),
+                Err(error) => return stream::iter([Err(error)]).boxed(),
+            };
+            let group_id: Arc<str> = group_id.into();
+            let reads =
+                stream::iter(partitions).map(move |id| self.share_position(Arc::clone(&group_id), id));
+            reads.buffer_unordered(CONCURRENCY_MAX).filter_map(std::future::ready).boxed()
+        };
+        positions.flatten_stream().boxed()
     }
 }

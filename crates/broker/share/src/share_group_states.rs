@@ -22,7 +22,7 @@ use crate::Share;
 pub(crate) use initializing::Initializing;
 
 /// Number of concurrent state requests for one group.
-const CONCURRENCY_MAX: usize = 32;
+pub(crate) const CONCURRENCY_MAX: usize = 32;
 
 /// Outcome for each state, by topic id and partition.
 pub(crate) type Outcomes<T> = BTreeMap<(Uuid, i32), Result<T, ApiError>>;
@@ -152,7 +152,7 @@ impl Share {
     }
 }
 
-fn each(partitions: &BTreeMap<Uuid, BTreeSet<i32>>) -> Vec<(Uuid, i32)> {
+pub(crate) fn each(partitions: &BTreeMap<Uuid, BTreeSet<i32>>) -> Vec<(Uuid, i32)> {
     partitions.iter().flat_map(|(id, partitions)| partitions.iter().map(move |of| (*id, *of))).collect()
 }
 
@@ -160,7 +160,7 @@ fn keys_of(states: &InitializeStates) -> impl Iterator<Item = SharePartitionKey>
     states.partitions.iter().map(|state| key(&states.group_id, state.topic_id, state.partition))
 }
 
-fn key(group_id: &Arc<str>, topic_id: Uuid, partition: i32) -> SharePartitionKey {
+pub(crate) fn key(group_id: &Arc<str>, topic_id: Uuid, partition: i32) -> SharePartitionKey {
     SharePartitionKey { group_id: Arc::clone(group_id), topic_id, partition }
 }
 

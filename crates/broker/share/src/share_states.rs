@@ -114,13 +114,16 @@ impl ShareStates {
     /// # Errors
     /// See [`Self::initialize`].
     pub(crate) async fn read_summary(&self, key: &SharePartitionKey) -> Result<StateSummary, ApiError> {
-        // Kafka's coordinator also ignores the leader epoch here.
-        let (partition, unknown_tags) = (key.partition, UnknownTags::default());
-        let requested = read_summary::PartitionData { partition, leader_epoch: 0, unknown_tags };
-        match self.ask::<read_summary::ReadShareGroupStateSummaryRequest>(key, requested).await? {
-            StateReply::Summary(summary) => Ok(summary),
-            other => Err(unexpected_reply(&other)),
-        }
+        summary_of(
+            self.ask::<read_summary::ReadShareGroupStateSummaryRequest>(key, summary_request(key)).await,
+        )
+    }
+
+    /// Like [`Self::read_summary`], but does not wait for an unavailable coordinator.
+    pub(crate) async fn read_summary_once(&self, key: &SharePartitionKey) -> Result<StateSummary, ApiError> {
+        summary_of(
+            self.attempt::<read_summary::ReadShareGroupStateSummaryRequest>(key, summary_request(key)).await,
+        )
     }
 
     /// Retries while the coordinator moves, loads or waits for its replicas. A request may be executed twice,
@@ -181,4 +184,20 @@ impl ShareStates {
 fn unexpected_reply(said: &StateReply) -> ApiError {
     tracing::error!(?said, "internal error: unexpected share coordinator response");
     ErrorCode::UnknownServerError.into()
+}
+
+fn summary_request(key: &SharePartitionKey) -> read_summary::PartitionData {
+    // Kafka's coordinator also ignores the leader epoch here.
+    read_summary::PartitionData {
+        partition: key.partition,
+        leader_epoch: 0,
+        unknown_tags: UnknownTags::default(),
+    }
+}
+
+fn summary_of(answer: Answer) -> Result<StateSummary, ApiError> {
+    match answer? {
+        StateReply::Summary(summary) => Ok(summary),
+        other => Err(unexpected_reply(&other)),
+    }
 }

@@ -4,7 +4,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use client::Topics;
+use client::{Cluster, Topics};
 use futures_util::future::join_all;
 use model::BrokerId;
 use protocol::Request;
@@ -69,16 +69,26 @@ pub(crate) async fn each<Q: Request>(
     requests: Vec<(BrokerId, Q)>,
     missing: &mut Missing,
 ) -> Vec<(BrokerId, Q::Response)> {
+    each_on(&user.cluster, requests, name, missing).await
+}
+
+/// Like [`each`], with other connections. `gap` names the data that is missing if a broker does not respond.
+pub(crate) async fn each_on<Q: Request>(
+    cluster: &Cluster,
+    requests: Vec<(BrokerId, Q)>,
+    gap: fn(BrokerId) -> String,
+    missing: &mut Missing,
+) -> Vec<(BrokerId, Q::Response)> {
     let awaited = requests.iter().filter(|(broker, _)| !missing.has_broker(*broker));
     let requested: Vec<_> = awaited
         .map(|(broker, request)| async move {
-            let answered = timeout(BROKER_TIMEOUT, user.cluster.send_to(*broker, request)).await;
+            let answered = timeout(BROKER_TIMEOUT, cluster.send_to(*broker, request)).await;
             (*broker, answered)
         })
         .collect();
     let (count, mut answers) = (requested.len(), Vec::with_capacity(requests.len()));
     for (broker, answered) in join_all(requested).await {
-        let name = name(broker);
+        let name = gap(broker);
         match answered {
             Ok(Ok(response)) => answers.push((broker, response)),
             Ok(Err(error)) => missing.add(name, error),
@@ -87,7 +97,7 @@ pub(crate) async fn each<Q: Request>(
     }
     if answers.len() < count {
         // Refresh metadata, so that the next request finds a broker that restarted at another address.
-        drop(timeout(BROKER_TIMEOUT, user.cluster.metadata(Topics::None)).await);
+        drop(timeout(BROKER_TIMEOUT, cluster.metadata(Topics::None)).await);
     }
     answers
 }

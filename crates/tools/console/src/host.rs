@@ -16,14 +16,18 @@ pub trait Host: fmt::Debug + Send + Sync {
     fn reserve(&self, bytes: usize) -> Option<Box<dyn fmt::Debug + Send + Sync>>;
 
     /// Calls [`Console::lend_session`](crate::Console::lend_session) on another broker. Returns `None` if that broker
-    /// does not have the session, or does not respond.
+    /// does not have the session, or is down.
     fn borrow_session<'a>(
         &'a self,
         owner: BrokerId,
         id: &'a str,
         action: SessionAction,
-    ) -> BoxFuture<'a, Option<Vec<u8>>>;
+    ) -> BoxFuture<'a, Result<Option<Vec<u8>>, OwnerUnavailable>>;
 }
+
+/// The owner of a session did not respond, but may still be running.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OwnerUnavailable;
 
 /// The reason for which a broker asks for a session of another broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +57,7 @@ impl SessionAction {
     }
 }
 
-/// A broker with a memory limit of this many bytes, and without other brokers.
+/// A broker with a memory limit of this many bytes, to which no other broker responds.
 #[cfg(test)]
 #[derive(Debug)]
 pub(crate) struct SingleBroker(pub(crate) usize);
@@ -77,7 +81,7 @@ impl Host for SingleBroker {
         _: BrokerId,
         _: &'a str,
         _: SessionAction,
-    ) -> BoxFuture<'a, Option<Vec<u8>>> {
-        Box::pin(async { None })
+    ) -> BoxFuture<'a, Result<Option<Vec<u8>>, OwnerUnavailable>> {
+        Box::pin(async { Err(OwnerUnavailable) })
     }
 }

@@ -15,7 +15,7 @@ use protocol::messages::offset_fetch::{
 };
 
 use crate::answer::describe_error;
-use crate::ask::{Missing, all, each};
+use crate::ask::{Missing, all, each, each_on};
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::Topology;
 use crate::user::User;
@@ -53,14 +53,14 @@ pub(crate) struct Position {
 }
 
 impl Position {
-    /// Returns the offset from which lag counts. It skips deleted records, and as many as a share group has finished.
-    pub(crate) fn next(&self) -> i64 {
-        let finished = self.end.zip(self.unfinished).map_or(0, |(end, unfinished)| end - unfinished);
-        self.committed.max(self.start).max(finished)
+    /// Returns the offset of the oldest record that the group has yet to process.
+    pub(crate) fn oldest(&self) -> i64 {
+        self.committed.max(self.start)
     }
 
+    /// Returns the number of records that are neither deleted nor, in a share group, finished.
     pub(crate) fn lag(&self) -> Option<i64> {
-        self.end.map(|end| (end - self.next()).max(0))
+        self.end.map(|end| (end - self.oldest()).min(self.unfinished.unwrap_or(i64::MAX)).max(0))
     }
 
     /// Returns the age of the oldest unread record, or 0 if there is none.
@@ -204,7 +204,9 @@ pub(crate) async fn share_offsets(
             ..DescribeShareGroupOffsetsRequestGroup::default()
         });
     }
-    let responses = each(user, requests.into_iter().collect(), missing).await;
+    // A broker that waits for a share coordinator still responds to other requests.
+    let name = |broker: BrokerId| format!("share groups of broker {}", broker.0);
+    let responses = each_on(&user.shares, requests.into_iter().collect(), name, missing).await;
     let groups: Vec<_> = responses.into_iter().flat_map(|(_, response)| response.groups).collect();
     for group in &groups {
         let code = ErrorCode::from_code(group.error_code);

@@ -48,6 +48,6 @@ mod user;
 pub use access::AccessControl;
 pub use arrival::Arrival;
 pub use browser::PeerAddress;
-pub use host::{Host, SessionAction};
+pub use host::{Host, OwnerUnavailable, SessionAction};
 pub use options::Options;
 pub use routes::Console;

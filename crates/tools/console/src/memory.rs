@@ -1,7 +1,8 @@
 //! Divides the console's part of the broker's memory budget among its users.
 //!
-//! A user may hold at most half of what the other users leave free, so nobody can take everything. One reservation
-//! counts for at most a quarter of the whole, so that a small broker can still run a search.
+//! A user may hold at most half of what the other users leave free, so nobody can take everything. A user's first
+//! reservation needs only to fit. One reservation counts for at most a quarter of the whole, so that a small broker can
+//! still run a search.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -20,6 +21,13 @@ use crate::identity::Holder;
 pub(crate) const READING_BYTES: usize = 8 << 20;
 /// Estimated memory of a live tail, which fetches less at a time.
 pub(crate) const TAIL_BYTES: usize = 1 << 20;
+/// The size of a decompressed batch that [`READING_BYTES`] includes.
+const COVERED_BATCH_BYTES: usize = 4 << 20;
+/// Bounds of the size limit of a decompressed batch.
+const BATCH_BYTES_MIN: usize = 16 << 20;
+const BATCH_BYTES_MAX: usize = 64 << 20;
+/// How long a batch waits for the memory of other batches before it is skipped.
+const BATCH_WAIT_MAX: Duration = Duration::from_secs(20);
 /// Bounds of the memory for one SQL query's groups, keys and sorted rows.
 const SQL_BYTES_MIN: usize = 2 << 20;
 const SQL_BYTES_MAX: usize = 64 << 20;
@@ -66,6 +74,33 @@ pub(crate) struct Reservation {
     _of_broker: Box<dyn fmt::Debug + Send + Sync>,
 }
 
+/// A user's memory for decompressed batches.
+#[derive(Clone, Debug)]
+pub(crate) struct Allowance {
+    memory: Arc<Memory>,
+    holder: Holder,
+    /// The size of a batch that the request's own reservation includes.
+    pub(crate) covered_bytes: usize,
+}
+
+impl Allowance {
+    pub(crate) fn new(memory: &Arc<Memory>, holder: Holder) -> Self {
+        Self { memory: Arc::clone(memory), holder, covered_bytes: COVERED_BATCH_BYTES }
+    }
+
+    pub(crate) fn for_tail(self) -> Self {
+        Self { covered_bytes: TAIL_BYTES / 2, ..self }
+    }
+
+    pub(crate) fn batch_bytes_max(&self) -> usize {
+        self.memory.counted_bytes_max().clamp(BATCH_BYTES_MIN, BATCH_BYTES_MAX)
+    }
+
+    pub(crate) async fn reserve(&self, bytes: usize) -> Result<Reservation, Failure> {
+        self.memory.reserve_within(BATCH_WAIT_MAX, &self.holder, Purpose::Request, bytes).await
+    }
+}
+
 impl Memory {
     pub(crate) fn new(host: Arc<dyn Host>) -> Arc<Self> {
         Arc::new(Self { host, held: Mutex::default() })
@@ -92,7 +127,17 @@ impl Memory {
         purpose: Purpose,
         bytes: usize,
     ) -> Result<Reservation, Failure> {
-        let deadline = Instant::now() + WAIT_MAX;
+        self.reserve_within(WAIT_MAX, holder, purpose, bytes).await
+    }
+
+    async fn reserve_within(
+        self: &Arc<Self>,
+        wait_max: Duration,
+        holder: &Holder,
+        purpose: Purpose,
+        bytes: usize,
+    ) -> Result<Reservation, Failure> {
+        let deadline = Instant::now() + wait_max;
         loop {
             match self.try_reserve(holder, purpose, bytes) {
                 Err(_) if Instant::now() < deadline => sleep(RETRY_INTERVAL).await,
@@ -118,7 +163,8 @@ impl Memory {
         }
         let own_bytes: usize = own.iter().map(|(_, bytes)| bytes).sum();
         let all_bytes: usize = held.values().flatten().map(|(_, bytes)| bytes).sum();
-        let share_bytes = self.host.memory_bytes_max().saturating_sub(all_bytes - own_bytes) / 2;
+        let left_bytes = self.host.memory_bytes_max().saturating_sub(all_bytes - own_bytes);
+        let share_bytes = if own.is_empty() { left_bytes } else { left_bytes / 2 };
         let reserved = (own_bytes + bytes <= share_bytes).then(|| self.host.reserve(bytes)).flatten();
         let of_broker = reserved.ok_or_else(|| {
             busy(format!(
@@ -174,5 +220,12 @@ mod tests {
         let uses = [("a", Purpose::Export), ("a", Purpose::Search), ("b", Purpose::Export)];
         let held = uses.map(|(user, purpose)| fill(&memory, user, purpose, 1));
         assert_eq!(held.each_ref().map(Vec::len), [4, 4, 4]);
+    }
+
+    #[test]
+    fn first_reservation_of_a_user_needs_only_to_fit() {
+        let memory = Memory::new(Arc::new(SingleBroker(1600)));
+        let held = ["a", "b", "c", "d"].map(|user| fill(&memory, user, Purpose::Export, 400));
+        assert_eq!(held.each_ref().map(Vec::len), [2, 1, 1, 0]);
     }
 }

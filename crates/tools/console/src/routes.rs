@@ -45,11 +45,11 @@ pub struct Console {
 impl Console {
     #[must_use]
     pub fn new(options: Options, host: Arc<dyn Host>) -> Arc<Self> {
-        let options = Arc::new(options);
+        let (options, memory) = (Arc::new(options), Memory::new(Arc::clone(&host)));
         Arc::new(Self {
             guard: Guard::new(&options.names),
-            sessions: Sessions::start(Arc::clone(&options), Arc::clone(&host)),
-            memory: Memory::new(host),
+            sessions: Sessions::start(Arc::clone(&options), host, Arc::clone(&memory)),
+            memory,
             options,
         })
     }

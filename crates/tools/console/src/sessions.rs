@@ -29,8 +29,9 @@ use transport::peer::PeerLogin;
 use crate::answer::Failure;
 use crate::arrival::Arrival;
 use crate::browser::Browser;
-use crate::host::{Host, SessionAction};
+use crate::host::{Host, OwnerUnavailable, SessionAction};
 use crate::identity::{Identity, check_address};
+use crate::memory::Memory;
 use crate::options::Options;
 use crate::user::User;
 use token::{Credentials, Token};
@@ -49,6 +50,7 @@ const LOGINS_PENDING_MAX: usize = 16;
 pub(crate) struct Sessions {
     options: Arc<Options>,
     host: Arc<dyn Host>,
+    memory: Arc<Memory>,
     /// By id. If no authentication is required, the browsers at one address share a session.
     open: Mutex<HashMap<String, Session>>,
     logins: Semaphore,
@@ -72,10 +74,11 @@ enum Ownership {
 }
 
 impl Sessions {
-    pub(crate) fn start(options: Arc<Options>, host: Arc<dyn Host>) -> Arc<Self> {
+    pub(crate) fn start(options: Arc<Options>, host: Arc<dyn Host>, memory: Arc<Memory>) -> Arc<Self> {
         let sessions = Arc::new(Self {
             options,
             host,
+            memory,
             open: Mutex::default(),
             logins: Semaphore::new(LOGINS_AT_ONCE),
             pending_logins: Semaphore::new(LOGINS_PENDING_MAX),
@@ -89,13 +92,13 @@ impl Sessions {
         let user = if self.options.requires_authentication() {
             let user = match self.token(headers) {
                 Some(token) if token.owner == self.host.id() => self.resume(&token.id(), browser),
-                Some(token) => Box::pin(self.resume_borrowed(&token, browser)).await,
+                Some(token) => Box::pin(self.resume_borrowed(&token, browser)).await?,
                 None => None,
             };
             user.ok_or_else(|| Failure::new(StatusCode::UNAUTHORIZED, "log in first"))?
         } else {
             let key = format!("{browser:?}");
-            let anonymous = || User::new(&self.options, Identity::anonymous(browser), None);
+            let anonymous = || User::new(&self.options, &self.memory, Identity::anonymous(browser), None);
             self.resume(&key, browser).unwrap_or_else(|| self.insert(key, anonymous(), Ownership::Anonymous))
         };
         user.check()?;
@@ -114,19 +117,28 @@ impl Sessions {
     }
 
     /// Returns the user of a session that another broker owns, if the owner confirms it.
-    async fn resume_borrowed(&self, token: &Token, browser: Browser) -> Option<Arc<User>> {
+    async fn resume_borrowed(&self, token: &Token, browser: Browser) -> Result<Option<Arc<User>>, Failure> {
         let id = token.id();
-        let Some(sealed) = self.host.borrow_session(token.owner, &id, SessionAction::Use).await else {
-            self.open.lock().remove(&id);
-            return None;
+        let unavailable = |OwnerUnavailable| {
+            let message = format!(
+                "failed to confirm your session: broker {} did not respond; try again",
+                token.owner.0
+            );
+            Failure::new(StatusCode::SERVICE_UNAVAILABLE, message)
         };
-        if let Some(user) = self.resume(&id, browser) {
-            return Some(user);
-        }
+        let confirmed = self.host.borrow_session(token.owner, &id, SessionAction::Use).await;
+        let Some(sealed) = confirmed.map_err(unavailable)? else {
+            self.open.lock().remove(&id);
+            return Ok(None);
+        };
+        Ok(self.resume(&id, browser).or_else(|| self.begin_borrowed(token, sealed, browser)))
+    }
+
+    fn begin_borrowed(&self, token: &Token, sealed: Vec<u8>, browser: Browser) -> Option<Arc<User>> {
         let Credentials { user, password, mechanism } = token.open(sealed, browser)?;
         let mechanism = *self.options.mechanisms.iter().find(|known| known.name() == mechanism)?;
         let user = self.new_user(&user, &Secret(password), mechanism, browser);
-        Some(self.insert(id, user, Ownership::Borrowed(token.owner)))
+        Some(self.insert(token.id(), user, Ownership::Borrowed(token.owner)))
     }
 
     /// Applies another broker's action to a session that this one owns, and returns its sealed credentials.
@@ -151,7 +163,7 @@ impl Sessions {
         };
         let borrowed: Vec<(BrokerId, String)> = self.open.lock().iter().filter_map(borrowed).collect();
         let checks = borrowed.into_iter().map(|(owner, id)| async move {
-            if self.host.borrow_session(owner, &id, SessionAction::Check).await.is_none() {
+            if self.host.borrow_session(owner, &id, SessionAction::Check).await == Ok(None) {
                 self.open.lock().remove(&id);
             }
         });
@@ -160,7 +172,12 @@ impl Sessions {
 
     fn new_user(&self, name: &str, password: &Secret, mechanism: Mechanism, browser: Browser) -> User {
         let login = PeerLogin::Password { mechanism, user: name.to_owned(), password: password.clone() };
-        User::new(&self.options, Identity::of_user(&self.options, name, mechanism, browser), Some(login))
+        User::new(
+            &self.options,
+            &self.memory,
+            Identity::of_user(&self.options, name, mechanism, browser),
+            Some(login),
+        )
     }
 
     fn has_ended(&self, session: &Session) -> bool {
@@ -208,7 +225,7 @@ impl Sessions {
         if let Some(token) = self.token(headers) {
             let id = token.id();
             if token.owner != self.host.id() {
-                self.host.borrow_session(token.owner, &id, SessionAction::End).await;
+                drop(self.host.borrow_session(token.owner, &id, SessionAction::End).await);
             }
             self.open.lock().remove(&id);
         }
@@ -339,6 +356,7 @@ mod tests {
                 access: Arc::new(Unrestricted),
             }),
             Arc::new(SingleBroker(0)),
+            Memory::new(Arc::new(SingleBroker(0))),
         )
     }
 
@@ -347,8 +365,11 @@ mod tests {
         let identity = Identity::of_user(&sessions.options, name, Mechanism::Plain, BROWSER);
         let credentials =
             Credentials { user: name.to_owned(), password: String::new(), mechanism: String::new() };
-        let cookie =
-            sessions.begin(User::new(&sessions.options, identity, None), &credentials, Arrival::Plain);
+        let cookie = sessions.begin(
+            User::new(&sessions.options, &sessions.memory, identity, None),
+            &credentials,
+            Arrival::Plain,
+        );
         HeaderMap::from_iter([(header::COOKIE, cookie)])
     }
 
@@ -393,5 +414,19 @@ mod tests {
         (0..2 * SESSIONS_MAX).for_each(|_| drop(begin(&sessions, "script")));
         assert!(sessions.user(&alice, BROWSER).await.is_ok());
         assert_eq!(sessions.open.lock().len(), SESSIONS_MAX);
+    }
+
+    #[tokio::test]
+    async fn session_outlasts_an_owner_that_does_not_respond() {
+        let (sessions, token) = (sessions(), Token::random(BrokerId(2)));
+        let user = sessions.new_user("alice", &Secret(String::new()), Mechanism::Plain, BROWSER);
+        sessions.insert(token.id(), user, Ownership::Borrowed(token.owner));
+        let headers = HeaderMap::from_iter([(header::COOKIE, sessions.cookie(&token.to_string(), ""))]);
+        assert_eq!(
+            sessions.user(&headers, BROWSER).await.unwrap_err().status,
+            StatusCode::SERVICE_UNAVAILABLE
+        );
+        sessions.sweep().await;
+        assert!(sessions.open.lock().contains_key(&token.id()));
     }
 }

@@ -9,6 +9,7 @@ use transport::peer::{PeerLogin, PeerSecurity};
 use crate::command::Command;
 use crate::identity::{Holder, Identity, Refusal};
 use crate::lag_timestamps::LagTimestamps;
+use crate::memory::{Allowance, Memory};
 use crate::options::Options;
 
 /// The client ID that brokers see.
@@ -25,14 +26,22 @@ pub(crate) struct User {
     /// Separate connections for requests to the active controller. While no controller is active these
     /// requests block, and on a shared connection they would hold up all later ones.
     pub(crate) controllers: Cluster,
+    /// The same for the offsets of share groups, which block while a share coordinator is unavailable.
+    pub(crate) shares: Cluster,
     pub(crate) lag_timestamps: LagTimestamps,
     options: Arc<Options>,
+    memory: Arc<Memory>,
     security: PeerSecurity,
 }
 
 impl User {
     /// Does not connect yet.
-    pub(crate) fn new(options: &Arc<Options>, identity: Identity, login: Option<PeerLogin>) -> Self {
+    pub(crate) fn new(
+        options: &Arc<Options>,
+        memory: &Arc<Memory>,
+        identity: Identity,
+        login: Option<PeerLogin>,
+    ) -> Self {
         let introducer = options.access.introducer(&identity.principal, identity.browser.address);
         let security = PeerSecurity { login: login.map(Arc::new), introducer, ..options.security.clone() };
         Self {
@@ -40,8 +49,10 @@ impl User {
             identity,
             cluster: Arc::new(cluster(options, &security).preferring_forwarding()),
             controllers: cluster(options, &security),
+            shares: cluster(options, &security),
             lag_timestamps: LagTimestamps::default(),
             options: Arc::clone(options),
+            memory: Arc::clone(memory),
             security,
         }
     }
@@ -54,6 +65,11 @@ impl User {
     /// Returns the holder of this user's share of memory, which all of the user's sessions have in common.
     pub(crate) fn holder(&self) -> Holder {
         self.name.clone().map_or(Holder::Address(self.identity.browser.address), Holder::User)
+    }
+
+    /// Returns the memory for the batches that a request of this user decompresses.
+    pub(crate) fn allowance(&self) -> Allowance {
+        Allowance::new(&self.memory, self.holder())
     }
 
     /// Clears the cached data if it was read with other permissions than the user has now.

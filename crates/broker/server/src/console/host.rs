@@ -4,11 +4,11 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use console::{Host, SessionAction};
+use console::{Host, OwnerUnavailable, SessionAction};
 use futures_util::future::BoxFuture;
 use model::BrokerId;
 use network::memory::{Account, Kind};
-use network::peer::PeerPool;
+use network::peer::{PeerPool, is_refused};
 use node::Node;
 use protocol::diagnostics::{DiagnosticsRequest, VERSION};
 
@@ -53,20 +53,23 @@ impl Host for BrokerHost {
         owner: BrokerId,
         id: &'a str,
         action: SessionAction,
-    ) -> BoxFuture<'a, Option<Vec<u8>>> {
+    ) -> BoxFuture<'a, Result<Option<Vec<u8>>, OwnerUnavailable>> {
         Box::pin(async move {
-            let client = self.brokers.broker(&self.node.image(), owner)?;
+            let Some(client) = self.brokers.broker(&self.node.image(), owner) else { return Ok(None) };
             let request = DiagnosticsRequest {
                 section: SESSION_SECTION.into(),
                 names: vec![action.name().into(), id.into()],
                 ..DiagnosticsRequest::default()
             };
-            let response =
-                tokio::time::timeout(SESSION_TIMEOUT, client.send(VERSION, &request)).await.ok()?;
-            let response = response
-                .inspect_err(|error| tracing::debug!(%error, "failed to confirm a console session"))
-                .ok()?;
-            (!response.body.is_empty()).then(|| response.body.to_vec())
+            match tokio::time::timeout(SESSION_TIMEOUT, client.send(VERSION, &request)).await {
+                Ok(Ok(response)) => return Ok((!response.body.is_empty()).then(|| response.body.to_vec())),
+                Ok(Err(error)) => tracing::debug!(%error, "failed to confirm a console session"),
+                Err(_) => {}
+            }
+            // Without a controller quorum, a broker that has stopped is not fenced.
+            let is_down = self.node.image().broker(owner).is_none_or(|broker| broker.fenced)
+                || is_refused(&client.options().host, client.options().port).await;
+            if is_down { Ok(None) } else { Err(OwnerUnavailable) }
         })
     }
 }

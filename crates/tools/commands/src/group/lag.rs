@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use client::ClientError;
 use client::admin::{Wait, groups};
-use client::lag::{GroupLag, PartitionLag, measure_with_commits};
+use client::lag::{Backlog, PartitionBacklog, PartitionLag, backlogs};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
@@ -38,9 +38,6 @@ pub(crate) struct LagArgs {
     #[command(flatten)]
     pub(crate) common: Common,
 }
-
-/// A group's lag, and its committed offset in each of those partitions.
-type Measured = (GroupLag, Vec<i64>);
 
 const COLUMNS: &[Column] = &[
     col("GROUP", "group"),
@@ -79,7 +76,7 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
         args.groups.clone()
     };
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let mut before: Vec<Measured> = Vec::new();
+    let mut before: Vec<Backlog> = Vec::new();
     if let Some(sample) = args.sample {
         before = measure(session, &names, args).await.into_iter().collect::<Result<_, _>>()?;
         tokio::time::sleep(sample).await;
@@ -87,14 +84,13 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     let (mut items, mut failures, mut is_late) = (Vec::new(), Vec::new(), false);
     let measured = measure(session, &names, args).await;
     for (at, (name, lag)) in names.iter().zip(measured).enumerate() {
-        let measured = match lag {
-            Ok(measured) => measured,
+        let lag = match lag {
+            Ok(lag) => lag,
             Err(error) => {
                 failures.push(Failure::from(error));
                 continue;
             }
         };
-        let (lag, commits) = &measured;
         if lag.partitions.is_empty() {
             if !args.groups.is_empty() {
                 let scope = args.topic.as_ref().map(|topic| format!(" in {topic}")).unwrap_or_default();
@@ -109,12 +105,10 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
         is_late |= args.max_lag.is_some_and(|max| lag.records() > max)
             || args.max_time.is_some_and(|max| lag.seconds() > max.as_secs());
         if args.partitions {
-            items.extend(
-                lag.partitions.iter().zip(commits).map(|(lag, commit)| partition_item(name, lag, *commit)),
-            );
+            items.extend(lag.partitions.iter().map(|partition| partition_item(name, partition)));
         } else {
             let sample = args.sample.and_then(|time| Some((before.get(at)?, time)));
-            items.push(group_item(name, &measured, sample));
+            items.push(group_item(name, &lag, sample));
         }
     }
     let columns = match (args.partitions, args.sample) {
@@ -126,44 +120,46 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     Ok(failures.into_iter().fold(outcome, Outcome::failed))
 }
 
-async fn measure(session: &Session, names: &[&str], args: &LagArgs) -> Vec<Result<Measured, ClientError>> {
-    let mut lags = measure_with_commits(&session.cluster, names, Wait::ForFailover).await;
+async fn measure(session: &Session, names: &[&str], args: &LagArgs) -> Vec<Result<Backlog, ClientError>> {
+    let mut lags = backlogs(&session.cluster, names, Wait::ForFailover).await;
     if let Some(topic) = &args.topic {
-        for (lag, commits) in lags.iter_mut().flatten() {
-            let all = lag.partitions.drain(..).zip(commits.drain(..));
-            (lag.partitions, *commits) = all.filter(|(partition, _)| partition.topic == *topic).unzip();
+        for lag in lags.iter_mut().flatten() {
+            lag.partitions.retain(|partition| partition.position.topic == *topic);
         }
     }
     lags
 }
 
-fn partition_item(group: &str, partition: &PartitionLag, committed: i64) -> Value {
+fn partition_item(group: &str, backlog: &PartitionBacklog) -> Value {
+    let partition = &backlog.position;
     let seconds = partition.behind_ms.unsigned_abs() / 1_000;
     json!({
         "group": group,
         "topic": partition.topic,
         "partition": partition.partition,
-        "committed": committed,
+        "committed": partition.committed,
         "end": partition.end,
-        "lag": partition.lag(),
+        "lag": backlog.records,
         "behind_seconds": seconds,
         "behind": span(seconds),
     })
 }
 
-fn group_item(group: &str, (lag, commits): &Measured, sample: Option<(&Measured, Duration)>) -> Value {
+fn group_item(group: &str, lag: &Backlog, sample: Option<(&Backlog, Duration)>) -> Value {
     let mut item = json!({
         "group": group,
         "lag": lag.records(),
         "behind_seconds": lag.seconds(),
         "behind": span(lag.seconds()),
         "partitions": lag.partitions.len(),
-        "partitions_behind": lag.partitions.iter().filter(|partition| partition.lag() > 0).count(),
+        "partitions_behind": lag.partitions.iter().filter(|partition| partition.records > 0).count(),
     });
-    if let Some(((before, commits_before), time)) = sample {
+    if let Some((before, time)) = sample {
         let seconds = time.as_secs_f64().max(0.001);
-        let reads = (commits.iter().sum::<i64>() - commits_before.iter().sum::<i64>()) as f64 / seconds;
-        let writes = (lag.sum(|p| p.end) - before.sum(|p| p.end)) as f64 / seconds;
+        let rate = |of: fn(&PartitionLag) -> i64| {
+            (lag.positions().map(of).sum::<i64>() - before.positions().map(of).sum::<i64>()) as f64 / seconds
+        };
+        let (reads, writes) = (rate(|position| position.committed), rate(|position| position.end));
         let left = catch_up(lag.records(), reads, writes);
         item["reads_per_second"] = json!(reads);
         item["writes_per_second"] = json!(writes);

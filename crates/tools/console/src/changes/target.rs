@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::preview::outdated;
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
-use crate::lag::{groups, measured};
+use crate::lag::{Position, groups, measured};
 use crate::offsets::{EARLIEST, LATEST, find};
 use crate::pages::log_dirs::{LogDir, log_dirs_of, sizes};
 use crate::topology::{Partition, Topology};
@@ -108,7 +108,9 @@ impl<'a> Target<'a> {
         let mut readers = Vec::new();
         for group in measured(self.user, &self.topology, listed, missing).await {
             let own = group.positions.iter().filter(|position| position.topic == self.name);
-            let own: BTreeMap<i32, i64> = own.map(|position| (position.partition, position.next())).collect();
+            // Count as if a share group had finished its records in order.
+            let next = |it: &Position| it.end.zip(it.lag()).map_or(it.oldest(), |(end, lag)| end - lag);
+            let own: BTreeMap<i32, i64> = own.map(|position| (position.partition, next(position))).collect();
             if !own.is_empty() {
                 readers
                     .push(json!({ "group": group.id, "state": group.state, "unread": unread(ranges, &own) }));

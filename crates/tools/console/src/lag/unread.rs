@@ -31,7 +31,7 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
         .map(|position| FetchPosition {
             topic: position.topic.clone(),
             partition: position.partition,
-            offset: position.next(),
+            offset: position.oldest(),
         })
         .collect();
     let known =
@@ -55,7 +55,8 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
                 Err(ClientError::Refused { .. }) => continue,
                 Err(_) => break,
             };
-            let mut cursor = Cursor::new(&wanted.topic.as_str().into(), data, wanted.offset..i64::MAX);
+            let mut cursor =
+                Cursor::new(&wanted.topic.as_str().into(), data, wanted.offset..i64::MAX, user.allowance());
             let first = async move { Some(cursor.next().await?.ok()?.0.timestamp) };
             let first = compute::drive(Box::pin(first)).await.ok().flatten();
             seen.extend(first.map(|timestamp| (wanted, timestamp)));
@@ -69,7 +70,7 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
         let wanted = FetchPosition {
             topic: position.topic.clone(),
             partition: position.partition,
-            offset: position.next(),
+            offset: position.oldest(),
         };
         position.unread_since = dates.get(&wanted).copied();
     }

@@ -147,7 +147,8 @@ impl Reader<'_> {
             let limits = (0, i32::try_from(bytes_left.min(FETCH_BYTES_MAX)).unwrap_or(i32::MAX));
             let data =
                 fetch(&self.user.cluster, leader, self.topology.id(self.name), &position, limits).await?;
-            let mut cursor = Cursor::new(self.name, data, position.offset..quota.offsets.end);
+            let mut cursor =
+                Cursor::new(self.name, data, position.offset..quota.offsets.end, self.user.allowance());
             bytes_left = bytes_left.saturating_sub(cursor.bytes_left());
             while let Some(next) = cursor.next().await {
                 match next {

@@ -82,7 +82,8 @@ pub(super) async fn read<T: Send + 'static>(
         Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => return Err(absent),
         fetched => fetched?,
     };
-    let mut cursor = Cursor::new(&Arc::from(topic.as_str()), data, *offset..offset.saturating_add(1));
+    let mut cursor =
+        Cursor::new(&Arc::from(topic.as_str()), data, *offset..offset.saturating_add(1), user.allowance());
     let decoder = TopicDecoder::new(&user.cluster, topic);
     compute::drive(Box::pin(async move {
         match cursor.next().await {

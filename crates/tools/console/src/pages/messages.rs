@@ -52,8 +52,8 @@ async fn read(user: &User, topic: &Arc<str>, query: &Parameters) -> Result<Page,
         // With several partitions, `-n` would not select the oldest records. The command shows all pages.
         Direction::Forward => consume,
     };
-    let decoder = TopicDecoder::new(&user.cluster, topic);
-    let source = Source { cluster: &user.cluster, topic, topic_id: topology.id(topic), decoder: &decoder };
+    let (decoder, allowance) = (&TopicDecoder::new(&user.cluster, topic), &user.allowance());
+    let source = Source { cluster: &user.cluster, topic, topic_id: topology.id(topic), decoder, allowance };
     let found = PageReader::new(source, &filter, direction, limit).run(ranges, missing).await;
     let mut body = json!({
         "topic": &**topic,

@@ -109,7 +109,7 @@ async fn start(
     };
     let mut missing = Missing::default();
     let (ranges, _) = ranges(user, &topology, topic, &bounds, &mut missing).await;
-    let walk = Walk::new(user.dedicated_client(), (topic, topology.id(topic)), &ranges, direction, missing);
+    let walk = Walk::new(user, (topic, topology.id(topic)), &ranges, direction, missing);
     Ok(Job { walk: Box::new(walk), sink })
 }
 

@@ -25,6 +25,7 @@ use crate::answer::{Failure, describe_error};
 use crate::ask::{BROKER_TIMEOUT, Missing};
 use crate::compute;
 use crate::events::{self, KEEP_ALIVE, KEEP_ALIVE_INTERVAL, event};
+use crate::memory::Allowance;
 use crate::offsets::{LATEST, find};
 use crate::parameters::Parameters;
 use crate::reading::{Cursor, FetchPosition, Filter, TopicDecoder, fetch_many, row};
@@ -44,6 +45,7 @@ struct Tail {
     user: Weak<User>,
     cluster: Arc<Cluster>,
     decoder: TopicDecoder,
+    allowance: Allowance,
     topic: String,
     partition: Option<i32>,
     filter: Filter,
@@ -65,6 +67,7 @@ pub(crate) async fn follow(user: &Arc<User>, topic: &str, query: &Parameters) ->
     let mut tail = Box::new(Tail {
         user: Arc::downgrade(user),
         decoder: TopicDecoder::new(&cluster, topic),
+        allowance: user.allowance().for_tail(),
         cluster,
         topic: topic.to_owned(),
         partition: query.number("partition")?,
@@ -210,7 +213,8 @@ impl Tail {
             return 0;
         }
         let batches = if let Records::Bytes(bytes) = &data.records { bytes.clone() } else { Bytes::new() };
-        let mut cursor = Cursor::new(&self.topic.as_str().into(), data, *next..i64::MAX);
+        let mut cursor =
+            Cursor::new(&self.topic.as_str().into(), data, *next..i64::MAX, self.allowance.clone());
         let mut passed = 0;
         while let Some(item) = cursor.next().await {
             match item {

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use client::{AbortedTransactions, Record};
@@ -10,17 +9,10 @@ use model::{
     BATCH_HEADER_LEN, BatchHeader, Batches, Compression, CompressionError, Records, TimestampType, decompress,
 };
 use protocol::messages::fetch::PartitionData;
-use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::timeout;
 
 use crate::compute;
+use crate::memory::{Allowance, Reservation};
 
-/// Decompressed size above which a batch needs a permit of [`LARGE_BLOCKS`].
-const BLOCK_BYTES: usize = 4 << 20;
-const BLOCK_BYTES_MAX: usize = 64 << 20;
-/// Bounds the large decompressed batches of all users together.
-static LARGE_BLOCKS: Semaphore = Semaphore::const_new(2);
-const LARGE_BLOCK_TIMEOUT: Duration = Duration::from_secs(20);
 /// A header can take two bytes in a batch, but takes 64 in a [`Record`].
 const HEADERS_MAX: usize = 100_000;
 
@@ -34,6 +26,7 @@ pub(crate) struct Cursor {
     batches: Bytes,
     aborted: AbortedTransactions,
     block: Option<Block>,
+    allowance: Allowance,
 }
 
 /// Records that were skipped. The cursor continues after them.
@@ -52,20 +45,25 @@ struct Block {
     records: Bytes,
 }
 
-/// Holds the permit for as long as any record of the batch is in use.
-struct LargeBlock {
+/// Holds the reservation for as long as any record of the batch is in use.
+struct Decompressed {
     bytes: Vec<u8>,
-    _permit: SemaphorePermit<'static>,
+    _reservation: Option<Reservation>,
 }
 
-impl AsRef<[u8]> for LargeBlock {
+impl AsRef<[u8]> for Decompressed {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
     }
 }
 
 impl Cursor {
-    pub(crate) fn new(topic: &Arc<str>, data: PartitionData, offsets: Range<i64>) -> Self {
+    pub(crate) fn new(
+        topic: &Arc<str>,
+        data: PartitionData,
+        offsets: Range<i64>,
+        allowance: Allowance,
+    ) -> Self {
         Self {
             topic: Arc::clone(topic),
             partition: data.partition_index,
@@ -73,6 +71,7 @@ impl Cursor {
             aborted: AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default()),
             batches: if let protocol::Records::Bytes(bytes) = data.records { bytes } else { Bytes::new() },
             block: None,
+            allowance,
         }
     }
 
@@ -113,7 +112,7 @@ impl Cursor {
             self.advance(self.offsets.end);
         } else {
             let packed = batches.slice_ref(batch.get(BATCH_HEADER_LEN..).unwrap_or_default());
-            let block = unpack(header, packed).await;
+            let block = unpack(header, packed, &self.allowance).await;
             self.block = Some(block.map_err(|why| self.skip_batch(&header, &why))?);
         }
         Ok(())
@@ -178,27 +177,31 @@ impl Cursor {
     }
 }
 
-async fn unpack(header: BatchHeader, packed: Bytes) -> Result<Block, String> {
+async fn unpack(header: BatchHeader, packed: Bytes, allowance: &Allowance) -> Result<Block, String> {
     let codec = header.attributes.compression().map_err(|error| error.to_string())?;
     if codec == Compression::None {
         return Ok(Block { header, codec, records: packed });
     }
-    let plain = |limit| {
+    // The size is unknown, so the reservation doubles until the batch fits.
+    let (mut limit, limit_max) = (allowance.covered_bytes, allowance.batch_bytes_max());
+    loop {
+        let reservation = match limit > allowance.covered_bytes {
+            true => Some(allowance.reserve(limit).await.map_err(|failure| failure.to_string())?),
+            false => None,
+        };
         let mut bytes = Vec::new();
-        decompress(codec, &packed, limit, &mut bytes).map(|()| bytes)
-    };
-    let records = match plain(BLOCK_BYTES) {
-        Ok(bytes) => Bytes::from(bytes),
-        Err(CompressionError::TooLarge { .. }) => {
-            let Ok(Ok(permit)) = timeout(LARGE_BLOCK_TIMEOUT, LARGE_BLOCKS.acquire()).await else {
-                return Err("the console is busy with other large batches; try again".to_owned());
-            };
-            let bytes = plain(BLOCK_BYTES_MAX).map_err(|error| format!("{error}; try ottla consume"))?;
-            Bytes::from_owner(LargeBlock { bytes, _permit: permit })
+        match decompress(codec, &packed, limit, &mut bytes) {
+            Ok(()) => {
+                let records = Bytes::from_owner(Decompressed { bytes, _reservation: reservation });
+                return Ok(Block { header, codec, records });
+            }
+            Err(CompressionError::TooLarge { .. }) if limit < limit_max => limit = (2 * limit).min(limit_max),
+            Err(error @ CompressionError::TooLarge { .. }) => {
+                return Err(format!("{error}; try ottla consume"));
+            }
+            Err(error) => return Err(error.to_string()),
         }
-        Err(error) => return Err(error.to_string()),
-    };
-    Ok(Block { header, codec, records })
+    }
 }
 
 #[cfg(test)]
@@ -207,6 +210,14 @@ mod tests {
     use protocol::messages::fetch::AbortedTransaction;
 
     use super::*;
+    use crate::host::SingleBroker;
+    use crate::identity::Holder;
+    use crate::memory::Memory;
+
+    /// Returns an allowance of 32 MiB, in which a batch may have 16 MiB.
+    fn allowance() -> Allowance {
+        Allowance::new(&Memory::new(Arc::new(SingleBroker(64 << 20))), Holder::User("a".to_owned()))
+    }
 
     fn batch(offset: i64, producer: i64, values: &[&str]) -> Vec<u8> {
         let mut batch = BatchBuilder::new().with_base_offset(Offset(offset));
@@ -231,7 +242,7 @@ mod tests {
     }
 
     async fn read(data: PartitionData, offsets: Range<i64>) -> (Vec<String>, i64) {
-        let (mut cursor, mut seen) = (Cursor::new(&"t".into(), data, offsets), Vec::new());
+        let (mut cursor, mut seen) = (Cursor::new(&"t".into(), data, offsets, allowance()), Vec::new());
         while let Some(item) = cursor.next().await {
             seen.push(match item {
                 Ok((record, _)) => {
@@ -274,16 +285,24 @@ mod tests {
         assert_eq!(read(PartitionData::default(), 5..9).await, (Vec::new(), 5));
     }
 
-    #[tokio::test]
-    async fn large_batch_holds_a_permit_while_its_records_are_in_use() {
+    async fn read_zeros(bytes: usize, allowance: &Allowance) -> Result<Record, String> {
         let mut batch = BatchBuilder::new().with_compression(Compression::Zstd, None);
-        batch.push(0, None, Some(&vec![0; BLOCK_BYTES]), &[]);
-        let mut cursor = Cursor::new(&"t".into(), data(&[batch.build().to_vec()]), 0..1);
-        let (record, codec) = cursor.next().await.unwrap().unwrap();
-        drop(cursor);
-        assert_eq!((record.size_bytes(), codec), (BLOCK_BYTES, Compression::Zstd));
-        assert_eq!(LARGE_BLOCKS.available_permits(), 1);
-        drop(record);
-        assert_eq!(LARGE_BLOCKS.available_permits(), 2);
+        batch.push(0, None, Some(&vec![0; bytes]), &[]);
+        let mut cursor = Cursor::new(&"t".into(), data(&[batch.build().to_vec()]), 0..1, allowance.clone());
+        cursor.next().await.unwrap().map(|(record, _)| record).map_err(|unreadable| unreadable.why)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn large_batch_holds_memory_while_its_records_are_in_use() {
+        const LARGE: usize = 9 << 20;
+        let allowance = allowance();
+        assert!(read_zeros(16 << 20, &allowance).await.unwrap_err().contains("try ottla consume"));
+        let held =
+            [read_zeros(LARGE, &allowance).await.unwrap(), read_zeros(LARGE, &allowance).await.unwrap()];
+        assert!(read_zeros(LARGE, &allowance).await.unwrap_err().contains("not enough memory"));
+        assert!(read_zeros(1 << 20, &allowance).await.is_ok());
+        assert!(read_zeros(1 << 20, &allowance.clone().for_tail()).await.is_err());
+        drop(held);
+        assert_eq!(read_zeros(LARGE, &allowance).await.unwrap().size_bytes(), LARGE);
     }
 }

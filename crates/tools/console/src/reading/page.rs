@@ -20,6 +20,7 @@ use super::filter::Filter;
 use super::scope::{Direction, Range};
 use super::shown::{row, row_bytes};
 use crate::ask::Missing;
+use crate::memory::Allowance;
 
 /// Maximum bytes that one search may read or keep.
 const BYTES_MAX: i64 = 64 << 20;
@@ -40,6 +41,7 @@ pub(crate) struct Source<'a> {
     pub(crate) topic: &'a Arc<str>,
     pub(crate) topic_id: Uuid,
     pub(crate) decoder: &'a TopicDecoder,
+    pub(crate) allowance: &'a Allowance,
 }
 
 #[derive(Debug)]
@@ -138,14 +140,14 @@ impl<'a> PageReader<'a> {
 
     /// Scans `range` forward. Also returns whether matches were dropped.
     async fn forward(&self, range: Range, keep: Keep) -> Result<(Part, bool), ClientError> {
-        let Source { cluster, topic, topic_id, decoder } = self.source;
+        let Source { cluster, topic, topic_id, decoder, allowance } = self.source;
         let mut part = Part { range, rows: VecDeque::new(), at: range.low };
         let mut has_dropped = false;
         while part.at < range.high && !keep.is_done(part.rows.len()) && !self.is_over_budget() {
             let wanted =
                 FetchPosition { topic: topic.to_string(), partition: range.partition, offset: part.at };
             let data = fetch(cluster, range.leader, topic_id, &wanted, (0, FETCH_BYTES)).await?;
-            let mut cursor = Cursor::new(topic, data, part.at..range.high);
+            let mut cursor = Cursor::new(topic, data, part.at..range.high, allowance.clone());
             self.bytes_left.fetch_sub(cursor.bytes_left() as i64, Ordering::Relaxed);
             // The budget is checked for each record: a regular expression can be slow, and a batch can be huge.
             while !keep.is_done(part.rows.len()) {

@@ -16,7 +16,9 @@ use super::fetching::{FetchPosition, fetch};
 use super::scope::{Direction, Range};
 use crate::answer::{Failure, describe_error};
 use crate::ask::Missing;
+use crate::memory::Allowance;
 use crate::topology::Topology;
+use crate::user::User;
 
 const FETCH_BYTES: i32 = 1 << 20;
 /// A fetch can be empty while the broker downloads a remote segment. The next one then waits this long.
@@ -34,6 +36,7 @@ pub(crate) struct Walk {
     topic: Arc<str>,
     topic_id: Uuid,
     decoder: TopicDecoder,
+    allowance: Allowance,
     queue: VecDeque<Part>,
     current: Option<(Part, Cursor)>,
     /// Partitions that failed in this round, with the reasons.
@@ -122,18 +125,19 @@ impl Part {
 }
 
 impl Walk {
-    /// `cluster` must have its own connections, because a fetch may wait.
+    /// The walk has its own connections, because a fetch may wait.
     pub(crate) fn new(
-        cluster: Cluster,
+        user: &User,
         (topic, topic_id): (&str, Uuid),
         ranges: &[Range],
         direction: Direction,
         missing: Missing,
     ) -> Self {
-        let cluster = Arc::new(cluster);
+        let cluster = Arc::new(user.dedicated_client());
         let offsets_total = ranges.iter().map(|range| range.high - range.low).sum();
         Self {
             decoder: TopicDecoder::new(&cluster, topic),
+            allowance: user.allowance(),
             cluster,
             topic: topic.into(),
             topic_id,
@@ -212,7 +216,7 @@ impl Walk {
                 }
                 part.window_fetches = part.window_fetches.saturating_add(1);
                 part.empty_fetches += u32::from(!part.window.is_empty());
-                let cursor = Cursor::new(&self.topic, data, part.window.clone());
+                let cursor = Cursor::new(&self.topic, data, part.window.clone(), self.allowance.clone());
                 self.current = Some((part, cursor));
                 Ok(())
             }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use client::admin::{Wait, groups, transactions};
-use client::lag::{self, GroupLag};
+use client::lag::{self, Backlog};
 use client::text::{count, plural, span};
 use client::{ClientError, Cluster, now_ms};
 use model::ErrorCode;
@@ -26,15 +26,15 @@ pub(super) async fn groups(
     let listed = within(timeout, groups::list(cluster, &[])).await?;
     let names: Vec<&str> = listed.iter().map(|group| &*group.group_id).collect();
     let wait = Wait::AtMost(timeout);
-    let lags = lag::measure_with_commits(cluster, &names, wait).await;
+    let lags = lag::backlogs(cluster, &names, wait).await;
     let mut findings = unmeasured(cluster, snapshot, &names, &lags, wait).await;
     let mut active = Vec::new();
     for (group, lag) in listed.iter().zip(lags) {
-        let Some((lag, commits)) = lag.ok().filter(is_far_behind) else { continue };
+        let Some(lag) = lag.ok().filter(is_far_behind) else { continue };
         if &*group.group_state == "Empty" {
             findings.push(finding(checks::GROUP_ABANDONED, &group.group_id, &lag, " and has no members"));
         } else {
-            active.push((&*group.group_id, lag.records(), commits));
+            active.push((&*group.group_id, lag));
         }
     }
     if active.is_empty() {
@@ -43,11 +43,13 @@ pub(super) async fn groups(
     // Old timestamps alone prove nothing: the group may be replaying history at full speed.
     tokio::time::sleep(PROGRESS_WINDOW).await;
     let names: Vec<&str> = active.iter().map(|(name, ..)| *name).collect();
-    let later = lag::measure_with_commits(cluster, &names, wait).await;
-    for ((name, records_before, commits_before), after) in active.iter().zip(later) {
-        let Some((after, commits)) = after.ok().filter(is_far_behind) else { continue };
+    let later = lag::backlogs(cluster, &names, wait).await;
+    for ((name, before), after) in active.iter().zip(later) {
+        let Some(after) = after.ok().filter(is_far_behind) else { continue };
+        let is_unmoved =
+            before.positions().map(|it| it.committed).eq(after.positions().map(|it| it.committed));
         // A share group can finish records while its start offset waits for an earlier one.
-        findings.push(if *commits_before == commits && after.records() >= *records_before {
+        findings.push(if is_unmoved && after.records() >= before.records() {
             finding(checks::GROUP_STALLED, name, &after, " and commits nothing")
         } else {
             finding(checks::GROUP_BEHIND, name, &after, "")
@@ -61,7 +63,7 @@ async fn unmeasured(
     cluster: &Cluster,
     snapshot: &Snapshot,
     names: &[&str],
-    lags: &[Result<(GroupLag, Vec<i64>), ClientError>],
+    lags: &[Result<Backlog, ClientError>],
     wait: Wait,
 ) -> Vec<Finding> {
     let (mut blocked, mut errors) = (Vec::new(), Vec::new());
@@ -83,11 +85,11 @@ async fn unmeasured(
     rules::blocked_groups(snapshot, offsets).into_iter().chain(skipped).collect()
 }
 
-fn is_far_behind((lag, _): &(GroupLag, Vec<i64>)) -> bool {
+fn is_far_behind(lag: &Backlog) -> bool {
     lag.seconds() >= LAG_MAX_S
 }
 
-fn finding(check: &crate::finding::Check, group: &str, lag: &GroupLag, suffix: &str) -> Finding {
+fn finding(check: &crate::finding::Check, group: &str, lag: &Backlog, suffix: &str) -> Finding {
     let records = lag.records().unsigned_abs();
     let noun = if records == 1 { "record" } else { "records" };
     let message =
