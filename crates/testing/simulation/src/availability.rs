@@ -11,6 +11,10 @@ use virtual_os::elapsed;
 use crate::clients::{PRODUCE_VERSION, connect, produce, produce_request, push};
 use crate::convergence;
 use crate::faults::Fault;
+use crate::faults::NetworkFault::{
+    BrokenLink, Firewall, Isolation, OneWayLoss, SilentConnections, SlowLinks,
+};
+use crate::faults::ProcessFault::{Kill, Pause, PowerCut, Stop};
 use crate::plan::Settings;
 use crate::random::pick;
 use crate::world::World;
@@ -20,15 +24,20 @@ const PARTITIONS: i32 = 3;
 /// The 15 s of `docs/reliability.md`, and the time that a probe takes.
 const OUTAGE_MAX: Duration = Duration::from_secs(17);
 const FAULT_TIME: Duration = Duration::from_secs(22);
-const FAULTS: [Fault; 8] = [
-    Fault::Kill,
-    Fault::Stop,
-    Fault::PowerCut,
-    Fault::Pause,
-    Fault::Isolation,
-    Fault::OneWayLoss,
-    Fault::BrokenLink,
-    Fault::SilentConnections,
+/// Below the session timeout, for faults that need not wait for it.
+const SHORT_OUTAGE_MAX: Duration = Duration::from_secs(8);
+const FAULTS: [Fault; 11] = [
+    Fault::Process(Kill),
+    Fault::Process(Stop),
+    Fault::Process(PowerCut),
+    Fault::Process(Pause),
+    Fault::Network(Isolation),
+    Fault::Network(OneWayLoss),
+    Fault::Network(BrokenLink),
+    Fault::Network(Firewall),
+    Fault::Network(Firewall),
+    Fault::Network(SlowLinks),
+    Fault::Network(SilentConnections),
 ];
 
 pub(crate) async fn check(world: &World) {
@@ -47,19 +56,21 @@ pub(crate) async fn check(world: &World) {
 
 /// Writes to all brokers, like a client that always knows the leader.
 async fn probe(world: &World, partition: i32, fault: Fault) {
+    let is_short = matches!(fault, Fault::Process(Kill | Stop) | Fault::Network(SlowLinks));
+    let outage_max = if is_short { SHORT_OUTAGE_MAX } else { OUTAGE_MAX };
     let written_at = Cell::new(elapsed());
     let write_to = async |broker: &i32| {
         let cluster = connect(&[*broker], Duration::from_millis(1_500));
         loop {
             let mut batch = BatchBuilder::new();
-            push(&mut batch, 0, 0, false);
+            push(&mut batch, 0, 0, false, 0);
             let request = produce_request(TOPIC, partition, batch.build());
             if produce(&cluster, BrokerId(*broker), PRODUCE_VERSION, &request).await.is_ok() {
                 written_at.set(elapsed());
             }
             let outage = elapsed() - written_at.get();
             assert!(
-                outage < OUTAGE_MAX,
+                outage < outage_max,
                 "{TOPIC}-{partition} has taken no write for {outage:.1?} of {fault:?}"
             );
             sleep(Duration::from_millis(500)).await;
@@ -69,13 +80,13 @@ async fn probe(world: &World, partition: i32, fault: Fault) {
 }
 
 async fn check_health(world: &World, fault: Fault) {
-    if matches!(fault, Fault::Kill | Fault::PowerCut) {
+    if matches!(fault, Fault::Process(Kill | PowerCut)) {
         sleep(OUTAGE_MAX - Duration::from_secs(2)).await;
-        let running: Vec<i32> =
-            world.nodes.iter().filter(|node| node.process().is_some()).map(|node| node.id).collect();
+        let brokers = world.nodes.iter().filter(|node| world.plan.brokers.contains(&node.id));
+        let running: Vec<i32> = brokers.filter(|node| node.process().is_some()).map(|node| node.id).collect();
         let problems = convergence::problems(&connect(&running, Duration::from_secs(3))).await;
         assert!(
-            running.len() == world.nodes.len() || !problems.unwrap().is_empty(),
+            running == world.plan.brokers || !problems.unwrap().is_empty(),
             "the health checks miss {fault:?}"
         );
     }

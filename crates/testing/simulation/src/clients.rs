@@ -72,10 +72,15 @@ pub(crate) fn new_batch((id, epoch): Identity, sequence: i32) -> BatchBuilder {
 }
 
 /// Adds a record, whose id is in a header because a tombstone has no value.
-pub(crate) fn push(batch: &mut BatchBuilder, id: u64, key: u64, is_tombstone: bool) {
+pub(crate) fn push(batch: &mut BatchBuilder, id: u64, key: u64, is_tombstone: bool, age_ms: i64) {
     let value = vec![id as u8; if one_in(30) { 1_500 } else { rand::random_range(1..300) }];
     let (id, key) = (id.to_be_bytes(), key.to_be_bytes());
-    batch.push(client::now_ms(), Some(&key), (!is_tombstone).then_some(&value), &[("id", Some(&id))]);
+    batch.push(
+        client::now_ms() - age_ms,
+        Some(&key),
+        (!is_tombstone).then_some(&value),
+        &[("id", Some(&id))],
+    );
 }
 
 pub(crate) fn number(bytes: &[u8]) -> u64 {

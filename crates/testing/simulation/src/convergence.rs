@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use client::admin::offsets::{self, OffsetSpec, Wanted};
-use client::{ClientError, Cluster, Topics};
+use client::{ClientError, Cluster, Target, Topics};
 use futures_util::future::join_all;
 use health::{Finding, Severity, Snapshot};
 use model::BrokerId;
+use protocol::diagnostics::DiagnosticsRequest;
 
 use crate::clients::fetch;
 use crate::ledger::{Fetched, Ledger};
@@ -99,7 +100,23 @@ async fn read_whole(
     Ok(whole)
 }
 
-pub(crate) fn resources(world: &World) {
+/// With the clients gone, every broker must have released their memory and sockets.
+pub(crate) async fn resources(world: &World) {
+    let request = DiagnosticsRequest { section: "metrics".into(), ..Default::default() };
+    for broker in &world.plan.brokers {
+        let is_released = async || {
+            let metrics =
+                world.client().cluster().diagnostics(Target::Broker(BrokerId(*broker)), &request).await;
+            let metrics = metrics.map_err(|error| error.to_string())?.unwrap();
+            let lines = str::from_utf8(&metrics).unwrap().lines();
+            let used: Vec<_> = lines.filter(|line| line.starts_with("ottla_memory_used_bytes{")).collect();
+            assert!(!used.is_empty(), "the metrics lack the memory budget");
+            // The followers keep their fetch sessions.
+            let is_idle = used.iter().all(|line| line.ends_with(" 0") || line.contains("fetch_sessions"));
+            if is_idle { Ok(()) } else { Err(format!("{used:?}")) }
+        };
+        eventually(&format!("the memory of broker {broker}"), is_released).await;
+    }
     for node in &world.nodes {
         let sockets = node.process().map_or(0, virtual_os::Process::open_sockets);
         assert!(sockets <= SOCKETS_MAX, "node {} has {sockets} open sockets", node.id);

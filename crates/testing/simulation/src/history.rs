@@ -6,9 +6,11 @@ use std::fmt::{self, Write as _};
 use std::io::Write as _;
 
 use parking_lot::Mutex;
+use tokio::sync::oneshot;
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
+use virtual_os::Machine;
 
 /// Begins a line with a log statement's location, and the number of its events.
 pub(crate) const MARK: &str = "mark ";
@@ -22,6 +24,8 @@ const FRAMES_MAX: usize = 15;
 
 static LINES: Mutex<String> = Mutex::new(String::new());
 static MARKS: Mutex<BTreeMap<(&str, u32), u32>> = Mutex::new(BTreeMap::new());
+/// Who waits for how many more events of which machine.
+static WAITERS: Mutex<Vec<(Machine, u32, oneshot::Sender<()>)>> = Mutex::new(Vec::new());
 
 /// Records all events from now on, and makes any panic end the process.
 pub(crate) fn begin() {
@@ -41,6 +45,22 @@ pub(crate) fn begin() {
 
 pub(crate) fn pass() -> ! {
     end(&format!("{PASSED}{}", virtual_os::elapsed().as_secs()), 0)
+}
+
+/// Resolves when a machine has logged `count` more events above the debug level. Each marks a change of state.
+pub(crate) fn after_events(machine: Machine, count: u32) -> oneshot::Receiver<()> {
+    let (sender, receiver) = oneshot::channel();
+    WAITERS.lock().push((machine, count, sender));
+    receiver
+}
+
+fn count_event(source: Machine) {
+    let is_due = |(machine, count, _): &mut (Machine, u32, _)| {
+        *count -= u32::from(*machine == source);
+        *count == 0
+    };
+    let due: Vec<_> = WAITERS.lock().extract_if(.., is_due).collect();
+    due.into_iter().for_each(|(.., sender)| sender.send(()).unwrap_or_default());
 }
 
 pub(crate) fn contains(text: &str) -> bool {
@@ -81,6 +101,9 @@ impl Subscriber for Recorder {
         let location = (metadata.file().unwrap_or_default(), metadata.line().unwrap_or_default());
         let count = *MARKS.lock().entry(location).and_modify(|count| *count += 1).or_insert(1);
         assert!(count < EVENTS_MAX, "the log is flooded with: {}", line.0);
+        if let Some(process) = virtual_os::current_process().filter(|_| *metadata.level() <= Level::INFO) {
+            count_event(process.machine());
+        }
     }
 
     fn new_span(&self, _: &Attributes<'_>) -> Id {

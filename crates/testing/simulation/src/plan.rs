@@ -35,6 +35,7 @@ impl Plan {
     pub(crate) fn new() -> Self {
         let (brokers, controllers) = pick(&[
             (1..=1, 1..=1),
+            (1..=1, 1..=1),
             (1..=3, 1..=3),
             (1..=3, 1..=3),
             (1..=3, 1..=3),
@@ -44,7 +45,7 @@ impl Plan {
             (1..=4, 3..=5),
         ]);
         let (brokers, controllers): (Vec<i32>, Vec<i32>) = (brokers.collect(), controllers.collect());
-        let checks_availability = brokers.len() == 3 && brokers == controllers && one_in(4);
+        let checks_availability = controllers.len() == 3 && one_in(5);
         let mut tuning = vec![
             ("log.retention.check.interval.ms", pick(&["500", "3000"])),
             ("log.segment.delete.delay.ms", pick(&["0", "1000", "60000"])),
@@ -107,6 +108,7 @@ impl Plan {
             ("ottla.metrics.listener", ""),
             ("ottla.console.listener", "none"),
             ("log.initial.task.delay.ms", "1000"),
+            ("producer.id.expiration.check.interval.ms", "2000"),
             ("log.cleaner.dedupe.buffer.size", "2097152"),
             ("group.initial.rebalance.delay.ms", "100"),
             ("group.share.record.lock.duration.ms", "15000"),

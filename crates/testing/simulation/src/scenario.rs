@@ -49,7 +49,7 @@ async fn play(world: Rc<World>) {
     step("convergence", convergence::cluster(&world)).await;
     step("reading the replicas", convergence::logs(&world)).await;
     step("the final checks", join_all(final_checks)).await;
-    convergence::resources(&world);
+    convergence::resources(&world).await;
 }
 
 async fn step<T>(name: &str, work: impl Future<Output = T>) -> T {

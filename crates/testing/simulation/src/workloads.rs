@@ -48,7 +48,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         metadata::topics if one_in(4);
         metadata::settings if one_in(4);
         quorum::prepare if world.plan.quorum != Quorum::Static;
-        administration::undelete if one_in(5);
+        administration::undelete if one_in(4);
         administration::moves if !world.plan.checks_availability && one_in(3);
     }
     info!(workloads = ?chosen.iter().map(|(name, _)| name).collect::<Vec<_>>());

@@ -28,6 +28,7 @@ pub(crate) struct World {
     pub(crate) phase: Cell<Phase>,
     /// How far the wall clock is behind the latest time that it has shown.
     pub(crate) clock_lag_ms: Cell<i64>,
+    pub(crate) has_lost_disk: Cell<bool>,
     next_id: Cell<u64>,
 }
 
@@ -49,6 +50,7 @@ impl World {
             ledgers: RefCell::default(),
             phase: Cell::new(Phase::Setup),
             clock_lag_ms: Cell::new(0),
+            has_lost_disk: Cell::new(false),
             next_id: Cell::new(0),
         }
     }

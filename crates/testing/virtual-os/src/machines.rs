@@ -44,8 +44,11 @@ impl State {
     }
 
     /// Decides whether a packet arrives.
-    pub(crate) fn passes(&mut self, from: MachineId, to: MachineId) -> bool {
-        self.links.get(&(from, to)).is_none_or(|link| self.random.below(100) >= link.loss)
+    pub(crate) fn passes(&mut self, from: MachineId, to: MachineId, port: u16) -> bool {
+        let Some(link) = self.links.get(&(from, to)) else { return true };
+        let is_blocked =
+            link.blocked_ports.is_some_and(|(lowest, highest)| (lowest..=highest).contains(&port));
+        !is_blocked && self.random.below(100) >= link.loss
     }
 
     pub(crate) fn latency(&mut self, from: MachineId, to: Ipv4Addr) -> Duration {

@@ -101,6 +101,8 @@ pub struct Link {
     pub loss: u8,
     /// Added to the base latency.
     pub delay: Duration,
+    /// The lowest and highest port to which a firewall drops all packets. The sender's own listeners still answer.
+    pub blocked_ports: Option<(u16, u16)>,
 }
 
 pub(crate) struct Descriptor {

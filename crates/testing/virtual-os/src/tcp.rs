@@ -172,14 +172,15 @@ impl State {
         let Some(socket) = self.sockets.get_mut(&fd) else { return };
         socket.is_transmitting = false;
         let (from, address, is_silenced) = (socket.machine, *socket.remote.ip(), socket.is_silenced);
-        let is_retry = socket.stalled_since.is_some();
+        let (is_retry, ports) = (socket.stalled_since.is_some(), (socket.local.port(), socket.remote.port()));
         let peer = match socket.phase {
             Phase::Connected { peer } => Some(peer),
             Phase::Connecting => None,
             Phase::New | Phase::Listening { .. } | Phase::Failed => return,
         };
-        let reached = self.machine_at(from, address).filter(|to| !is_silenced && self.passes(from, *to));
-        let answering = reached.filter(|to| self.passes(*to, from));
+        let reached =
+            self.machine_at(from, address).filter(|to| !is_silenced && self.passes(from, *to, ports.1));
+        let answering = reached.filter(|to| self.passes(*to, from, ports.0));
         let is_accepted = match (peer, answering) {
             (None, Some(to)) => self.establish(fd, to),
             // Without acknowledgements, only the first data arrives.

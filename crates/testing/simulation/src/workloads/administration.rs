@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use client::admin::balancing::{self, NodeChange, Throttle};
-use client::admin::{deleted_topics, partitions, topic_by_id};
+use client::admin::{deleted_topics, partitions, topic_by_id, topics};
 use client::{ClientError, Cluster, Topics};
 use model::BrokerId;
 use protocol::messages::alter_replica_log_dirs::{
@@ -89,7 +89,11 @@ async fn move_something(world: &World, cluster: &Cluster) -> Result<(), ClientEr
     let broker = pick(&partition.replicas);
     let spare =
         world.plan.brokers.iter().find(|broker| **broker > 3 && !world.plan.controllers.contains(broker));
-    match rand::random_range(0..7) {
+    match rand::random_range(0..8) {
+        // A mistake, which must be refused.
+        7 if name.starts_with("__") => {
+            drop(topics::add_partitions(cluster, &[(name, 3, Vec::new())], false).await?);
+        }
         0 | 1 => {
             let replicas = shuffled(world.plan.brokers.clone())[..world.plan.replicas()].to_vec();
             info!("{name}-{} moves to {replicas:?}", partition.index);

@@ -73,7 +73,7 @@ async fn change_topic(cluster: &Cluster, name: &str, expected: &mut Expected) ->
             .1?;
     } else {
         let mut batch = BatchBuilder::new();
-        push(&mut batch, 0, 0, false);
+        push(&mut batch, 0, 0, false, 0);
         produce(
             cluster,
             cluster.leader(name, 0).await?,

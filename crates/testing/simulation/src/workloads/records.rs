@@ -23,6 +23,8 @@ use crate::world::{World, eventually};
 
 /// The most that a broker can recognize as retries.
 const IN_FLIGHT_MAX: usize = 5;
+/// The age of some producers' timestamps: above the expiry of producer state, and below the default retention.
+const OLD_MS: i64 = 2 * 86_400_000;
 
 pub(super) async fn plain(world: Rc<World>) -> Workload {
     let ledger = world.create_ledger("plain", Policy::KeepAll, restorable()).await;
@@ -137,6 +139,8 @@ impl<'a> Producer<'a> {
 
     fn add_batch(&mut self) {
         let mut batch = new_batch(self.identity, self.sequence);
+        let age_ms =
+            if self.ledger.policy == Policy::KeepAll && self.identity.0 % 3 == 0 { OLD_MS } else { 0 };
         let ids: Vec<u64> = (0..rand::random_range(1..=4)).map(|_| self.world.new_id()).collect();
         for id in ids.iter().copied() {
             // Keys fall out of use, so that a tombstone often stays the last word.
@@ -144,7 +148,7 @@ impl<'a> Producer<'a> {
             let key = if is_compacted { id / 100 * 4 + rand::random_range(0..12) } else { id };
             let is_tombstone = is_compacted && one_in(3);
             self.ledger.send(self.partition, id, Sent { key, is_tombstone, transaction: None });
-            push(&mut batch, id, key, is_tombstone);
+            push(&mut batch, id, key, is_tombstone, age_ms);
         }
         self.sequence += batch.records_count();
         self.window.push_back((produce_request(self.ledger.topic, self.partition, batch.build()), ids));

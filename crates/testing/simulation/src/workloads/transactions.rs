@@ -238,7 +238,7 @@ impl<'a> Producer<'a> {
             id,
             Sent { key: id, is_tombstone: false, transaction: Some(transaction) },
         );
-        push(&mut batch, id, id, false);
+        push(&mut batch, id, id, false, 0);
         let request = ProduceRequest {
             transactional_id: Some(self.id.as_str().into()),
             ..produce_request(topic, partition, batch.build())

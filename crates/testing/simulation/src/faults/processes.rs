@@ -1,0 +1,124 @@
+//! Kills, stops, pauses and power cuts.
+
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+use tracing::info;
+use virtual_os::{Process, elapsed};
+
+use super::disks::Loss;
+use crate::disk::Operation;
+use crate::history;
+use crate::nodes::Node;
+use crate::random::{one_in, pause, pick};
+use crate::world::World;
+
+/// Time in which a node must have exited after SIGTERM.
+const STOP_TIME_MAX: Duration = Duration::from_secs(120);
+const RARE_MOMENT_WAIT_MAX: Duration = Duration::from_secs(4);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ProcessFault {
+    Kill,
+    Stop,
+    Pause,
+    PowerCut,
+    /// At a rare moment, as are all below.
+    TimedPowerCut,
+    PowerCutOfAll,
+    /// A node returns, and loses its power while it recovers or catches up. So may the others.
+    PowerCutInRecovery,
+    /// One node is down. Then all others are, and it returns with only some of them, of which one may have lost its disk.
+    Rotation,
+    /// Two nodes return with each other's address.
+    SwappedAddresses,
+}
+
+use ProcessFault::*;
+
+impl ProcessFault {
+    pub(super) const ALL: [Self; 9] = [
+        Kill,
+        Stop,
+        Pause,
+        PowerCut,
+        TimedPowerCut,
+        PowerCutOfAll,
+        PowerCutInRecovery,
+        Rotation,
+        SwappedAddresses,
+    ];
+    /// Every run has one of these.
+    pub(super) const SEVERE: [Self; 4] = [TimedPowerCut, PowerCutOfAll, PowerCutInRecovery, Rotation];
+
+    pub(super) fn nodes_max(self) -> usize {
+        match self {
+            PowerCutOfAll | Rotation => usize::MAX,
+            PowerCutInRecovery => pick(&[1, usize::MAX]),
+            SwappedAddresses => 2,
+            Kill | Stop | Pause | PowerCut | TimedPowerCut => 1,
+        }
+    }
+
+    pub(super) async fn strike(self, world: &World, nodes: &[&Node], duration: Duration) {
+        let (node, last) = (nodes[0], nodes[nodes.len() - 1]);
+        match self {
+            Kill => node.kill(),
+            Stop => stop(node).await,
+            Pause => node.process().into_iter().for_each(Process::pause),
+            PowerCut => node.cut_power(),
+            TimedPowerCut | PowerCutOfAll => cut_at_rare_moment(nodes, 3).await,
+            PowerCutInRecovery => {
+                pick(&[Node::kill, Node::cut_power])(node);
+                sleep(duration).await;
+                node.start();
+                cut_at_rare_moment(nodes, 30).await;
+            }
+            Rotation => {
+                let loss =
+                    (nodes.len() > 1 && one_in(2)).then(|| Loss::prepare(world, last, !one_in(3))).flatten();
+                node.cut_power();
+                sleep(duration).await;
+                cut_at_rare_moment(&nodes[nodes.len().min(2) - 1..], 3).await;
+                loss.into_iter().for_each(|loss| loss.apply(last));
+            }
+            SwappedAddresses => {
+                nodes.iter().for_each(|node| node.cut_power());
+                node.machine.swap_addresses(last.machine);
+            }
+        }
+        if nodes.len() > 2 && (self == Rotation || one_in(2)) {
+            pause(0..=1_000).await;
+            nodes.iter().filter(|node| node.id != nodes[1].id).for_each(|node| node.start());
+            return pause(3_000..=14_000).await;
+        }
+        sleep(if nodes.len() == world.nodes.len() { duration / 4 } else { duration }).await;
+        node.process().into_iter().for_each(Process::resume);
+    }
+}
+
+async fn stop(node: &Node) {
+    node.request_stop();
+    let deadline = elapsed() + STOP_TIME_MAX;
+    while node.process().is_some() {
+        assert!(elapsed() < deadline, "node {} does not stop", node.id);
+        pause(50..=100).await;
+        node.reap();
+    }
+}
+
+/// Cuts the power of `nodes` after one of the first node's next `count` log events, or disk operations of a kind.
+async fn cut_at_rare_moment(nodes: &[&Node], count: u32) {
+    use Operation::*;
+    let (node, count) = (nodes[0], rand::random_range(1..=count));
+    if one_in(2) {
+        let operation = pick(&[Create, Remove, Rename, Resize, SyncDir, SyncFile]);
+        let moment = node.disk.borrow().after(operation, count);
+        drop(timeout(RARE_MOMENT_WAIT_MAX, moment).await);
+    } else {
+        drop(timeout(RARE_MOMENT_WAIT_MAX, history::after_events(node.machine, count)).await);
+        pause(0..=pick(&[0, 20, 500])).await;
+    }
+    info!("power is cut");
+    nodes.iter().for_each(|node| node.cut_power());
+}
