@@ -11,8 +11,8 @@ use model::ErrorCode;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::ask::Missing;
 use crate::identity::Refusal;
+use crate::missing::Missing;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 

@@ -15,7 +15,8 @@ use protocol::messages::offset_fetch::{
 };
 
 use crate::answer::describe_error;
-use crate::ask::{Missing, all, each, each_on};
+use crate::ask::{all, each, each_on};
+use crate::missing::Missing;
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::Topology;
 use crate::user::User;

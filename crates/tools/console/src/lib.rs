@@ -32,6 +32,7 @@ mod identity;
 mod lag;
 mod lag_timestamps;
 mod memory;
+mod missing;
 mod offsets;
 mod options;
 mod pages;

@@ -6,7 +6,8 @@ use client::admin::offsets;
 use model::{BrokerId, ErrorCode};
 
 use crate::answer::describe_error;
-use crate::ask::{Missing, each};
+use crate::ask::each;
+use crate::missing::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 

@@ -9,9 +9,10 @@ use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
 use crate::answer::describe_error;
-use crate::ask::{BROKER_TIMEOUT, Missing};
+use crate::ask::BROKER_TIMEOUT;
 use crate::compute;
 use crate::lag::Group;
+use crate::missing::Missing;
 use crate::user::User;
 
 /// Asks the brokers for a section, and returns each one's report or the reason why there is none.

@@ -243,7 +243,7 @@ impl Console {
             "version": self.options.version,
             "broker": self.options.advertised,
         });
-        Page::new(body, "", crate::ask::Missing::default())
+        Page::new(body, "", crate::missing::Missing::default())
     }
 }
 

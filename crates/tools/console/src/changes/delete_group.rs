@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use super::permission::Permission;
 use super::preview::{Preview, applied, outdated};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::lag::{Listed, SHARE, groups, measured};
+use crate::missing::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 

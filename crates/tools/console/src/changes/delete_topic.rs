@@ -13,7 +13,8 @@ use super::permission::Permission;
 use super::preview::{Preview, applied, outdated};
 use super::target::Target;
 use crate::answer::{Failure, Page};
-use crate::ask::{BROKER_TIMEOUT, Missing};
+use crate::ask::BROKER_TIMEOUT;
+use crate::missing::Missing;
 use crate::offsets::LATEST;
 use crate::user::User;
 

@@ -12,7 +12,7 @@ use super::permission::Permission;
 use super::preview::{Preview, applied};
 use super::target::{Target, has_policy, records};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::user::User;
 
 #[derive(Debug, Deserialize)]

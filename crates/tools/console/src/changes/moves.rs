@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::controller::{balancing_report, from_controller, mode_json};
+use crate::missing::Missing;
 use crate::pages::log_dirs::{log_dirs_of, sizes};
 use crate::user::User;
 

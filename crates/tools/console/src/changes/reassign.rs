@@ -17,9 +17,9 @@ use super::permission::Permission;
 use super::preview::{Preview, applied, outdated};
 use super::target::{Target, join, partitions_operand};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::command::all_of;
 use crate::controller::balancing_report;
+use crate::missing::Missing;
 use crate::pages::log_dirs::LogDir;
 use crate::user::User;
 

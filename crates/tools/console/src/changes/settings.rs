@@ -14,8 +14,8 @@ use super::permission::Permission;
 use super::preview::{Preview, applied, outdated};
 use super::target::{Settings, Target};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::command::all_of;
+use crate::missing::Missing;
 use crate::user::User;
 
 /// Maximum number of keys in one change. A topic has fewer.

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use super::preview::outdated;
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::lag::{Position, groups, measured};
+use crate::missing::Missing;
 use crate::offsets::{EARLIEST, LATEST, find};
 use crate::pages::log_dirs::{LogDir, log_dirs_of, sizes};
 use crate::topology::{Partition, Topology};

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use super::permission::Permission;
 use super::preview::{Preview, applied};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::controller::from_controller;
+use crate::missing::Missing;
 use crate::user::User;
 
 const ACTION: &str = "restore the topic";

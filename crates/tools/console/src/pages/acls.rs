@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::user::User;
 
 /// One ACL, in the form that the page displays and submits.

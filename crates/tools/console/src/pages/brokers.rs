@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use super::configs::{Resource, configs};
 use super::log_dirs::{LogDir, log_dirs};
 use crate::answer::{Failure, Page, refused};
-use crate::ask::Missing;
 use crate::controller::{balancing_report, mode_json};
+use crate::missing::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 

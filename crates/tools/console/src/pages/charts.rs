@@ -10,8 +10,8 @@ use serde_json::json;
 
 use super::brokers::described;
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::compute;
+use crate::missing::Missing;
 use crate::parameters::Parameters;
 use crate::recorded::reports;
 use crate::topology::Topology;

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::answer::{Failure, Page, refused};
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::user::User;
 
 const TIMEOUT_MS: i32 = 10_000;

@@ -15,8 +15,9 @@ use serde_json::{Value, json};
 
 use super::share_groups;
 use crate::answer::{Failure, Page, refused};
-use crate::ask::{Missing, each};
+use crate::ask::each;
 use crate::lag::{Group, Position, SHARE, groups, positions};
+use crate::missing::Missing;
 use crate::recorded::lag_curves;
 use crate::topology::Topology;
 use crate::user::User;

@@ -18,8 +18,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::skew::{Load, RECENT_MINUTES, loads};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::compute;
+use crate::missing::Missing;
 use crate::reading::{Cursor, FetchPosition, TopicDecoder, fetch, row};
 use crate::topology::Topology;
 use crate::user::User;

@@ -9,7 +9,8 @@ use protocol::messages::describe_log_dirs::{
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page, describe_error};
-use crate::ask::{Missing, all};
+use crate::ask::all;
+use crate::missing::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 

@@ -10,8 +10,8 @@ use model::{ErrorCode, Uuid};
 use tokio::sync::Semaphore;
 
 use crate::answer::{Failure, Page, attachment};
-use crate::ask::Missing;
 use crate::compute;
+use crate::missing::Missing;
 use crate::reading::{
     Cursor, FetchPosition, Message, Scope, TopicDecoder, check_exportable, fetch, full, write_json,
 };

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::compute;
+use crate::missing::Missing;
 use crate::parameters::Parameters;
 use crate::reading::{Direction, Filter, PageReader, Range, Scope, Source, TopicDecoder, ranges};
 use crate::topology::Topology;

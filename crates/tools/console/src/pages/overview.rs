@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 
 use super::log_dirs::{LogDir, log_dirs, sizes};
 use crate::answer::{Failure, Page};
-use crate::ask::{BROKER_TIMEOUT, Missing};
+use crate::ask::BROKER_TIMEOUT;
 use crate::lag::{committed, groups};
+use crate::missing::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 

@@ -15,8 +15,8 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::compute;
+use crate::missing::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::answer::{Failure, Page};
-use crate::ask::{BROKER_TIMEOUT, Missing};
+use crate::ask::BROKER_TIMEOUT;
+use crate::missing::Missing;
 use crate::user::User;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {

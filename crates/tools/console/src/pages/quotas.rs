@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::command::{Command, all_of};
+use crate::missing::Missing;
 use crate::user::User;
 
 const DEFAULT: &str = "default";

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::message;
 use super::produce::{choose_partition, write};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::reading::FetchPosition;
 use crate::user::User;
 

@@ -13,9 +13,10 @@ use serde_json::json;
 
 use super::groups::find as find_group;
 use crate::answer::{Failure, Page, describe_error};
-use crate::ask::{Missing, each};
+use crate::ask::each;
 use crate::command::{Command, all_of};
 use crate::lag::{Group, SHARE};
+use crate::missing::Missing;
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::Topology;
 use crate::user::User;

@@ -10,9 +10,9 @@ use serde_json::{Map, Value, json};
 
 use super::configs::{Resource, configs};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::command::{Command, all_of};
 use crate::compute;
+use crate::missing::Missing;
 use crate::parameters::Parameters;
 use crate::user::User;
 

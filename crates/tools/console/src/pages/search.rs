@@ -18,8 +18,8 @@ use query::{Bounds, Query};
 use serde_json::json;
 
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::compute;
+use crate::missing::Missing;
 use crate::parameters::Parameters;
 use crate::reading::{Direction, Filter, Scope, Walk, ranges};
 use crate::topology::Topology;

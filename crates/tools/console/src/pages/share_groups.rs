@@ -8,8 +8,9 @@ use protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGrou
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page};
-use crate::ask::{Missing, each};
+use crate::ask::each;
 use crate::lag::{Listed, SHARE, groups, share_offsets};
+use crate::missing::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 

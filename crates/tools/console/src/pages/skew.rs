@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::log_dirs::{log_dirs_of, sizes};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::offsets::{EARLIEST, LATEST, find};
 use crate::topology::Topology;
 use crate::user::User;

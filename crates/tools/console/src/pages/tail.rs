@@ -22,10 +22,11 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::answer::{Failure, describe_error};
-use crate::ask::{BROKER_TIMEOUT, Missing};
+use crate::ask::BROKER_TIMEOUT;
 use crate::compute;
 use crate::events::{self, KEEP_ALIVE, KEEP_ALIVE_INTERVAL, event};
 use crate::memory::Allowance;
+use crate::missing::Missing;
 use crate::offsets::{LATEST, find};
 use crate::parameters::Parameters;
 use crate::reading::{Cursor, FetchPosition, Filter, TopicDecoder, fetch_many, row};

@@ -10,7 +10,8 @@ use protocol::messages::list_transactions::ListTransactionsRequest;
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page, describe_error};
-use crate::ask::{Missing, all, each};
+use crate::ask::{all, each};
+use crate::missing::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 

@@ -10,8 +10,8 @@ use client::admin::users::describe_named;
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::command::all_of;
+use crate::missing::Missing;
 use crate::pages::quotas::quotas;
 use crate::user::User;
 

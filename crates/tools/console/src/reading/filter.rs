@@ -9,8 +9,8 @@ use serde_json::value::RawValue;
 
 use super::decoding::{JSON_BYTES_MAX, Message};
 use crate::answer::Failure;
-use crate::ask::Missing;
 use crate::command::Command;
+use crate::missing::Missing;
 use crate::parameters::Parameters;
 
 const PARAMETERS: [&str; 8] = ["text", "filter", "key", "value", "header", "field", "since", "until"];

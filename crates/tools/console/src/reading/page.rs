@@ -19,8 +19,8 @@ use super::fetching::{FetchPosition, fetch};
 use super::filter::Filter;
 use super::scope::{Direction, Range};
 use super::shown::{row, row_bytes};
-use crate::ask::Missing;
 use crate::memory::Allowance;
+use crate::missing::Missing;
 
 /// Maximum bytes that one search may read or keep.
 const BYTES_MAX: i64 = 64 << 20;

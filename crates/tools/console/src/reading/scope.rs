@@ -5,8 +5,8 @@ use model::BrokerId;
 use query::Bounds;
 
 use crate::answer::Failure;
-use crate::ask::Missing;
 use crate::command::Command;
+use crate::missing::Missing;
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::parameters::Parameters;
 use crate::topology::Topology;

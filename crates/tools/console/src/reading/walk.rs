@@ -15,8 +15,8 @@ use super::decoding::{Message, TopicDecoder};
 use super::fetching::{FetchPosition, fetch};
 use super::scope::{Direction, Range};
 use crate::answer::{Failure, describe_error};
-use crate::ask::Missing;
 use crate::memory::Allowance;
+use crate::missing::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 

@@ -9,8 +9,8 @@ use serde_json::json;
 
 use super::{Rule, words};
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
 use crate::command::Command;
+use crate::missing::Missing;
 use crate::user::User;
 
 /// Maximum number of ACLs per request.

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::sink::{Format, Sink, UPDATE_BYTES};
 use crate::answer::Failure;
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::reading::{
     CSV_HEADER, Direction, Filter, Message, check_exportable, row, row_bytes, write_csv, write_json,
 };

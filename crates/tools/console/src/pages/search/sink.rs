@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::answer::Failure;
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::reading::Message;
 
 /// Amount of output at which an update is sent before its time.

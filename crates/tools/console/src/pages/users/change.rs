@@ -8,7 +8,7 @@ use serde_json::json;
 use supervisor::Task;
 
 use crate::answer::{Failure, Page};
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::password::Password;
 use crate::user::User;
 

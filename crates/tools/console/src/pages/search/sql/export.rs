@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::run::{Run, row_bytes};
 use crate::answer::Failure;
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::pages::search::matches::is_exportable;
 use crate::pages::search::sink::{Format, Sink, UPDATE_BYTES};
 use crate::reading::{Message, write_json};

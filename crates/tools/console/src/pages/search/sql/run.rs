@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use query::{Execution, ExecutionError, Query, Row};
 
 use crate::answer::Failure;
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::reading::{Message, is_within_query_limit};
 
 /// A query and its execution, which is gone once it has finished or failed.

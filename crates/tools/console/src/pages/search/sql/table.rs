@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::run::{Run, row_bytes};
 use crate::answer::Failure;
-use crate::ask::Missing;
+use crate::missing::Missing;
 use crate::pages::search::sink::Sink;
 use crate::reading::Message;
 use crate::text::shown;
