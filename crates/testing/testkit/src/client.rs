@@ -45,8 +45,8 @@ impl Client {
             connections: HashMap::new(),
             leaders: HashMap::new(),
             // Random rather than from InitProducerId: producing must work without a controller, and a cluster that was restored
-            // from a backup may hand out an ID twice.
-            producer_id: (RandomState::new().hash_one(0) >> 1).cast_signed(),
+            // from a backup may hand out an ID twice. It leaves room for the offset that `ottla import` adds.
+            producer_id: (RandomState::new().hash_one(0) >> 2).cast_signed(),
             sequences: HashMap::new(),
         }
     }
