@@ -110,7 +110,7 @@ fn unavailable_share_coordinator_hides_no_other_lag() {
     let mut client = cluster.client();
     client.produce("jobs", 0, RawBatch::of(&["a", "b", "c"], 1));
     client.commit_offset("billing", "jobs", 0, 1);
-    cluster.ottla(&["share", "seek", "packers", "jobs", "--to", "start"]).succeeds();
+    cluster.ottla(&["share", "seek", "packers", "jobs", "--to", "start", "--yes"]).succeeds();
     cluster.stop(3);
 
     wait::until("the metrics have the partitions of the other share coordinator", || {

@@ -81,7 +81,11 @@ async fn read_whole(
     for wanted in wanted {
         bounds.push(offsets::list(cluster, &[wanted], false).await?.remove(0).1?.offset);
     }
-    let (start, end) = (bounds[0], bounds[1]);
+    let (mut start, end) = (bounds[0], bounds[1]);
+    if ledger.may_shrink(index) {
+        // A former leader keeps a deletion that it had not replicated.
+        start = start.max(fetch(cluster, replica, (ledger.topic, index), end).await?.log_start_offset);
+    }
     let mut whole = fetch(cluster, replica, (ledger.topic, index), start).await?;
     while whole.offsets.end < end {
         let part = fetch(cluster, replica, (ledger.topic, index), whole.offsets.end).await?;

@@ -79,9 +79,9 @@ fn gaps_count_as_compaction_without_a_recovery_point() {
         let fs = disk();
         let log = log_at(&fs, &config, &[3, 4, 9, 17, 18]);
         let bytes = contents(&log, Offset(3), 1 << 20);
-        let image = fs.crash(1);
+        let (start, image) = (log.log_start_offset(), fs.crash(1));
         let (log, report) = reopen(&image, &config, NOTHING_KNOWN);
-        assert_eq!((log.log_start_offset(), log.log_end_offset()), (Offset(3), Offset(19)));
+        assert_eq!((log.log_start_offset(), log.log_end_offset()), (start, Offset(19)));
         assert_eq!((contents(&log, Offset(3), 1 << 20), report.bytes_cut), (bytes.clone(), 0));
         assert_eq!(strays(&image), Vec::<String>::new());
 
