@@ -30,7 +30,7 @@ mod tiered;
 mod undeleted;
 mod unreadable;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -334,7 +334,7 @@ impl LogManager {
     /// checks whether there is space for records again. Call this every second while
     /// [`Self::refuses_records`] is true. Slow.
     pub fn make_room(&self) {
-        self.kept.lock().clear();
+        self.kept.lock().release_deleted();
         self.remove_deleted();
         self.remove_old_files(Monotonic(i64::MAX));
         let refusing = self.dirs.iter().chain(&self.metadata_dir).filter(|dir| dir.refuses_records());
@@ -345,9 +345,11 @@ impl LogManager {
     /// removed. Too slow for a serving thread.
     pub fn remove_deleted(&self) -> usize {
         self.finish_deletions();
-        let deleted = std::mem::take(&mut *self.deleted.lock());
-        let (kept, doomed): (Vec<PathBuf>, _) = deleted.into_iter().partition(|path| self.is_kept(path));
-        self.deleted.lock().extend(kept);
+        // The kept ones stay listed throughout, because a restore may be searching for them.
+        let listed = self.deleted.lock().clone();
+        let released: HashSet<PathBuf> = listed.into_iter().filter(|path| !self.is_kept(path)).collect();
+        let doomed: Vec<PathBuf> =
+            self.deleted.lock().extract_if(.., |path| released.contains(path)).collect();
         let mut removed = 0;
         for path in doomed {
             match self.fs.remove_dir_all(&path) {

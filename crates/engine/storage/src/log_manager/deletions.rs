@@ -18,10 +18,12 @@ use super::{DELETE_SUFFIX, Entry, FutureLog, LogManager, State};
 pub(super) struct Deletions(Mutex<HashMap<TopicPartition, Vec<Arc<Deletion>>>>);
 
 #[derive(Debug)]
-struct Deletion {
+pub(super) struct Deletion {
     entry: Arc<Entry>,
     /// The log's future log, if it was moving to another directory.
     future: Mutex<Option<Arc<FutureLog>>>,
+    /// The new path, until the first thread that has synced the rename lists it in [`LogManager::deleted`].
+    renamed: Mutex<Option<PathBuf>>,
 }
 
 impl LogManager {
@@ -31,7 +33,11 @@ impl LogManager {
         let mut deletions = self.deletions.0.lock();
         let Some(entry) = self.logs.lock().remove(partition) else { return false };
         let future = Mutex::new(self.futures.lock().remove(partition));
-        deletions.entry(partition.clone()).or_default().push(Arc::new(Deletion { entry, future }));
+        deletions.entry(partition.clone()).or_default().push(Arc::new(Deletion {
+            entry,
+            future,
+            renamed: Mutex::default(),
+        }));
         true
     }
 
@@ -46,47 +52,56 @@ impl LogManager {
     /// Like [`Self::finish_deletions`], for these partitions only. `own` is the entry whose state the caller
     /// has locked; it is skipped, since it may have been deleted too.
     pub(super) fn finish_deletions_of(&self, partitions: &[TopicPartition], own: Option<&Arc<Entry>>) {
-        let mut by_dir: HashMap<PathBuf, Vec<PathBuf>> = HashMap::new();
+        let mut by_dir: HashMap<PathBuf, Vec<Arc<Deletion>>> = HashMap::new();
         let mut done = Vec::new();
         for partition in partitions {
-            let mut found = self.deletions.0.lock().get(partition).cloned().unwrap_or_default();
-            found.retain(|deletion| own.is_none_or(|own| !Arc::ptr_eq(own, &deletion.entry)));
+            let found = self.rename_deleted(partition, own);
             for deletion in &found {
-                let renamed = self.rename_deleted_log(partition, deletion);
-                by_dir.entry(deletion.entry.dir.path().to_owned()).or_default().extend(renamed);
+                by_dir.entry(deletion.entry.dir.path().to_owned()).or_default().push(Arc::clone(deletion));
             }
             done.push((partition, found));
         }
-        for (dir, renamed) in by_dir {
-            match self.fs.sync_dir(&dir) {
-                Ok(()) => self.deleted.lock().extend(renamed),
-                // The next startup removes or quarantines them.
-                Err(error) => {
-                    tracing::warn!(log_dir = %dir.display(), logs = renamed.len(), %error, "failed to sync a log directory; its deleted logs stay on disk until the next start");
-                }
+        for (dir, mut deletions) in by_dir {
+            if let Err(error) = self.fs.sync_dir(&dir) {
+                tracing::warn!(log_dir = %dir.display(), logs = deletions.len(), %error, "failed to sync a log directory; its deleted logs stay on disk until the next start");
+                // A restore must find them. The next startup removes or quarantines the others.
+                deletions.retain(|it| it.renamed.lock().clone().is_some_and(|path| self.is_kept(&path)));
             }
+            self.deleted.lock().extend(deletions.iter().filter_map(|it| it.renamed.lock().take()));
         }
         // Forget the deletions only after the sync. A thread that creates a log with the same name meanwhile,
         // possibly in another directory, then syncs this directory first.
         done.iter().for_each(|(partition, done)| self.deletions.forget(partition, done));
     }
 
-    /// Renames a deleted log's directory, without syncing. Returns the new path if any files remain.
-    fn rename_deleted_log(&self, partition: &TopicPartition, deletion: &Deletion) -> Option<PathBuf> {
+    /// Renames the logs of the partition's pending deletions other than `own`, and returns those deletions.
+    pub(super) fn rename_deleted(
+        &self,
+        partition: &TopicPartition,
+        own: Option<&Arc<Entry>>,
+    ) -> Vec<Arc<Deletion>> {
+        let mut found = self.deletions.0.lock().get(partition).cloned().unwrap_or_default();
+        found.retain(|deletion| own.is_none_or(|own| !Arc::ptr_eq(own, &deletion.entry)));
+        found.iter().for_each(|deletion| self.rename_deleted_log(partition, deletion));
+        found
+    }
+
+    /// Renames a deleted log's directory, without syncing.
+    fn rename_deleted_log(&self, partition: &TopicPartition, deletion: &Deletion) {
         if let Some(future) = deletion.future.lock().take() {
             self.rename_future_for_deletion(&future);
         }
         // Another thread that is handling the same deletion holds this lock until it is done.
         let mut state = deletion.entry.state.lock();
         if matches!(*state, State::Gone) {
-            return None;
+            return;
         }
         let rename_for_deletion =
             self.close_and_rename(&deletion.entry, &mut state, partition, Uuid::ZERO, DELETE_SUFFIX);
-        rename_for_deletion.unwrap_or_else(|error| {
-            tracing::warn!(%partition, %error, "failed to rename a log for deletion");
-            None
-        })
+        match rename_for_deletion {
+            Ok(renamed) => *deletion.renamed.lock() = renamed,
+            Err(error) => tracing::warn!(%partition, %error, "failed to rename a log for deletion"),
+        }
     }
 }
 

@@ -8,7 +8,7 @@
 //! The log cannot be opened until its files are found, or a new empty log would be mistaken for the complete
 //! one.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use model::{Millis, Offset, TopicPartition, Uuid};
 
 use super::log_dir::{LogDir, LogOffsets};
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, State, dir_name};
-use crate::checkpoint::load_text;
+use crate::checkpoint::{TextFileError, load_text};
 use crate::fs::{Open, remove_if_exists};
 use crate::moved_dir::rename_dir;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
@@ -29,6 +29,9 @@ const NOTE: &str = "deleted-log";
 /// to. It has its own directory.
 const NEVER_CREATED: &str = "never-begun";
 
+/// The log directory and the path of a deleted log, and the offsets in its note.
+type DeletedLog = (Arc<LogDir>, PathBuf, Option<LogOffsets>);
+
 /// Deleted topics that can still be restored.
 #[derive(Debug, Default)]
 pub(super) struct RestorableTopics {
@@ -36,11 +39,15 @@ pub(super) struct RestorableTopics {
     topics: HashMap<Uuid, Option<BTreeSet<i32>>>,
     /// Partitions without files that are not yet recorded on disk.
     unpersisted: HashMap<Uuid, Vec<TopicPartition>>,
+    /// The topics that are being restored, and have not been deleted again since.
+    restoring: HashSet<Uuid>,
 }
 
 impl RestorableTopics {
-    pub(super) fn clear(&mut self) {
-        *self = Self::default();
+    /// Keeps only the topics that are being restored.
+    pub(super) fn release_deleted(&mut self) {
+        self.topics.retain(|id, _| self.restoring.contains(id));
+        self.unpersisted.retain(|id, _| self.restoring.contains(id));
     }
 }
 
@@ -48,7 +55,9 @@ impl LogManager {
     /// Keeps the files of this deleted topic so that it can be restored. They are still removed if the disk
     /// fills up.
     pub fn keep_deleted(&self, topic_id: Uuid) {
-        self.kept.lock().topics.entry(topic_id).or_default();
+        let mut kept = self.kept.lock();
+        kept.topics.entry(topic_id).or_default();
+        kept.restoring.remove(&topic_id);
     }
 
     /// Records that these partitions of a topic being deleted never had files here, so they are restored
@@ -110,12 +119,15 @@ impl LogManager {
         self.kept.lock().topics.remove(&topic_id);
     }
 
-    /// Returns whether this directory of a deleted log must be kept.
+    /// Returns whether this directory of a deleted log must be kept. One that cannot be read may belong to any topic.
     pub(super) fn is_kept(&self, dir: &Path) -> bool {
         let kept = self.kept.lock();
         let is_kept = |id: Uuid| kept.topics.contains_key(&id);
-        !kept.topics.is_empty()
-            && load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)).is_ok_and(|id| id.is_some_and(is_kept))
+        !kept.topics.is_empty() && self.topic_id_in(dir).map_or(true, |id| id.is_some_and(is_kept))
+    }
+
+    fn topic_id_in(&self, dir: &Path) -> Result<Option<Uuid>, TextFileError> {
+        unless_malformed(load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)))
     }
 
     /// Makes the journaled records of a restorable log durable in its own files, before the journal forgets them.
@@ -181,7 +193,9 @@ impl LogManager {
     /// [`Self::retry_unreadable`] searches for their files and places those without any in
     /// [`Uuid::LOST_DIR`]. The files are kept until then.
     pub fn schedule_restore(&self, partitions: &[TopicPartition], topic_id: Uuid) {
-        self.keep_deleted(topic_id);
+        let mut kept = self.kept.lock();
+        kept.topics.entry(topic_id).or_default();
+        kept.restoring.insert(topic_id);
         self.unreadable.schedule_restore(partitions, topic_id);
     }
 
@@ -194,19 +208,27 @@ impl LogManager {
     /// Finds a deleted log's files and restores the log. Returns false if there are none.
     ///
     /// # Errors
-    /// The OS error. The call may be retried.
+    /// The OS error, or a directory is offline. The call may be retried.
     pub(super) fn restore_deleted(
         &self,
         partition: &TopicPartition,
         topic_id: Uuid,
     ) -> Result<bool, LogManagerError> {
+        // It may have the only copy, or a newer one than the others.
+        if let Some(dir) = self.dirs.iter().find(|dir| dir.is_offline()) {
+            return Err(LogManagerError::Offline { dir: dir.path().to_owned() });
+        }
+        if self.dir_of(partition).is_some_and(|dir| !self.fs.exists(&dir)) {
+            // An earlier search opened this empty log just after the topic was deleted again.
+            self.delete_later(partition);
+        }
         self.finish_deletions_of(std::slice::from_ref(partition), None);
         let known = self.logs.lock().get(partition).cloned();
         if let Some(entry) = known {
             // An earlier process ended after the rename.
             return self.is_of(&entry.dir, partition, topic_id);
         }
-        let Some((dir, path, offsets)) = self.find_deleted(partition, topic_id) else {
+        let Some((dir, path, offsets)) = self.find_deleted(partition, topic_id)? else {
             return Ok(self.was_never_created(partition, topic_id));
         };
         dir.forget_durably(&*self.fs, partition)?;
@@ -227,12 +249,12 @@ impl LogManager {
         Ok(true)
     }
 
-    /// Returns the directory of this partition's most recently deleted log, and the offsets in its note.
+    /// Returns this partition's most recently deleted log.
     fn find_deleted(
         &self,
         partition: &TopicPartition,
         topic_id: Uuid,
-    ) -> Option<(Arc<LogDir>, PathBuf, Option<LogOffsets>)> {
+    ) -> Result<Option<DeletedLog>, TextFileError> {
         let name = dir_name(partition);
         let is_of_name = |path: &&PathBuf| {
             let found =
@@ -242,23 +264,26 @@ impl LogManager {
         };
         let mut candidates: Vec<PathBuf> = self.deleted.lock().iter().filter(is_of_name).cloned().collect();
         candidates.retain(|path| !self.fs.exists(&path.join(NEVER_CREATED)));
-        let found = candidates.into_iter().filter_map(|path| {
-            let id = load_topic_id(&*self.fs, &path.join(PARTITION_METADATA)).ok()?;
-            let dir = self.dirs.iter().find(|dir| Some(dir.path()) == path.parent() && !dir.is_offline())?;
-            let note = load_text(&*self.fs, &path.join(NOTE)).ok()?.and_then(|note| parse(&note));
+        let mut found = Vec::new();
+        for path in candidates {
+            let Some(dir) = self.dirs.iter().find(|dir| Some(dir.path()) == path.parent()) else { continue };
+            if self.topic_id_in(&path)? != Some(topic_id) {
+                continue;
+            }
+            let note =
+                unless_malformed(load_text(&*self.fs, &path.join(NOTE)))?.and_then(|note| parse(&note));
             let is_its_own = match &note {
                 Some((noted, _)) => noted == partition,
                 None => path
                     .file_name()
                     .is_some_and(|found| found.to_string_lossy().starts_with(&format!("{name}."))),
             };
-            (id == Some(topic_id) && is_its_own)
-                .then(|| (Arc::clone(dir), path, note.map(|(_, offsets)| offsets)))
-        });
+            found.extend(is_its_own.then(|| (Arc::clone(dir), path, note.map(|(_, offsets)| offsets))));
+        }
         // A replica that moved away and back has left older directories too.
-        found.max_by_key(|(.., offsets)| {
+        Ok(found.into_iter().max_by_key(|(.., offsets)| {
             offsets.as_ref().map(|offsets| (offsets.high_watermark, offsets.recovery_point))
-        })
+        }))
     }
 
     /// Tries to restore a log and returns whether it succeeded. A log that was found is opened next; a
@@ -271,9 +296,11 @@ impl LogManager {
                 return false;
             }
         };
-        if self.unreadable.record_search(partition, topic_id, found) {
-            self.release_deleted(topic_id);
+        let mut kept = self.kept.lock();
+        if self.unreadable.record_search(partition, topic_id, found) && kept.restoring.remove(&topic_id) {
+            kept.topics.remove(&topic_id);
         }
+        drop(kept);
         if !found {
             tracing::error!(%partition, "failed to restore a log of a deleted topic: its files are no longer on this broker");
             self.placed.lock().push(LogPlacement {
@@ -284,6 +311,11 @@ impl LogManager {
         }
         found
     }
+}
+
+/// Treats a torn file as absent. An I/O error proves nothing.
+fn unless_malformed<T>(loaded: Result<Option<T>, TextFileError>) -> Result<Option<T>, TextFileError> {
+    if matches!(loaded, Err(TextFileError::Malformed { .. })) { Ok(None) } else { loaded }
 }
 
 fn parse(note: &str) -> Option<(TopicPartition, LogOffsets)> {

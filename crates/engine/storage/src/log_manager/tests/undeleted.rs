@@ -42,6 +42,7 @@ fn restored_log_keeps_its_records_and_start_offset() {
                 logs = open(&fs.crash_of_process(), &["/a", "/b"]);
             }
             logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+            logs.make_room();
             assert_eq!(logs.remove_deleted(), 0, "its files are needed");
             let early = logs.get_or_create(&tp, id(7), LogConfig::default(), NOW);
             assert!(matches!(early, Err(LogManagerError::Unreadable { .. })), "nothing new in its place");
@@ -52,6 +53,56 @@ fn restored_log_keeps_its_records_and_start_offset() {
             assert!(!logs.has_unreadable());
         }
     }
+}
+
+#[test]
+fn log_in_an_offline_directory_is_restored_once_that_is_back() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = deleted(&fs, &tp);
+    logs.dirs()[0].take_offline(&std::io::Error::other("gone"));
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    assert_eq!(retention_scan(&logs), [], "the log is not reported as lost");
+    drop(logs);
+
+    let logs = open(&fs.crash_of_process(), &["/a", "/b"]);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    retention_scan(&logs);
+    assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_end_offset(), Offset(3));
+}
+
+#[test]
+fn topic_that_is_deleted_again_during_its_restore_keeps_its_files() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = deleted(&fs, &tp);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    // The second deletion begins while the search runs, and reaches the log once that is open.
+    let known = |_: &TopicPartition| {
+        logs.keep_deleted(id(7));
+        Some((id(7), LogConfig::default()))
+    };
+    logs.retry_unreadable(&known, NOW);
+    assert!(logs.delete_later(&tp));
+    assert_eq!(logs.remove_deleted(), 0);
+    // A search that has lost the race creates an empty log.
+    create(&logs, &tp, 7);
+
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    retention_scan(&logs);
+    assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_end_offset(), Offset(3));
+}
+
+#[test]
+fn log_is_restored_while_another_thread_syncs_its_deletion() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = deleted(&fs, &tp);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    retention_scan(&logs);
+    logs.keep_deleted(id(7));
+    assert!(logs.delete_later(&tp));
+    // The first thread has renamed the log, and has yet to sync and list it.
+    logs.rename_deleted(&tp, None);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    assert_eq!(retention_scan(&logs), [logs.dirs()[0].id()]);
 }
 
 #[test]
