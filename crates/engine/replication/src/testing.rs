@@ -37,9 +37,12 @@ impl TopicConfigs for Cluster {
     }
 }
 
+/// The only broker that is fenced.
+pub(crate) const FENCED: BrokerId = BrokerId(99);
+
 impl Brokers for Cluster {
-    fn is_eligible(&self, _: BrokerId, _: BrokerEpoch) -> bool {
-        true
+    fn is_eligible(&self, id: BrokerId, _: BrokerEpoch) -> bool {
+        id != FENCED
     }
 }
 

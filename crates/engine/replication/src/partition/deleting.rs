@@ -86,7 +86,7 @@ impl Partition {
         open.log.lock().is_ok_and(|log| open.log.durable_start(log.earliest_offset()) < log.earliest_offset())
     }
 
-    /// Waits until no live replica has records below `offset`, and returns the low watermark.
+    /// Waits until the [low watermark](Self::low_watermark) has reached `offset`, and returns it.
     ///
     /// # Errors
     /// `TimedOut`, or this broker is no longer the leader.
@@ -115,8 +115,8 @@ impl Partition {
         }
     }
 
-    /// Returns the low watermark: the smallest durable log start offset among the live replicas. It is −1 until all
-    /// of them have reported theirs.
+    /// Returns the low watermark: the smallest durable log start offset among the replicas that are live or can be elected.
+    /// It is −1 until all of them have reported theirs.
     #[must_use]
     pub fn low_watermark(&self) -> Option<Offset> {
         self.low_watermark_of(&self.lock())
@@ -126,7 +126,61 @@ impl Partition {
         let open = state.open.as_ref()?;
         let own = open.log.durable_start(open.log.lock().ok()?.earliest_offset());
         let followers = open.leader().map(Leader::isr)?.followers().iter();
-        let live = followers.filter(|follower| self.host.brokers.is_eligible(follower.id, BrokerEpoch(-1)));
-        Some(live.map(|follower| follower.log_start_offset).fold(own, Offset::min))
+        let may_lead = |id| state.image.isr.contains(&id) || state.image.elr.contains(&id);
+        let awaited =
+            followers.filter(|it| may_lead(it.id) || self.host.brokers.is_eligible(it.id, BrokerEpoch(-1)));
+        Some(awaited.map(|follower| follower.log_start_offset).fold(own, Offset::min))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metadata::PartitionImage;
+    use model::{BatchBuilder, BrokerId, TopicPartition};
+    use storage::log::LogConfig;
+    use storage::sim_fs::SimFs;
+    use storage::validate::{ValidationRules, validate};
+
+    use super::*;
+    use crate::partition::{ReadRequest, ReplicaState};
+    use crate::testing::{FENCED, NOW, TOPIC_ID, host, log_manager};
+
+    /// Returns a leader that is alone in its ISR, and has deleted its only record.
+    fn trimmed(follower: BrokerId, elr: Vec<BrokerId>) -> Arc<Partition> {
+        let (config, me) = (LogConfig { flush_messages: i64::MAX, ..LogConfig::default() }, BrokerId(1));
+        let image = PartitionImage {
+            replicas: vec![me, follower],
+            isr: vec![me],
+            elr,
+            leader: Some(me),
+            ..Default::default()
+        };
+        let mut batch = BatchBuilder::new();
+        batch.push(NOW.0, None, Some(b"x"), &[]);
+        let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
+        let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&SimFs::new()), &config));
+        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+        partition.append_as_leader(&batch, false, NOW).unwrap();
+        assert_eq!(partition.delete_records(None, NOW).unwrap(), Offset(1));
+        Partition::store_log_starts([&partition]).unwrap();
+        partition
+    }
+
+    #[test]
+    fn deletion_waits_for_a_fenced_replica_only_if_that_can_be_elected() {
+        assert_eq!(trimmed(FENCED, Vec::new()).low_watermark(), Some(Offset(1)));
+        assert_eq!(trimmed(FENCED, vec![FENCED]).low_watermark(), Some(Offset::NONE));
+    }
+
+    #[test]
+    fn follower_joins_the_isr_only_with_the_deletion() {
+        let (id, end) = (BrokerId(2), Offset(1));
+        let partition = trimmed(id, Vec::new());
+        for (log_start_offset, joins) in [(Offset(0), false), (end, true)] {
+            let replica =
+                ReplicaState { id, broker_epoch: BrokerEpoch(1), log_start_offset, durable_end: end };
+            partition.read_for_replica(replica, ReadRequest::by_leader(end, 1), NOW).unwrap();
+            assert_eq!(partition.isr_proposal().is_some(), joins);
+        }
     }
 }

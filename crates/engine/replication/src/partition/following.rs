@@ -213,7 +213,7 @@ impl Partition {
         let open = self.open_mut(&mut state)?;
         let log = open.log.lock()?;
         let offset = truncation_offset(&*log, diverging);
-        let end_before = log.log_end_offset();
+        let (start_before, end_before) = (log.earliest_offset(), log.log_end_offset());
         drop(log);
         if self.discard_if_incomplete(open, diverging, offset, now)? {
             limit(open, Offset(0));
@@ -222,7 +222,7 @@ impl Partition {
         let end = open.log.truncate_to(offset).map_err(|error| failed(&open.log, error))?;
         let high_watermark = open.high_watermark();
         tracing::info!(partition = %self.id, %leader_epoch, from = %end_before, to = %end, "truncated a log that diverged from the leader's");
-        if end < high_watermark {
+        if end.max(start_before) < high_watermark {
             tracing::warn!(partition = %self.id, %high_watermark, to = %end, "truncated committed records after an unclean leader election");
         }
         limit(open, end);

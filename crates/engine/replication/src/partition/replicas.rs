@@ -81,6 +81,8 @@ impl Partition {
         if !is_member && !is_eligible_leader {
             diverging = check_empty_replica(&mut log, open.high_watermark(), replica, request).or(diverging);
         }
+        // A follower that could be elected before it has stored a deletion would undo it.
+        let has_deletions = replica.log_start_offset.max(Offset(0)) >= log.earliest_offset();
         drop(log);
         if let Some(read) = diverging {
             return Ok(read);
@@ -96,7 +98,9 @@ impl Partition {
             log_start_offset: replica.log_start_offset,
             broker_epoch: replica.broker_epoch,
             is_eligible: is_member
-                || !is_excluded && self.host.brokers.is_eligible(replica.id, replica.broker_epoch),
+                || has_deletions
+                    && !is_excluded
+                    && self.host.brokers.is_eligible(replica.id, replica.broker_epoch),
             is_throttled,
             now: (self.host.monotonic_clock)(),
         };
