@@ -29,7 +29,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{ErrorCode, LeaderEpoch, Millis, Offset};
+use model::{BatchHeader, ErrorCode, LeaderEpoch, Millis, Offset};
 use network::compute::{JobOptions, Lane};
 use network::connection::Reply;
 use network::response::Response;
@@ -129,7 +129,7 @@ async fn first_stage(
     response.responses.iter_mut().for_each(|topic| topic.name = topic.name.as_str().into());
     let resources = (entries > INLINE_ENTRIES_MAX).then(|| Arc::clone(&context.resources));
     let muted_for = context.charge_appended();
-    let response = Box::pin(wait(context, response, pending, Instant::now() + timeout));
+    let response = Box::pin(wait(context, service, response, pending, Instant::now() + timeout));
     let Some(resources) = resources else { return Reply::Overlapping { response, muted_for } };
     // It must not wait for response memory: the responses queued behind it may be what holds that.
     let job = resources.offload(JobOptions { lane: Lane::Heavy, needs_response_memory: false }, response);
@@ -139,12 +139,13 @@ async fn first_stage(
 /// Stage 2: waits until the appended records are committed.
 async fn wait(
     context: RequestContext,
+    service: Arc<crate::Records>,
     mut response: ProduceResponse,
     pending: Vec<Pending>,
     deadline: Instant,
 ) -> Option<Response> {
     let _wait = context.node.metrics.waiting.begin(Operation::Produce);
-    for Pending { topic, index, partition, end } in pending {
+    for Pending { topic, index, partition, end, topic_key, batch } in pending {
         let waited = partition.wait_while_leading(end, deadline).await;
         partition.counters.time_produce(context.stamp.received.elapsed());
         let slot =
@@ -152,6 +153,10 @@ async fn wait(
         if let (Err(error), Some(slot)) = (waited, slot) {
             let index = slot.index;
             *slot = failed(index, error.error_code());
+            // This broker may truncate the batch and lead again before the producer's next one arrives.
+            if let (ErrorCode::NotLeaderOrFollower, Some(batch)) = (error.error_code(), batch) {
+                service.postponed.record((topic_key, index), &batch, error.error_code(), clock::monotonic());
+            }
         }
     }
     fill_endpoints(&context, &mut response);
@@ -165,6 +170,9 @@ struct Pending {
     partition: Arc<Partition>,
     /// The leader epoch in which they were appended, and the offset after them.
     end: (LeaderEpoch, Offset),
+    topic_key: u64,
+    /// `None` unless the producer is idempotent.
+    batch: Option<BatchHeader>,
 }
 
 /// The state that a request carries from one batch to the next.
@@ -214,6 +222,8 @@ async fn append_all(
                         index,
                         partition,
                         end,
+                        topic_key,
+                        batch: ordering::sequenced(&partition_data),
                     }));
                     response
                 }

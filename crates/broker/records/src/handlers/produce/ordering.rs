@@ -87,9 +87,14 @@ pub(super) fn record(service: &crate::Records, topic_key: u64, data: &PartitionP
     if error_code == 0 && !service.postponed.has_any() {
         return;
     }
-    let Records::Bytes(bytes) = &data.records else { return };
-    if let Some(batch) = BatchHeader::parse(bytes).ok().filter(BatchHeader::has_producer_id) {
+    if let Some(batch) = sequenced(data) {
         let error = ErrorCode::from_code(error_code);
         service.postponed.record((topic_key, data.index), &batch, error, clock::monotonic());
     }
+}
+
+/// Returns the batch's header if it has a sequence number.
+pub(super) fn sequenced(data: &PartitionProduceData) -> Option<BatchHeader> {
+    let Records::Bytes(bytes) = &data.records else { return None };
+    BatchHeader::parse(bytes).ok().filter(BatchHeader::has_producer_id)
 }
