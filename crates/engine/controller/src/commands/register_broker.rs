@@ -25,7 +25,7 @@ use super::change_node_state::decommissioned_message;
 use super::restored_broker::{is_last_resort, is_outdated};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::{PartitionChange, change_all, image_with};
+use crate::partition_change::{PartitionChange, change_all, image_with, is_locating_log};
 
 #[derive(Clone, Debug)]
 pub struct BrokerRegistration {
@@ -168,7 +168,9 @@ fn is_second_process(registered: &BrokerImage, broker: &BrokerRegistration) -> b
 fn has_acknowledged_records(change: &PartitionChange<'_>, broker: &BrokerRegistration) -> bool {
     let partition = change.before();
     let directory = partition.directory(broker.id).filter(|directory| !directory.is_reserved());
-    let has_its_log = directory.is_some_and(|directory| broker.log_dirs.contains(&directory));
+    // A replica of a restored topic leads only if it finds its files.
+    let has_its_log = directory.is_some_and(|directory| broker.log_dirs.contains(&directory))
+        || is_locating_log(partition, broker.id);
     partition.replicas.len() == 1 || change.rules().acks_are_durable && has_its_log
 }
 

@@ -119,8 +119,12 @@ fn a_broker_that_was_restored_while_a_topic_was_deleted_does_not_lead_it() {
 
 #[test]
 fn an_undeleted_topic_gets_a_leader_although_all_replicas_crash_before_its_first_election() {
-    for mut world in [World::of("kept", &[1, 2]), World::with_elr("kept", &[1, 2])] {
-        let topic_id = world.image.topic("kept").unwrap().id;
+    for (name, create) in ["kept", "kept.cached"]
+        .into_iter()
+        .flat_map(|name| [World::of, World::with_elr].map(|create| (name, create)))
+    {
+        let mut world = create(name, &[1, 2]);
+        let topic_id = world.image.topic(name).unwrap().id;
         world
             .run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id]))
             .remove(0)
@@ -135,7 +139,10 @@ fn an_undeleted_topic_gets_a_leader_although_all_replicas_crash_before_its_first
                 assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id.into()), &[assignment])
             });
         }
-        world.elect_automatically(&[(1, 0, 10), (2, 0, 10)]);
-        assert!(world.image.topic("kept").unwrap().partitions[0].leader.is_some());
+        // Only replicas that acknowledge from their page cache need an unclean election.
+        if name.contains("cached") {
+            world.elect_automatically(&[(1, 0, 10), (2, 0, 10)]);
+        }
+        assert!(world.image.topic(name).unwrap().partitions[0].leader.is_some(), "{name}");
     }
 }
