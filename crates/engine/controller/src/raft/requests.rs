@@ -11,6 +11,7 @@ use protocol::Message as _;
 use protocol::quorum::{
     Hello, HelloAnswer, Listener, QuorumRequest, QuorumResponse, SnapshotRequest, SnapshotResponse, kind,
 };
+use supervisor::Task;
 
 use super::RaftNode;
 use super::entry_batch::term;
@@ -204,7 +205,10 @@ impl RaftNode {
             }
             self.admit(other);
         }
-        let is_initialized = self.raft.is_initialized().await.map_err(failed)?;
+        // openraft logs an error if the call is cancelled, as this request is when its connection closes.
+        let raft = self.raft.clone();
+        let asking = Task::isolated("raft-hello").spawn(async move { raft.is_initialized().await });
+        let is_initialized = asking.await.map_err(failed)?.map_err(failed)?;
         let leader = self.raft.metrics().borrow_watched().current_leader;
         let leader = leader.filter(|_| !self.is_isolated());
         let leader_listeners = |leader: ReplicaKey| {

@@ -11,7 +11,7 @@ use model::compression::DECOMPRESSED_BYTES_MAX;
 use model::record::RecordError;
 use model::{
     BATCH_HEADER_LEN, BatchError, BatchHeader, Batches, Compression, CompressionError, ControlRecordType,
-    EndTxnMarker, Offset, Records, TransactionMarker, decompress,
+    EndTxnMarker, ErrorCode, Offset, Records, TransactionMarker, decompress,
 };
 use supervisor::Task;
 use timebase::Now;
@@ -65,7 +65,10 @@ impl<S: Shard> Load<S> {
             Ok(loaded) => loaded,
             Err(LoadError::Overtaken) => return,
             Err(error) => {
-                tracing::error!(topic, partition, %error, "failed to load the coordinator");
+                // The partition learns of a new leader before the coordinator does.
+                if !matches!(error, LoadError::Read(WriteError(ErrorCode::NotLeaderOrFollower))) {
+                    tracing::error!(topic, partition, %error, "failed to load the coordinator");
+                }
                 self.slot.load_failed(self.number);
                 return;
             }
