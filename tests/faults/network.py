@@ -7,6 +7,7 @@ A stall's length never fails the run. The seed fixes the random faults, but not 
 """
 
 import argparse
+import faulthandler
 import random
 import signal
 import subprocess
@@ -192,7 +193,11 @@ def run_workloads(cluster: RoutedCluster, inject: Callable[[workloads.Run], obje
     finally:
         run.stop.set()
         print(", ".join(f"{what}: {count}" for what, count in sorted(run.counts.copy().items())), flush=True)
-    until(lambda: not any(thread.is_alive() for thread in threads), 240, "every client has stopped")
+    try:
+        until(lambda: not any(thread.is_alive() for thread in threads), 240, "every client has stopped")
+    except TimeoutError as error:
+        faulthandler.dump_traceback()
+        return [*anomalies, str(error)]
     for workload in load:
         anomalies += workload.anomalies()
     check_running(cluster)
