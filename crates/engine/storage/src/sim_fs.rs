@@ -58,6 +58,12 @@ impl SimFs {
         Self::over(self.disk.lock().crash(Dice(seed)))
     }
 
+    /// Returns the image after a power loss that no unsynced change survives.
+    #[must_use]
+    pub fn only_synced(&self) -> Self {
+        Self::over(self.disk.lock().crash(Dice::LOSING))
+    }
+
     /// Returns the image after a process crash without a reboot, which has all writes.
     #[must_use]
     pub fn crash_of_process(&self) -> Self {

@@ -1,8 +1,10 @@
-//! Checks that writes resume while a fault lasts, and that the health checks report a node that is gone.
+//! Checks that writes resume while a fault lasts, that it harms no other node, and that the health checks report a node that is gone.
 
 use std::cell::Cell;
 use std::time::Duration;
 
+use client::Topics;
+use client::admin::quorum;
 use futures_util::future::{join_all, select_all};
 use model::{BatchBuilder, BrokerId};
 use tokio::time::sleep;
@@ -23,7 +25,7 @@ const TOPIC: &str = "probes";
 const PARTITIONS: i32 = 3;
 /// The 15 s of `docs/reliability.md`, and the time that a probe takes.
 const OUTAGE_MAX: Duration = Duration::from_secs(17);
-const FAULT_TIME: Duration = Duration::from_secs(22);
+const FAULT_TIME: Duration = Duration::from_secs(20);
 /// Below the session timeout, for faults that need not wait for it.
 const SHORT_OUTAGE_MAX: Duration = Duration::from_secs(8);
 const FAULTS: [Fault; 11] = [
@@ -42,13 +44,14 @@ const FAULTS: [Fault; 11] = [
 
 pub(crate) async fn check(world: &World) {
     world.create_topic(TOPIC, PARTITIONS, Settings::new()).await;
-    for _ in 0..2 {
+    for _ in 0..4 {
         convergence::cluster(world).await;
         let fault = pick(&FAULTS);
         let probes = (0..PARTITIONS).map(|partition| Box::pin(probe(world, partition, fault)));
         let faulty = async { tokio::join!(fault.inject(world, FAULT_TIME), check_health(world, fault)) };
         tokio::select! {
             _ = faulty => {}
+            _ = join_all(world.plan.brokers.iter().map(|broker| watch(world, *broker, fault))) => {}
             _ = select_all(probes) => {}
         }
     }
@@ -77,6 +80,28 @@ async fn probe(world: &World, partition: i32, fault: Fault) {
         }
     };
     join_all(world.plan.brokers.iter().map(write_to)).await;
+}
+
+/// A fault of one node fences at most one broker. Slow links and silent connections fence none, and slow links cause no election.
+async fn watch(world: &World, broker: i32, fault: Fault) {
+    let fenced_max = usize::from(!matches!(fault, Fault::Network(SlowLinks | SilentConnections)));
+    let (cluster, mut first_epoch) = (connect(&[broker], Duration::from_secs(2)), None);
+    loop {
+        if let Ok(metadata) = cluster.metadata(Topics::None).await {
+            let fenced = world.plan.brokers.len() - metadata.brokers.len();
+            assert!(fenced <= fenced_max, "{fault:?} has fenced {fenced} brokers");
+        }
+        if fault == Fault::Network(SlowLinks)
+            && let Ok((state, _)) = quorum::describe(&cluster).await
+        {
+            assert_eq!(
+                *first_epoch.get_or_insert(state.leader_epoch),
+                state.leader_epoch,
+                "the quorum's epoch"
+            );
+        }
+        sleep(Duration::from_secs(1)).await;
+    }
 }
 
 async fn check_health(world: &World, fault: Fault) {

@@ -27,7 +27,7 @@ pub(crate) struct Client {
 
 impl Client {
     pub(crate) fn new(brokers: &[i32]) -> Self {
-        Self { brokers: brokers.to_vec(), cluster: RefCell::new(connect(brokers, millis(2_000..=6_000))) }
+        Self { brokers: brokers.to_vec(), cluster: RefCell::new(connect(brokers, millis(1_600..=3_000))) }
     }
 
     pub(crate) fn cluster(&self) -> Arc<Cluster> {
@@ -37,8 +37,8 @@ impl Client {
     /// Backs off after an error, and drops the connections and metadata.
     pub(crate) async fn recover(&self, operation: &str, error: &ClientError) {
         debug!("{operation} failed: {error}");
-        pause(50..=700).await;
-        self.cluster.replace(connect(&self.brokers, millis(2_000..=6_000)));
+        pause(50..=400).await;
+        self.cluster.replace(connect(&self.brokers, millis(1_600..=3_000)));
     }
 
     /// Repeats an operation until it succeeds.

@@ -74,7 +74,8 @@ impl Disk {
     }
 
     pub(crate) fn after_power_cut(&self) -> Self {
-        Self::over(self.fs.crash(rand::random()), self.identity).with_new_boot_id()
+        let fs = if one_in(2) { self.fs.only_synced() } else { self.fs.crash(rand::random()) };
+        Self::over(fs, self.identity).with_new_boot_id()
     }
 
     /// Returns a backup of the files.

@@ -18,7 +18,7 @@ pub(crate) use network::NetworkFault;
 pub(crate) use processes::ProcessFault;
 
 use crate::nodes::Node;
-use crate::random::{millis, one_in, pause, pick, shuffled};
+use crate::random::{millis, one_in, pick, shuffled};
 use crate::world::World;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,14 +36,15 @@ pub(crate) async fn inject(world: &World) {
     let all = all.chain(NetworkFault::ALL.map(Fault::Network)).chain([Fault::ClockStep, Fault::StoreErrors]);
     let rarity = pick(&[3, 8]);
     let mut chosen: Vec<Fault> = all.filter(|fault| fault.applies_to(world) && one_in(rarity)).collect();
-    chosen.push(Fault::Process(pick(&ProcessFault::SEVERE)));
+    chosen.extend([0, 1].map(|_| Fault::Process(pick(&ProcessFault::SEVERE))));
     info!(faults = ?chosen);
-    let (end, pause_max) = (elapsed() + millis(20_000..=45_000), pick(&[1_500, 5_000]));
+    let (end, longest_ms) = (elapsed() + millis(30_000..=50_000), pick(&[1_500, 5_000, 10_000]));
     let series = async |_| {
         while elapsed() < end {
-            let duration = pick(&[millis(0..=500), millis(500..=4_000), millis(4_000..=14_000)]);
+            let duration =
+                pick(&[millis(0..=500), millis(0..=longest_ms), millis(longest_ms / 2..=longest_ms)]);
             pick(&chosen).inject(world, duration).await;
-            pause(0..=pause_max).await;
+            world.await_writes(pick(&[0, 5, 30])).await;
         }
     };
     join_all((0..rand::random_range(1..=2)).map(series)).await;
@@ -56,6 +57,7 @@ impl Fault {
         match self {
             Self::Network(fault) => world.nodes.len() > 1 || fault == NetworkFault::BadClientLink,
             Self::StoreErrors => world.plan.is_tiered,
+            Self::Disk(DiskFault::Full) => !world.restores_topics.get(),
             _ => true,
         }
     }

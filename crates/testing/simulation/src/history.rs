@@ -101,6 +101,7 @@ impl Subscriber for Recorder {
         let location = (metadata.file().unwrap_or_default(), metadata.line().unwrap_or_default());
         let count = *MARKS.lock().entry(location).and_modify(|count| *count += 1).or_insert(1);
         assert!(count < EVENTS_MAX, "the log is flooded with: {}", line.0);
+        crate::alarms::check(*metadata.level(), &line.0);
         if let Some(process) = virtual_os::current_process().filter(|_| *metadata.level() <= Level::INFO) {
             count_event(process.machine());
         }

@@ -121,6 +121,10 @@ impl Ledger {
         self.log(partition).ids.last_key_value().map_or(0, |(offset, _)| offset + 1)
     }
 
+    pub(crate) fn ends(&self) -> i64 {
+        (0..self.partitions).map(|partition| self.end(partition)).sum()
+    }
+
     pub(crate) fn placed_ids(&self) -> BTreeSet<u64> {
         self.logs.iter().flat_map(|log| log.borrow().offsets.keys().copied().collect::<Vec<_>>()).collect()
     }

@@ -13,6 +13,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 #![expect(clippy::async_yields_async, reason = "a workload returns its final check")]
 
+mod alarms;
 mod availability;
 mod clients;
 mod convergence;

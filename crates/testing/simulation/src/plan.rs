@@ -63,9 +63,9 @@ impl Plan {
             ("ottla.balance.enable", pick(&["false", "false", "true"])),
         ];
         if !checks_availability {
-            tuning.push(("replica.lag.time.max.ms", pick(&["3000", "30000"])));
-            tuning.push(("broker.session.timeout.ms", pick(&["4000", "9000"])));
-            tuning.push(("broker.heartbeat.interval.ms", pick(&["500", "1000"])));
+            tuning.push(("replica.lag.time.max.ms", pick(&["2000", "30000"])));
+            tuning.push(("broker.session.timeout.ms", pick(&["2000", "2000", "5000"])));
+            tuning.push(("broker.heartbeat.interval.ms", "500"));
         }
         Self {
             quorum: if controllers.len() > 1 && !checks_availability && one_in(3) {

@@ -35,21 +35,23 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
             }
         )*};
     }
+    // Runs that check availability are long, and so have less load.
+    let scale = if world.plan.checks_availability { 4 } else { 1 };
     choose! {
-        records::compacted if one_in(3);
-        records::trimmed if one_in(3);
+        records::compacted if one_in(2 * scale);
+        records::trimmed if one_in(2 * scale);
         records::tiered if world.plan.is_tiered;
-        transactions::prepare if one_in(2);
-        groups::prepare if one_in(4);
-        queue::prepare if one_in(4);
-        records::plain if chosen.is_empty() || one_in(3);
-        offsets::prepare if one_in(4);
-        schemas::prepare if one_in(5);
-        metadata::topics if one_in(4);
-        metadata::settings if one_in(4);
+        transactions::prepare if one_in(2 * scale);
+        groups::prepare if one_in(5 * scale);
+        queue::prepare if one_in(5 * scale);
+        records::plain if chosen.is_empty() || one_in(3 * scale);
+        offsets::prepare if one_in(3 * scale);
+        schemas::prepare if one_in(5 * scale);
+        metadata::topics if one_in(3 * scale);
+        metadata::settings if one_in(2 * scale);
         quorum::prepare if world.plan.quorum != Quorum::Static;
-        administration::undelete if one_in(4);
-        administration::moves if !world.plan.checks_availability && one_in(3);
+        administration::undelete if one_in(3 * scale);
+        administration::moves if !world.plan.checks_availability && one_in(2);
     }
     info!(workloads = ?chosen.iter().map(|(name, _)| name).collect::<Vec<_>>());
     chosen

@@ -18,6 +18,8 @@ use crate::object_store::ObjectStore;
 use crate::plan::{Plan, Settings};
 use crate::random::pause;
 
+const WRITES_WAIT_MAX: Duration = Duration::from_secs(6);
+
 pub(crate) struct World {
     pub(crate) plan: Plan,
     pub(crate) nodes: Vec<Node>,
@@ -29,6 +31,8 @@ pub(crate) struct World {
     /// How far the wall clock is behind the latest time that it has shown.
     pub(crate) clock_lag_ms: Cell<i64>,
     pub(crate) has_lost_disk: Cell<bool>,
+    /// A workload restores deleted topics, whose files a full disk would remove.
+    pub(crate) restores_topics: Cell<bool>,
     next_id: Cell<u64>,
 }
 
@@ -51,6 +55,7 @@ impl World {
             phase: Cell::new(Phase::Setup),
             clock_lag_ms: Cell::new(0),
             has_lost_disk: Cell::new(false),
+            restores_topics: Cell::new(false),
             next_id: Cell::new(0),
         }
     }
@@ -67,6 +72,16 @@ impl World {
     /// Returns a number above all earlier ones.
     pub(crate) fn new_id(&self) -> u64 {
         self.next_id.replace(self.next_id.get() + 1)
+    }
+
+    /// Lets the clients write some records, so that the next fault meets new state, and no time passes idly.
+    pub(crate) async fn await_writes(&self, records: i64) {
+        let written = || self.ledgers.borrow().values().map(|ledger| ledger.ends()).sum::<i64>();
+        let (wanted, deadline) = (written() + records, virtual_os::elapsed() + WRITES_WAIT_MAX);
+        while written() < wanted && virtual_os::elapsed() < deadline {
+            pause(50..=100).await;
+        }
+        pause(0..=300).await;
     }
 
     pub(crate) async fn create_topic(&self, name: &str, partitions: i32, configs: Settings) {

@@ -172,13 +172,16 @@ impl Change {
 pub(super) struct Dice(pub(super) u64);
 
 impl Dice {
+    /// Always rolls 0, so that no unsynced change survives.
+    pub(super) const LOSING: Self = Self(u64::MAX);
+
     pub(super) fn roll(self, purpose: u64, item: u64) -> u64 {
-        mix(mix(mix(self.0) ^ purpose) ^ item)
+        if self.0 == Self::LOSING.0 { 0 } else { mix(mix(mix(self.0) ^ purpose) ^ item) }
     }
 
     /// Derives an independent generator for one part.
     pub(super) fn of(self, part: u64) -> Self {
-        Self(self.roll(u64::MAX, part))
+        if self.0 == Self::LOSING.0 { self } else { Self(self.roll(u64::MAX, part)) }
     }
 }
 

@@ -6,6 +6,7 @@ use platform::Errno;
 use tokio::time::sleep;
 use tracing::info;
 
+use crate::alarms;
 use crate::disk::Disk;
 use crate::nodes::Node;
 use crate::plan::Quorum;
@@ -29,6 +30,9 @@ impl DiskFault {
 
     pub(super) async fn strike(self, world: &World, node: &Node, duration: Duration) {
         let (disk, mut loss) = (node.disk.borrow().clone(), None);
+        if matches!(self, Full | Failing) {
+            alarms::expect_damage();
+        }
         match self {
             Slow => disk.set_sync_time(millis(50..=1_000)),
             Hung => disk.set_hung(true),
@@ -75,6 +79,7 @@ impl Loss {
     }
 
     pub(super) fn apply(self, node: &Node) {
+        alarms::expect_damage();
         node.cut_power();
         node.disk.replace(self.0);
         info!("node {} has another disk", node.id);

@@ -15,7 +15,7 @@ use crate::world::World;
 
 /// Time in which a node must have exited after SIGTERM.
 const STOP_TIME_MAX: Duration = Duration::from_secs(120);
-const RARE_MOMENT_WAIT_MAX: Duration = Duration::from_secs(4);
+const RARE_MOMENT_WAIT_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProcessFault {
@@ -48,7 +48,7 @@ impl ProcessFault {
         Rotation,
         SwappedAddresses,
     ];
-    /// Every run has one of these.
+    /// Every run has two of these.
     pub(super) const SEVERE: [Self; 4] = [TimedPowerCut, PowerCutOfAll, PowerCutInRecovery, Rotation];
 
     pub(super) fn nodes_max(self) -> usize {
@@ -67,19 +67,20 @@ impl ProcessFault {
             Stop => stop(node).await,
             Pause => node.process().into_iter().for_each(Process::pause),
             PowerCut => node.cut_power(),
-            TimedPowerCut | PowerCutOfAll => cut_at_rare_moment(nodes, 3).await,
+            TimedPowerCut | PowerCutOfAll => cut_at_rare_moment(world, nodes, 3).await,
             PowerCutInRecovery => {
                 pick(&[Node::kill, Node::cut_power])(node);
                 sleep(duration).await;
                 node.start();
-                cut_at_rare_moment(nodes, 30).await;
+                cut_at_rare_moment(world, nodes, 30).await;
             }
             Rotation => {
                 let loss =
                     (nodes.len() > 1 && one_in(2)).then(|| Loss::prepare(world, last, !one_in(3))).flatten();
                 node.cut_power();
                 sleep(duration).await;
-                cut_at_rare_moment(&nodes[nodes.len().min(2) - 1..], 3).await;
+                world.await_writes(10).await;
+                cut_at_rare_moment(world, &nodes[nodes.len().min(2) - 1..], 3).await;
                 loss.into_iter().for_each(|loss| loss.apply(last));
             }
             SwappedAddresses => {
@@ -87,10 +88,10 @@ impl ProcessFault {
                 node.machine.swap_addresses(last.machine);
             }
         }
-        if nodes.len() > 2 && (self == Rotation || one_in(2)) {
+        if nodes.len() > 2 && (self == Rotation || one_in(3)) {
             pause(0..=1_000).await;
             nodes.iter().filter(|node| node.id != nodes[1].id).for_each(|node| node.start());
-            return pause(3_000..=14_000).await;
+            return world.await_writes(10).await;
         }
         sleep(if nodes.len() == world.nodes.len() { duration / 4 } else { duration }).await;
         node.process().into_iter().for_each(Process::resume);
@@ -107,8 +108,9 @@ async fn stop(node: &Node) {
     }
 }
 
-/// Cuts the power of `nodes` after one of the first node's next `count` log events, or disk operations of a kind.
-async fn cut_at_rare_moment(nodes: &[&Node], count: u32) {
+/// Cuts the power of `nodes` after one of the first node's next `count` disk operations of a kind, or log events of
+/// that node or the clients.
+async fn cut_at_rare_moment(world: &World, nodes: &[&Node], count: u32) {
     use Operation::*;
     let (node, count) = (nodes[0], rand::random_range(1..=count));
     if one_in(2) {
@@ -116,7 +118,8 @@ async fn cut_at_rare_moment(nodes: &[&Node], count: u32) {
         let moment = node.disk.borrow().after(operation, count);
         drop(timeout(RARE_MOMENT_WAIT_MAX, moment).await);
     } else {
-        drop(timeout(RARE_MOMENT_WAIT_MAX, history::after_events(node.machine, count)).await);
+        let source = if count == 1 && one_in(2) { world.clients } else { node.machine };
+        drop(timeout(RARE_MOMENT_WAIT_MAX, history::after_events(source, count)).await);
         pause(0..=pick(&[0, 20, 500])).await;
     }
     info!("power is cut");

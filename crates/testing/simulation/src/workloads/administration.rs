@@ -21,16 +21,18 @@ pub(super) async fn undelete(world: Rc<World>) -> Workload {
     let is_kept = |topic: &&str| {
         world.ledgers.borrow().get(topic).is_some_and(|ledger| ledger.policy == Policy::KeepAll)
     };
-    let topics: Vec<&str> = ["plain", "transactions", "tiered"].into_iter().filter(is_kept).collect();
+    let topics: Vec<&str> =
+        ["plain", "trimmed", "transactions", "tiered"].into_iter().filter(is_kept).collect();
+    world.restores_topics.set(true);
     Box::pin(async move {
         let client = world.client();
         while world.is_active() && !topics.is_empty() {
-            pause(1_000..=10_000).await;
+            pause(1_000..=6_000).await;
             let (cluster, name) = (client.cluster(), pick(&topics));
             let Ok(topic) = cluster.topic(name).await else { continue };
             let result = topic_by_id::delete(&cluster, &[(name, topic.id)]).await;
             info!(?result, "topic {name} is deleted");
-            pause(0..=4_000).await;
+            pause(0..=pick(&[500, 4_000])).await;
             client.retry(async |cluster| restore(cluster, &topics).await).await;
         }
         // A deletion can arrive late, and a broker that lags may not list it yet.
@@ -65,7 +67,7 @@ pub(super) async fn moves(world: Rc<World>) -> Workload {
             if let Err(error) = Box::pin(move_something(&world, &client.cluster())).await {
                 client.recover("a move", &error).await;
             }
-            pause(200..=3_000).await;
+            pause(200..=1_500).await;
         }
         let finished = async || {
             let cluster = world.client().cluster();

@@ -1,7 +1,9 @@
 //! Idempotent producers and their readers, on topics that keep all records, compact them, delete them or upload them.
 
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::rc::Rc;
+use std::time::Duration;
 
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::topics;
@@ -10,7 +12,8 @@ use futures_util::future::join_all;
 use model::ErrorCode;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 use protocol::messages::produce::ProduceRequest;
-use tracing::debug;
+use tokio::time::sleep;
+use tracing::{debug, info};
 
 use super::{FinalCheck, Workload, without_final_check};
 use crate::clients::{
@@ -18,7 +21,7 @@ use crate::clients::{
 };
 use crate::ledger::{Ledger, Policy, Sent};
 use crate::plan::{Settings, settings};
-use crate::random::{one_in, pause, pick};
+use crate::random::{millis, one_in, pause, pick};
 use crate::world::{World, eventually};
 
 /// The most that a broker can recognize as retries.
@@ -38,7 +41,8 @@ pub(super) async fn compacted(world: Rc<World>) -> Workload {
 
 pub(super) async fn trimmed(world: Rc<World>) -> Workload {
     let (policy, configs) = pick(&[
-        (Policy::KeepAll, Settings::new()),
+        (Policy::KeepAll, restorable()),
+        (Policy::KeepAll, restorable()),
         (Policy::Retention, settings(&[("retention.bytes", "20000")])),
         (Policy::Retention, settings(&[("retention.ms", "4000")])),
     ]);
@@ -111,8 +115,8 @@ impl<'a> Producer<'a> {
 
     /// Returns when the workload ends, or the producer restarts.
     async fn write(&mut self, client: &Client) {
-        let pause_max = pick(&[150, 600]);
-        while !self.window.is_empty() || self.world.is_active() && !one_in(100) {
+        let (pause_max, lifetime) = (pick(&[200, 600]), pick(&[3, 50]));
+        while !self.window.is_empty() || self.world.is_active() && !one_in(lifetime) {
             for _ in 0..pick(&[1, 1, 2, IN_FLIGHT_MAX]) {
                 if self.world.is_active() && self.window.len() < IN_FLIGHT_MAX {
                     self.add_batch();
@@ -159,10 +163,21 @@ impl<'a> Producer<'a> {
         let (topic, partition) = (self.ledger.topic, self.partition);
         let leader = cluster.leader(topic, partition).await?;
         cluster.versions(Some(leader)).await?;
-        let results = join_all(
-            self.window.iter().map(|(request, _)| produce(cluster, leader, PRODUCE_VERSION, request)),
-        )
-        .await;
+        // The broker's state can change between the batches, while the client has yet to read a response.
+        let (gap, is_connected) = (pick(&[Duration::ZERO, millis(1..=100)]), Cell::new(true));
+        let send = async |(index, (request, _)): (u32, &(ProduceRequest, _))| {
+            if !gap.is_zero() {
+                sleep(gap * index).await;
+            }
+            if !is_connected.get() {
+                return Err(ClientError::Invalid("the connection is lost".to_owned()));
+            }
+            let result = produce(cluster, leader, PRODUCE_VERSION, request).await;
+            is_connected
+                .set(is_connected.get() && !result.as_ref().is_err_and(|error| error.code().is_none()));
+            result
+        };
+        let results = join_all((0..).zip(&self.window).map(send)).await;
         for ((_, ids), result) in self.window.iter().zip(&results) {
             debug!("{topic}-{partition}: {ids:?} of producer {:?}: {result:?}", self.identity);
             let offsets = result.iter().flat_map(|base| *base..);
@@ -245,7 +260,7 @@ async fn list_offset(
 async fn delete_records(world: &World, ledger: &Ledger) {
     let client = world.client();
     while world.is_active() {
-        pause(500..=6_000).await;
+        pause(200..=2_500).await;
         let partition = rand::random_range(0..ledger.partitions);
         let before = (ledger.end(partition) - pick(&[0, 3, 40])).max(0);
         ledger.begin_deletion(partition, before);
@@ -253,7 +268,7 @@ async fn delete_records(world: &World, ledger: &Ledger) {
             topics::delete_records(&client.cluster(), &[(ledger.topic.to_owned(), partition, before)])
                 .await
                 .remove(0);
-        debug!("{}-{partition}: deleting before {before}: {result:?}", ledger.topic);
+        info!("{}-{partition}: deleting before {before}: {result:?}", ledger.topic);
         match result {
             Ok(_) => ledger.complete_deletion(partition, before, world.new_id()),
             Err(error) => client.recover("DeleteRecords", &error).await,

@@ -144,7 +144,7 @@ impl<'a> Producer<'a> {
     ) -> Result<T, ClientError> {
         use ErrorCode::{
             ConcurrentTransactions, InvalidProducerEpoch, InvalidTxnState, ProducerFenced,
-            TransactionAbortable,
+            TransactionAbortable, UnknownProducerId,
         };
         for _ in 1..ATTEMPTS_MAX {
             let error = match request(&self.client.cluster()).await {
@@ -154,7 +154,10 @@ impl<'a> Producer<'a> {
             self.has_stray_request
                 .set(self.has_stray_request.get() || error.code() != Some(ConcurrentTransactions));
             match error.code() {
-                Some(InvalidProducerEpoch | ProducerFenced | InvalidTxnState | TransactionAbortable) => {
+                Some(
+                    InvalidProducerEpoch | ProducerFenced | InvalidTxnState | TransactionAbortable
+                    | UnknownProducerId,
+                ) => {
                     return Err(error);
                 }
                 Some(ConcurrentTransactions) => pause(10..=100).await,
@@ -165,6 +168,7 @@ impl<'a> Producer<'a> {
     }
 
     async fn transact(&mut self, transaction: u64) -> Result<(), ClientError> {
+        let sequences_before = self.sequences.clone();
         for _ in 0..rand::random_range(1..=4) {
             self.write(transaction, rand::random_range(0..self.ledger.partitions)).await?;
         }
@@ -206,6 +210,9 @@ impl<'a> Producer<'a> {
         if self.protocol.version == 2 {
             self.identity = identity;
             self.sequences.clear();
+        } else if !committed && one_in(4) {
+            // As librdkafka does with batches that were waiting for a retry.
+            self.sequences = sequences_before;
         }
         Ok(())
     }

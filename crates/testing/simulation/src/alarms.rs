@@ -1,0 +1,32 @@
+//! Fails a run in which a node reports damage that no fault explains. Another replica often hides such damage from the clients.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use tracing::Level;
+
+/// Parts of the messages that no fault within the guarantees may cause.
+const NEVER: [&str; 6] = [
+    "internal error",
+    "truncated committed records",
+    "that no replica can supply",
+    "committed metadata is lost",
+    "records are neither on this disk",
+    "remote segment metadata was",
+];
+/// Warnings that, like any error, only a bad disk may cause.
+const DAMAGE: [&str; 4] =
+    ["log is corrupt", "log is missing records", "lacks committed entries", "corrupt metadata snapshot"];
+
+static HAS_BAD_DISK: AtomicBool = AtomicBool::new(false);
+
+/// Notes that a disk is full, fails or is replaced.
+pub(crate) fn expect_damage() {
+    HAS_BAD_DISK.store(true, Ordering::Relaxed);
+}
+
+pub(crate) fn check(level: Level, line: &str) {
+    let has = |parts: &[&str]| level <= Level::WARN && parts.iter().any(|part| line.contains(part));
+    let is_damage = level == Level::ERROR || has(&DAMAGE);
+    let is_explained = !is_damage || HAS_BAD_DISK.load(Ordering::Relaxed);
+    assert!(is_explained && !has(&NEVER), "no fault explains: {line}");
+}
