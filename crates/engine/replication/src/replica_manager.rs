@@ -303,7 +303,7 @@ impl ReplicaManager {
         let mut returning = Vec::new();
         for (index, image) in (0i32..).zip(&image.partitions).skip(existing.len()) {
             let id = TopicPartition { topic: Arc::clone(&topic.name), partition: index };
-            if image.directory(me) == Some(Uuid::DELETED_DIR) {
+            if self.is_returning(&id, topic.id, image) {
                 returning.push(id.clone());
             }
             self.host.log_manager.set_redundancy(&id, redundancy(image, me));
@@ -324,6 +324,16 @@ impl ReplicaManager {
             self.host.log_manager.delete_later(partition);
         }
         !gone.is_empty()
+    }
+
+    /// Returns whether the replica's log has to be restored from the files of its deleted topic.
+    fn is_returning(&self, id: &TopicPartition, topic_id: Uuid, image: &PartitionImage) -> bool {
+        let (me, log_manager) = (self.host.node_id, &self.host.log_manager);
+        let Some(dir) = image.directory(me) else { return false };
+        // A report of the log's directory from before the deletion can reach the controller after the restore.
+        let is_counted_on = image.partition_epoch > 0 && (image.isr.contains(&me) || image.elr.contains(&me));
+        dir == Uuid::DELETED_DIR
+            || is_counted_on && log_manager.is_online(dir) && log_manager.has_only_deleted_log(id, topic_id)
     }
 
     fn insert(&self, image: &TopicImage) -> Arc<Topic> {
@@ -395,3 +405,6 @@ fn redundancy(partition: &PartitionImage, me: BrokerId) -> Redundancy {
         _ => Redundancy::OutOfSync,
     }
 }
+
+#[cfg(test)]
+mod tests;

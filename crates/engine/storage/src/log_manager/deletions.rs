@@ -106,6 +106,10 @@ impl LogManager {
 }
 
 impl Deletions {
+    pub(super) fn is_pending(&self, partition: &TopicPartition) -> bool {
+        self.0.lock().contains_key(partition)
+    }
+
     fn forget(&self, partition: &TopicPartition, done: &[Arc<Deletion>]) {
         let mut deletions = self.0.lock();
         if let Some(left) = deletions.get_mut(partition) {

@@ -19,6 +19,7 @@ use model::{Millis, Offset, TopicPartition, Uuid};
 use super::log_dir::{LogDir, LogOffsets};
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, State, dir_name};
 use crate::checkpoint::{TextFileError, load_text};
+use crate::fs::serving::run_blocking;
 use crate::fs::{Open, remove_if_exists};
 use crate::moved_dir::rename_dir;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
@@ -197,6 +198,16 @@ impl LogManager {
         kept.topics.entry(topic_id).or_default();
         kept.restoring.insert(topic_id);
         self.unreadable.schedule_restore(partitions, topic_id);
+    }
+
+    /// Returns whether the partition has no log here, but may have a deleted one of this topic.
+    #[must_use]
+    pub fn has_only_deleted_log(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
+        let is_on_disk = || {
+            !self.deleted.lock().is_empty()
+                && run_blocking(|| !matches!(self.find_deleted(partition, topic_id), Ok(None)))
+        };
+        self.dir_of(partition).is_none() && (self.deletions.is_pending(partition) || is_on_disk())
     }
 
     /// Lets a replica whose files were not found start empty and replicate from the leader. Call this only if

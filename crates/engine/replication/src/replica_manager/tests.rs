@@ -1,0 +1,45 @@
+use metadata::MetadataRecord;
+use model::{BatchBuilder, LeaderEpoch, Offset};
+use protocol::records::metadata::partition_record::PartitionRecord;
+use protocol::records::metadata::topic_record::TopicRecord;
+use storage::log::LogConfig;
+use storage::sim_fs::SimFs;
+use storage::validate::{ValidationRules, validate};
+
+use super::*;
+use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+
+#[test]
+fn deleted_log_is_restored_although_a_late_report_has_named_its_directory() {
+    let (fs, config, id) = (SimFs::new(), LogConfig::default(), TopicPartition::new("t", 0));
+    let logs = log_manager(&fs);
+    let mut batch = BatchBuilder::new();
+    batch.push(NOW.0, None, Some(b"x"), &[]);
+    let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
+    let log = logs.get_or_create(&id, TOPIC_ID, config.clone(), NOW).unwrap();
+    log.lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), NOW).unwrap();
+    logs.keep_deleted(TOPIC_ID);
+    logs.delete_later(&id);
+    logs.finish_deletions();
+
+    let logs = log_manager(&fs.crash_of_process());
+    let partition = PartitionRecord {
+        topic_id: TOPIC_ID,
+        partition_id: 0,
+        replicas: vec![1],
+        isr: vec![1],
+        leader: 1,
+        partition_epoch: 2,
+        directories: vec![logs.dirs()[0].id()],
+        ..Default::default()
+    };
+    let records: [MetadataRecord; 2] =
+        [TopicRecord { name: "t".into(), topic_id: TOPIC_ID, ..Default::default() }.into(), partition.into()];
+    let mut image = MetadataImage::default();
+    image.apply(&records, Offset(1)).unwrap();
+    ReplicaManager::new(host(Arc::clone(&logs), &config)).load(&image);
+    assert_eq!(logs.remove_deleted(), 0);
+    logs.retry_unreadable(&|_| Some((TOPIC_ID, config.clone())), NOW);
+    let log = logs.get_or_create(&id, TOPIC_ID, config, NOW).unwrap();
+    assert_eq!(log.lock().unwrap().log_end_offset(), Offset(1));
+}
