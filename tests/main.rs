@@ -80,5 +80,6 @@ mod tiering {
 mod tools {
     mod commands;
     mod console;
+    mod group_member;
     mod kafka_tools;
 }

@@ -8,7 +8,7 @@
 
 mod heartbeat;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +24,7 @@ use heartbeat::{Heartbeat, HeartbeatEvent};
 /// Backoff before retrying a commit with a stale epoch, or a failed offset lookup.
 const PAUSE: Duration = Duration::from_millis(100);
 const COMMIT_TRIES: usize = 3;
+const RESOLVE_TRIES: usize = 100;
 
 type Key = (String, i32);
 
@@ -153,11 +154,27 @@ impl ConsumerGroupMember {
         Ok(wanted.map(|topic| (topic.id, topic.name.to_string())).collect())
     }
 
+    /// Looks up the names of assigned topics. The broker that was asked on joining may not have known a new one.
+    async fn resolve(&mut self, ids: HashSet<Uuid>) -> Result<(), ClientError> {
+        for _ in 0..RESOLVE_TRIES {
+            if ids.iter().all(|id| self.names.contains_key(id)) {
+                return Ok(());
+            }
+            sleep(PAUSE).await;
+            match self.topics().await {
+                Err(error) if error.is_of_network() => {}
+                names => self.names = names?,
+            }
+        }
+        ClientError::check(ErrorCode::UnknownTopicId.code(), None, || "an assigned topic".to_owned())
+    }
+
     async fn take(&mut self, news: HeartbeatEvent) -> Result<(), ClientError> {
         let wanted: BTreeSet<Key> = match news {
             HeartbeatEvent::Failed(error) => return Err(error),
             HeartbeatEvent::Lost => BTreeSet::new(),
             HeartbeatEvent::Assigned(partitions) => {
+                self.resolve(partitions.iter().map(|(id, _)| *id).collect()).await?;
                 let named =
                     partitions.iter().filter_map(|(id, index)| Some((self.names.get(id)?.clone(), *index)));
                 let wanted = named.collect();
