@@ -90,6 +90,8 @@ async fn request_epoch(
                         (pause, is_decommissioned) = (DUPLICATE_RETRY_INTERVAL, true);
                         "this broker is decommissioned, and its metadata is catching up".to_owned()
                     }
+                    // The controller's own disk may have failed, and another will take over.
+                    code @ ErrorCode::UnknownServerError => refusal(code),
                     code => return Err(refusal(code)),
                 },
                 Err(error) => error.to_string(),
