@@ -17,6 +17,9 @@ const NEVER: [&str; 6] = [
 const DAMAGE: [&str; 4] =
     ["log is corrupt", "log is missing records", "lacks committed entries", "corrupt metadata snapshot"];
 
+/// A broker that missed a deletion cannot tell whether its replica ever had a record.
+const UNCERTAIN: &str = "its files are no longer on this broker";
+
 static HAS_BAD_DISK: AtomicBool = AtomicBool::new(false);
 
 /// Notes that a disk is full, fails or is replaced.
@@ -26,7 +29,7 @@ pub(crate) fn expect_damage() {
 
 pub(crate) fn check(level: Level, line: &str) {
     let has = |parts: &[&str]| level <= Level::WARN && parts.iter().any(|part| line.contains(part));
-    let is_damage = level == Level::ERROR || has(&DAMAGE);
+    let is_damage = level == Level::ERROR && !has(&[UNCERTAIN]) || has(&DAMAGE);
     let is_explained = !is_damage || HAS_BAD_DISK.load(Ordering::Relaxed);
     assert!(is_explained && !has(&NEVER), "no fault explains: {line}");
 }

@@ -37,8 +37,12 @@ pub(super) async fn undelete(world: Rc<World>) -> Workload {
         }
         // A deletion can arrive late, and a broker that lags may not list it yet.
         tokio::task::spawn_local(async move {
-            loop {
+            for round in 0_u32.. {
                 client.retry(async |cluster| restore(cluster, &topics).await).await;
+                // The first leader of a restored topic may have lost its disk. All nodes are running, so no record may be lost.
+                if round > 20 && world.has_lost_disk.get() {
+                    drop(partitions::elect(&client.cluster(), None, true).await);
+                }
                 pause(1_000..=2_000).await;
             }
         });

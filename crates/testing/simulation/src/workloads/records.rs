@@ -124,7 +124,11 @@ impl<'a> Producer<'a> {
             }
             match self.send(&client.cluster()).await {
                 Ok(()) => pause(0..=pause_max).await,
-                Err(error) if error.code() == Some(ErrorCode::OutOfOrderSequenceNumber) => {
+                // The batch is stored and replaced. If not, the final check reports it as missing.
+                Err(error) if is_out_of_order(&error) && self.ledger.policy == Policy::Compaction => {
+                    self.window.pop_front();
+                }
+                Err(error) if is_out_of_order(&error) => {
                     let may_shrink = self.ledger.may_shrink(self.partition);
                     return assert!(
                         may_shrink,
@@ -186,16 +190,19 @@ impl<'a> Producer<'a> {
         // librdkafka answers this error by raising its epoch, which duplicates its unacknowledged batches in other partitions.
         let codes: Vec<_> =
             results.iter().map(|result| result.as_ref().err().and_then(ClientError::code)).collect();
-        let is_out_of_order = |code: &Option<ErrorCode>| *code == Some(ErrorCode::OutOfOrderSequenceNumber);
-        let follows_refusal = codes
-            .windows(2)
-            .any(|pair| pair[0].is_some() && !is_out_of_order(&pair[0]) && is_out_of_order(&pair[1]));
+        let gap = Some(ErrorCode::OutOfOrderSequenceNumber);
+        let follows_refusal =
+            codes.windows(2).any(|pair| pair[0].is_some() && pair[0] != gap && pair[1] == gap);
         assert!(
-            !follows_refusal || self.ledger.may_shrink(partition),
+            !follows_refusal || self.ledger.may_shrink(partition) || self.ledger.policy == Policy::Compaction,
             "{topic}-{partition} answered batches in order with {codes:?}"
         );
         results.into_iter().try_for_each(|result| result.map(|_| drop(self.window.pop_front())))
     }
+}
+
+fn is_out_of_order(error: &ClientError) -> bool {
+    error.code() == Some(ErrorCode::OutOfOrderSequenceNumber)
 }
 
 async fn new_identity(client: &Client) -> Identity {
