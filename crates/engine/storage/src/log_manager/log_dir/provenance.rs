@@ -181,18 +181,22 @@ fn all_logs(fs: &dyn Fs, dir: &Path) -> io::Result<Offsets> {
     Ok(names.iter().filter_map(|name| Some((parse_dir_name(name)?, Offset(0)))).collect())
 }
 
-/// A missing or incomplete file proves nothing: earlier versions wrote none, and it is not synced.
+/// A missing or incomplete file proves nothing: earlier versions wrote none, or did not sync it.
 fn is_copy(fs: &dyn Fs, dir: &Path) -> bool {
     let path = dir.join(IDENTITY);
     let Ok(Some(text)) = load_text(fs, &path) else { return false };
     text.strip_suffix('\n').zip(fs.file_identity(&path)).is_some_and(|(stored, actual)| stored != actual)
 }
 
-/// Creates a new file each time, so that an earlier run's backup is detected even if it overwrites this file in place.
+/// Creates a new file each time, so that an earlier run's backup is detected even if it overwrites this file in place. It replaces
+/// the old one atomically, because a backup without a complete file would pass for the original.
 fn write_identity(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
-    let path = dir.join(IDENTITY);
-    remove_if_exists(fs, &path)?;
-    let file = fs.open(&path, Open::CreateNew)?;
-    let Some(identity) = fs.file_identity(&path) else { return Ok(()) };
-    file.write_at(&[IoSlice::new(format!("{identity}\n").as_bytes())], 0)
+    let temporary = dir.join(format!("{IDENTITY}.tmp"));
+    remove_if_exists(fs, &temporary)?;
+    let file = fs.open(&temporary, Open::CreateNew)?;
+    if let Some(identity) = fs.file_identity(&temporary) {
+        file.write_at(&[IoSlice::new(format!("{identity}\n").as_bytes())], 0)?;
+        file.sync_data()?;
+    }
+    fs.rename(&temporary, &dir.join(IDENTITY))
 }

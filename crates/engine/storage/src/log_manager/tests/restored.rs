@@ -262,6 +262,17 @@ fn a_renamed_directory_is_an_original_and_a_copy_is_restored() {
 }
 
 #[test]
+fn a_start_that_fails_to_write_a_new_identity_keeps_the_old_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let identity = || std::fs::read_to_string(dir.path().join(".identity")).unwrap();
+    drop(open_on_disk(dir.path()));
+    let before = identity();
+    std::fs::create_dir(dir.path().join(".identity.tmp")).unwrap();
+    assert!(!open_on_disk(dir.path()).is_restored());
+    assert_eq!(identity(), before);
+}
+
+#[test]
 fn a_killed_kafka_follower_keeps_the_records_after_its_gaps() {
     let root = tempfile::tempdir().unwrap();
     let (dir, fs) = (root.path(), RealFs::default());
