@@ -236,8 +236,13 @@ impl LogManager {
         self.finish_deletions_of(std::slice::from_ref(partition), None);
         let known = self.logs.lock().get(partition).cloned();
         if let Some(entry) = known {
-            // An earlier process ended after the rename.
-            return self.is_of(&entry.dir, partition, topic_id);
+            // An earlier process ended after the rename, or this one has missed the deletion.
+            let is_found = self.is_of(&entry.dir, partition, topic_id)?;
+            if is_found && matches!(*entry.state.lock(), State::Open(_)) {
+                let partition = partition.clone();
+                self.placed.lock().push(LogPlacement { partition, topic_id, dir: entry.dir.id() });
+            }
+            return Ok(is_found);
         }
         let Some((dir, path, offsets)) = self.find_deleted(partition, topic_id)? else {
             return Ok(self.was_never_created(partition, topic_id));

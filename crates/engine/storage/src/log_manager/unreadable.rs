@@ -122,6 +122,10 @@ impl LogManager {
         now: Millis,
     ) -> Result<T, LogManagerError> {
         let mut attempts = self.unreadable.0.lock();
+        // The topic was deleted and restored while the log was being opened. Its files must still be searched for.
+        if attempts.get(partition).is_some_and(|last| last.search.is_some() && last.topic_id == topic_id) {
+            return opened;
+        }
         let error = match opened {
             Ok(opened) => {
                 if attempts.remove(partition).is_some() {

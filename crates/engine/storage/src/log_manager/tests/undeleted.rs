@@ -106,6 +106,16 @@ fn log_is_restored_while_another_thread_syncs_its_deletion() {
 }
 
 #[test]
+fn log_that_was_being_opened_does_not_cancel_the_search() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = deleted(&fs, &tp);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.note_opening(&tp, id(7), Ok(()), NOW).unwrap();
+    retention_scan(&logs);
+    assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_end_offset(), Offset(3));
+}
+
+#[test]
 fn older_copy_is_not_restored_after_a_power_cut() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = open(&fs, &["/a"]);
