@@ -2,7 +2,7 @@
 //! them all.
 
 use testkit::RawBatch;
-use testkit::requests::{ConfigResource, EARLIEST, assigned_topic};
+use testkit::requests::{ConfigResource, EARLIEST, assigned_topic, fetch};
 use tests::cluster::Cluster;
 use tests::reader::Reader;
 use tests::tiered::{RemoteStore, tiered};
@@ -82,4 +82,25 @@ fn replica_that_missed_offloaded_segments_serves_all_records_alone() {
     cluster.stop(1);
     until("it leads alone", || leader_of(&cluster, 3) == 3);
     read_all(&cluster, 200);
+}
+
+#[test]
+fn follower_that_lost_its_leader_epochs_serves_remote_records() {
+    let folder = RemoteStore::new();
+    let mut cluster = Cluster::start_with_separate_roles(3, 1, &folder.settings(SETTINGS));
+    cluster.create_topic(tiered(assigned_topic(TOPIC, &[&[1, 2, 3]]), SEGMENT_BYTES));
+    keep_locally(&cluster, "1");
+    produce(&cluster, 0, 50);
+    until("the follower has offloaded the first segment", || {
+        cluster.data_dir(3).join(format!("{TOPIC}-0")).exists() && !has_first(&cluster, 3)
+    });
+    cluster.stop(3);
+    std::fs::write(cluster.data_dir(3).join(format!("{TOPIC}-0/leader-epoch-checkpoint")), "").unwrap();
+
+    cluster.restart(3);
+    until("the follower serves offset 0", || {
+        let data = cluster.connect(3).fetch(&fetch(TOPIC, 0, 0, 1 << 20));
+        matches!(data.records, protocol::Records::Bytes(bytes) if bytes.starts_with(&[0; 8]))
+    });
+    assert_eq!(leader_of(&cluster, 1), 1);
 }

@@ -1,9 +1,10 @@
-//! Determines which local segments a follower may delete because they are in remote storage.
+//! Determines which local segments a follower may delete because they are in remote storage, and keeps those readable.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::Uuid;
+use network::file_work;
 use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, clock};
 use remote::RemoteSegment;
@@ -42,12 +43,30 @@ impl Tiering {
         let caught_up = self.catch_up_with(node, topic, &indexes).await;
         for partition in followed {
             match caught_up.get(&index_of(&partition)) {
-                Some(Ok(replayed)) => self.note_copied(&partition, store_id, *replayed),
+                Some(Ok(replayed)) => {
+                    self.note_copied(&partition, store_id, *replayed);
+                    self.restore_epochs(partition).await;
+                }
                 Some(Err(error)) => {
                     tracing::debug!(partition = %partition.id(), %error, "failed to determine which segments are uploaded; will retry");
                 }
                 None => {}
             }
+        }
+    }
+
+    /// Restores lost leader epochs, without which this follower cannot serve remote records.
+    async fn restore_epochs(&self, partition: Arc<Partition>) {
+        let Some((offsets, first)) = partition.records_without_epoch() else { return };
+        let restored = match self.earlier_epochs(&partition, offsets, Some(first)).await {
+            Ok(Some(earlier)) => file_work::run(move || partition.restore_epochs(first, &earlier))
+                .await
+                .map_err(|error| error.to_string()),
+            Ok(None) => Ok(()),
+            Err(error) => Err(error.to_string()),
+        };
+        if let Err(error) = restored {
+            tracing::debug!(error, "failed to restore a follower's leader epochs; will retry");
         }
     }
 

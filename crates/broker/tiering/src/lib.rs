@@ -23,6 +23,7 @@
 
 mod collector;
 mod deleting;
+mod earlier_epochs;
 mod end_offset_batcher;
 mod failure;
 mod following;

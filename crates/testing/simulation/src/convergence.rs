@@ -10,7 +10,7 @@ use model::BrokerId;
 use protocol::diagnostics::DiagnosticsRequest;
 
 use crate::clients::fetch;
-use crate::ledger::{Fetched, Ledger};
+use crate::ledger::{Fetched, Ledger, Policy};
 use crate::world::{World, eventually};
 
 /// Far more than the connections between five nodes, with those that faults have left half open.
@@ -89,7 +89,9 @@ async fn read_whole(
     let mut whole = fetch(cluster, replica, (ledger.topic, index), start).await?;
     while whole.offsets.end < end {
         let part = fetch(cluster, replica, (ledger.topic, index), whole.offsets.end).await?;
-        if part.offsets.is_empty() {
+        if part.offsets.is_empty() && ledger.policy != Policy::Compaction {
+            return Err(ClientError::Invalid(format!("it returns nothing at {}", whole.offsets.end)));
+        } else if part.offsets.is_empty() {
             break;
         }
         whole.offsets.end = part.offsets.end;

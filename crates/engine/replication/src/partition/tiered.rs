@@ -9,11 +9,12 @@
 //! Every read thus covers both tiers, and no serving thread waits for remote storage.
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 
 use model::{LeaderEpoch, Millis, Offset};
 use storage::AbortedTxn;
-use storage::epoch_cache::LeaderEpochCache;
+use storage::epoch_cache::{EpochStart, LeaderEpochCache};
 use storage::log::{LogSlice, TieredStart};
 
 use super::open::Role;
@@ -114,6 +115,30 @@ impl Partition {
         let state = self.lock();
         let log = state.open.as_ref()?.log.lock().ok()?;
         Some((log.log_start_offset(), log.epochs().clone()))
+    }
+
+    /// Returns the offsets of the remote-only records and the first known leader epoch, if that begins after some of them.
+    #[must_use]
+    pub fn records_without_epoch(&self) -> Option<(Range<Offset>, EpochStart)> {
+        let state = self.lock();
+        let log = state.open.as_ref()?.log.lock().ok()?;
+        let (remote, first) =
+            (log.earliest_offset()..log.log_start_offset(), *log.epochs().entries().first()?);
+        (!remote.is_empty() && remote.start < first.start_offset).then_some((remote, first))
+    }
+
+    /// Adds the epochs before `first`, unless the log has since been restarted with another first epoch. Blocks on disk I/O.
+    ///
+    /// # Errors
+    /// The log is not open, or the checkpoint cannot be written.
+    pub fn restore_epochs(&self, first: EpochStart, earlier: &[EpochStart]) -> Result<(), PartitionError> {
+        let managed = self.lock().open.as_ref().map(|open| Arc::clone(&open.log));
+        let managed = managed.ok_or(PartitionError::Offline)?;
+        let mut log = managed.lock()?;
+        if log.epochs().entries().first() != Some(&first) {
+            return Ok(());
+        }
+        log.restore_epochs(earlier).map_err(|error| failed(&managed, error))
     }
 
     /// Returns the size and number of the closed segments that have not been copied yet, or zeros if the log
