@@ -18,7 +18,7 @@ const DAMAGE: [&str; 4] =
     ["log is corrupt", "log is missing records", "lacks committed entries", "corrupt metadata snapshot"];
 
 /// A broker that missed a deletion cannot tell whether its replica ever had a record.
-const UNCERTAIN: &str = "its files are no longer on this broker";
+pub(crate) const UNCERTAIN: &str = "its files are no longer on this broker";
 
 static HAS_BAD_DISK: AtomicBool = AtomicBool::new(false);
 

@@ -13,8 +13,10 @@ use tracing::info;
 
 use super::{FinalCheck, Workload, without_final_check};
 use crate::ledger::Policy;
+use crate::nodes::Node;
 use crate::random::{pause, pick, shuffled};
 use crate::world::{World, eventually};
+use crate::{alarms, history};
 
 /// Deletes topics and restores them.
 pub(super) async fn undelete(world: Rc<World>) -> Workload {
@@ -39,15 +41,29 @@ pub(super) async fn undelete(world: Rc<World>) -> Workload {
         tokio::task::spawn_local(async move {
             for round in 0_u32.. {
                 client.retry(async |cluster| restore(cluster, &topics).await).await;
-                // The first leader of a restored topic may have lost its disk. All nodes are running, so no record may be lost.
-                if round > 20 && world.has_lost_disk.get() {
-                    drop(partitions::elect(&client.cluster(), None, true).await);
+                if round % 20 == 19 {
+                    drop(revive(&world, &client.cluster()).await);
                 }
                 pause(1_000..=2_000).await;
             }
         });
         Box::pin(async {}) as FinalCheck
     })
+}
+
+/// Does what the manual says for a restored partition without a leader. All nodes are running, so no record may be lost.
+async fn revive(world: &World, cluster: &Cluster) -> Result<(), ClientError> {
+    let topics = cluster.metadata(Topics::All).await?.topics;
+    if topics.iter().flat_map(|topic| &topic.partitions).all(|partition| partition.leader.is_some()) {
+        return Ok(());
+    }
+    if world.has_lost_disk.get() {
+        partitions::elect(cluster, None, true).await?;
+    }
+    if history::contains(alarms::UNCERTAIN) {
+        world.nodes.iter().for_each(Node::kill);
+    }
+    Ok(())
 }
 
 async fn restore(cluster: &Cluster, names: &[&str]) -> Result<(), ClientError> {
