@@ -24,7 +24,7 @@ found=0 missed=()
 declare -A sound
 for name in "${names[@]}"; do
   read -r crate tests < <(sed -n '1s/^Found by: //p' "$bugs/$name.patch")
-  [ -z "$simulate" ] || { crate=simulation tests=new_seeds; export FOR_SECONDS=${FOR_SECONDS:-120} FIRST_SEED=${FIRST_SEED:-$RANDOM}; }
+  [ -z "$simulate" ] || { crate=simulation tests=new_seeds; export CARGO_PROFILE_DEV_OPT_LEVEL=1 FOR_SECONDS=${FOR_SECONDS:-120} FIRST_SEED=${FIRST_SEED:-$RANDOM}; }
   run=(cargo test --quiet --locked -p "$crate" --lib) options=()
   [ "$crate" != server ] || run=(cargo test --quiet --locked -p server --test handlers)
   [ "$crate" != tests ] || run=(cargo test --quiet --locked -p ottla --test all) options=(-- --include-ignored)

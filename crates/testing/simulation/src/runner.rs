@@ -1,5 +1,6 @@
 //! Runs each seed in a process of its own, so that no static variable or memory address carries over from another seed.
 
+use std::fs::File;
 use std::process::Command;
 
 use crate::history::{self, FAILED, MARK, PASSED};
@@ -18,12 +19,13 @@ pub(crate) struct Run {
 impl Run {
     pub(crate) fn of(seed: u64) -> Self {
         let mut command = Command::new("/bin/sh");
+        // The program is passed as a descriptor, because the length of its path would shift memory addresses.
         command.args([
             "-c",
-            &format!("ulimit -t {CPU_SECONDS_MAX}; exec \"$0\" --exact runner::child --test-threads 1 2>&1"),
+            &format!("ulimit -t {CPU_SECONDS_MAX}; exec /proc/self/fd/0 --exact runner::child --test-threads 1 2>&1"),
         ]);
         command
-            .arg(std::env::current_exe().unwrap())
+            .stdin(File::open(std::env::current_exe().unwrap()).unwrap())
             .current_dir("/")
             .env_clear()
             .env(CHILD_SEED, seed.to_string());

@@ -99,6 +99,8 @@ struct Producer<'a> {
     partition: i32,
     identity: Identity,
     sequence: i32,
+    /// The latest that it has seen. Like real clients, it never returns to an earlier leader.
+    leader_epoch: i32,
     /// The requests in flight, with the ids of their records.
     window: VecDeque<(ProduceRequest, Vec<u64>)>,
 }
@@ -108,8 +110,15 @@ impl<'a> Producer<'a> {
         let client = world.client();
         while world.is_active() {
             let identity = new_identity(&client).await;
-            let mut producer =
-                Self { world, ledger, partition, identity, sequence: 0, window: VecDeque::new() };
+            let mut producer = Self {
+                world,
+                ledger,
+                partition,
+                identity,
+                sequence: 0,
+                leader_epoch: 0,
+                window: VecDeque::new(),
+            };
             producer.write(&client).await;
         }
     }
@@ -167,6 +176,11 @@ impl<'a> Producer<'a> {
     async fn send(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
         let (topic, partition) = (self.ledger.topic, self.partition);
         let leader = cluster.leader(topic, partition).await?;
+        let epoch = cluster.topic(topic).await?.partitions[partition as usize].leader_epoch.0;
+        if epoch < self.leader_epoch {
+            return Err(ClientError::Invalid(format!("leader epoch {epoch} is out of date")));
+        }
+        self.leader_epoch = epoch;
         cluster.versions(Some(leader)).await?;
         // The broker's state can change between the batches, while the client has yet to read a response.
         let (gap, is_connected) = (pick(&[Duration::ZERO, millis(1..=100)]), Cell::new(true));
