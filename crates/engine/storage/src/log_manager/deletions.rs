@@ -11,7 +11,7 @@ use std::sync::Arc;
 use model::{TopicPartition, Uuid};
 use parking_lot::Mutex;
 
-use super::{DELETE_SUFFIX, Entry, FutureLog, LogManager, State};
+use super::{DELETE_SUFFIX, Entry, FutureLog, LogManager, State, dir_name};
 
 /// Pending deletions by partition. A topic may be deleted more than once before its files are.
 #[derive(Debug, Default)]
@@ -74,6 +74,20 @@ impl LogManager {
         done.iter().for_each(|(partition, done)| self.deletions.forget(partition, done));
     }
 
+    /// Returns whether one of the partition's pending deletions may be of this topic. Blocks on disk I/O.
+    pub(super) fn is_being_deleted(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
+        let pending = self.deletions.0.lock().get(partition).cloned().unwrap_or_default();
+        pending.iter().any(|deletion| {
+            let state = deletion.entry.state.lock();
+            let path = match &*state {
+                State::Open(log) => return log.topic_id() == topic_id,
+                State::New | State::Closed => Some(deletion.entry.dir.path().join(dir_name(partition))),
+                State::Gone => deletion.renamed.lock().clone(),
+            };
+            path.is_some_and(|path| self.topic_id_in(&path).map_or(true, |id| id == Some(topic_id)))
+        })
+    }
+
     /// Renames the logs of the partition's pending deletions other than `own`, and returns those deletions.
     pub(super) fn rename_deleted(
         &self,
@@ -106,8 +120,8 @@ impl LogManager {
 }
 
 impl Deletions {
-    pub(super) fn is_pending(&self, partition: &TopicPartition) -> bool {
-        self.0.lock().contains_key(partition)
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
     }
 
     fn forget(&self, partition: &TopicPartition, done: &[Arc<Deletion>]) {

@@ -127,7 +127,7 @@ impl LogManager {
         !kept.topics.is_empty() && self.topic_id_in(dir).map_or(true, |id| id.is_some_and(is_kept))
     }
 
-    fn topic_id_in(&self, dir: &Path) -> Result<Option<Uuid>, TextFileError> {
+    pub(super) fn topic_id_in(&self, dir: &Path) -> Result<Option<Uuid>, TextFileError> {
         unless_malformed(load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)))
     }
 
@@ -203,11 +203,12 @@ impl LogManager {
     /// Returns whether the partition has no log here, but may have a deleted one of this topic.
     #[must_use]
     pub fn has_only_deleted_log(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
-        let is_on_disk = || {
-            !self.deleted.lock().is_empty()
-                && run_blocking(|| !matches!(self.find_deleted(partition, topic_id), Ok(None)))
+        let has_none = self.deletions.is_empty() && self.deleted.lock().is_empty();
+        let search = || {
+            self.is_being_deleted(partition, topic_id)
+                || !matches!(self.find_deleted(partition, topic_id), Ok(None))
         };
-        self.dir_of(partition).is_none() && (self.deletions.is_pending(partition) || is_on_disk())
+        !has_none && self.dir_of(partition).is_none() && run_blocking(search)
     }
 
     /// Lets a replica whose files were not found start empty and replicate from the leader. Call this only if

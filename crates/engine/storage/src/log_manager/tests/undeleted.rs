@@ -116,6 +116,27 @@ fn log_that_was_being_opened_does_not_cancel_the_search() {
 }
 
 #[test]
+fn deleted_log_is_not_taken_for_that_of_a_new_topic_with_its_name() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = open(&fs, &["/a"]);
+    create(&logs, &tp, 7)
+        .lock()
+        .unwrap()
+        .append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW)
+        .unwrap();
+    let logs = open(&fs.crash_of_process(), &["/a"]);
+    let owners = || [7, 8].map(|topic| logs.has_only_deleted_log(&tp, id(topic)));
+    assert_eq!(owners(), [false, false]);
+    logs.keep_deleted(id(7));
+    logs.delete_later(&tp);
+    assert_eq!(owners(), [true, false]);
+    logs.rename_deleted(&tp, None);
+    assert_eq!(owners(), [true, false]);
+    logs.finish_deletions();
+    assert_eq!(owners(), [true, false]);
+}
+
+#[test]
 fn older_copy_is_not_restored_after_a_power_cut() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = open(&fs, &["/a"]);
