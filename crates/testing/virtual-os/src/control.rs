@@ -2,7 +2,7 @@
 
 use std::io;
 use std::os::fd::{FromRawFd as _, OwnedFd};
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::host;
@@ -23,10 +23,11 @@ pub fn run<T: Send + 'static>(seed: u64, main: impl FnOnce() -> T + Send + 'stat
     let baton = state.threads[thread].baton;
     let caller = Caller { simulation: Box::leak(Box::new(Mutex::new(state))), thread };
     let result = Arc::new((Mutex::new(None), host::Baton::default()));
-    let (shared, (start, is_started)) = (Arc::clone(&result), mpsc::channel::<()>());
+    let shared = Arc::clone(&result);
+    // A channel would allocate only if it had to wait. Addresses must not depend on which of the two threads is faster.
+    let started: &host::Baton = Box::leak(Box::default());
     std::thread::spawn(move || {
-        // This thread's first allocation must not overlap with those of its parent.
-        drop(start);
+        started.give();
         host::stay_on_this_cpu();
         caller.begin(baton);
         // A thread that starts inside the simulation has drawn no hash seeds from the real system.
@@ -35,7 +36,7 @@ pub fn run<T: Send + 'static>(seed: u64, main: impl FnOnce() -> T + Send + 'stat
         shared.1.give();
         baton.take();
     });
-    let _closed = is_started.recv();
+    started.take();
     baton.give();
     result.1.take();
     match result.0.lock().ok().and_then(|mut outcome| outcome.take()) {
