@@ -10,7 +10,10 @@ use crate::scheduler::Caller;
 use crate::state::{Kind, Link, MachineId, Phase, ProcessId, State, Status};
 
 /// Runs `main` in a new simulation, on a machine named `main`. Time stops when it returns, and the threads that are left never
-/// run again. They are not freed either, so a long simulation is best given a process of its own.
+/// run again. They are not freed either.
+///
+/// Nothing else may run in the process meanwhile, not even another test. If an outside thread holds the lock of a static variable,
+/// the simulation does not see it released, and reports a deadlock.
 ///
 /// # Panics
 /// If `main` does.

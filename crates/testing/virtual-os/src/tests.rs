@@ -1,5 +1,6 @@
 use std::collections::HashSet;
 use std::io::ErrorKind;
+use std::process::Command;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
@@ -12,6 +13,22 @@ use tokio::time::{sleep, timeout};
 use crate::{Link, Machine, Process, current_process, elapsed, run, set_preemption};
 
 const SECOND: Duration = Duration::from_secs(1);
+
+/// Runs the calling test's `body` in a process of its own, as [`run`] requires.
+fn alone(body: impl FnOnce()) {
+    if std::env::var_os("IS_ALONE").is_some() {
+        return body();
+    }
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args([thread::current().name().unwrap(), "--exact", "--nocapture"]).env("IS_ALONE", "1");
+    let output = command.output().unwrap();
+    let has_passed = String::from_utf8_lossy(&output.stdout).contains("ok. 1 passed");
+    assert!(has_passed, "{}: {}", output.status, String::from_utf8_lossy(&output.stderr));
+}
+
+fn simulate(main: impl FnOnce() + Send + 'static) {
+    alone(|| run(1, main));
+}
 
 fn block_on<T>(work: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap().block_on(work)
@@ -60,26 +77,28 @@ fn a_seed_decides_the_order_of_threads_and_hash_maps() {
             (order.lock().clone(), hashed)
         })
     };
-    let (first, again, other) = (orders(1), orders(1), orders(2));
-    assert_eq!(first, again);
-    assert_ne!(first.0, other.0);
-    assert_ne!(first.1, other.1);
+    alone(|| {
+        let (first, again, other) = (orders(1), orders(1), orders(2));
+        assert_eq!(first, again);
+        assert_ne!(first.0, other.0);
+        assert_ne!(first.1, other.1);
+    });
 }
 
 #[test]
 fn time_jumps_while_all_threads_wait() {
     let day = 86_400 * SECOND;
-    let took = run(1, move || {
+    simulate(move || {
         thread::sleep(day);
         block_on(async { sleep(day).await });
-        elapsed()
+        let took = elapsed();
+        assert!((2 * day..2 * day + SECOND).contains(&took), "{took:?}");
     });
-    assert!((2 * day..2 * day + SECOND).contains(&took), "{took:?}");
 }
 
 #[test]
 fn more_data_than_the_buffers_hold_arrives_intact() {
-    run(1, || {
+    simulate(|| {
         start_echo(Machine::new("server"));
         block_on(async {
             let sent: Vec<u8> = (0..1_000_000_u32).map(|index| (index % 251) as u8).collect();
@@ -94,7 +113,7 @@ fn more_data_than_the_buffers_hold_arrives_intact() {
 
 #[test]
 fn each_fault_looks_as_it_does_on_linux() {
-    run(1, || {
+    simulate(|| {
         let (own, server) = (current_process().unwrap().machine(), Machine::new("server"));
         let process = start_echo(server);
         block_on(async {
