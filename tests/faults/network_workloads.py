@@ -221,6 +221,10 @@ class Transactions(TransactionalLog):
                     self.transact(producer, group)
             except KafkaException as error:
                 self.run.counts[f"transaction error {error.args[0].name()}"] += 1
+            # Destroying a librdkafka client has no timeout and can hang, so another thread drops the last reference.
+            last_reference = [producer]
+            del producer
+            threading.Thread(target=last_reference.clear, daemon=True).start()
         Producer(settings).init_transactions(60)  # Ends the last transaction.
 
     def transact(self, producer: Producer, group: object) -> None:
