@@ -402,6 +402,7 @@ fn redundancy(partition: &PartitionImage, me: BrokerId) -> Redundancy {
     match partition.replicas.len() {
         1 => Redundancy::OnlyReplica,
         _ if is_counted_on => Redundancy::InSync,
+        _ if partition.leader.is_none() => Redundancy::Candidate,
         _ => Redundancy::OutOfSync,
     }
 }

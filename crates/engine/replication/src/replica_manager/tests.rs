@@ -43,3 +43,12 @@ fn deleted_log_is_restored_although_a_late_report_has_named_its_directory() {
     let log = logs.get_or_create(&id, TOPIC_ID, config, NOW).unwrap();
     assert_eq!(log.lock().unwrap().log_end_offset(), Offset(1));
 }
+
+#[test]
+fn an_out_of_sync_replica_relies_on_others_only_while_there_is_a_leader() {
+    let replicas = vec![BrokerId(1), BrokerId(2)];
+    let leaderless = PartitionImage { replicas, ..PartitionImage::default() };
+    assert_eq!(redundancy(&leaderless, BrokerId(1)), Redundancy::Candidate);
+    let led = PartitionImage { leader: Some(BrokerId(2)), isr: vec![BrokerId(2)], ..leaderless };
+    assert_eq!(redundancy(&led, BrokerId(1)), Redundancy::OutOfSync);
+}

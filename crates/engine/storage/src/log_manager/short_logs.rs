@@ -34,6 +34,8 @@ pub enum Redundancy {
     InSync,
     /// This replica cannot lead before it has caught up with another.
     OutOfSync,
+    /// Out of sync, in a partition without a leader. An unclean election may find that this replica has the longest log.
+    Candidate,
 }
 
 impl LogManager {
@@ -75,7 +77,7 @@ impl LogManager {
     ) -> Result<(Arc<ManagedLog>, RecoveryReport), LogManagerError> {
         let (dir, redundancy) = (&entry.dir, *entry.redundancy.lock());
         let failed = |source| LogManagerError::Log { partition: partition.clone(), source };
-        let can_refetch = redundancy == Redundancy::OutOfSync;
+        let can_refetch = matches!(redundancy, Redundancy::OutOfSync | Redundancy::Candidate);
         let (hint, trust) = hint_and_trust(dir, partition);
         let journaled = dir.journaled(partition);
         let open = |origin| {
@@ -91,7 +93,9 @@ impl LogManager {
         };
         let origin = dir.origin(partition);
         let is_copy = origin == Origin::Copy;
-        let opened = match open(if is_copy && can_refetch { Origin::RefetchableCopy } else { origin }) {
+        // Compaction leaves gaps too, so only a leader's copy of the records after a gap justifies removing them.
+        let ends_at_gap = is_copy && redundancy == Redundancy::OutOfSync;
+        let opened = match open(if ends_at_gap { Origin::RefetchableCopy } else { origin }) {
             Err(error @ StorageError::Corrupt { .. }) if can_refetch => {
                 tracing::warn!(%partition, %error, "log is corrupt; keeping its intact prefix");
                 open(Origin::RefetchableCopy)
@@ -121,8 +125,12 @@ impl LogManager {
             return Err(LogManagerError::Short { partition: partition.clone(), missing });
         }
         // Gaps between the segments of a compacted log are normal.
-        if let Some(missing) = tail.or(report.hole.filter(|_| !config.cleanup_policy.compact)) {
-            self.report_missing(partition, missing, redundancy);
+        let hole = report.hole.filter(|_| !config.cleanup_policy.compact);
+        if let Some(MissingRecords { from, to }) = tail.filter(|_| can_refetch) {
+            tracing::warn!(%partition, %from, %to, "log is missing records; refetching them from the leader");
+        }
+        if let Some(missing) = tail.filter(|_| !can_refetch).or(hole) {
+            self.report_missing(partition, missing);
         }
         if !is_copy
             && (hint.recovery_point > Some(end) || commits_synced && dir.high_watermark(partition) > end)
@@ -137,12 +145,8 @@ impl LogManager {
         Ok((Arc::new(log), report))
     }
 
-    fn report_missing(&self, partition: &TopicPartition, missing: MissingRecords, redundancy: Redundancy) {
+    fn report_missing(&self, partition: &TopicPartition, missing: MissingRecords) {
         let MissingRecords { from, to } = missing;
-        if redundancy == Redundancy::OutOfSync {
-            tracing::warn!(%partition, %from, %to, "log is missing records; refetching them from the leader");
-            return;
-        }
         tracing::error!(
             %partition, %from, %to,
             "log is missing records that no replica can supply; serving the rest, and new records may reuse the lost offsets"

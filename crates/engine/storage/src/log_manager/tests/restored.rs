@@ -121,6 +121,10 @@ fn a_copy_whose_files_are_of_any_age_serves_every_batch_that_it_has() {
         assert!(copied.len() as i64 == last + 1 || !missing(&logs).is_empty(), "round {round}");
 
         let logs = open(&restore(&copy), &["/a"]);
+        assert_eq!(offsets(&open_log(&logs, Redundancy::Candidate).unwrap()), copied, "round {round}");
+        assert_eq!(missing(&logs).is_empty(), copied.len() as i64 == last + 1, "round {round}");
+
+        let logs = open(&restore(&copy), &["/a"]);
         let prefix =
             (0..).zip(&copied).take_while(|(index, offset)| index == *offset).map(|(index, _)| index);
         assert_eq!(offsets(&open_log(&logs, Redundancy::OutOfSync).unwrap()), prefix.collect::<Vec<i64>>());
