@@ -1,12 +1,16 @@
-//! Checks that writes resume while a fault lasts, that it harms no other node, and that the health checks report a node that is gone.
+//! Checks that writes and metadata changes resume while a fault lasts, that it harms no other node, and that the health checks report a node that is gone.
 
 use std::cell::Cell;
 use std::time::Duration;
 
 use client::Topics;
+use client::admin::configs::ResourceKind;
 use client::admin::quorum;
 use futures_util::future::{join_all, select_all};
 use model::{BatchBuilder, BrokerId};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
 use tokio::time::sleep;
 use virtual_os::elapsed;
 
@@ -18,7 +22,7 @@ use crate::faults::NetworkFault::{
 };
 use crate::faults::ProcessFault::{Kill, Pause, PowerCut, Stop};
 use crate::plan::Settings;
-use crate::random::pick;
+use crate::random::shuffled;
 use crate::world::World;
 
 const TOPIC: &str = "probes";
@@ -27,8 +31,8 @@ const PARTITIONS: i32 = 3;
 const OUTAGE_MAX: Duration = Duration::from_secs(17);
 const FAULT_TIME: Duration = Duration::from_secs(20);
 /// Below the session timeout, for faults that need not wait for it.
-const SHORT_OUTAGE_MAX: Duration = Duration::from_secs(8);
-const FAULTS: [Fault; 11] = [
+const SHORT_OUTAGE_MAX: Duration = Duration::from_secs(6);
+const FAULTS: [Fault; 13] = [
     Fault::Process(Kill),
     Fault::Process(Stop),
     Fault::Process(PowerCut),
@@ -36,6 +40,9 @@ const FAULTS: [Fault; 11] = [
     Fault::Network(Isolation),
     Fault::Network(OneWayLoss),
     Fault::Network(BrokenLink),
+    // It has six forms.
+    Fault::Network(Firewall),
+    Fault::Network(Firewall),
     Fault::Network(Firewall),
     Fault::Network(Firewall),
     Fault::Network(SlowLinks),
@@ -44,15 +51,15 @@ const FAULTS: [Fault; 11] = [
 
 pub(crate) async fn check(world: &World) {
     world.create_topic(TOPIC, PARTITIONS, Settings::new()).await;
-    for _ in 0..4 {
+    for fault in shuffled(FAULTS.to_vec()).into_iter().take(8) {
         convergence::cluster(world).await;
-        let fault = pick(&FAULTS);
         let probes = (0..PARTITIONS).map(|partition| Box::pin(probe(world, partition, fault)));
         let faulty = async { tokio::join!(fault.inject(world, FAULT_TIME), check_health(world, fault)) };
         tokio::select! {
             _ = faulty => {}
             _ = join_all(world.plan.brokers.iter().map(|broker| watch(world, *broker, fault))) => {}
             _ = select_all(probes) => {}
+            () = probe_metadata(world, fault) => {}
         }
     }
 }
@@ -80,6 +87,42 @@ async fn probe(world: &World, partition: i32, fault: Fault) {
         }
     };
     join_all(world.plan.brokers.iter().map(write_to)).await;
+}
+
+/// Changes the metadata through each broker, like a client that waits long for a response. Only one broker may be unable to.
+async fn probe_metadata(world: &World, fault: Fault) {
+    let brokers: Vec<_> = world.plan.brokers.iter().map(|broker| (*broker, Cell::new(elapsed()))).collect();
+    let change_through = async |(broker, changed_at): &(i32, Cell<Duration>)| {
+        let cluster = connect(&[*broker], 2 * FAULT_TIME);
+        loop {
+            let config = AlterableConfig {
+                name: "max.message.bytes".into(),
+                value: Some((100_000 + world.new_id()).to_string().into()),
+                ..Default::default()
+            };
+            let resources = vec![AlterConfigsResource {
+                resource_type: ResourceKind::Topic as i8,
+                resource_name: TOPIC.into(),
+                configs: vec![config],
+                ..Default::default()
+            }];
+            let request = IncrementalAlterConfigsRequest { resources, ..Default::default() };
+            let response = cluster.send_to(BrokerId(*broker), &request).await;
+            if response.is_ok_and(|response| response.responses[0].error_code == 0) {
+                changed_at.set(elapsed());
+            }
+            sleep(Duration::from_secs(1)).await;
+        }
+    };
+    let judge = async {
+        loop {
+            let stalled: Vec<_> =
+                brokers.iter().filter(|(_, at)| elapsed() - at.get() > OUTAGE_MAX).collect();
+            assert!(stalled.len() <= 1, "{fault:?} has stopped metadata changes through {stalled:?}");
+            sleep(Duration::from_secs(1)).await;
+        }
+    };
+    tokio::join!(join_all(brokers.iter().map(change_through)), judge);
 }
 
 /// A fault of one node fences at most one broker. Slow links and silent connections fence none, and slow links cause no election.

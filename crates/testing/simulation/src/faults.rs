@@ -64,8 +64,15 @@ impl Fault {
 
     /// Strikes nodes that no other fault holds.
     pub(crate) async fn inject(self, world: &World, duration: Duration) {
-        let preferred = if one_in(3) { active_controller(world).await } else { None };
-        let mut nodes: Vec<&Node> = shuffled(world.nodes.iter().filter(|node| !node.is_held.get()).collect());
+        let preferred = if one_in(if world.plan.checks_availability { 2 } else { 3 }) {
+            active_controller(world).await
+        } else {
+            None
+        };
+        // Nothing fails over without the only controller.
+        let is_spared = |node: &Node| world.plan.checks_availability && world.plan.controllers == [node.id];
+        let free = world.nodes.iter().filter(|node| !node.is_held.get() && !is_spared(node));
+        let mut nodes: Vec<&Node> = shuffled(free.collect());
         nodes.sort_by_key(|node| Some(node.id) != preferred);
         nodes.truncate(if let Self::Process(fault) = self { fault.nodes_max() } else { 1 });
         let Some(node) = nodes.first() else { return };

@@ -45,7 +45,7 @@ impl Plan {
             (1..=4, 3..=5),
         ]);
         let (brokers, controllers): (Vec<i32>, Vec<i32>) = (brokers.collect(), controllers.collect());
-        let checks_availability = controllers.len() == 3 && one_in(5);
+        let checks_availability = brokers.len() > 1 && one_in(4);
         let mut tuning = vec![
             ("log.retention.check.interval.ms", pick(&["500", "3000"])),
             ("log.segment.delete.delay.ms", pick(&["0", "1000", "60000"])),
@@ -76,7 +76,7 @@ impl Plan {
             brokers,
             controllers,
             log_dirs: if one_in(3) { vec!["/disk/a", "/disk/b"] } else { vec!["/disk/a"] },
-            is_tiered: one_in(4),
+            is_tiered: one_in(if checks_availability { 40 } else { 4 }),
             checks_availability,
             tuning: settings(&tuning),
         }

@@ -3,15 +3,18 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use client::Topics;
+use client::admin::partitions;
 use futures_util::future::join_all;
 use tokio::task::{LocalSet, spawn_local};
 use tokio::time::timeout;
 use tracing::info;
 
+use crate::nodes::Node;
 use crate::plan::Plan;
 use crate::random::{pause, pick};
 use crate::world::{Phase, World};
-use crate::{availability, convergence, faults, workloads};
+use crate::{alarms, availability, convergence, faults, history, workloads};
 
 /// Limit for each step that follows the faults, or precedes them.
 const STEP_TIME_MAX: Duration = Duration::from_secs(400);
@@ -44,6 +47,7 @@ async fn play(world: Rc<World>) {
 
     info!("the faults have ended");
     world.phase.set(Phase::Recovery);
+    spawn_local(revive_partitions(Rc::clone(&world)));
     let finish = async |(name, task): (&str, tokio::task::JoinHandle<_>)| step(name, task).await.unwrap();
     let final_checks: Vec<workloads::FinalCheck> = join_all(running.into_iter().map(finish)).await;
     step("convergence", convergence::cluster(&world)).await;
@@ -54,6 +58,29 @@ async fn play(world: Rc<World>) {
 
 async fn step<T>(name: &str, work: impl Future<Output = T>) -> T {
     timeout(STEP_TIME_MAX, work).await.unwrap_or_else(|_| panic!("{name} did not finish"))
+}
+
+/// Does what the manual says for a new or restored partition without a leader. All nodes are running, so no record may be lost.
+async fn revive_partitions(world: Rc<World>) {
+    // The faults may begin before brokers with several directories have reported where their replicas are.
+    let are_all_new = world.restores_topics.get() || world.plan.log_dirs.len() > 1;
+    let is_new = |name: &str| are_all_new || !world.ledgers.borrow().contains_key(name);
+    loop {
+        pause(20_000..=40_000).await;
+        let cluster = world.client().cluster();
+        let Ok(metadata) = cluster.metadata(Topics::All).await else { continue };
+        let mut offline = Vec::new();
+        for topic in metadata.topics.iter().filter(|topic| is_new(&topic.name)) {
+            let partitions = topic.partitions.iter().filter(|partition| partition.leader.is_none());
+            offline.extend(partitions.map(|partition| (topic.name.to_string(), partition.index)));
+        }
+        if !offline.is_empty() && world.has_lost_disk.get() {
+            drop(partitions::elect(&cluster, Some(&offline), true).await);
+        }
+        if !offline.is_empty() && history::contains(alarms::UNCERTAIN) {
+            world.nodes.iter().for_each(Node::kill);
+        }
+    }
 }
 
 /// Does what a service manager would.

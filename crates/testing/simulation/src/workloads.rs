@@ -36,7 +36,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         )*};
     }
     // Runs that check availability are long, and so have less load.
-    let scale = if world.plan.checks_availability { 4 } else { 1 };
+    let scale = if world.plan.checks_availability { 16 } else { 1 };
     choose! {
         records::compacted if one_in(2 * scale);
         records::trimmed if one_in(2 * scale);

@@ -2,16 +2,19 @@
 
 use std::time::Duration;
 
+use client::admin::partitions;
+use client::{Metadata, Topics};
 use tokio::time::{sleep, timeout};
 use tracing::info;
 use virtual_os::{Process, elapsed};
 
 use super::disks::Loss;
+use crate::clients::connect;
 use crate::disk::Operation;
 use crate::history;
 use crate::nodes::Node;
 use crate::random::{one_in, pause, pick};
-use crate::world::World;
+use crate::world::{World, eventually};
 
 /// Time in which a node must have exited after SIGTERM.
 const STOP_TIME_MAX: Duration = Duration::from_secs(120);
@@ -30,6 +33,8 @@ pub(crate) enum ProcessFault {
     PowerCutInRecovery,
     /// One node is down. Then all others are, and it returns with only some of them, of which one may have lost its disk.
     Rotation,
+    /// Like `Rotation`, but most return with copies of their disks. An operator then makes unclean elections, which must lose nothing.
+    CopiedDisks,
     /// Two nodes return with each other's address.
     SwappedAddresses,
 }
@@ -37,7 +42,7 @@ pub(crate) enum ProcessFault {
 use ProcessFault::*;
 
 impl ProcessFault {
-    pub(super) const ALL: [Self; 9] = [
+    pub(super) const ALL: [Self; 10] = [
         Kill,
         Stop,
         Pause,
@@ -46,14 +51,16 @@ impl ProcessFault {
         PowerCutOfAll,
         PowerCutInRecovery,
         Rotation,
+        CopiedDisks,
         SwappedAddresses,
     ];
     /// Every run has two of these.
-    pub(super) const SEVERE: [Self; 4] = [TimedPowerCut, PowerCutOfAll, PowerCutInRecovery, Rotation];
+    pub(super) const SEVERE: [Self; 5] =
+        [TimedPowerCut, PowerCutOfAll, PowerCutInRecovery, Rotation, CopiedDisks];
 
     pub(super) fn nodes_max(self) -> usize {
         match self {
-            PowerCutOfAll | Rotation => usize::MAX,
+            PowerCutOfAll | Rotation | CopiedDisks => usize::MAX,
             PowerCutInRecovery => pick(&[1, usize::MAX]),
             SwappedAddresses => 2,
             Kill | Stop | Pause | PowerCut | TimedPowerCut => 1,
@@ -67,7 +74,6 @@ impl ProcessFault {
             Stop => stop(node).await,
             Pause => node.process().into_iter().for_each(Process::pause),
             PowerCut => node.cut_power(),
-            TimedPowerCut | PowerCutOfAll => cut_at_rare_moment(world, nodes, 3).await,
             PowerCutInRecovery => {
                 pick(&[Node::kill, Node::cut_power])(node);
                 sleep(duration).await;
@@ -83,6 +89,26 @@ impl ProcessFault {
                 cut_at_rare_moment(world, &nodes[nodes.len().min(2) - 1..], 3).await;
                 loss.into_iter().for_each(|loss| loss.apply(last));
             }
+            CopiedDisks
+                if nodes.len() == world.nodes.len()
+                    && !world.restores_topics.get()
+                    && !world.has_lost_disk.replace(true) =>
+            {
+                node.cut_power();
+                sleep(duration).await;
+                world.await_writes(10).await;
+                cut_at_rare_moment(world, &nodes[nodes.len().min(2) - 1..], 3).await;
+                let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
+                for (index, node) in nodes.iter().enumerate() {
+                    if copies.contains(&index) {
+                        node.disk.replace_with(|disk| disk.copy());
+                    }
+                    node.start();
+                    pause(0..=1_000).await;
+                }
+                return eventually("unclean elections", async || elect_missing_leaders(world).await).await;
+            }
+            TimedPowerCut | PowerCutOfAll | CopiedDisks => cut_at_rare_moment(world, nodes, 3).await,
             SwappedAddresses => {
                 nodes.iter().for_each(|node| node.cut_power());
                 node.machine.swap_addresses(last.machine);
@@ -96,6 +122,23 @@ impl ProcessFault {
         sleep(if nodes.len() == world.nodes.len() { duration / 4 } else { duration }).await;
         node.process().into_iter().for_each(Process::resume);
     }
+}
+
+/// Once every broker serves, makes unclean elections. Succeeds if none was needed.
+async fn elect_missing_leaders(world: &World) -> Result<(), String> {
+    let mut is_needed = false;
+    for broker in &world.plan.brokers {
+        let metadata = connect(&[*broker], Duration::from_secs(2)).metadata(Topics::All).await;
+        let Metadata { brokers, topics, .. } = metadata.map_err(|error| error.to_string())?;
+        if brokers.len() < world.plan.brokers.len() {
+            return Err(format!("broker {broker} lists only {brokers:?}"));
+        }
+        is_needed |= topics.iter().flat_map(|topic| &topic.partitions).any(|it| it.leader.is_none());
+    }
+    if !is_needed {
+        return Ok(());
+    }
+    Err(format!("{:?}", partitions::elect(&world.client().cluster(), None, true).await))
 }
 
 async fn stop(node: &Node) {

@@ -13,10 +13,8 @@ use tracing::info;
 
 use super::{FinalCheck, Workload, without_final_check};
 use crate::ledger::Policy;
-use crate::nodes::Node;
 use crate::random::{pause, pick, shuffled};
 use crate::world::{World, eventually};
-use crate::{alarms, history};
 
 /// Deletes topics and restores them.
 pub(super) async fn undelete(world: Rc<World>) -> Workload {
@@ -39,31 +37,13 @@ pub(super) async fn undelete(world: Rc<World>) -> Workload {
         }
         // A deletion can arrive late, and a broker that lags may not list it yet.
         tokio::task::spawn_local(async move {
-            for round in 0_u32.. {
+            loop {
                 client.retry(async |cluster| restore(cluster, &topics).await).await;
-                if round % 20 == 19 {
-                    drop(revive(&world, &client.cluster()).await);
-                }
                 pause(1_000..=2_000).await;
             }
         });
         Box::pin(async {}) as FinalCheck
     })
-}
-
-/// Does what the manual says for a restored partition without a leader. All nodes are running, so no record may be lost.
-async fn revive(world: &World, cluster: &Cluster) -> Result<(), ClientError> {
-    let topics = cluster.metadata(Topics::All).await?.topics;
-    if topics.iter().flat_map(|topic| &topic.partitions).all(|partition| partition.leader.is_some()) {
-        return Ok(());
-    }
-    if world.has_lost_disk.get() {
-        partitions::elect(cluster, None, true).await?;
-    }
-    if history::contains(alarms::UNCERTAIN) {
-        world.nodes.iter().for_each(Node::kill);
-    }
-    Ok(())
 }
 
 async fn restore(cluster: &Cluster, names: &[&str]) -> Result<(), ClientError> {
@@ -99,7 +79,8 @@ pub(super) async fn moves(world: Rc<World>) -> Workload {
                 }
             }
             let ongoing = partitions::reassignments(&cluster).await.map_err(|error| error.to_string())?;
-            if ongoing.is_empty() { Ok(()) } else { Err(format!("{ongoing:?}")) }
+            let Some(topic) = ongoing.first() else { return Ok(()) };
+            Err(format!("{topic:?} of {:?}", cluster.topic(&topic.name).await))
         };
         eventually("reassignments", finished).await;
     })

@@ -113,8 +113,9 @@ async fn check_letters(world: &World, progress: &Progress) -> Result<(), String>
         Ok::<_, ClientError>(letters)
     };
     let letters = read.await.map_err(|error| error.to_string())?;
-    // Letters are dropped, with this message, if their topic is unavailable for long.
-    let may_lack = history::contains("failed to write dead letters");
+    // Letters are dropped if their topic is unavailable for long, and have no key if the record cannot be read.
+    let warnings = ["failed to write dead letters", "failed to copy records to a dead-letter queue"];
+    let may_lack = warnings.into_iter().any(history::contains);
     match progress
         .completed
         .borrow()

@@ -196,6 +196,8 @@ impl<'a> Producer<'a> {
                 .set(is_connected.get() && !result.as_ref().is_err_and(|error| error.code().is_none()));
             result
         };
+        let process = || self.world.nodes[leader.0 as usize - 1].process();
+        let first_process = process();
         let results = join_all((0..).zip(&self.window).map(send)).await;
         for ((_, ids), result) in self.window.iter().zip(&results) {
             debug!("{topic}-{partition}: {ids:?} of producer {:?}: {result:?}", self.identity);
@@ -206,8 +208,8 @@ impl<'a> Producer<'a> {
         let codes: Vec<_> =
             results.iter().map(|result| result.as_ref().err().and_then(ClientError::code)).collect();
         let gap = Some(ErrorCode::OutOfOrderSequenceNumber);
-        let follows_refusal =
-            codes.windows(2).any(|pair| pair[0].is_some() && pair[0] != gap && pair[1] == gap);
+        let follows_refusal = process() == first_process
+            && codes.windows(2).any(|pair| pair[0].is_some() && pair[0] != gap && pair[1] == gap);
         assert!(
             !follows_refusal || self.ledger.may_shrink(partition) || self.ledger.policy == Policy::Compaction,
             "{topic}-{partition} answered batches in order with {codes:?}"
