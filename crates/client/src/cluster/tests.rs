@@ -16,6 +16,7 @@ use protocol::messages::metadata::{
 use protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchResponse, OffsetFetchResponsePartition, OffsetFetchResponseTopic,
 };
+use protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use protocol::{ApiKey, RequestPrefix};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -25,7 +26,7 @@ use crate::admin::offsets::{self, OffsetSpec, Wanted};
 use crate::admin::{groups, quorum, topic_by_id, topics};
 
 /// The highest supported version of each API.
-const KNOWN: [(ApiKey, i16); 7] = [
+const KNOWN: [(ApiKey, i16); 8] = [
     (ApiKey::ListGroups, 2),
     (ApiKey::ApiVersions, 2),
     (ApiKey::Metadata, 5),
@@ -33,6 +34,7 @@ const KNOWN: [(ApiKey, i16); 7] = [
     (ApiKey::OffsetFetch, 5),
     (ApiKey::DeleteTopics, 3),
     (ApiKey::ListOffsets, 5),
+    (ApiKey::ShareGroupHeartbeat, 1),
 ];
 
 /// Errors that a new leader returns in turn until it knows the high watermark. It then returns the end
@@ -41,6 +43,9 @@ static END: Mutex<Vec<ErrorCode>> = Mutex::new(vec![]);
 
 /// Errors that ListGroups returns in turn before it succeeds.
 static LIST_GROUPS_ERRORS: Mutex<Vec<ErrorCode>> = Mutex::new(vec![]);
+
+/// Whether each share group heartbeat named its topics.
+static NAMED_TOPICS: Mutex<Vec<bool>> = Mutex::new(vec![]);
 
 async fn serve(mut stream: TcpStream, port: u16) -> Option<()> {
     loop {
@@ -128,6 +133,12 @@ fn answer(frame: Bytes, port: u16) -> Bytes {
             };
             let response = ListOffsetsResponse { topics: vec![topic], ..ListOffsetsResponse::default() };
             encode_response_of::<ListOffsetsRequest>(&response, api_version, correlation_id)
+        }
+        ApiKey::ShareGroupHeartbeat => {
+            let request: ShareGroupHeartbeatRequest = read_request_of(frame).unwrap();
+            NAMED_TOPICS.lock().push(request.subscribed_topic_names.is_some());
+            let response = ShareGroupHeartbeatResponse { member_epoch: 1, ..Default::default() };
+            encode_response_of::<ShareGroupHeartbeatRequest>(&response, api_version, correlation_id)
         }
         _ => {
             let names = read_request_of::<DeleteTopicsRequest>(frame).unwrap().topic_names;
@@ -244,4 +255,15 @@ async fn registry_call_is_not_sent_to_a_broker_without_a_registry() {
 async fn diagnostics_request_is_not_sent_to_a_broker_without_the_api() {
     let request = protocol::diagnostics::DiagnosticsRequest::default();
     assert_eq!(of_one_broker().await.diagnostics(Target::Any, &request).await, Ok(None));
+}
+
+/// A coordinator repeats an assignment only for a heartbeat with topics, and any heartbeat may be a retry.
+#[tokio::test]
+async fn every_share_group_heartbeat_asks_for_the_assignment() {
+    let _member =
+        crate::ShareConsumer::join(Arc::new(of_one_broker().await), "billing", vec!["orders".to_owned()]);
+    while NAMED_TOPICS.lock().len() < 3 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    assert_eq!(NAMED_TOPICS.lock()[..3], [true; 3]);
 }

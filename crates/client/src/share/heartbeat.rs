@@ -69,19 +69,17 @@ async fn run(
     assign: &watch::Sender<Assignment>,
 ) -> Result<(), ClientError> {
     let (mut epoch, mut interval) = (JOINING, INTERVAL_MIN);
-    // Send the topics at first and after a lost response, when the coordinator's state is unknown.
-    let mut sends_topics = true;
     loop {
-        let topics = sends_topics.then(|| subscription.borrow_and_update().clone());
+        // Without the topics, the coordinator sends an assignment only once. A retry within `Cluster::send` would miss it.
+        let topics = subscription.borrow_and_update().clone();
         // A coordinator refuses a member that joins without topics.
-        let is_premature = epoch == JOINING && topics.as_ref().is_some_and(Vec::is_empty);
-        let response = if is_premature { None } else { Some(send(member, epoch, topics).await) };
+        let is_premature = epoch == JOINING && topics.is_empty();
+        let response = if is_premature { None } else { Some(send(member, epoch, Some(topics)).await) };
         let mut interval_max = UNASSIGNED_INTERVAL_MAX;
-        sends_topics = true;
         match response {
             None => {}
             Some(Ok(response)) => {
-                (epoch, sends_topics) = (response.member_epoch, false);
+                epoch = response.member_epoch;
                 if let Some(assigned) = response.assignment {
                     let all = assigned.topic_partitions.into_iter().flat_map(|topic| {
                         topic.partitions.into_iter().map(move |partition| (topic.topic_id, partition))
@@ -106,7 +104,7 @@ async fn run(
         interval = interval.min(interval_max).max(INTERVAL_MIN);
         tokio::select! {
             () = tokio::time::sleep(interval) => interval *= 2,
-            Ok(()) = subscription.changed() => (interval, sends_topics) = (INTERVAL_MIN, true),
+            Ok(()) = subscription.changed() => interval = INTERVAL_MIN,
         }
     }
 }
