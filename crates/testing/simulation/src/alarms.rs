@@ -25,7 +25,7 @@ const REFUSED_CHANGE: &str = "already undergoing a configuration change";
 
 static HAS_BAD_DISK: AtomicBool = AtomicBool::new(false);
 
-/// Notes that a disk is full, fails or is replaced.
+/// Notes that a disk is full, fails, or is replaced or copied.
 pub(crate) fn expect_damage() {
     HAS_BAD_DISK.store(true, Ordering::Relaxed);
 }

@@ -11,10 +11,10 @@ use virtual_os::{Process, elapsed};
 use super::disks::Loss;
 use crate::clients::connect;
 use crate::disk::Operation;
-use crate::history;
 use crate::nodes::Node;
 use crate::random::{one_in, pause, pick};
 use crate::world::{World, eventually};
+use crate::{alarms, history};
 
 /// Time in which a node must have exited after SIGTERM.
 const STOP_TIME_MAX: Duration = Duration::from_secs(120);
@@ -98,6 +98,7 @@ impl ProcessFault {
                 sleep(duration).await;
                 world.await_writes(10).await;
                 cut_at_rare_moment(world, &nodes[nodes.len().min(2) - 1..], 3).await;
+                alarms::expect_damage();
                 let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
                 for (index, node) in nodes.iter().enumerate() {
                     if copies.contains(&index) {
