@@ -73,18 +73,25 @@ fn metadata(request: &MetadataRequest, port: u16) -> MetadataResponse {
     MetadataResponse { brokers: vec![broker], topics, ..MetadataResponse::default() }
 }
 
+fn api_versions(is_supported: bool) -> ApiVersionsResponse {
+    let api = |(key, max_version): (ApiKey, i16)| ApiVersion {
+        api_key: key.code(),
+        max_version,
+        ..ApiVersion::default()
+    };
+    let error_code = if is_supported { 0 } else { ErrorCode::UnsupportedVersion.code() };
+    ApiVersionsResponse {
+        error_code,
+        api_keys: KNOWN.into_iter().map(api).collect(),
+        ..ApiVersionsResponse::default()
+    }
+}
+
 fn answer(frame: Bytes, port: u16) -> Bytes {
     let RequestPrefix { api_key, api_version, correlation_id } = RequestPrefix::peek(&frame).unwrap();
     let (_, newest) = KNOWN.into_iter().find(|(key, _)| key.code() == api_key).unwrap();
     if api_key == ApiKey::ApiVersions.code() {
-        let api = |(key, max_version): (ApiKey, i16)| ApiVersion {
-            api_key: key.code(),
-            max_version,
-            ..ApiVersion::default()
-        };
-        let error_code = if api_version > newest { ErrorCode::UnsupportedVersion.code() } else { 0 };
-        let api_keys = KNOWN.into_iter().map(api).collect();
-        let response = ApiVersionsResponse { error_code, api_keys, ..ApiVersionsResponse::default() };
+        let response = api_versions(api_version <= newest);
         return encode_response_of::<ApiVersionsRequest>(&response, 0, correlation_id).unwrap();
     }
     assert_eq!(api_version, newest);

@@ -20,8 +20,8 @@ const DAMAGE: [&str; 4] =
 /// A broker that missed a deletion cannot tell whether its replica ever had a record.
 pub(crate) const UNCERTAIN: &str = "its files are no longer on this broker";
 
-/// openraft logs an error when it refuses a second change of the voters.
-const REFUSED_CHANGE: &str = "already undergoing a configuration change";
+/// openraft logs these errors when it refuses a second change of the voters, and when a node is stopped while it starts.
+const HARMLESS: [&str; 2] = ["already undergoing a configuration change", "to-Raft tx send error"];
 
 static HAS_BAD_DISK: AtomicBool = AtomicBool::new(false);
 
@@ -32,7 +32,7 @@ pub(crate) fn expect_damage() {
 
 pub(crate) fn check(level: Level, line: &str) {
     let has = |parts: &[&str]| level <= Level::WARN && parts.iter().any(|part| line.contains(part));
-    let is_damage = level == Level::ERROR && !has(&[UNCERTAIN, REFUSED_CHANGE]) || has(&DAMAGE);
+    let is_damage = level == Level::ERROR && !has(&[UNCERTAIN]) && !has(&HARMLESS) || has(&DAMAGE);
     let is_explained = !is_damage || HAS_BAD_DISK.load(Ordering::Relaxed);
     assert!(is_explained && !has(&NEVER), "no fault explains: {line}");
 }
