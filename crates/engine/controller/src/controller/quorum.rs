@@ -35,11 +35,12 @@ pub struct ReplicaProgress {
 }
 
 impl Controller {
-    /// Describes the quorum as its leader sees it. Returns `None` if this node is not the leader.
+    /// Describes the quorum as its leader sees it. Returns `None` if this node is not the leader, or may have been replaced: brokers
+    /// take the high watermark as proof that their metadata is current.
     #[must_use]
     pub fn describe_quorum(&self) -> Option<QuorumDescription> {
         let leader_epoch = self.node.term().ok()?;
-        let node = self.node.voter()?;
+        let node = self.node.voter().filter(|node| !node.may_be_replaced())?;
         let high_watermark = Offset(self.published.image().offset().0 + 1);
         let leader = ReplicaProgress {
             id: self.options.node_id,

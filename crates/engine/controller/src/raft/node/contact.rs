@@ -32,6 +32,13 @@ impl RaftNode {
         expired.is_some_and(|last| last == self.activity()) || self.network.generation.superseded().is_some()
     }
 
+    /// Returns whether no majority has acknowledged this leader for so long that it may have a successor. Unlike
+    /// [`Self::is_isolated`], this counts the time in which the process was paused.
+    pub(crate) fn may_be_replaced(&self) -> bool {
+        let silence = self.activity().quorum_acked.map(|at| openraft::Instant::elapsed(&at));
+        !self.is_only_voter() && silence > Some(self.fetch_timeout() * 3 / 2)
+    }
+
     /// Waits until this node has lost contact with the quorum.
     pub(crate) async fn isolated(&self) {
         let mut expired = self.network.contact.expired.subscribe();
@@ -41,7 +48,7 @@ impl RaftNode {
 
     /// Runs until the node stops.
     pub(in crate::raft) async fn monitor_contact(self) {
-        let fetch_timeout = self.network.options.fetch_timeout.max(FETCH_TIMEOUT_MIN);
+        let fetch_timeout = self.fetch_timeout();
         let (tick, timeout) = ((fetch_timeout / 10).min(TICK_MAX), fetch_timeout * 3 / 2);
         let expired = &self.network.contact.expired;
         let mut changes = self.raft.server_metrics();
@@ -75,6 +82,10 @@ impl RaftNode {
                 }
             }
         }
+    }
+
+    fn fetch_timeout(&self) -> Duration {
+        self.network.options.fetch_timeout.max(FETCH_TIMEOUT_MIN)
     }
 
     fn activity(&self) -> Activity {

@@ -35,3 +35,16 @@ async fn a_leader_is_elected_and_stays_in_contact_over_slow_links() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_leader_that_was_paused_doubts_its_office_until_it_is_acknowledged() {
+    let world = World::default();
+    let (nodes, _) = static_three(&world).await;
+    commit_everywhere(&world).await;
+    let is_confirmed = || nodes.iter().any(|node| node.term().is_ok() && !node.may_be_replaced());
+    until("a leader is confirmed", is_confirmed).await;
+    // All nodes run on this thread.
+    std::thread::sleep(2 * FETCH_TIMEOUT);
+    assert!(!is_confirmed());
+    until("a leader is confirmed again", is_confirmed).await;
+}
