@@ -46,13 +46,12 @@ pub(crate) fn decide(
 }
 
 /// Returns the restored partition. All former ISR members may lead, even one that is down, because it may be
-/// the only one that still has the files. The exception is a broker that was restored from a backup, if another can lead: had
-/// that happened while the topic was deleted, nothing would have removed it from this ISR.
+/// the only one that still has the files. The exception is a broker that was restored from a backup, if another can lead,
+/// now or on its return: had that happened while the topic was deleted, nothing would have removed it from this ISR.
 fn next(image: &MetadataImage, last: &PartitionImage) -> PartitionImage {
     let mut next = PartitionImage::clone(last);
     let is_trusted = |id: &BrokerId| !is_restored(image, *id);
-    if last.isr.iter().any(|id| is_trusted(id) && image.broker(*id).is_some_and(|broker| broker.is_active()))
-    {
+    if last.isr.iter().chain(&last.elr).any(|id| is_trusted(id) && image.broker(*id).is_some()) {
         next.isr.retain(is_trusted);
         next.elr.retain(is_trusted);
     }

@@ -118,6 +118,18 @@ fn a_broker_that_was_restored_while_a_topic_was_deleted_does_not_lead_it() {
 }
 
 #[test]
+fn an_undeleted_topic_waits_for_a_fenced_replica_instead_of_a_backup() {
+    let mut world = World::of("kept", &[1, 2]);
+    let topic_id = world.image.topic("kept").unwrap().id;
+    world.run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id])).remove(0).unwrap();
+    world.register(&restored(1)).unwrap();
+    world.restarts(2, None);
+    assert!(!world.image.broker(BrokerId(2)).unwrap().is_active());
+    world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+    assert_eq!(world.image.topic("kept").unwrap().partitions[0].isr, [BrokerId(2)]);
+}
+
+#[test]
 fn an_undeleted_topic_gets_a_leader_although_all_replicas_crash_before_its_first_election() {
     for (name, create) in ["kept", "kept.cached"]
         .into_iter()
