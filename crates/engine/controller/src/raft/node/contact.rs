@@ -32,7 +32,7 @@ impl RaftNode {
         expired.is_some_and(|last| last == self.activity()) || self.network.generation.superseded().is_some()
     }
 
-    /// Returns whether no majority has acknowledged this leader for so long that it may have a successor. Unlike
+    /// Returns whether the last acknowledgement by a majority is so old that another leader may have been elected. Unlike
     /// [`Self::is_isolated`], this counts the time in which the process was paused.
     pub(crate) fn may_be_replaced(&self) -> bool {
         let silence = self.activity().quorum_acked.map(|at| openraft::Instant::elapsed(&at));
