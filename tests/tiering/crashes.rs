@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use remote::{RemoteMetadataRecord, RemotePartition, RemoteSegment, SegmentState};
+use remote_store::{RemoteMetadataRecord, RemotePartition, RemoteSegment, SegmentState};
 use testkit::requests::{EARLIEST, EARLIEST_LOCAL, LATEST, with_configs};
 use testkit::{Client, RawBatch};
 use tests::broker_process::BrokerProcess;

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use ::remote::{
+use ::remote_store::{
     ListedObject, RemoteError, RemoteMetadataRecord, RemotePartition, RemoteStore, StoreOptions,
     TopicIdPartition,
 };

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use coordinator::group::GroupSnapshot;
 use metadata::MetadataImage;
-use metrics::Collector;
-use metrics::catalog::{self, Metric};
-use metrics::families::Families;
+use metric_catalog::Collector;
+use metric_catalog::catalog::{self, Metric};
+use metric_catalog::families::Families;
 use node::Node;
 use timebase::Now;
 
@@ -144,7 +144,7 @@ fn collect_offsets(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use metrics::dialect::Dialect;
+    use metric_catalog::dialect::Dialect;
     use model::Offset;
 
     #[test]

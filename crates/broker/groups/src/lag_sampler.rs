@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use coordinator::group::GroupSnapshot;
-use history::{FINE_STEP_MS, GroupLag, LAG_STEP_MS, LagRecorder, LagReport};
+use chart_history::{FINE_STEP_MS, GroupLag, LAG_STEP_MS, LagRecorder, LagReport};
 use metadata::MetadataImage;
 use network::file_work;
 use node::slot_timer::SlotTimer;

@@ -16,7 +16,7 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
 use metadata::{MetadataDelta, MetadataImage};
-use metrics::Collector;
+use metric_catalog::Collector;
 use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;

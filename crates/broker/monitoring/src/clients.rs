@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use metrics::families::{escaped, number};
+use metric_catalog::families::{escaped, number};
 use model::Uuid;
 use node::Node;
-use telemetry::{Attribute, Client};
+use pushed_metrics::{Attribute, Client};
 use timebase::Monotonic;
 
 /// Info metric: always 1, with the client's details as labels.
@@ -99,7 +99,7 @@ fn identifier(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use telemetry::{Caller, Details, Point, Pushed, Receiver};
+    use pushed_metrics::{Caller, Details, Point, Pushed, Receiver};
 
     use super::*;
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use config::keys;
 use controller::NewTopic;
 use metadata::{MetadataImage, TopicImage};
-use metrics::dialect::Dialect;
+use metric_catalog::dialect::Dialect;
 use model::{BatchBuilder, BrokerId, Compression};
 use network::file_work;
 use node::clock;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use history::{FINE_STEP_MS, Interval, Latencies, Recorder, Report, TopicInterval};
+use chart_history::{FINE_STEP_MS, Interval, Latencies, Recorder, Report, TopicInterval};
 use model::Uuid;
 use network::counters::histogram::Counted;
 use network::counters::requests::RequestKind;
@@ -111,7 +111,7 @@ impl Sample {
             let added = |counter: fn(&Traffic) -> u64| {
                 counter(&sample.traffic).saturating_sub(counter(&before)) as f32
             };
-            let traffic = history::Traffic {
+            let traffic = chart_history::Traffic {
                 bytes_in: added(|traffic| traffic.bytes_in),
                 bytes_out: added(|traffic| traffic.bytes_out),
                 records_in: added(|traffic| traffic.messages_in),

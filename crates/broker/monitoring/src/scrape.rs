@@ -13,12 +13,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metrics::Collector;
-use metrics::catalog;
-use metrics::dialect::Dialect;
-use metrics::families::Families;
-use metrics::rates::Meter;
-use metrics::window::Window;
+use metric_catalog::Collector;
+use metric_catalog::catalog;
+use metric_catalog::dialect::Dialect;
+use metric_catalog::families::Families;
+use metric_catalog::rates::Meter;
+use metric_catalog::window::Window;
 use model::TopicPartition;
 use node::Node;
 use parking_lot::Mutex;

@@ -8,7 +8,7 @@ use config::{Config, keys};
 use metadata::{ConfigResourceKind, MetadataImage};
 use model::{ErrorCode, Uuid};
 use parking_lot::Mutex;
-use telemetry::{Caller, Client, Push, Pushed, Receiver, Subscribed, Subscription};
+use pushed_metrics::{Caller, Client, Push, Pushed, Receiver, Subscribed, Subscription};
 use timebase::Monotonic;
 
 /// The broker's telemetry receiver.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use health::Finding;
 use metadata::{MetadataDelta, MetadataImage};
-use metrics::Collector;
+use metric_catalog::Collector;
 use tokio::runtime::Handle;
 use tokio_util::task::TaskTracker;
 

@@ -13,7 +13,7 @@ use futures_util::future::BoxFuture;
 use groups::Groups;
 use health::Finding;
 use metadata::{MetadataDelta, MetadataImage};
-use metrics::Collector;
+use metric_catalog::Collector;
 use model::Offset;
 use node::api::Api;
 use node::http::Endpoint;

@@ -18,7 +18,7 @@ mod statistics;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use metrics::families::Families;
+use metric_catalog::families::Families;
 use network::compute::{JobOptions, Lane};
 use node::Node;
 use node::context::Resources;

@@ -5,8 +5,8 @@ mod manual;
 
 use std::sync::Arc;
 
-use access::changes::{self, Routed};
-use access::gate;
+use request_gate::changes::{self, Routed};
+use request_gate::gate;
 use network::connection::Reply;
 use node::api::{Api, ApiId, ApiSpec};
 use node::context::RequestContext;

@@ -26,8 +26,8 @@ use security::Mechanism;
 use storage::fs::serving::run_blocking;
 use supervisor::Task;
 use tokio::net::TcpListener;
-use web::accept::{Service, accept_loop};
-use web::bind::{BoundListener, HttpBindError, listen};
+use http_listeners::accept::{Service, accept_loop};
+use http_listeners::bind::{BoundListener, HttpBindError, listen};
 
 use crate::broker::Broker;
 use access::BrokerAccess;

@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use console::{Console, SessionAction};
 use groups::Groups;
-use metrics::dialect::Dialect;
+use metric_catalog::dialect::Dialect;
 use model::{ApiError, ErrorCode};
 use monitoring::{Monitoring, Scraper};
 use network::file_work;
@@ -86,8 +86,8 @@ fn read_section(
     runtime: &Handle,
 ) -> Result<Vec<u8>, ApiError> {
     match request.section.as_str() {
-        history::SECTION => charts::traffic(&sources.node, &sources.monitoring, request, access),
-        history::LAG_SECTION => charts::lag(&sources.groups, request, access),
+        chart_history::SECTION => charts::traffic(&sources.node, &sources.monitoring, request, access),
+        chart_history::LAG_SECTION => charts::lag(&sources.groups, request, access),
         // These name every topic, group and user, so they are for administrators only.
         "metrics" => {
             require(access, Operation::Alter, (ResourceType::Cluster, CLUSTER_NAME))?;

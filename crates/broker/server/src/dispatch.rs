@@ -14,7 +14,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
-use authentication::Identified;
+use connection_auth::Identified;
 use bytes::Bytes;
 use config::keys;
 use network::compute::{Lane, Tenant};

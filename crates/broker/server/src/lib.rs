@@ -13,4 +13,4 @@ mod introduction;
 mod services;
 pub mod start;
 
-pub use web::bind::HttpBindError;
+pub use http_listeners::bind::HttpBindError;

@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use admin::Admin;
-use cluster::{Balancing, LogMaintenance, Membership};
+use log_maintenance::LogMaintenance;
+use membership::Membership;
+use self_balancing::Balancing;
 use discovery::Discovery;
 use groups::Groups;
 use monitoring::Monitoring;
 use node::Node;
 use node::service::{Service, ServiceRegistry};
-use records::Records;
+use data_plane::Records;
 use registry::Registry;
 use share::Share;
 use tiering::Tiering;

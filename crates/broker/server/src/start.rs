@@ -31,7 +31,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use authentication::Authenticator;
+use connection_auth::Authenticator;
 use config::listeners::host_and_port;
 use config::{BROKER, Config, keys};
 use controller::{Controller, ControllerError};
@@ -42,9 +42,9 @@ use supervisor::Supervisor;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
-use web::bind::{BoundListener, HttpBindError};
-use web::endpoints::EndpointListeners;
-use web::status::{HttpServer, load_access};
+use http_listeners::bind::{BoundListener, HttpBindError};
+use http_listeners::endpoints::EndpointListeners;
+use http_listeners::status::{HttpServer, load_access};
 
 use crate::banner::ReadyInfo;
 use crate::console::ConsoleListener;

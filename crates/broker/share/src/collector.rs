@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use metrics::Collector;
-use metrics::catalog;
-use metrics::families::Families;
+use metric_catalog::Collector;
+use metric_catalog::catalog;
+use metric_catalog::families::Families;
 use timebase::Now;
 
 use crate::Share;

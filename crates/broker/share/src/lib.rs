@@ -23,7 +23,7 @@ use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
 use health::Finding;
 use metadata::{MetadataDelta, MetadataImage};
-use metrics::Collector;
+use metric_catalog::Collector;
 use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;

@@ -15,7 +15,7 @@ use model::{BrokerId, Uuid};
 use node::newest_image::newest_image;
 use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, clock};
-use remote::{
+use remote_store::{
     PartitionDeleteState, RemoteEvent, RemotePartition, RemoteSegment, SegmentState, SegmentUpdate,
     TopicIdPartition,
 };

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use model::Offset;
-use remote::{RemoteError, SegmentState};
+use remote_store::{RemoteError, SegmentState};
 use replication::Partition;
 use storage::epoch_cache::EpochStart;
 

@@ -1,7 +1,7 @@
 //! Errors of tiered storage operations. A failed operation is retried.
 
 use model::ApiError;
-use remote::RemoteError;
+use remote_store::RemoteError;
 use replication::PartitionError;
 
 #[derive(Debug, thiserror::Error)]

@@ -7,7 +7,7 @@ use model::Uuid;
 use network::file_work;
 use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, clock};
-use remote::RemoteSegment;
+use remote_store::RemoteSegment;
 use replication::Partition;
 
 use crate::leading::copied_up_to;

@@ -22,7 +22,7 @@ use std::time::Duration;
 use model::{LeaderEpoch, Offset, Uuid};
 use network::file_work;
 use node::{Node, clock};
-use remote::{RemoteError, RemoteLog, RemoteSegment, TopicIdPartition};
+use remote_store::{RemoteError, RemoteLog, RemoteSegment, TopicIdPartition};
 use replication::{Partition, PartitionError, PartitionOffsets};
 use storage::epoch_cache::LeaderEpochCache;
 use storage::log::LogConfig;

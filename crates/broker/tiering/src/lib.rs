@@ -56,7 +56,7 @@ use node::remote_log_metadata::tiered_topic;
 use node::topic_writer::TopicWriter;
 use node::{Node, clock};
 use parking_lot::Mutex;
-use remote::{RemoteStore, StoreOptions, TopicIdPartition};
+use remote_store::{RemoteStore, StoreOptions, TopicIdPartition};
 use replication::Partition;
 use replication::counters::Counter;
 use replication::throttle::Throttle;

@@ -7,7 +7,7 @@ use model::{BrokerId, LeaderEpoch, Offset};
 use network::file_work;
 use node::newest_image::newest_image;
 use node::{Node, clock};
-use remote::TopicIdPartition;
+use remote_store::TopicIdPartition;
 use replication::{Partition, TopicConfigs as _};
 use storage::log::LogConfig;
 

@@ -19,7 +19,7 @@ use node::log_tail::{Chunk, Entry, FETCH_VERSION, Position, Tail, fetch_request}
 use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, clock};
 use protocol::messages::fetch::FetchPartition;
-use remote::{RemoteEvent, RemoteMetadataRecord, TopicIdPartition};
+use remote_store::{RemoteEvent, RemoteMetadataRecord, TopicIdPartition};
 use replication::{FetchIsolation, Watch, Watching};
 use supervisor::Backoff;
 use tokio::time::Instant;

@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use model::Millis;
 use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, clock};
-use remote::{StoredObject, TopicIdPartition};
+use remote_store::{StoredObject, TopicIdPartition};
 
 use crate::Tiering;
 use crate::deleting::{leader_of, topic_exists};

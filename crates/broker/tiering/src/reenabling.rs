@@ -14,7 +14,7 @@ use metadata::TopicImage;
 use model::{ApiError, ErrorCode};
 use node::Node;
 use node::topics::REMOTE_LOG_METADATA;
-use remote::TopicIdPartition;
+use remote_store::TopicIdPartition;
 
 use crate::Tiering;
 

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use model::Offset;
 use node::clock;
 use parking_lot::Mutex;
-use remote::{ReadRequest, RemoteError};
+use remote_store::{ReadRequest, RemoteError};
 use replication::{
     FetchIsolation, Partition, PartitionError, PartitionRead, RemoteBatches, RemoteReadRequest, RemoteRecords,
 };

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use remote::{RemoteLog, RemoteMetadataRecord, RemotePartition, TopicIdPartition};
+use remote_store::{RemoteLog, RemoteMetadataRecord, RemotePartition, TopicIdPartition};
 use storage::epoch_cache::LeaderEpochCache;
 use tokio::sync::watch;
 

@@ -4,7 +4,7 @@ use futures_util::future::BoxFuture;
 use metadata::TopicImage;
 use model::{ApiError, ErrorCode, Offset};
 use node::reader::RemoteTier;
-use remote::RemoteError;
+use remote_store::RemoteError;
 use replication::Partition;
 use storage::TimestampOffset;
 

@@ -18,7 +18,7 @@ use protocol::messages::list_offsets::ListOffsetsPartition;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
-use remote::{RemoteError, RemoteSegment, SegmentState};
+use remote_store::{RemoteError, RemoteSegment, SegmentState};
 use replication::Partition;
 use storage::epoch_cache::LeaderEpochCache;
 use storage::log::TieredStart;

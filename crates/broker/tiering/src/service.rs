@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use health::{Finding, checks};
-use metrics::Collector;
+use metric_catalog::Collector;
 use node::clock;
 use node::service::{RECENT, Service, Tasks};
 

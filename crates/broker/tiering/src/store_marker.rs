@@ -14,7 +14,7 @@ use model::{ApiError, ErrorCode, Offset, TopicPartition};
 use node::remote_log_metadata::tiered_topic;
 use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, shards};
-use remote::RemoteError;
+use remote_store::RemoteError;
 
 use crate::failure::Failure;
 use crate::leading::random_id;

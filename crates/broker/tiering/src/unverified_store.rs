@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use network::file_work;
 use node::clock;
-use remote::Retention;
+use remote_store::Retention;
 use replication::Partition;
 
 use crate::failure::Failure;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use metrics::families::Families;
-use metrics::rates::Meter;
-use metrics::{Collector, catalog};
+use metric_catalog::families::Families;
+use metric_catalog::rates::Meter;
+use metric_catalog::{Collector, catalog};
 use timebase::Now;
 
 use crate::transaction_coordinator::TransactionCoordinator;

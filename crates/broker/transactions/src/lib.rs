@@ -15,7 +15,7 @@ use futures_util::future::BoxFuture;
 use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
 use metadata::{MetadataDelta, MetadataImage};
-use metrics::Collector;
+use metric_catalog::Collector;
 use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;

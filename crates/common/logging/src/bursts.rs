@@ -37,7 +37,7 @@ const SHOWN_MAX: usize = 200;
 const OWN_TARGET: &str = "repeated";
 /// Exempt targets: those that aggregate by user or cause themselves, and the audit log, which needs every
 /// line.
-const EXEMPT_TARGETS: [&str; 3] = ["audit", "authentication::auth_log", "node::authorization::denials"];
+const EXEMPT_TARGETS: [&str; 3] = ["audit", "connection_auth::auth_log", "node::authorization::denials"];
 
 static BURSTS: Mutex<Option<HashMap<Identifier, Burst>>> = Mutex::new(None);
 

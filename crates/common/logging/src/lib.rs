@@ -4,6 +4,7 @@
 mod bursts;
 pub mod output;
 mod recent;
+mod targets;
 
 use std::collections::BTreeMap;
 use std::io::IsTerminal;
@@ -24,7 +25,7 @@ const CRATES: &[&str] =
     &["controller", "coordinator", "metadata", "ottla", "protocol", "replication", "security", "storage"];
 /// The `ottla` logger covers these crates in addition to the command line.
 const PROGRAM_CRATES: &[&str] = &["config", "network", "server"];
-/// A directive for `server` also covers the other crates in `crates/broker`.
+/// A directive for `server` also covers the other crates in `crates/broker`. These are their [`targets`].
 const SERVER_CRATES: &[&str] = &[
     "access",
     "admin",
@@ -153,7 +154,7 @@ fn directives(levels: &BTreeMap<String, &'static str>) -> String {
 
 /// Expands the directives for `ottla` and `server` to all the crates that they cover.
 fn by_crate(directives: &str) -> String {
-    expand(&expand(directives, "ottla", PROGRAM_CRATES), "server", SERVER_CRATES)
+    targets::with_crate_names(&expand(&expand(directives, "ottla", PROGRAM_CRATES), "server", SERVER_CRATES))
 }
 
 /// Repeats each directive for the crate `name` for the crates in `covered`.
@@ -184,6 +185,7 @@ mod tests {
             "warn,openraft=error,audit=info,storage=debug"
         );
         let broker: String = SERVER_CRATES.iter().map(|name| format!("{name}=error,")).collect();
+        let broker = targets::with_crate_names(&broker);
         let program = format!("config=error,network=error,{broker}server=error,ottla=error");
         assert_eq!(levels(&[("ottla", "FATAL")]), format!("info,openraft=error,audit=info,{program}"));
         assert_eq!(by_crate("warn,storage=debug"), "warn,storage=debug");
@@ -197,7 +199,7 @@ mod tests {
             if !entry.path().is_dir() {
                 continue;
             }
-            let directive = format!("{}=debug", entry.file_name().display());
+            let directive = format!("{}=debug", entry.file_name().display()).replace('-', "_");
             assert!(expanded.split(',').any(|it| it == directive), "add it to SERVER_CRATES: {directive}");
         }
     }

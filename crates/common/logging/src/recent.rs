@@ -8,6 +8,7 @@ use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
 use crate::output::Output;
+use crate::targets;
 
 const BYTES_MAX: usize = 256 << 10;
 /// A longer line is cut, so that it cannot displace the others.
@@ -59,26 +60,30 @@ pub(super) struct Recorded(pub(super) fn() -> Output);
 pub(super) struct LineWriter {
     output: Output,
     is_kept: bool,
+    /// See [`targets::renamed`].
+    renamed: Option<(&'static str, &'static str)>,
 }
 
 impl MakeWriter<'_> for Recorded {
     type Writer = LineWriter;
 
     fn make_writer(&self) -> LineWriter {
-        LineWriter { output: self.0(), is_kept: false }
+        LineWriter { output: self.0(), is_kept: false, renamed: None }
     }
 
     fn make_writer_for(&self, event: &Metadata<'_>) -> LineWriter {
-        LineWriter { output: self.0(), is_kept: is_kept(*event.level(), event.target()) }
+        LineWriter { output: self.0(), is_kept: is_kept(*event.level(), event.target()), renamed: targets::renamed(event.target()) }
     }
 }
 
 impl Write for LineWriter {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        let retargeted = self.renamed.and_then(|names| targets::retarget(line, names));
+        let written = retargeted.as_ref().map_or(line, String::as_bytes);
         if self.is_kept {
-            RECENT.lock().push(line);
+            RECENT.lock().push(written);
         }
-        self.output.write(line)
+        self.output.write_all(written).map(|()| line.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {

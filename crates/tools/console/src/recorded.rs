@@ -2,7 +2,7 @@
 
 use client::{ClientError, Target};
 use futures_util::future::join_all;
-use history::{LagPoint, LagReport};
+use chart_history::{LagPoint, LagReport};
 use model::BrokerId;
 use protocol::diagnostics::DiagnosticsRequest;
 use serde::de::DeserializeOwned;
@@ -53,7 +53,7 @@ pub(crate) async fn lag_curves(
 ) -> LagReport {
     let names = name.into_iter().map(Into::into).collect();
     let request =
-        DiagnosticsRequest { section: history::LAG_SECTION.into(), names, ..DiagnosticsRequest::default() };
+        DiagnosticsRequest { section: chart_history::LAG_SECTION.into(), names, ..DiagnosticsRequest::default() };
     let brokers: Vec<BrokerId> =
         brokers.iter().copied().filter(|broker| !missing.has_broker(*broker)).collect();
     let mut merged = LagReport::default();

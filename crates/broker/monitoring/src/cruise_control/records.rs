@@ -61,7 +61,7 @@ impl Reporter {
         Self { node, broker_series: series_of_broker(), cpu: None, cpu_cores }
     }
 
-    /// Converts a scrape, which must use the names of [`metrics::dialect::Dialect::CruiseControl`].
+    /// Converts a scrape, which must use the names of [`metric_catalog::dialect::Dialect::CruiseControl`].
     pub(crate) fn records(&mut self, scrape: &str, now: Millis) -> Vec<Record> {
         let lines = scrape.lines().filter(|line| !line.starts_with('#'));
         let samples = lines.filter_map(|line| {

@@ -11,7 +11,7 @@ use node::context::RequestContext;
 use protocol::messages::get_telemetry_subscriptions::{
     GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse,
 };
-use telemetry::{Caller, Details};
+use pushed_metrics::{Caller, Details};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
 

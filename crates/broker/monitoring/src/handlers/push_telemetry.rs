@@ -6,7 +6,7 @@ use model::ErrorCode;
 use node::clock;
 use node::context::RequestContext;
 use protocol::messages::push_telemetry::{PushTelemetryRequest, PushTelemetryResponse};
-use telemetry::Push;
+use pushed_metrics::Push;
 
 use super::get_telemetry_subscriptions::caller;
 
@@ -20,7 +20,7 @@ pub(super) fn handle(context: &RequestContext, request: PushTelemetryRequest) ->
         is_terminating: request.terminating,
         len: request.metrics.len(),
     };
-    let decode = || telemetry::decode(request.compression_type, &request.metrics, telemetry.push_bytes_max);
+    let decode = || pushed_metrics::decode(request.compression_type, &request.metrics, telemetry.push_bytes_max);
     let taken = telemetry.push(push, caller(context), clock::monotonic(), decode);
     let error_code = taken.err().unwrap_or(ErrorCode::None).code();
     PushTelemetryResponse { error_code, ..PushTelemetryResponse::default() }

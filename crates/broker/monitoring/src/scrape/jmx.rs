@@ -4,9 +4,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use metrics::catalog::{self, Metric};
-use metrics::families::Families;
-use metrics::rates::{Meter, Rates};
+use metric_catalog::catalog::{self, Metric};
+use metric_catalog::families::Families;
+use metric_catalog::rates::{Meter, Rates};
 use network::counters::histogram::Counted;
 use replication::counters::Traffic;
 use timebase::Monotonic;

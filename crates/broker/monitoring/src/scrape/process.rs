@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use metrics::catalog;
-use metrics::families::Families;
+use metric_catalog::catalog;
+use metric_catalog::families::Families;
 use model::Millis;
 use node::clock;
 use storage::fs::MapCache;

@@ -1,7 +1,7 @@
 //! Client quota usage. Empty while no quota is set.
 
-use metrics::catalog::{self, Metric};
-use metrics::families::Families;
+use metric_catalog::catalog::{self, Metric};
+use metric_catalog::families::Families;
 use node::Node;
 use node::client_quotas::QuotaKind;
 

@@ -1,7 +1,7 @@
 //! Metrics of requests, connections and waiting operations.
 
-use metrics::catalog;
-use metrics::families::Families;
+use metric_catalog::catalog;
+use metric_catalog::families::Families;
 use model::ErrorCode;
 use network::counters::histogram::Counted;
 use network::counters::requests::CountedRequests;

@@ -1,7 +1,7 @@
 //! The memory budget, the compute pool and the tasks.
 
-use metrics::catalog;
-use metrics::families::Families;
+use metric_catalog::catalog;
+use metric_catalog::families::Families;
 use network::compute::Lane;
 use network::memory::Kind;
 use node::Node;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use config::{DynamicBrokerConfigs, TopicConfig, keys};
 use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage, TopicImage};
-use metrics::catalog::{self, Metric};
-use metrics::families::Families;
+use metric_catalog::catalog::{self, Metric};
+use metric_catalog::families::Families;
 use model::{BrokerId, TopicPartition};
 use node::Node;
 use replication::counters::Traffic;

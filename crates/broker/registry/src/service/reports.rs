@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use config::keys;
 use health::{Finding, checks};
-use metrics::families::Families;
-use metrics::{Collector, catalog};
+use metric_catalog::families::Families;
+use metric_catalog::{Collector, catalog};
 use node::schemas_topic;
 use node::service::RECENT;
 use node::topics::SCHEMAS;

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use metrics::catalog;
-use metrics::families::Families;
+use metric_catalog::catalog;
+use metric_catalog::families::Families;
 use model::Uuid;
 use node::clock;
 use parking_lot::Mutex;

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use groups::Groups;
-use history::LagCurve;
+use chart_history::LagCurve;
 use model::{ApiError, ErrorCode};
 use monitoring::Monitoring;
 use node::Node;

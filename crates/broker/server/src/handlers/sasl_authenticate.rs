@@ -9,7 +9,7 @@ use model::ErrorCode;
 use node::context::RequestContext;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = authentication::AUTHENTICATE_VERSIONS;
+pub(super) const VERSIONS: RangeInclusive<i16> = connection_auth::AUTHENTICATE_VERSIONS;
 
 pub(super) fn handle(_: &RequestContext, _: SaslAuthenticateRequest) -> SaslAuthenticateResponse {
     SaslAuthenticateResponse {

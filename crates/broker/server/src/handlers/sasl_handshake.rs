@@ -9,7 +9,7 @@ use model::ErrorCode;
 use node::context::RequestContext;
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = authentication::HANDSHAKE_VERSIONS;
+pub(super) const VERSIONS: RangeInclusive<i16> = connection_auth::HANDSHAKE_VERSIONS;
 
 pub(super) fn handle(_: &RequestContext, _: SaslHandshakeRequest) -> SaslHandshakeResponse {
     SaslHandshakeResponse {

@@ -3,9 +3,9 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use authentication::Authenticator;
-use cluster::observer::{MetadataFetcher, discover};
-use cluster::quorum::{follows_others, is_new, new_cluster_id, quorum_options};
+use connection_auth::Authenticator;
+use membership::observer::{MetadataFetcher, discover};
+use membership::quorum::{follows_others, is_new, new_cluster_id, quorum_options};
 use config::{CONTROLLER, Config, DynamicBrokerConfigs, keys};
 use controller::Controller;
 use model::BrokerId;

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use authentication::Identified;
+use connection_auth::Identified;
 use bytes::Bytes;
 use controller::Controller;
 use model::{BrokerEpoch, BrokerId};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cluster::registration::register;
+use membership::registration::register;
 use config::{BROKER, Config, keys};
 use controller::{BrokerRegistration, restored_incarnation_id};
 use model::{BrokerEpoch, BrokerId};

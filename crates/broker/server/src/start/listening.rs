@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::{Arc, OnceLock};
 
-use authentication::{Authenticator, ListenerSecurity};
-use cluster::quorum::own_host;
+use connection_auth::{Authenticator, ListenerSecurity};
+use membership::quorum::own_host;
 use config::{BROKER, CONTROLLER, Config, Listener, keys};
 use controller::Controller;
 use metadata::Endpoint;
@@ -120,14 +120,14 @@ pub(super) fn accept_controllers(
             let shutdown = shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {
-                CONNECTION.spawn(connections.track_future(authentication::serve_unauthenticated(
+                CONNECTION.spawn(connections.track_future(connection_auth::serve_unauthenticated(
                     entrance.auth_log(),
                     accepted,
                     shutdown,
                     service,
                 )));
             } else {
-                CONNECTION.spawn(connections.track_future(authentication::serve(
+                CONNECTION.spawn(connections.track_future(connection_auth::serve(
                     entrance.clone(),
                     accepted,
                     shutdown,
@@ -167,14 +167,14 @@ pub(super) fn accept_brokers(
             let shutdown = broker.node.shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {
-                CONNECTION.spawn(connections.track_future(authentication::serve_unauthenticated(
+                CONNECTION.spawn(connections.track_future(connection_auth::serve_unauthenticated(
                     entrance.auth_log(),
                     accepted,
                     shutdown,
                     service,
                 )));
             } else {
-                CONNECTION.spawn(connections.track_future(authentication::serve(
+                CONNECTION.spawn(connections.track_future(connection_auth::serve(
                     entrance.clone(),
                     accepted,
                     shutdown,

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use cluster::quorum::other_bootstrap_servers;
+use membership::quorum::other_bootstrap_servers;
 use config::Config;
 use model::{BrokerId, ErrorCode};
 use network::peer::{PeerClient, PeerOptions};

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use model::{Offset, Uuid};
 use network::file_work;
 use node::clock;
-use remote::{RemoteEvent, RemoteSegment, SegmentFiles, SegmentState, epochs_between};
+use remote_store::{RemoteEvent, RemoteSegment, SegmentFiles, SegmentState, epochs_between};
 use storage::log::SegmentToCopy;
 
 use super::{Failure, LeaderPass, random_id};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use model::Offset;
 use network::file_work;
 use node::clock;
-use remote::{RemoteLog, RemotePartition, Retention, SegmentState};
+use remote_store::{RemoteLog, RemotePartition, Retention, SegmentState};
 use replication::PartitionOffsets;
 
 use super::{Failure, LeaderPass, View};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use node::clock;
-use remote::{RemoteLog, RemoteSegment, SegmentState};
+use remote_store::{RemoteLog, RemoteSegment, SegmentState};
 use replication::PartitionOffsets;
 
 use super::{Failure, LeaderPass, View, copied_up_to};

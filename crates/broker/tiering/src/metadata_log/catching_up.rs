@@ -8,7 +8,7 @@ use metadata::TopicImage;
 use model::{ApiError, TopicPartition};
 use node::Node;
 use node::topics::REMOTE_LOG_METADATA;
-use remote::TopicIdPartition;
+use remote_store::TopicIdPartition;
 use tokio::time::Instant;
 
 use super::{count_of, leader_of};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::StatusCode;
-use history::{Chart, DAY_MS, HOUR_MS, Report, Source, TOPICS_MAX};
+use chart_history::{Chart, DAY_MS, HOUR_MS, Report, Source, TOPICS_MAX};
 use model::BrokerId;
 use protocol::diagnostics::DiagnosticsRequest;
 use serde_json::json;
@@ -55,7 +55,7 @@ pub(crate) async fn topic(user: &User, name: &str, query: &Parameters) -> Result
 async fn page(user: &User, scope: Scope<'_>, range_ms: i64) -> Result<Page, Failure> {
     let names = scope.topic.into_iter().map(Into::into).collect();
     let request = DiagnosticsRequest {
-        section: history::SECTION.into(),
+        section: chart_history::SECTION.into(),
         names,
         range_ms,
         ..DiagnosticsRequest::default()

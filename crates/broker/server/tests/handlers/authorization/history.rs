@@ -1,6 +1,6 @@
 //! The history sections of the private Diagnostics API: what they record, and who may read it.
 
-use ::history::{HOUR_MS, LAG_SECTION, LagReport, Report, SECTION, Traffic};
+use ::chart_history::{HOUR_MS, LAG_SECTION, LagReport, Report, SECTION, Traffic};
 use model::ErrorCode;
 use protocol::diagnostics::DiagnosticsRequest;
 use protocol::messages::fetch::FetchRequest;

@@ -1,0 +1,129 @@
+//! The data path: produce, fetch and offset lookups, and the fetchers with which this broker follows other
+//! leaders.
+
+mod collector;
+mod deleted_names;
+mod fetch_session;
+mod handlers;
+mod postponed;
+mod replica_fetchers;
+
+use std::sync::Arc;
+
+use config::keys;
+use futures_util::future::BoxFuture;
+use health::{Finding, checks};
+use metadata::{MetadataDelta, MetadataImage};
+use metric_catalog::Collector;
+use network::buffer::BufferPool;
+use network::file_work;
+use node::Node;
+use node::api::Api;
+use node::clock;
+use node::context::ServiceContext;
+use node::service::{Service, Tick};
+use platform::allocator::release_free_memory;
+use registry::{Registry, Validator};
+use supervisor::Task;
+use transactions::Transactions;
+
+use collector::FetchCollector;
+use deleted_names::DeletedNames;
+use fetch_session::FetchSessionCache;
+use postponed::PostponedBatches;
+use replica_fetchers::ReplicaFetchers;
+
+type Context = ServiceContext<Records>;
+
+/// Ticks between attempts to return unused memory to the system.
+const RELEASE_TICKS: u32 = 5;
+/// After requests or sessions have used this much, the allocator is asked to return what it kept.
+const RELEASE_AFTER_BYTES: usize = 16 << 20;
+
+#[derive(Debug)]
+pub struct Records {
+    node: Arc<Node>,
+    /// Verifies a transaction before its first append to a partition.
+    transactions: Arc<Transactions>,
+    /// Checks produced records against the schema registry.
+    validator: Arc<Validator>,
+    postponed: PostponedBatches,
+    deleted_names: DeletedNames,
+    fetch_sessions: Arc<FetchSessionCache>,
+    fetchers: ReplicaFetchers,
+}
+
+impl Records {
+    #[must_use]
+    pub fn new(node: &Arc<Node>, transactions: &Arc<Transactions>, registry: &Arc<Registry>) -> Arc<Self> {
+        let slots = node.config.get_int(keys::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
+        let sessions = FetchSessionCache::new(usize::try_from(slots).unwrap_or(0), node.connections.budget());
+        Arc::new(Self {
+            node: Arc::clone(node),
+            transactions: Arc::clone(transactions),
+            validator: Validator::new(node, registry),
+            postponed: PostponedBatches::default(),
+            deleted_names: DeletedNames::default(),
+            fetch_sessions: Arc::new(sessions),
+            fetchers: ReplicaFetchers::new(&node.config, Arc::clone(&node.replicas), Arc::clone(&node.live)),
+        })
+    }
+
+    /// Frees idle buffers and abandoned fetch sessions.
+    fn release_unused_memory(&self) {
+        BufferPool::shared().shrink();
+        let (sessions, node) = (Arc::clone(&self.fetch_sessions), Arc::clone(&self.node));
+        let release = move || {
+            let expired_bytes = sessions.expire_large_sessions(clock::monotonic());
+            if expired_bytes + node.connections.budget().take_recent_peak_bytes() >= RELEASE_AFTER_BYTES {
+                release_free_memory();
+            }
+        };
+        file_work::begin(Task::restarted("memory-release"), release);
+    }
+}
+
+impl Service for Records {
+    fn apis(self: Arc<Self>) -> Vec<Api> {
+        handlers::apis(&self)
+    }
+
+    fn load(&self, image: &Arc<MetadataImage>) {
+        image.deleted_topics().for_each(|deleted| self.deleted_names.insert(&deleted.topic.name));
+        self.fetchers.set_broker_epoch(self.node.broker_epoch());
+    }
+
+    fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        delta.topics_deleted.iter().for_each(|topic| self.deleted_names.insert(&topic.name));
+        self.fetchers.set_broker_epoch(self.node.broker_epoch());
+        self.fetchers.apply(delta);
+    }
+
+    fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if tick.every(RELEASE_TICKS) {
+                self.release_unused_memory();
+                self.validator.forget_deleted_topics();
+                self.postponed.expire(clock::monotonic());
+            }
+        })
+    }
+
+    fn stop(&self) {
+        self.fetchers.stop();
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        let me = self.node.node_id;
+        let finding = |leader| {
+            let message =
+                format!("Broker {me} cannot reach broker {leader}, and does not replicate its partitions");
+            checks::BROKER_CUT_OFF.finding(format!("broker {me}"), message)
+        };
+        self.fetchers.unreachable_leaders().into_iter().map(finding).collect()
+    }
+
+    fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {
+        Some(Box::new(FetchCollector::new(self)))
+    }
+}

@@ -1,0 +1,185 @@
+//! The routes of the HTTP listener.
+
+use std::fmt::Write;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::http::{StatusCode, header};
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use metric_catalog::dialect::Dialect;
+use network::file_work;
+use node::clock;
+use supervisor::Task;
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+
+use super::access::{Denial, Encrypted};
+use super::{HttpState, health};
+
+const TEXT: &str = "text/plain; charset=utf-8";
+const JSON: &str = "application/json";
+/// Prometheus' text format.
+const METRICS: &str = "text/plain; version=0.0.4; charset=utf-8";
+const CLIENTS: &str = "/metrics/clients";
+
+/// Limits concurrent collections, which continue on their threads even if the scraper disconnects.
+static COLLECTIONS: Semaphore = Semaphore::const_new(4);
+
+/// Metrics endpoints, one per naming scheme that dashboards expect.
+const DIALECTS: &[(&str, Dialect, &str)] = &[
+    ("/metrics", Dialect::Kafka, "broker metrics in Prometheus format"),
+    ("/metrics/confluent", Dialect::Confluent, "the same, named for Confluent dashboards"),
+    (
+        "/metrics/strimzi-reporter",
+        Dialect::StrimziReporter,
+        "the same, named for Strimzi metrics reporter dashboards",
+    ),
+    ("/metrics/kminion", Dialect::Kminion, "the same, named for kminion dashboards"),
+    ("/public_metrics", Dialect::Redpanda, "the same, named for Redpanda dashboards"),
+];
+
+/// Path and description of the other endpoints.
+const ENDPOINTS: &[(&str, &str)] = &[
+    (CLIENTS, "telemetry pushed by clients, if subscribed to"),
+    ("/livez", "200 while the process is responsive"),
+    ("/readyz", "200 when the broker is ready, otherwise 503 with the reasons"),
+    ("/caught-up", "200 when the node is ready and its replicas are in sync"),
+    ("/safe-to-stop", "200 when the partitions and the quorum can do without the node"),
+];
+
+pub(super) fn router(state: Arc<HttpState>) -> Router {
+    let mut router = Router::new();
+    for (path, dialect, _) in DIALECTS {
+        router = router.route(path, get(|state| metrics(state, *dialect)));
+    }
+    router
+        .route("/", get(index))
+        .route(CLIENTS, get(clients))
+        // This covers only the routes above. Health probes have no credentials.
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&state), guard))
+        .route("/livez", get(livez))
+        .route("/healthz", get(livez))
+        .route("/readyz", get(readyz))
+        .route("/caught-up", get(caught_up))
+        .route("/safe-to-stop", get(safe_to_stop))
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&state), check_identity))
+        .with_state(state)
+}
+
+/// Refuses a request whose `node_id` or `cluster_id` parameter names another node, which may have had this port.
+async fn check_identity(State(state): State<Arc<HttpState>>, request: Request, next: Next) -> Response {
+    let is_other = |parameter: &str| match parameter.split_once('=') {
+        Some(("node_id", id)) => id.parse() != Ok(state.node_id),
+        Some(("cluster_id", id)) => state.node().is_some_and(|node| **node.image().cluster_id() != *id),
+        _ => false,
+    };
+    if request.uri().query().is_some_and(|query| query.split('&').any(is_other)) {
+        return answer(
+            StatusCode::MISDIRECTED_REQUEST,
+            TEXT,
+            "another node listens at this address\n".to_owned(),
+        );
+    }
+    next.run(request).await
+}
+
+fn check_access(state: &HttpState, request: &Request) -> Result<(), Denial> {
+    state.access.check(request.headers(), request.extensions().get::<Encrypted>().is_some())
+}
+
+async fn guard(State(state): State<Arc<HttpState>>, request: Request, next: Next) -> Response {
+    let checked = check_access(&state, &request);
+    match checked {
+        Ok(()) => next.run(request).await,
+        Err(denial) => state.access.response(denial),
+    }
+}
+
+async fn index() -> Response {
+    let mut text = format!("ottla {}\n\n", env!("CARGO_PKG_VERSION"));
+    let dialects = DIALECTS.iter().map(|(path, _, meaning)| (path, meaning));
+    for (path, meaning) in dialects.chain(ENDPOINTS.iter().map(|(path, meaning)| (path, meaning))) {
+        let _ = writeln!(text, "{path:<26} {meaning}");
+    }
+    answer(StatusCode::OK, TEXT, text)
+}
+
+async fn metrics(State(state): State<Arc<HttpState>>, dialect: Dialect) -> Response {
+    let runtime = Handle::current();
+    collected(move || {
+        state.scraper.scrape(dialect, state.monitoring.get().map(Arc::as_ref), &runtime, clock::read())
+    })
+    .await
+}
+
+async fn clients(State(state): State<Arc<HttpState>>) -> Response {
+    collected(move || monitoring::clients(state.node(), clock::monotonic())).await
+}
+
+/// Runs a slow collection on a blocking thread.
+async fn collected(collect: impl FnOnce() -> String + Send + 'static) -> Response {
+    let permit = COLLECTIONS.acquire().await;
+    let job = move || {
+        let _permit = permit;
+        collect()
+    };
+    match file_work::begin(Task::isolated("metrics-scrape"), job).await {
+        Ok(text) => answer(StatusCode::OK, METRICS, text),
+        Err(error) => {
+            tracing::error!(%error, "failed to collect metrics");
+            answer(StatusCode::INTERNAL_SERVER_ERROR, TEXT, error.to_string())
+        }
+    }
+}
+
+async fn livez() -> Response {
+    answer(StatusCode::OK, TEXT, "ok\n".to_owned())
+}
+
+async fn readyz(State(state): State<Arc<HttpState>>, request: Request) -> Response {
+    let (node, shows_paths) = (state.node(), check_access(&state, &request).is_ok());
+    outcome("ready", (health::reasons(node, shows_paths), health::warnings(node, shows_paths)))
+}
+
+async fn caught_up(State(state): State<Arc<HttpState>>, request: Request) -> Response {
+    let shows_names = check_access(&state, &request).is_ok();
+    let mut unready = health::reasons(state.node(), shows_names);
+    let needs_quorum =
+        !request.uri().query().unwrap_or_default().split('&').any(|it| it == "quorum=optional");
+    unready.retain(|reason| needs_quorum || reason != health::NO_CONTROLLER);
+    let remarks = match state.shared_node().filter(|_| unready.is_empty()) {
+        Some(node) if !needs_quorum => {
+            state.restarts.caught_up_or_without_quorum(node).await.render(shows_names)
+        }
+        Some(node) => state.restarts.caught_up(node).await.render(shows_names),
+        None => (unready, Vec::new()),
+    };
+    outcome("caught_up", remarks)
+}
+
+async fn safe_to_stop(State(state): State<Arc<HttpState>>, request: Request) -> Response {
+    let shows_names = check_access(&state, &request).is_ok();
+    let remarks = match state.shared_node() {
+        Some(node) => state.restarts.safe_to_stop(node).await.render(shows_names),
+        // A node that cannot finish starting must be able to restart.
+        None => (Vec::new(), vec!["the node is starting, and serves no partitions yet".to_owned()]),
+    };
+    outcome("safe_to_stop", remarks)
+}
+
+/// Builds the response of a check, which passes if there are no reasons. `field` names the result in the body.
+fn outcome(field: &str, (reasons, warnings): (Vec<String>, Vec<String>)) -> Response {
+    let status = if reasons.is_empty() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    let mut body = serde_json::json!({ field: reasons.is_empty(), "reasons": reasons });
+    if !warnings.is_empty() {
+        body["warnings"] = warnings.into();
+    }
+    answer(status, JSON, body.to_string() + "\n")
+}
+
+fn answer(status: StatusCode, content_type: &'static str, body: String) -> Response {
+    (status, [(header::CONTENT_TYPE, content_type)], body).into_response()
+}

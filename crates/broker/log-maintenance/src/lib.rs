@@ -1,0 +1,36 @@
+//! Keeps a broker's logs in order: recovery, checkpoints, retention, compaction and log directories.
+
+mod cleaner_metrics;
+mod handlers;
+mod log_cleaner;
+mod log_dirs;
+mod log_maintenance;
+mod node_report;
+mod recovery;
+mod replica_mover;
+mod retention;
+mod throttle;
+
+use std::sync::Arc;
+
+use node::Node;
+use node::context::ServiceContext;
+use node::service::ServiceRegistry;
+use parking_lot::Mutex;
+
+use log_cleaner::LogCleaning;
+use log_dirs::{LogDirMonitor, LogDirWatch};
+use replica_mover::ReplicaMover;
+
+type Context = ServiceContext<LogMaintenance>;
+
+#[derive(Debug)]
+pub struct LogMaintenance {
+    node: Arc<Node>,
+    log_cleaning: Arc<LogCleaning>,
+    mover: Arc<ReplicaMover>,
+    log_dirs: LogDirMonitor,
+    log_dir_watch: Mutex<LogDirWatch>,
+    /// DescribeLogDirs carries the findings of all services.
+    services: Arc<ServiceRegistry>,
+}

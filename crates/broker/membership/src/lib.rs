@@ -1,0 +1,31 @@
+//! Keeps a node in its cluster: registration, heartbeats, failure detection, the controller quorum and ISR changes,
+//! with the APIs that nodes send to the controller for them.
+
+pub mod disk_usage;
+mod failure_detector;
+mod handlers;
+mod isr_updates;
+mod lifecycle;
+mod log_ends;
+mod membership;
+pub mod observer;
+mod own_address;
+pub mod quorum;
+pub mod registration;
+mod voter_registration;
+
+use std::sync::Arc;
+
+use node::Node;
+
+use disk_usage::DiskUsage;
+pub use failure_detector::FailureDetector;
+pub use lifecycle::Lifecycle;
+
+#[derive(Debug)]
+pub struct Membership {
+    node: Arc<Node>,
+    pub lifecycle: Arc<Lifecycle>,
+    pub failure_detector: Arc<FailureDetector>,
+    pub disk_usage: Arc<DiskUsage>,
+}
