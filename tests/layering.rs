@@ -1,5 +1,6 @@
 //! Defines and enforces the allowed crate dependencies, and forbids cycles between modules.
 
+mod manifests;
 mod modules;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +18,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("protocol-derive", &[]),
     ("protocol", &["model", "protocol-derive"]),
     ("log-config", &["model"]),
+    ("config-resource", &["model"]),
+    ("findings", &["model", "protocol"]),
     ("topic-pattern", &[]),
     ("chart-history", &["model"]),
     ("balancer", &["model"]),
@@ -24,9 +27,9 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("schema-store", &["security", "schema-formats"]),
     ("storage", &["model", "platform", "timebase", "log-config", "supervisor"]),
     ("remote-store", &["model", "protocol", "storage", "supervisor"]),
-    ("metadata", &["model", "protocol", "security"]),
+    ("metadata", &["config-resource", "model", "protocol", "security"]),
     ("security", &["model", "timebase"]),
-    ("config", &["model", "metadata", "log-config", "security"]),
+    ("config", &["model", "config-resource", "log-config", "security"]),
     ("transport", &["model", "platform", "protocol", "security", "config", "supervisor"]),
     (
         "network",
@@ -43,7 +46,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("client", &["model", "protocol", "security", "config", "transport"]),
-    ("health", &["model", "protocol", "client"]),
+    ("health", &["findings", "model", "protocol", "client"]),
     ("record-codec", &["model", "protocol", "client", "schema-formats"]),
     ("query", &["model", "client", "schema-formats"]),
     (
@@ -78,11 +81,11 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("self-balancing", &["metric-catalog", "node", "membership"]),
     ("groups", &["metric-catalog", "node"]),
     ("monitoring", &["metric-catalog", "node"]),
-    ("registry", &["metric-catalog", "node", "groups"]),
+    ("registry", &["metric-catalog", "node"]),
     ("tiering", &["metric-catalog", "node"]),
     ("share", &["metric-catalog", "node", "groups"]),
     ("transactions", &["metric-catalog", "node", "groups"]),
-    ("data-plane", &["metric-catalog", "node", "registry", "transactions"]),
+    ("data-plane", &["metric-catalog", "node", "transactions"]),
     ("admin", &["node", "groups", "share"]),
     ("discovery", &["node", "groups", "share", "transactions"]),
     (
@@ -155,7 +158,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
 ];
 
 /// Crates in `crates/broker` may also use these, and every crate in `crates/common` and `crates/engine`.
-const BELOW_THE_BROKER: &[&str] = &["model", "protocol", "health"];
+const BELOW_THE_BROKER: &[&str] = &["model", "protocol"];
 
 /// Returns the directory of every crate by its name. Crates are in `crates/` or in a group directly below it.
 fn crates() -> BTreeMap<String, PathBuf> {
@@ -195,6 +198,33 @@ fn crates_use_only_what_the_table_allows() {
     }
 }
 
+/// The table allows single dependencies. These rules hold whatever a later row says.
+#[test]
+fn layers_do_not_reach_upwards_even_indirectly() {
+    let crates = crates();
+    let layer = |name: &str| crates[name].parent().unwrap().file_name().unwrap().to_str().unwrap();
+    for name in crates.keys() {
+        let mut pending = vec![name.clone()];
+        let mut reached = BTreeSet::new();
+        while let Some(next) = pending.pop() {
+            let used = manifests::dependencies(&crates[&next], "dependencies").into_iter();
+            pending.extend(used.filter(|used| crates.contains_key(used) && reached.insert(used.clone())));
+        }
+        for used in &reached {
+            let is_forbidden = match (layer(name), name.as_str()) {
+                ("common", _) => ["engine", "broker", "tools"].contains(&layer(used)),
+                // It embeds the console, which is a client.
+                (_, "server") => false,
+                (_, "data-plane") if used == "registry" => true,
+                (_, "registry") if used == "groups" => true,
+                ("engine" | "broker", _) => used == "client" || layer(used) == "tools",
+                _ => false,
+            };
+            assert!(!is_forbidden, "{name} must not depend on {used}");
+        }
+    }
+}
+
 /// An edit in the log engine or a coordinator must not rebuild the client tools, nor their tests.
 #[test]
 fn client_tools_do_not_depend_on_the_engine_even_indirectly() {
@@ -202,11 +232,8 @@ fn client_tools_do_not_depend_on_the_engine_even_indirectly() {
     const ENGINE: &[&str] = &["storage", "coordinator", "remote-store", "network", "replication", "controller"];
     let crates = crates();
     let dependencies = |name: &str, section: &str| -> Vec<String> {
-        let manifest = std::fs::read_to_string(crates[name].join("Cargo.toml")).unwrap();
-        let manifest: toml::Table = manifest.parse().unwrap();
-        let names =
-            manifest.get(section).and_then(toml::Value::as_table).into_iter().flat_map(|it| it.keys());
-        names.filter(|name| crates.contains_key(*name)).cloned().collect()
+        let names = manifests::dependencies(&crates[name], section).into_iter();
+        names.filter(|name| crates.contains_key(name)).collect()
     };
     assert!(ENGINE.iter().all(|name| crates.contains_key(*name)), "an engine crate was renamed");
     for tool in TOOLS {

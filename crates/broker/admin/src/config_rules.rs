@@ -30,7 +30,7 @@ impl ConfigRules for KeyRules {
     ) -> Result<(), ApiError> {
         match resource.kind {
             ConfigResourceKind::Topic => {
-                let dynamic = DynamicBrokerConfigs::of(image, BrokerId(self.config.node_id()));
+                let dynamic = image.dynamic_broker_configs(BrokerId(self.config.node_id()));
                 let before = image.configs(resource);
                 let after =
                     |name: &str| overrides.iter().find(|(key, _)| *key == name).map(|(_, value)| *value);
@@ -46,7 +46,7 @@ impl ConfigRules for KeyRules {
             }
             ConfigResourceKind::Group => config::validate_group_configs(&self.config, overrides),
             ConfigResourceKind::Broker => {
-                let before = DynamicBrokerConfigs::of(image, BrokerId(self.config.node_id()));
+                let before = image.dynamic_broker_configs(BrokerId(self.config.node_id()));
                 config::validate_broker_configs(&self.config, &before, resource, overrides)?;
                 if *resource.name != *self.config.node_id().to_string() {
                     return Ok(());
@@ -81,7 +81,7 @@ impl ConfigRules for KeyRules {
     fn topic_rules(&self, image: &MetadataImage, topic: &str) -> TopicRules {
         let none = ConfigImage::default();
         let overrides = image.configs(&ConfigResource::topic(topic)).unwrap_or(&none);
-        let dynamic = DynamicBrokerConfigs::of(image, BrokerId(self.config.node_id()));
+        let dynamic = image.dynamic_broker_configs(BrokerId(self.config.node_id()));
         let config = TopicConfig::new(&self.config, &dynamic, overrides);
         let min_insync_replicas = config.int(keys::topic::MIN_INSYNC_REPLICAS);
         let is_tiered = config.value(keys::topic::REMOTE_STORAGE_ENABLE) == Value::Boolean(true);

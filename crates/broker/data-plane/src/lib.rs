@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use config::keys;
 use futures_util::future::BoxFuture;
-use health::{Finding, checks};
+use findings::{Finding, checks};
 use metadata::{MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
 use network::buffer::BufferPool;
@@ -23,7 +23,7 @@ use node::clock;
 use node::context::ServiceContext;
 use node::service::{Service, Tick};
 use platform::allocator::release_free_memory;
-use registry::{Registry, Validator};
+use node::schema_validation::SchemaValidator;
 use supervisor::Task;
 use transactions::Transactions;
 
@@ -46,7 +46,7 @@ pub struct Records {
     /// Verifies a transaction before its first append to a partition.
     transactions: Arc<Transactions>,
     /// Checks produced records against the schema registry.
-    validator: Arc<Validator>,
+    validator: Arc<dyn SchemaValidator>,
     postponed: PostponedBatches,
     deleted_names: DeletedNames,
     fetch_sessions: Arc<FetchSessionCache>,
@@ -55,13 +55,13 @@ pub struct Records {
 
 impl Records {
     #[must_use]
-    pub fn new(node: &Arc<Node>, transactions: &Arc<Transactions>, registry: &Arc<Registry>) -> Arc<Self> {
+    pub fn new(node: &Arc<Node>, transactions: &Arc<Transactions>, validator: Arc<dyn SchemaValidator>) -> Arc<Self> {
         let slots = node.config.get_int(keys::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
         let sessions = FetchSessionCache::new(usize::try_from(slots).unwrap_or(0), node.connections.budget());
         Arc::new(Self {
             node: Arc::clone(node),
             transactions: Arc::clone(transactions),
-            validator: Validator::new(node, registry),
+            validator,
             postponed: PostponedBatches::default(),
             deleted_names: DeletedNames::default(),
             fetch_sessions: Arc::new(sessions),

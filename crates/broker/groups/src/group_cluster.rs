@@ -30,7 +30,7 @@ pub(super) fn concerns_groups(delta: &MetadataDelta, known: &MetadataImage) -> b
 
 /// Builds the cluster view for the shards.
 pub fn cluster(config: &Config, image: &Arc<MetadataImage>) -> Cluster {
-    let dynamic = &DynamicBrokerConfigs::of(image, BrokerId(config.node_id()));
+    let dynamic = &image.dynamic_broker_configs(BrokerId(config.node_id()));
     let default = GroupSettings { config, dynamic, own: &ConfigImage::default() };
     let groups = image.config_resources().filter(|(resource, _)| resource.kind == ConfigResourceKind::Group);
     let groups: Vec<_> =

@@ -9,6 +9,7 @@ pub mod group_coordinator;
 mod handlers;
 mod lag;
 pub mod lag_sampler;
+mod local_groups;
 pub mod replies;
 mod streams_topics;
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use config::{Config, ConfigKey, DynamicBrokerConfigs, Value, broker_value, keys};
+use config::{Config, ConfigKey, Value, broker_value, keys};
 use model::{BrokerId, LeaderEpoch, Millis, TopicPartition};
 use node::clock;
 use node::live_configs::LiveConfigs;
@@ -257,7 +257,7 @@ impl LogCleaning {
     }
 
     fn settings(&self) -> Settings {
-        let dynamic = DynamicBrokerConfigs::of(&self.live.image(), BrokerId(self.config.node_id()));
+        let dynamic = self.live.image().dynamic_broker_configs(BrokerId(self.config.node_id()));
         let number = |name: &'static str| {
             let key: Option<&ConfigKey> = keys::broker_key(name);
             match key.map(|key| broker_value(&self.config, &dynamic, key)) {

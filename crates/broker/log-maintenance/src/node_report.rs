@@ -1,6 +1,6 @@
 //! The health checks that need a broker's internal state. Clients get the result through DescribeLogDirs.
 
-use health::{Finding, NodeReport, checks};
+use findings::{Finding, NodeReport, checks};
 use node::clock;
 
 use crate::LogMaintenance;

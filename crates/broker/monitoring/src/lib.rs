@@ -15,7 +15,7 @@ mod scrape;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use health::Finding;
+use findings::Finding;
 use node::Node;
 use node::api::Api;
 use node::service::ServiceRegistry;

@@ -1,6 +1,6 @@
 //! Reports the panics of a node's tasks to the health checks.
 
-use health::{Finding, checks};
+use findings::{Finding, checks};
 use node::Node;
 use node::service::RECENT;
 use supervisor::Policy;

@@ -93,7 +93,7 @@ pub fn check_settings(
             format!("Topic '{name}' collides with the internal topic {internal}. Choose another name.");
         return Err(ApiError::new(ErrorCode::InvalidTopicException, message));
     }
-    let dynamic = DynamicBrokerConfigs::of(image, BrokerId(config.node_id()));
+    let dynamic = image.dynamic_broker_configs(BrokerId(config.node_id()));
     let settings = TopicConfig::new(config, &dynamic, after);
     let before = image.configs(&ConfigResource::topic(name));
     let is_new =

@@ -87,7 +87,7 @@ impl LiveConfigs {
 
     /// Returns the configuration with the current dynamic listener settings applied.
     pub fn listeners_config(&self) -> Config {
-        let dynamic = DynamicBrokerConfigs::of(&self.image.load(), BrokerId(self.config.node_id()));
+        let dynamic = self.image.load().dynamic_broker_configs(BrokerId(self.config.node_id()));
         self.config.with_listeners_of(&dynamic)
     }
 
@@ -105,7 +105,7 @@ impl LiveConfigs {
 
     /// Returns the current value of an integer broker setting.
     pub fn broker_number(&self, name: &config::Key<impl config::Integer>) -> Option<i64> {
-        let dynamic = DynamicBrokerConfigs::of(&self.image.load(), BrokerId(self.config.node_id()));
+        let dynamic = self.image.load().dynamic_broker_configs(BrokerId(self.config.node_id()));
         match keys::broker_key(name).map(|key| broker_value(&self.config, &dynamic, key)) {
             Some(Value::Number(number)) => Some(number),
             _ => None,
@@ -118,7 +118,7 @@ impl TopicConfigs for LiveConfigs {
         let image = self.image.load();
         let none = ConfigImage::default();
         let overrides = image.configs(&ConfigResource::topic(topic)).unwrap_or(&none);
-        let dynamic = DynamicBrokerConfigs::of(&image, BrokerId(self.config.node_id()));
+        let dynamic = image.dynamic_broker_configs(BrokerId(self.config.node_id()));
         let mut config = topic_log_config(&self.config, &dynamic, overrides);
         config.tiered = config.tiered.filter(|_| may_be_tiered(topic));
         config.schema_validation =

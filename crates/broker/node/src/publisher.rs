@@ -9,7 +9,7 @@ mod topic_events;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::{CordonedLogDirs, DynamicBrokerConfigs, keys};
+use config::{CordonedLogDirs, keys};
 use controller::ImagePublisher;
 use metadata::{
     ConfigResourceKind, METADATA_VERSION, MetadataDelta, MetadataImage, MetadataVersion, TopicImage,
@@ -131,14 +131,14 @@ impl BrokerPublisher {
 
     fn update_connection_limits(&self, image: &MetadataImage) {
         let config = &self.live.config;
-        let dynamic = DynamicBrokerConfigs::of(image, BrokerId(config.node_id()));
+        let dynamic = image.dynamic_broker_configs(BrokerId(config.node_id()));
         self.connections.set_limits(connection_limits(config, &dynamic));
         self.connections.creation_rates.set(creation_limits(config, &dynamic, image));
     }
 
     fn update_cordons(&self, image: &MetadataImage) {
         let config = &self.live.config;
-        let dynamic = DynamicBrokerConfigs::of(image, BrokerId(config.node_id()));
+        let dynamic = image.dynamic_broker_configs(BrokerId(config.node_id()));
         let cordoned = CordonedLogDirs::of(config, &dynamic);
         let is_supported = image.feature_level(METADATA_VERSION) >= MetadataVersion::CORDONED_LOG_DIRS;
         for dir in self.log_manager.dirs() {

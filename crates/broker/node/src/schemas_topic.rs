@@ -4,7 +4,7 @@
 //! The topic setting `ottla.registry.protect=false` lifts the protection.
 
 use config::keys::topic;
-use config::{Config, DynamicBrokerConfigs, TopicConfig};
+use config::{Config, TopicConfig};
 use controller::NewTopic;
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode};
@@ -64,7 +64,7 @@ pub fn check_settings(config: &Config, image: &MetadataImage, after: &ConfigImag
         return Ok(());
     }
     let (dynamic, none) =
-        (DynamicBrokerConfigs::of(image, BrokerId(config.node_id())), ConfigImage::default());
+        (image.dynamic_broker_configs(BrokerId(config.node_id())), ConfigImage::default());
     let before = image.configs(&ConfigResource::topic(SCHEMAS)).unwrap_or(&none);
     let [before, after] = [before, after]
         .map(|overrides| TopicConfig::new(config, &dynamic, overrides).list(topic::CLEANUP_POLICY));

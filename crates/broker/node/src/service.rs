@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use health::Finding;
+use findings::Finding;
 use metadata::{MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
 use tokio::runtime::Handle;

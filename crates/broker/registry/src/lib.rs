@@ -25,4 +25,4 @@ mod writer;
 pub use call::Caller;
 pub use schema_store::Response;
 pub use service::{Registry, Unavailable};
-pub use validation::{CatchUp, Rejection, Screen, SuspectBatch, Validator};
+pub use validation::Validator;

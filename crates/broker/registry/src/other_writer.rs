@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use coordinator::group::{GroupRequest, GroupResponse};
-use groups::Groups;
+use node::local_groups::LocalGroups;
 use model::ErrorCode;
 use network::peer::PeerPool;
 use node::Node;
 use node::topics::CONSUMER_OFFSETS;
-use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroup};
+use protocol::messages::describe_groups::DescribeGroupsRequest;
 
 /// The protocol type with which both join their group. Consumers have another one.
 const PROTOCOL_TYPE: &str = "sr";
@@ -22,12 +21,12 @@ const DESCRIBE_GROUPS_VERSION: i16 = 5;
 #[derive(Debug)]
 pub(crate) struct OtherWriter {
     node: Arc<Node>,
-    groups: Arc<Groups>,
+    groups: Arc<dyn LocalGroups>,
     coordinators: PeerPool,
 }
 
 impl OtherWriter {
-    pub(crate) fn new(node: &Arc<Node>, groups: &Arc<Groups>) -> Self {
+    pub(crate) fn new(node: &Arc<Node>, groups: &Arc<dyn LocalGroups>) -> Self {
         let coordinators = node.live.broker_pool("schema-registry-groups", Duration::from_millis(TIMEOUT_MS));
         Self { node: Arc::clone(node), groups: Arc::clone(groups), coordinators }
     }
@@ -43,10 +42,10 @@ impl OtherWriter {
     pub(crate) async fn is_active(&self) -> Result<bool, ErrorCode> {
         let image = self.node.image();
         let Some(offsets) = image.topic(CONSUMER_OFFSETS) else { return Ok(false) };
-        let partition = offsets.partition(self.groups.coordinator.partition_for(&self.group()));
+        let partition = offsets.partition(self.groups.partition_for(&self.group()));
         let coordinator = partition.and_then(|it| it.leader).ok_or(ErrorCode::CoordinatorNotAvailable)?;
         let group = if coordinator == self.node.node_id {
-            self.describe_here().await?
+            self.groups.describe(&self.group(), TIMEOUT_MS).await?
         } else {
             let client =
                 self.coordinators.broker(&image, coordinator).ok_or(ErrorCode::CoordinatorNotAvailable)?;
@@ -60,15 +59,6 @@ impl OtherWriter {
         match ErrorCode::from_code(group.error_code) {
             ErrorCode::None => Ok(&*group.protocol_type == PROTOCOL_TYPE && !group.members.is_empty()),
             error => Err(error),
-        }
-    }
-
-    async fn describe_here(&self) -> Result<DescribedGroup, ErrorCode> {
-        let request =
-            GroupRequest::DescribeGroup { group_id: self.group().into(), reports_unknown_group: false };
-        match self.groups.coordinator.submit(&self.group(), request).outcome(TIMEOUT_MS).await? {
-            GroupResponse::DescribeGroup(group) => Ok(group),
-            other => Err(groups::replies::unexpected(&other)),
         }
     }
 }

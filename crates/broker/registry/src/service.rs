@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use groups::Groups;
-use health::Finding;
+use node::local_groups::LocalGroups;
+use findings::Finding;
 use metadata::{MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
 use model::Offset;
@@ -81,7 +81,7 @@ impl Request<'_> {
 
 impl Registry {
     #[must_use]
-    pub fn new(node: &Arc<Node>, groups: &Arc<Groups>) -> Arc<Self> {
+    pub fn new(node: &Arc<Node>, groups: &Arc<dyn LocalGroups>) -> Arc<Self> {
         let (follower, workers) = (Follower::new(node), Workers::new(node.connections.budget()));
         let leadership = Leadership::new(node);
         Arc::new(Self {

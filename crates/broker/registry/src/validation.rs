@@ -24,14 +24,17 @@ use node::Node;
 use node::context::Resources;
 use replication::Topic;
 use storage::log::SchemaValidation;
-use storage::validate::InvalidBatch;
+use storage::validate::RecordObserver;
+use futures_util::future::BoxFuture;
+use model::record::Record;
+use node::schema_validation::{BatchScreen, CatchUp, Rejection, SchemaValidator, Suspect};
 use supervisor::Task;
 use tokio::sync::Semaphore;
 
-use crate::service::{Registry, Unavailable};
+use crate::service::Registry;
 use inspection::Findings;
-pub use inspection::SuspectBatch;
-pub use screen::Screen;
+use inspection::SuspectBatch;
+use screen::Screen;
 use statistics::Statistics;
 
 /// Total size of the batches that audit mode keeps while it waits for the registry. Further ones are counted as unchecked.
@@ -48,18 +51,6 @@ pub struct Validator {
     deferred_bytes: Arc<Semaphore>,
 }
 
-/// Why a batch must not be appended.
-#[derive(Debug)]
-pub enum Rejection {
-    Invalid(InvalidBatch),
-    /// The batch has an id that only the registry's leader could judge. The producer should retry.
-    Unavailable,
-}
-
-/// The result of a request's catch-up. All its batches share it, so a request waits for the registry at most once.
-#[derive(Debug, Default)]
-pub struct CatchUp(Option<Result<(), Unavailable>>);
-
 impl Validator {
     #[must_use]
     pub fn new(node: &Arc<Node>, registry: &Arc<Registry>) -> Arc<Self> {
@@ -71,24 +62,14 @@ impl Validator {
         })
     }
 
-    /// Returns the observer for the pass over one batch of `topic`.
-    #[must_use]
-    pub fn screen<'a>(&self, topic: &'a Topic, settings: SchemaValidation) -> Screen<'a> {
-        Screen::new(topic, settings, self.registry.snapshot().as_ref())
-    }
-
-    /// Judges a batch that its [`Screen`] did not clear. The future yields before it does any work, and must then be
-    /// continued in the compute pool.
-    ///
-    /// # Errors
-    /// See [`Rejection`]. Audit mode has no errors.
-    pub async fn inspect(
+    /// See [`Suspect::inspect`].
+    async fn inspect(
         self: &Arc<Self>,
         batch: SuspectBatch,
         resources: &Arc<Resources>,
         catch_up: &mut CatchUp,
     ) -> Result<(), Rejection> {
-        let is_current = catch_up.0 == Some(Ok(()));
+        let is_current = *catch_up == CatchUp::Done;
         let findings = match batch.inspect(self.registry.snapshot(), is_current, resources).await {
             Some(findings) => Some(findings),
             None if batch.settings.is_audit => {
@@ -112,10 +93,12 @@ impl Validator {
         resources: &Resources,
         catch_up: &mut CatchUp,
     ) -> Option<Findings> {
-        if catch_up.0.is_none() {
-            catch_up.0 = Some(self.registry.catch_up().await);
+        if *catch_up == CatchUp::NotTried {
+            *catch_up = self.registry.catch_up().await.map_or(CatchUp::Failed, |()| CatchUp::Done);
         }
-        catch_up.0?.ok()?;
+        if *catch_up == CatchUp::Failed {
+            return None;
+        }
         batch.inspect(self.registry.snapshot(), true, resources).await
     }
 
@@ -137,16 +120,51 @@ impl Validator {
         Task::isolated("schema-audit")
             .spawn(resources.offload(JobOptions { lane: Lane::Heavy, needs_response_memory: false }, job));
     }
+}
 
-    /// Drops the counters of deleted topics. Call this periodically.
-    pub fn forget_deleted_topics(&self) {
+impl SchemaValidator for Validator {
+    fn screen<'a>(self: Arc<Self>, topic: &'a Topic, settings: SchemaValidation) -> Box<dyn BatchScreen + 'a> {
+        let batch = Screen::new(topic, settings, self.registry.snapshot().as_ref());
+        Box::new(Validating { validator: self, batch })
+    }
+
+    fn forget_deleted_topics(&self) {
         self.statistics.retain(|id| self.node.replicas.topic_by_id(id).is_some());
     }
 
-    /// Sets the metrics of the topics that validate, or did so earlier.
-    pub fn collect(&self, families: &mut Families) {
+    fn collect(&self, families: &mut Families) {
         for topic in self.node.replicas.topics() {
             self.statistics.collect(&topic, families);
         }
+    }
+}
+
+/// A batch at one stage of its validation.
+struct Validating<Stage> {
+    validator: Arc<Validator>,
+    batch: Stage,
+}
+
+impl RecordObserver for Validating<Screen<'_>> {
+    fn begin(&mut self, block_bytes: usize) {
+        self.batch.begin(block_bytes);
+    }
+
+    fn observe(&mut self, record: &Record<'_>) {
+        self.batch.observe(record);
+    }
+}
+
+impl BatchScreen for Validating<Screen<'_>> {
+    fn into_suspect(self: Box<Self>, bytes: &Bytes) -> Option<Box<dyn Suspect>> {
+        let batch = self.batch.into_suspect(bytes)?;
+        Some(Box::new(Validating { validator: self.validator, batch }))
+    }
+}
+
+impl Suspect for Validating<SuspectBatch> {
+    fn inspect<'a>(self: Box<Self>, resources: &'a Arc<Resources>, catch_up: &'a mut CatchUp) -> BoxFuture<'a, Result<(), Rejection>> {
+        let Self { validator, batch } = *self;
+        Box::pin(async move { validator.inspect(batch, resources, catch_up).await })
     }
 }

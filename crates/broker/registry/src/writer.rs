@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use config::keys::topic::OTTLA_IMPORT_SOURCE_TOPIC_ID;
-use groups::Groups;
+use node::local_groups::LocalGroups;
 use metadata::ConfigResource;
 use model::{BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
 use network::file_work;
@@ -66,7 +66,7 @@ struct Head {
 impl Writer {
     pub(crate) fn new(
         node: &Arc<Node>,
-        groups: &Arc<Groups>,
+        groups: &Arc<dyn LocalGroups>,
         follower: &Arc<Follower>,
         leadership: &Arc<Leadership>,
     ) -> Arc<Self> {

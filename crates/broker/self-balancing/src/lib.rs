@@ -26,7 +26,7 @@ use std::sync::atomic::AtomicU64;
 use membership::Membership;
 use membership::disk_usage::{DiskUsage, Sizes};
 use bytes::Bytes;
-use config::{CONTROLLER, DynamicBrokerConfigs, Value, broker_value, keys};
+use config::{CONTROLLER, Value, broker_value, keys};
 use metadata::{ConfigResourceKind, MetadataDelta, MetadataImage, PartitionImage};
 use metric_catalog::Collector;
 use model::BrokerId;
@@ -90,7 +90,7 @@ impl Balancing {
     }
 
     fn settings(&self, image: &MetadataImage) -> Settings {
-        let dynamic = DynamicBrokerConfigs::of(image, self.node.node_id);
+        let dynamic = image.dynamic_broker_configs(self.node.node_id);
         let value =
             |name: &str| keys::broker_key(name).map(|key| broker_value(&self.node.config, &dynamic, key));
         let number = |name| if let Some(Value::Number(number)) = value(name) { Some(number) } else { None };

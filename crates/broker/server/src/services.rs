@@ -12,7 +12,7 @@ use monitoring::Monitoring;
 use node::Node;
 use node::service::{Service, ServiceRegistry};
 use data_plane::Records;
-use registry::Registry;
+use registry::{Registry, Validator};
 use share::Share;
 use tiering::Tiering;
 use transactions::Transactions;
@@ -38,11 +38,11 @@ impl Services {
         let groups = Groups::new(node);
         let transactions = Transactions::new(node, &groups);
         let share = Share::new(node, &groups);
-        let registry = Registry::new(node, &groups);
+        let registry = Registry::new(node, &(groups.clone() as _));
         let balancing = Balancing::new(node, &membership);
         let mut all: Vec<Arc<dyn Service>> = vec![
             membership.clone(),
-            Records::new(node, &transactions, &registry),
+            Records::new(node, &transactions, Validator::new(node, &registry)),
             LogMaintenance::new(node, &membership, services),
             balancing,
             groups.clone(),

@@ -8,7 +8,7 @@
 
 mod collector;
 mod dead_letters;
-mod findings;
+mod health;
 mod handlers;
 mod positions;
 pub mod share_coordinator;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
-use health::Finding;
+use findings::Finding;
 use metadata::{MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
 use node::Node;
@@ -111,7 +111,7 @@ impl Service for Share {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        findings::dead_letter_findings(self)
+        health::dead_letter_findings(self)
     }
 
     fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use health::{Finding, checks};
+use findings::{Finding, checks};
 use metric_catalog::Collector;
 use node::clock;
 use node::service::{RECENT, Service, Tasks};

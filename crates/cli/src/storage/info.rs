@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use client::text::plural;
-use config::{BROKER, CONTROLLER, Config, DynamicBrokerConfigs, Value, keys};
+use config::{BROKER, CONTROLLER, Config, Value, keys};
 use controller::Survey;
 use metadata::{ConfigResourceKind, MetadataImage};
 use model::BrokerId;
@@ -84,7 +84,7 @@ fn describe_kafka_data(config: &Config, fs: &RealFs, lines: &mut Vec<String>, pr
     }
     problems.extend(obstacles.iter().map(|obstacle| format!("Ottla cannot take over this data: {obstacle}")));
     // A keystore that was set at run time replaces the one in the file.
-    let dynamic = survey.map(|survey| DynamicBrokerConfigs::of(&survey.image, BrokerId(config.node_id())));
+    let dynamic = survey.map(|survey| survey.image.dynamic_broker_configs(BrokerId(config.node_id())));
     let unusable = certificates(&config.with_listeners_of(&dynamic.unwrap_or_default())).err();
     problems.extend(unusable.map(|reason| format!("A TLS listener cannot start: {reason}")));
     if problems.is_empty() {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use metadata::ConfigImage;
+use config_resource::ConfigImage;
 
 use super::dynamic::{DynamicBrokerConfigs, broker_synonyms, broker_value};
 use super::key::{ConfigKey, Update};

@@ -1,30 +1,11 @@
 //! Layers of broker configuration, by precedence: dynamic per-broker, dynamic cluster-wide, static, default.
 
-use metadata::{ConfigImage, ConfigResource, MetadataImage};
-use model::BrokerId;
+pub use config_resource::DynamicBrokerConfigs;
 
 use super::key::ConfigKey;
 use super::{Config, Origin, Value, keys};
 
 const LISTENER_PREFIX: &str = "listener.name.";
-
-/// The dynamic configuration of this broker, and the cluster-wide dynamic defaults.
-#[derive(Clone, Debug, Default)]
-pub struct DynamicBrokerConfigs {
-    pub broker: ConfigImage,
-    pub cluster_default: ConfigImage,
-}
-
-impl DynamicBrokerConfigs {
-    #[must_use]
-    pub fn of(image: &MetadataImage, node_id: BrokerId) -> Self {
-        let configs = |resource| image.configs(&resource).cloned().unwrap_or_default();
-        Self {
-            broker: configs(ConfigResource::broker(node_id)),
-            cluster_default: configs(ConfigResource::default_broker()),
-        }
-    }
-}
 
 impl Config {
     /// Returns a copy that includes this broker's dynamic per-listener settings.

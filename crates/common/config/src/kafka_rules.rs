@@ -4,7 +4,7 @@
 //! Each line has a kind (`start`, `topic`, or `broker` and `default` for dynamic changes), the settings,
 //! `=>`, and either `ok`, or `no` and Kafka's message.
 
-use metadata::ConfigResource;
+use config_resource::ConfigResource;
 use model::BrokerId;
 
 use super::{Config, DynamicBrokerConfigs, validate, validate_broker_configs, validate_topic_configs};

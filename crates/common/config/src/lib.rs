@@ -50,7 +50,7 @@ mod voters;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use metadata::FeatureLevels;
+use config_resource::FeatureLevels;
 
 pub use cordoned::CordonedLogDirs;
 pub use describe::{

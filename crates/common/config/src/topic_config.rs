@@ -3,7 +3,7 @@
 use log_config::{
     CleanupPolicy, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig, TopicCompression,
 };
-use metadata::ConfigImage;
+use config_resource::ConfigImage;
 use model::batch::TimestampType;
 use model::compression::Compression;
 

@@ -6,7 +6,7 @@ mod group;
 mod schemas;
 mod tiered;
 
-use metadata::{ConfigResource, ConfigResourceKind};
+use config_resource::{ConfigResource, ConfigResourceKind};
 use model::{ApiError, ErrorCode};
 
 use super::key::{ConfigKey, Kind};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use model::BrokerId;
 
 use crate::image::MetadataImage;
-use crate::image::config::ConfigResource;
+use config_resource::ConfigResource;
 use crate::image::node_state::holds_node_states;
 use crate::image::topic::TopicImage;
 

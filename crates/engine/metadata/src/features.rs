@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+pub use config_resource::FeatureLevels;
 use crate::image::broker::FeatureRange;
 use crate::image::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, GROUP_VERSION, METADATA_VERSION, SHARE_VERSION, STREAMS_VERSION,
@@ -98,14 +99,6 @@ pub const FEATURES: &[Feature] = &[
         needs_metadata_version: 0,
     },
 ];
-
-/// Levels that are not final are for tests: `unstable.feature.versions.enable`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum FeatureLevels {
-    #[default]
-    Final,
-    Unstable,
-}
 
 impl Feature {
     /// The highest level that may be set.

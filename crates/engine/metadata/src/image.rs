@@ -6,7 +6,6 @@
 pub(crate) mod acl;
 pub(crate) mod broker;
 pub(crate) mod client_quota;
-pub(crate) mod config;
 pub(crate) mod delegation_token;
 pub(crate) mod deleted_topic;
 pub(crate) mod full_log_dirs;
@@ -20,13 +19,13 @@ pub(crate) mod topic;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use config_resource::{ConfigImage, ConfigResource, DynamicBrokerConfigs};
 use model::{BrokerId, Offset, Uuid};
 use rpds::{HashTrieMapSync, RedBlackTreeMapSync};
 use security::acl::AclIndex;
 
 use broker::BrokerImage;
 use client_quota::{QuotaEntity, QuotaValues};
-use config::{ConfigImage, ConfigResource};
 use delegation_token::DelegationToken;
 use deleted_topic::DeletedTopic;
 use node_state::NodeState;
@@ -186,6 +185,16 @@ impl MetadataImage {
     #[must_use]
     pub fn configs(&self, resource: &ConfigResource) -> Option<&ConfigImage> {
         self.configs.get(resource)
+    }
+
+    /// Returns the configs set on a broker, and those set for all brokers.
+    #[must_use]
+    pub fn dynamic_broker_configs(&self, id: BrokerId) -> DynamicBrokerConfigs {
+        let configs = |resource| self.configs(&resource).cloned().unwrap_or_default();
+        DynamicBrokerConfigs {
+            broker: configs(ConfigResource::broker(id)),
+            cluster_default: configs(ConfigResource::default_broker()),
+        }
     }
 
     /// Iterates over the resources that have configs, ordered by kind and name.

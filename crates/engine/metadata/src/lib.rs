@@ -17,7 +17,7 @@ pub use features::{
 };
 pub use image::broker::{BrokerImage, Endpoint, FeatureRange};
 pub use image::client_quota::{QuotaEntity, QuotaValues};
-pub use image::config::{ConfigImage, ConfigResource, ConfigResourceKind};
+pub use config_resource::{ConfigImage, ConfigResource, ConfigResourceKind};
 pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{DeletedTopic, forget_topics, remove_topic};
 pub use image::full_log_dirs::{read_full_log_dirs, write_full_log_dirs};

@@ -18,7 +18,7 @@ use protocol::records::metadata::{
 use crate::delta::{MetadataDelta, TopicDelta};
 use crate::image::broker::BrokerImage;
 use crate::image::client_quota::QuotaEntity;
-use crate::image::config::{ConfigResource, ConfigResourceKind};
+use config_resource::{ConfigResource, ConfigResourceKind};
 use crate::image::delegation_token::DelegationToken;
 use crate::image::deleted_topic::{DeletedTopic, forgotten, kept_until};
 use crate::image::scram::ScramCredential;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use client::{Cluster, Topic};
 
-use crate::finding::Finding;
+use crate::Finding;
 use crate::snapshot::{self, Snapshot, within};
 use crate::{checks, rules};
 

@@ -10,20 +10,14 @@
 //!
 //! Everything is read through the Kafka protocol, so the checks also work on Apache Kafka, which sends no [`NodeReport`].
 
-mod alerts;
-pub mod checks;
-mod finding;
 mod inspect;
-mod node_report;
 mod rules;
 mod snapshot;
 
-pub use alerts::alert_rules;
-pub use finding::{Area, Check, Finding, Severity};
+pub use findings::{Area, Check, Finding, NODE_REPORT_TAG, NodeReport, Severity, VOTER_SILENCE_MAX_MS, alert_rules, checks};
 pub use inspect::inspect;
-pub use node_report::{NODE_REPORT_TAG, NodeReport};
 pub use rules::{
-    Problem, VOTER_SILENCE_MAX_MS, blocked_groups, by_cause, evaluate, offline_partitions,
+    Problem, blocked_groups, by_cause, evaluate, offline_partitions,
     under_replicated_partitions,
 };
 pub use snapshot::{Snapshot, fenced_brokers};

@@ -7,14 +7,13 @@ mod partitions;
 mod tests;
 
 pub use causes::{Problem, blocked_groups, by_cause};
-pub use nodes::VOTER_SILENCE_MAX_MS;
 pub(crate) use partitions::topic_settings;
 pub use partitions::{offline_partitions, under_replicated_partitions};
 
 use std::collections::HashSet;
 
 use crate::checks;
-use crate::finding::Finding;
+use crate::Finding;
 use crate::snapshot::{Quorum, Snapshot};
 
 /// Returns the findings about controllers, brokers, partitions and disks, the most urgent first.

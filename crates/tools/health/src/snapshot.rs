@@ -14,7 +14,7 @@ use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfi
 use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
 use protocol::messages::describe_quorum::ResponsePartitionData;
 
-use crate::node_report::{NODE_REPORT_TAG, NodeReport};
+use crate::{NODE_REPORT_TAG, NodeReport};
 
 const TOPIC_RESOURCE: i8 = 2;
 const TOPICS_PER_REQUEST: usize = 1000;

@@ -14,7 +14,7 @@ use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use config::{DynamicBrokerConfigs, describe_topic};
+use config::{describe_topic};
 use controller::{CreatedTopic, NewTopic};
 use metadata::ConfigImage;
 use model::{ApiError, BrokerId, ErrorCode};
@@ -198,7 +198,7 @@ fn answer(
 /// Returns the configuration that the topic has, or would have.
 fn configs(context: &RequestContext, topic: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
     let node = &context.node;
-    let dynamic = DynamicBrokerConfigs::of(&node.image(), node.node_id);
+    let dynamic = node.image().dynamic_broker_configs(node.node_id);
     let overrides = overrides(topic);
     let described = describe_topic(&node.config, &dynamic, &overrides).into_iter();
     described

@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 
 use config::keys::topic::OTTLA_IMPORT_SOURCE_TOPIC_ID;
 use config::{
-    ConfigSource, DescribedConfig, DynamicBrokerConfigs, describe_broker, describe_client_metrics,
+    ConfigSource, DescribedConfig, describe_broker, describe_client_metrics,
     describe_default_broker, describe_group, describe_topic,
 };
 use indexmap::IndexMap;
@@ -123,7 +123,7 @@ fn describe(
     })?;
     let none = ConfigImage::default();
     let overrides = image.configs(&ConfigResource::new(kind, name)).unwrap_or(&none);
-    let dynamic = DynamicBrokerConfigs::of(&image, node.node_id);
+    let dynamic = image.dynamic_broker_configs(node.node_id);
     match kind {
         ConfigResourceKind::Topic => {
             validate_topic_name(name)

@@ -43,7 +43,7 @@ use protocol::messages::produce::{
     PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceResponse,
 };
 use protocol::{Decoder, Records, UnknownTags};
-use registry::CatchUp;
+use node::schema_validation::CatchUp;
 use replication::{Partition, PartitionError, Topic};
 use security::acl::ResourceType;
 use storage::log::{AppendError, SchemaValidation};

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-use health::NODE_REPORT_TAG;
+use findings::NODE_REPORT_TAG;
 use indexmap::IndexSet;
 use model::{ErrorCode, Millis, Offset};
 use node::clock;

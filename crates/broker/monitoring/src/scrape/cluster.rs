@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use config::listeners::host_and_port;
-use config::{CONTROLLER, DynamicBrokerConfigs, TopicConfig, keys};
+use config::{CONTROLLER, TopicConfig, keys};
 use controller::RecentDurations;
 use metadata::{ConfigResource, MetadataImage};
 use metric_catalog::catalog::{self, Metric};
@@ -46,7 +46,7 @@ pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, fam
 
 /// Collects the topic metrics that only the active controller reports.
 fn collect_topics(node: &Node, image: &MetadataImage, families: &mut Families) {
-    let dynamic = DynamicBrokerConfigs::of(image, node.node_id);
+    let dynamic = image.dynamic_broker_configs(node.node_id);
     let none = metadata::ConfigImage::default();
     for topic in image.topics() {
         families.set(catalog::TOPIC_PARTITIONS, &[&topic.name], topic.partitions.len());
@@ -73,7 +73,7 @@ fn collect_quorum(node: &Node, memory: &mut ScrapeState, now: Monotonic, familie
     let is_leader = quorum.is_some();
     let last_fetches = || quorum.iter().flat_map(|quorum| &quorum.voters).map(|voter| voter.last_fetch.0);
     // The leader's own entry carries the current time.
-    let silent_before = last_fetches().max().unwrap_or(0).saturating_sub(health::VOTER_SILENCE_MAX_MS);
+    let silent_before = last_fetches().max().unwrap_or(0).saturating_sub(findings::VOTER_SILENCE_MAX_MS);
     let silent = last_fetches().filter(|last_fetch| *last_fetch < silent_before);
     families.set(catalog::UNAVAILABLE_VOTERS, &[], silent.count());
     families.set(catalog::RAFT_STATE, &[if is_leader { "leader" } else { "follower" }], 1);

@@ -21,7 +21,7 @@ pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, fam
     collect_traffic(node, memory, now, families);
     collect_retention(node, families);
     let image = node.image();
-    let dynamic = DynamicBrokerConfigs::of(&image, node.node_id);
+    let dynamic = image.dynamic_broker_configs(node.node_id);
     let mut sums = Sums::default();
     let mut still_closed = HashMap::new();
     for topic in image.topics() {

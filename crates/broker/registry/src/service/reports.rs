@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use config::keys;
-use health::{Finding, checks};
+use findings::{Finding, checks};
 use metric_catalog::families::Families;
 use metric_catalog::{Collector, catalog};
 use node::schemas_topic;

@@ -26,7 +26,7 @@ const PAYLOAD_FACTOR: usize = 32;
 
 /// A well-formed batch that may violate its topic's schema validation.
 #[derive(Debug)]
-pub struct SuspectBatch {
+pub(super) struct SuspectBatch {
     pub(super) topic: Arc<str>,
     pub(super) topic_id: Uuid,
     pub(super) settings: SchemaValidation,

@@ -14,7 +14,7 @@ use super::inspection::SuspectBatch;
 
 /// Clears a batch whose ids are all known to be the topic's. It never parses a schema or a payload, and never rejects.
 #[derive(Debug)]
-pub struct Screen<'a> {
+pub(super) struct Screen<'a> {
     topic: &'a Topic,
     settings: SchemaValidation,
     checkers: [Option<Checker<'a>>; 2],
@@ -39,7 +39,7 @@ impl<'a> Screen<'a> {
 
     /// Returns `None` if the batch may be appended. `bytes` are those that were validated.
     #[must_use]
-    pub fn into_suspect(self, bytes: &Bytes) -> Option<SuspectBatch> {
+    pub(super) fn into_suspect(self, bytes: &Bytes) -> Option<SuspectBatch> {
         (!self.is_clear).then(|| SuspectBatch {
             topic: Arc::clone(&self.topic.name),
             topic_id: self.topic.id,

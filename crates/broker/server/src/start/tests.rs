@@ -7,7 +7,7 @@ use std::thread::{self, ScopedJoinHandle};
 
 use bytes::Bytes;
 use config::Config;
-use health::{NODE_REPORT_TAG, NodeReport};
+use findings::{NODE_REPORT_TAG, NodeReport};
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
 use storage::log_manager::CLEAN_SHUTDOWN;
 use supervisor::{Supervisor, Task, spawn_restarting};

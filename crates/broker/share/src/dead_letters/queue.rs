@@ -1,7 +1,7 @@
 //! Resolves a group's dead-letter topic and checks that the cluster allows its use.
 
 use config::keys::{self, group_entity, topic};
-use config::{DynamicBrokerConfigs, Value, broker_value};
+use config::{Value, broker_value};
 use metadata::{ConfigResource, ConfigResourceKind, MetadataImage, SHARE_VERSION};
 use model::{ApiError, BrokerId, ErrorCode};
 use node::live_configs::LiveConfigs;
@@ -72,7 +72,7 @@ pub(super) fn topic_of<'a>(image: &'a MetadataImage, group_id: &str) -> Option<&
 
 impl<'a> QueueRules<'a> {
     pub(super) fn new(live: &LiveConfigs, image: &'a MetadataImage) -> Self {
-        let dynamic = DynamicBrokerConfigs::of(image, BrokerId(live.config.node_id()));
+        let dynamic = image.dynamic_broker_configs(BrokerId(live.config.node_id()));
         let value = |name: &str| keys::broker_key(name).map(|key| broker_value(&live.config, &dynamic, key));
         let prefix = match value(keys::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX) {
             Some(Value::Text(prefix)) => prefix,

@@ -2,7 +2,7 @@
 //! broker's values.
 
 use config::keys::{self, group_entity};
-use config::{DynamicBrokerConfigs, parse_duration_ms};
+use config::{parse_duration_ms};
 use coordinator::share_partition::{RetryDelay, SharePartitionConfig};
 use groups::group_cluster::GroupSettings;
 use metadata::{ConfigImage, ConfigResource, ConfigResourceKind};
@@ -35,7 +35,7 @@ impl ShareSettings {
         let image = live.image();
         let none = ConfigImage::default();
         let own = image.configs(&ConfigResource::new(ConfigResourceKind::Group, group_id)).unwrap_or(&none);
-        let dynamic = DynamicBrokerConfigs::of(&image, BrokerId(live.config.node_id()));
+        let dynamic = image.dynamic_broker_configs(BrokerId(live.config.node_id()));
         let settings = GroupSettings { config: &live.config, dynamic: &dynamic, own };
         let number = |name| i64::from(settings.number(name));
         let text = |name: &str| own.get(name).or_else(|| keys::group_key(name)?.default).unwrap_or_default();

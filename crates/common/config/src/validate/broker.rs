@@ -1,6 +1,6 @@
 //! Validates dynamic broker configuration.
 
-use metadata::{ConfigImage, ConfigResource};
+use config_resource::{ConfigImage, ConfigResource};
 use model::{ApiError, ErrorCode};
 
 use super::parse_optional;
@@ -162,7 +162,7 @@ mod tests {
     fn refusal(before: &[(&str, &str)], overrides: &[(&str, &str)]) -> Option<String> {
         let config = Config::from_pairs(&[("node.id", "1")]).unwrap();
         let before = DynamicBrokerConfigs { broker: before.iter().copied().collect(), ..Default::default() };
-        let resource = ConfigResource::new(metadata::ConfigResourceKind::Broker, "1");
+        let resource = ConfigResource::new(config_resource::ConfigResourceKind::Broker, "1");
         validate_broker_configs(&config, &before, &resource, overrides).err().and_then(|error| error.message)
     }
 

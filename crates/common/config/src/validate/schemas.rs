@@ -53,7 +53,7 @@ pub fn validate_schema_change(before: &TopicConfig<'_>, after: &TopicConfig<'_>)
 
 #[cfg(test)]
 mod tests {
-    use metadata::ConfigImage;
+    use config_resource::ConfigImage;
 
     use super::*;
     use crate::{Config, DynamicBrokerConfigs};

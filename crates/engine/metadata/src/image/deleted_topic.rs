@@ -15,7 +15,7 @@ use model::{Millis, Uuid};
 use protocol::records::metadata::no_op_record::NoOpRecord;
 use protocol::records::metadata::remove_topic_record::RemoveTopicRecord;
 
-use super::config::ConfigImage;
+use config_resource::ConfigImage;
 use super::topic::TopicImage;
 use crate::MetadataRecord;
 

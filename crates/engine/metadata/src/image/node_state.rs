@@ -12,7 +12,7 @@ use model::{BrokerId, Millis, Uuid};
 use protocol::records::metadata::config_record::ConfigRecord;
 
 use super::MetadataImage;
-use super::config::{ConfigResource, ConfigResourceKind};
+use config_resource::{ConfigResource, ConfigResourceKind};
 use crate::MetadataRecord;
 
 const RESOURCE_NAME: &str = "ottla.node.states";

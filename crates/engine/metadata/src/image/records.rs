@@ -17,7 +17,7 @@ use protocol::{Str, UnknownTags};
 
 use super::broker::BrokerImage;
 use super::client_quota::{QuotaEntity, QuotaValues};
-use super::config::{ConfigImage, ConfigResource};
+use config_resource::{ConfigImage, ConfigResource};
 use super::deleted_topic::{DeletedTopic, remove_topic};
 use super::move_terms::MoveTerms;
 use super::scram::ScramCredential;

@@ -8,7 +8,7 @@ use client::text::{count, plural, span};
 use client::{ClientError, Cluster, now_ms};
 use model::ErrorCode;
 
-use crate::finding::Finding;
+use crate::Finding;
 use crate::snapshot::{Snapshot, within};
 use crate::{checks, rules};
 
@@ -89,7 +89,7 @@ fn is_far_behind(lag: &Backlog) -> bool {
     lag.seconds() >= LAG_MAX_S
 }
 
-fn finding(check: &crate::finding::Check, group: &str, lag: &Backlog, suffix: &str) -> Finding {
+fn finding(check: &crate::Check, group: &str, lag: &Backlog, suffix: &str) -> Finding {
     let records = lag.records().unsigned_abs();
     let noun = if records == 1 { "record" } else { "records" };
     let message =

@@ -11,7 +11,7 @@ use model::BrokerId;
 
 use super::partitions::{is_under_replicated, list, refuses_writes};
 use crate::checks;
-use crate::finding::{Check, Finding, Severity};
+use crate::{Check, Finding, Severity};
 use crate::snapshot::Snapshot;
 
 /// The checks that mean that a broker cannot serve or replicate some of its partitions.

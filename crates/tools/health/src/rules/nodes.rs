@@ -8,12 +8,10 @@ use protocol::balancing::{NodeProgress, state};
 use protocol::messages::describe_log_dirs::DescribeLogDirsResult;
 use protocol::messages::describe_quorum::ReplicaState;
 
-use crate::checks;
-use crate::finding::Finding;
+use crate::{VOTER_SILENCE_MAX_MS, checks};
+use crate::Finding;
 use crate::snapshot::{Quorum, Snapshot};
 
-/// A voter that the leader has not heard from for this long counts as down.
-pub const VOTER_SILENCE_MAX_MS: i64 = 10_000;
 const VOTER_LAG_MAX: i64 = 10_000;
 const FREE_PERCENT_MIN: i64 = 10;
 /// Below this, a disk counts as full on a broker that does not report whether it refuses records.

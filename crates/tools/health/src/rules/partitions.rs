@@ -7,7 +7,7 @@ use client::{Partition, Topic};
 use model::BrokerId;
 
 use crate::checks;
-use crate::finding::Finding;
+use crate::Finding;
 use crate::snapshot::Snapshot;
 
 const NAMES_MAX: usize = 5;

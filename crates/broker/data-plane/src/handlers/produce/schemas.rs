@@ -1,10 +1,12 @@
 //! Validates the batches of topics that check their records against the schema registry.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use model::{BatchHeader, ErrorCode, LeaderEpoch};
 use node::clock;
 use protocol::messages::produce::PartitionProduceResponse;
-use registry::Rejection;
+use node::schema_validation::Rejection;
 use replication::{Partition, PartitionError};
 use storage::log::SchemaValidation;
 use storage::producer_state::Verdict;
@@ -22,7 +24,7 @@ pub(super) async fn validate(
     progress: &mut Progress,
 ) -> Result<ValidBatch, PartitionProduceResponse> {
     let Appender { context, service, topic, rules, .. } = appender;
-    let mut screen = service.validator.screen(topic, settings);
+    let mut screen = Arc::clone(&service.validator).screen(topic, settings);
     let validated = validation::validate(context, records, rules, &mut progress.allowance, &mut screen).await;
     let batch = validated.map_err(|invalid| appender.refused(partition, index, &invalid, clock::now()))?;
     let is_duplicate = || {
@@ -35,8 +37,7 @@ pub(super) async fn validate(
     if let Some(suspect) = screen.into_suspect(records)
         && !is_duplicate()?
     {
-        let inspection = service.validator.inspect(suspect, &context.resources, &mut progress.catch_up);
-        rejection = Box::pin(inspection).await.err();
+        rejection = suspect.inspect(&context.resources, &mut progress.catch_up).await.err();
     }
     // The first attempt may have been appended meanwhile, from the producer's previous connection.
     if rejection.is_some() && is_duplicate()? {

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use health::{NODE_REPORT_TAG, NodeReport, checks};
+use findings::{NODE_REPORT_TAG, NodeReport, checks};
 use model::BrokerId;
 use network::peer::{NODE_SOFTWARE_NAME, PeerClient, PeerPool};
 use node::{CUT_OFF_TAG, Node};

@@ -1,4 +1,6 @@
-//! Dynamic configuration of topics, brokers, groups and client metrics.
+//! Dynamic configuration of topics, brokers, groups and client metrics, as plain values.
+//!
+//! `metadata` stores them and `config` interprets them, so neither needs the other.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -101,7 +103,7 @@ impl ConfigImage {
     }
 
     /// Sets a config, or removes it if `value` is `None`.
-    pub(crate) fn set(&mut self, name: &str, value: Option<&str>) {
+    pub fn set(&mut self, name: &str, value: Option<&str>) {
         let map = Arc::make_mut(&mut self.0);
         match value {
             Some(value) => drop(map.insert(name.into(), value.into())),
@@ -114,4 +116,19 @@ impl<N: Into<Arc<str>>, V: Into<Arc<str>>> FromIterator<(N, V)> for ConfigImage 
     fn from_iter<I: IntoIterator<Item = (N, V)>>(entries: I) -> Self {
         Self(Arc::new(entries.into_iter().map(|(name, value)| (name.into(), value.into())).collect()))
     }
+}
+
+/// The dynamic configuration of one broker, and the cluster-wide dynamic defaults.
+#[derive(Clone, Debug, Default)]
+pub struct DynamicBrokerConfigs {
+    pub broker: ConfigImage,
+    pub cluster_default: ConfigImage,
+}
+
+/// Levels that are not final are for tests: `unstable.feature.versions.enable`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum FeatureLevels {
+    #[default]
+    Final,
+    Unstable,
 }

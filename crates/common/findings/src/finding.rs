@@ -82,7 +82,7 @@ impl Finding {
     }
 
     /// Keeps only the remedy's first sentence, and so drops a last resort that would be refused or that the facts do not justify.
-    pub(crate) fn without_last_resort(mut self) -> Self {
+    pub fn without_last_resort(mut self) -> Self {
         if let Some(end) = self.remedy.find(". ") {
             self.remedy.truncate(end + 1);
         }

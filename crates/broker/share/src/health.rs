@@ -1,6 +1,6 @@
 //! Health checks of share groups.
 
-use health::{Finding, checks};
+use findings::{Finding, checks};
 use node::service::RECENT;
 
 use crate::Share;

@@ -1,0 +1,15 @@
+//! The catalog of health checks, their findings, and the alert rules.
+//!
+//! Brokers report findings about themselves with these types. The `health` crate has the checks that need a client.
+
+mod alerts;
+pub mod checks;
+mod finding;
+mod node_report;
+
+pub use alerts::alert_rules;
+pub use finding::{Area, Check, Finding, Severity};
+pub use node_report::{NODE_REPORT_TAG, NodeReport};
+
+/// A voter that the leader has not heard from for this long counts as down.
+pub const VOTER_SILENCE_MAX_MS: i64 = 10_000;
