@@ -6,6 +6,7 @@ pub mod api_error;
 pub mod batch;
 pub mod batch_builder;
 pub mod calendar;
+pub mod clamp;
 pub mod compression;
 pub mod control;
 pub mod error_code;

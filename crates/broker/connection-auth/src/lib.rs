@@ -31,7 +31,7 @@ use std::time::Duration;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use config::SaslConfig;
-use model::ErrorCode;
+use model::{ErrorCode, clamp};
 use network::connection::{Reply, Service};
 use network::counters::requests::RequestStamp;
 use network::frame::FrameLens;
@@ -390,7 +390,7 @@ impl TokenFraming {
     fn success(self, token: Bytes, session_lasts: Duration) -> Option<Bytes> {
         self.wrap(SaslAuthenticateResponse {
             auth_bytes: token,
-            session_lifetime_ms: i64::try_from(session_lasts.as_millis()).unwrap_or(i64::MAX),
+            session_lifetime_ms: clamp::millis_i64(session_lasts),
             ..SaslAuthenticateResponse::default()
         })
     }

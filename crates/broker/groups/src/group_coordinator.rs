@@ -275,7 +275,7 @@ pub fn commit_timeout_ms(config: &Config) -> u64 {
 
 fn shard_config(config: &Config) -> GroupConfig {
     const MINUTE_MS: i64 = 60 * 1000;
-    let count = |key| usize::try_from(config.get_int(key)).unwrap_or(0);
+    let count = |key| config.get_size(key);
     let assignors = config.get_list(keys::GROUP_CONSUMER_ASSIGNORS);
     let policy = config.get_str(keys::GROUP_CONSUMER_MIGRATION_POLICY).to_lowercase();
     GroupConfig {

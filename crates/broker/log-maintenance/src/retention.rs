@@ -77,7 +77,7 @@ impl Retention {
     }
 
     fn duration(&self, key: &config::Key<i64>) -> Duration {
-        Duration::from_millis(u64::try_from(self.node.config.get_long(key)).unwrap_or(0).max(1))
+        self.node.config.get_duration(key).max(Duration::from_millis(1))
     }
 
     /// Returns false if the broker stops meanwhile.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use config::{Config, keys};
 use controller::{Controller, SnapshotFetch, SnapshotId};
-use model::{BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{clamp, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
 use network::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
 use node::peers::Peers;
 use protocol::Records;
@@ -313,7 +313,7 @@ fn request(node_id: BrokerId, directory_id: Uuid, controller: &Controller) -> Fe
     FetchRequest {
         cluster_id: Some((&**image.cluster_id()).into()),
         replica_state: ReplicaState { replica_id: node_id.0, ..ReplicaState::default() },
-        max_wait_ms: i32::try_from(FETCH_WAIT.as_millis()).unwrap_or(i32::MAX),
+        max_wait_ms: clamp::millis_i32(FETCH_WAIT),
         max_bytes: FETCH_BYTES_MAX,
         topics: vec![topic],
         ..FetchRequest::default()

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use config::keys;
 use controller::{Voter, VoterRequest, next_voter_request};
-use model::ErrorCode;
+use model::{ErrorCode, clamp};
 use node::Node;
 use protocol::messages::add_raft_voter::{self, AddRaftVoterRequest};
 use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
@@ -112,7 +112,7 @@ fn add(voter: &Voter) -> AddRaftVoterRequest {
         ..add_raft_voter::Listener::default()
     };
     AddRaftVoterRequest {
-        timeout_ms: i32::try_from(TIMEOUT.as_millis()).unwrap_or(i32::MAX),
+        timeout_ms: clamp::millis_i32(TIMEOUT),
         voter_id: voter.id.0,
         voter_directory_id: voter.directory_id,
         listeners: voter.listeners.iter().map(listener).collect(),

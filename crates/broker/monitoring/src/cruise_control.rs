@@ -4,7 +4,6 @@
 mod records;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use config::keys;
 use controller::NewTopic;
@@ -29,8 +28,8 @@ const BATCH_BYTES_MAX: usize = 500_000;
 /// Reports until the broker stops. Returns at once if reporting is disabled.
 pub(crate) async fn report(monitoring: Arc<Monitoring>) {
     let node = &monitoring.node;
-    let interval = u64::try_from(node.config.get_long(keys::OTTLA_CRUISE_CONTROL_INTERVAL_MS)).unwrap_or(0);
-    if interval == 0 {
+    let interval = node.config.get_duration(keys::OTTLA_CRUISE_CONTROL_INTERVAL_MS);
+    if interval.is_zero() {
         return;
     }
     let (live, replicas) = (Arc::clone(&node.live), Arc::clone(&node.replicas));
@@ -46,7 +45,7 @@ pub(crate) async fn report(monitoring: Arc<Monitoring>) {
             write(&writer, node.node_id, &reporter.records(&text, now.wall), now.wall.0).await;
         }
         tokio::select! {
-            () = tokio::time::sleep(Duration::from_millis(interval)) => {}
+            () = tokio::time::sleep(interval) => {}
             () = node.shutdown.cancelled() => return,
         }
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
+use model::clamp;
 use arc_swap::ArcSwap;
 use config::{Config, keys};
 use controller::{CLIENT_ID, USER};
@@ -165,7 +166,7 @@ impl ClientQuotas {
 
     /// Records the throttle time that a quota imposed on a client.
     pub fn throttled(&self, kind: QuotaKind, client: Client<'_>, wait: Duration) {
-        let (now, wait_ms) = (clock::monotonic(), i64::try_from(wait.as_millis()).unwrap_or(i64::MAX));
+        let (now, wait_ms) = (clock::monotonic(), clamp::millis_i64(wait));
         match kind {
             QuotaKind::ControllerMutation => self.mutation.throttled(client, wait_ms, now),
             _ => self.rates(kind).throttled(client, wait_ms, now),

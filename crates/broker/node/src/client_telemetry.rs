@@ -25,7 +25,7 @@ pub struct ClientTelemetry {
 impl ClientTelemetry {
     #[must_use]
     pub fn new(config: &Config) -> Self {
-        let push_bytes_max = usize::try_from(config.get_int(keys::TELEMETRY_MAX_BYTES)).unwrap_or(0);
+        let push_bytes_max = config.get_size(keys::TELEMETRY_MAX_BYTES);
         Self {
             is_enabled: config.get_bool(keys::OTTLA_TELEMETRY_ENABLE),
             has_subscriptions: AtomicBool::new(false),

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use model::Millis;
+use model::{Millis, clamp};
 use timebase::{ClockSteps, Monotonic, Now};
 
 static STEPS: LazyLock<Arc<ClockSteps>> = LazyLock::new(Arc::default);
@@ -15,7 +15,7 @@ static STEP_COUNT: AtomicU64 = AtomicU64::new(0);
 #[allow(clippy::disallowed_methods)]
 pub fn now() -> Millis {
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    Millis(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX))
+    Millis(clamp::millis_i64(since_epoch))
 }
 
 /// Milliseconds since boot, including time in suspend. The wall clock advances by the same amount unless it

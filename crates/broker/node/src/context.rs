@@ -10,6 +10,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::clamp;
 use bytes::Bytes;
 use network::api_id::ApiId;
 use network::connection::Reply;
@@ -232,10 +233,10 @@ impl RequestContext {
 
 /// Sets the response's throttle time to the larger of the quota's and the handler's, and returns it.
 fn throttle(out: &mut Encoder, charge: &dyn Fn(&Encoder) -> Duration) -> Duration {
-    let handler_throttle = Duration::from_millis(u64::try_from(out.throttle_time_ms()).unwrap_or(0));
+    let handler_throttle = clamp::timeout(out.throttle_time_ms());
     let wait = handler_throttle.max(charge(out));
     if !wait.is_zero() {
-        out.set_throttle_time_ms(i32::try_from(wait.as_millis()).unwrap_or(i32::MAX));
+        out.set_throttle_time_ms(clamp::millis_i32(wait));
     }
     wait
 }

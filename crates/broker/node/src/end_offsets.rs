@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 
 use config::keys;
 use futures_util::future::{join, join_all};
@@ -44,8 +43,7 @@ enum Bound {
 impl EndOffsets {
     #[must_use]
     pub fn new(live: &Arc<LiveConfigs>, replicas: &Arc<ReplicaManager>) -> Self {
-        let timeout_ms = u64::try_from(live.config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0);
-        let timeout = Duration::from_millis(timeout_ms);
+        let timeout = live.config.get_duration(keys::REQUEST_TIMEOUT_MS);
         let leaders = live.broker_pool("end-offsets", timeout);
         Self { live: Arc::clone(live), replicas: Arc::clone(replicas), leaders }
     }

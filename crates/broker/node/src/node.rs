@@ -76,7 +76,7 @@ pub struct Settings {
 impl Settings {
     #[must_use]
     pub fn of(config: &Config) -> Self {
-        let bytes = |key| usize::try_from(config.get_int(key)).unwrap_or(0);
+        let bytes = |key| config.get_size(key);
         Self {
             request_bytes_max: bytes(keys::SOCKET_REQUEST_MAX_BYTES),
             fetch_max_bytes: bytes(keys::FETCH_MAX_BYTES),

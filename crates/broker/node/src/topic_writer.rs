@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use controller::NewTopic;
 use metadata::{MetadataImage, TopicImage};
-use model::{ApiError, BrokerId, ErrorCode, Offset, Uuid};
+use model::{clamp, ApiError, BrokerId, ErrorCode, Offset, Uuid};
 use network::peer::PeerPool;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{Records, UnknownTags};
@@ -131,7 +131,7 @@ impl TopicWriter {
         };
         let request = ProduceRequest {
             acks: -1,
-            timeout_ms: i32::try_from(APPEND_TIMEOUT.as_millis()).unwrap_or(i32::MAX),
+            timeout_ms: clamp::millis_i32(APPEND_TIMEOUT),
             topic_data: vec![TopicProduceData {
                 name: (&*topic.name).into(),
                 topic_id: topic.id,

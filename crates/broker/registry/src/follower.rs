@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metadata::TopicImage;
-use model::{ApiError, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{clamp, ApiError, ErrorCode, LeaderEpoch, Offset, Uuid};
 use node::Node;
 use node::log_tail::{Position, Tail};
 use node::topics::SCHEMAS;
@@ -250,7 +250,7 @@ impl Follower {
     fn may_have_missed_tombstones(&self, replay: &Replay) -> bool {
         let retention_ms =
             self.node.replicas.topic(SCHEMAS).map_or(0, |topic| topic.config().delete_retention_ms);
-        let retention = Duration::from_millis(u64::try_from(retention_ms).unwrap_or(0));
+        let retention = clamp::timeout(retention_ms);
         replay.may_have_missed_tombstones(retention.max(ABSENCE_MIN))
     }
 

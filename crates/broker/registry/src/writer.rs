@@ -14,7 +14,7 @@ use bytes::Bytes;
 use config::keys::topic::OTTLA_IMPORT_SOURCE_TOPIC_ID;
 use node::local_groups::LocalGroups;
 use metadata::ConfigResource;
-use model::{BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{clamp, BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
 use network::file_work;
 use node::topics::SCHEMAS;
 use node::{Node, clock};
@@ -228,7 +228,7 @@ async fn commit(head: &Head, records: Vec<Record>) -> Result<Offset, Failure> {
 
 /// Puts the records into one batch, or into several if they exceed the topic's limit.
 fn batches(records: &[Record], config: &LogConfig) -> Result<Vec<ValidBatch>, Failure> {
-    let bytes_max = usize::try_from(config.max_message_bytes.min(config.segment_bytes)).unwrap_or(0);
+    let bytes_max = clamp::limit(config.max_message_bytes.min(config.segment_bytes));
     let (now, mut built, mut batch) = (clock::now(), Vec::<Bytes>::new(), BatchBuilder::new());
     for Record { key, value } in records {
         let bytes = key.len() + value.as_ref().map_or(0, Bytes::len) + RECORD_OVERHEAD;

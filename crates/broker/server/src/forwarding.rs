@@ -14,6 +14,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::clamp;
 use bytes::{BufMut as _, Bytes, BytesMut};
 use network::connection::Reply;
 use network::response::Response;
@@ -89,7 +90,7 @@ fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
     {
         let controller_ms = u64::try_from(i32::from_be_bytes(*field)).unwrap_or(0);
         muted_for = muted_for.max(Duration::from_millis(controller_ms));
-        *field = i32::try_from(muted_for.as_millis()).unwrap_or(i32::MAX).to_be_bytes();
+        *field = clamp::millis_i32(muted_for).to_be_bytes();
     }
     Some(context.response(frame.freeze(), muted_for))
 }

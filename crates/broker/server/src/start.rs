@@ -31,6 +31,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::clamp;
 use connection_auth::Authenticator;
 use config::listeners::host_and_port;
 use config::{BROKER, Config, keys};
@@ -173,7 +174,7 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
             if broker.node.is_broker() {
                 broker.services.membership.lifecycle.unfenced().await;
             }
-            ready.started_in_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+            ready.started_in_ms = clamp::millis_u64(started.elapsed());
             mode.report_ready(&broker.node, ready).await
         } => Some(reason),
     };

@@ -17,7 +17,7 @@ use config::keys::{self, topic};
 use controller::{NewTopic, accepts_replicas};
 use coordinator::share_partition::DeadLetter;
 use metadata::{ConfigResourceKind, MetadataImage, TopicImage};
-use model::{ApiError, Offset, TopicPartition};
+use model::{clamp, ApiError, Offset, TopicPartition};
 use node::clock;
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
@@ -120,7 +120,7 @@ impl DeadLetters {
         let _permit = self.attempts.acquire().await;
         let image = self.live.image();
         let queue = QueueRules::new(&self.live, &image).queue_of(letters.group_id)?;
-        let bytes_max = usize::try_from(self.live.log_config(queue.topic).max_message_bytes).unwrap_or(0);
+        let bytes_max = clamp::limit(self.live.log_config(queue.topic).max_message_bytes);
         let last = letters.dead_letter.last_offset;
         let contents = if queue.copies_records {
             self.read(letters.source, (next, last), bytes_max).await

@@ -91,7 +91,7 @@ pub(crate) struct Membership {
 impl SharePartitions {
     #[must_use]
     pub(crate) fn new(config: &Config, live: &Arc<LiveConfigs>, replicas: &Arc<ReplicaManager>) -> Self {
-        let sessions_max = usize::try_from(config.get_int(keys::GROUP_SHARE_MAX_SHARE_SESSIONS)).unwrap_or(0);
+        let sessions_max = config.get_size(keys::GROUP_SHARE_MAX_SHARE_SESSIONS);
         Self {
             live: Arc::clone(live),
             replicas: Arc::clone(replicas),

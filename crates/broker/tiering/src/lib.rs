@@ -173,7 +173,7 @@ impl Tiering {
         if !config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
             return Ok(None);
         }
-        let count = |key| usize::try_from(config.get_int(key)).unwrap_or(1).max(1);
+        let count = |key| config.get_size(key).max(1);
         let copy_quota = Arc::new(Throttle::default());
         let pace = Arc::clone(&copy_quota);
         let url = config.get_optional_str(keys::OTTLA_REMOTE_STORAGE).unwrap_or_default();
@@ -188,7 +188,7 @@ impl Tiering {
         let store = RemoteStore::open(&options)
             .map_err(|error| format!("{}: {error}", keys::OTTLA_REMOTE_STORAGE))?;
         let (live, replicas) = (Arc::clone(&node.live), Arc::clone(&node.replicas));
-        let interval = u64::try_from(config.get_long(keys::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS)).unwrap_or(1);
+        let interval = config.get_duration(keys::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS);
         let tiering = Arc::new(Self {
             node: Arc::downgrade(node),
             store,
@@ -206,7 +206,7 @@ impl Tiering {
             reading: Semaphore::new(count(keys::REMOTE_LOG_READER_THREADS)),
             copy_quota,
             fetch_quota: Throttle::default(),
-            interval: Duration::from_millis(interval.max(1)),
+            interval: interval.max(Duration::from_millis(1)),
             foreign_copy_grace_ms: i64::from(config.get_int(keys::BROKER_SESSION_TIMEOUT_MS))
                 .saturating_mul(SESSIONS),
             unknown_objects: AtomicU64::new(0),

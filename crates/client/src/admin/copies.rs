@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use bytes::Bytes;
-use model::{ErrorCode, Uuid};
+use model::{clamp, ErrorCode, Uuid};
 use protocol::Records;
 use protocol::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
@@ -50,7 +50,7 @@ pub async fn append(cluster: &Cluster, copies: &[Copies]) -> Vec<Result<Appended
         let id = cluster.topic(&copies.topic).await.map(|topic| topic.id);
         items.push((copies.clone(), id.unwrap_or_default()));
     }
-    let timeout_ms = i32::try_from(cluster.options().request_timeout.as_millis()).unwrap_or(i32::MAX);
+    let timeout_ms = clamp::millis_i32(cluster.options().request_timeout);
     Appending { timeout_ms }.ask(cluster, &items).await
 }
 

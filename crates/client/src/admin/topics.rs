@@ -1,5 +1,6 @@
 //! Creates and deletes topics, adds partitions and deletes records.
 
+use model::clamp;
 use protocol::Str;
 use protocol::messages::create_partitions::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
@@ -60,7 +61,7 @@ fn batches<T>(topics: &[T], partitions_of: fn(&T) -> usize) -> Vec<&[T]> {
 }
 
 pub(super) fn timeout_ms(cluster: &Cluster) -> i32 {
-    i32::try_from(cluster.options().request_timeout.as_millis()).unwrap_or(i32::MAX)
+    clamp::millis_i32(cluster.options().request_timeout)
 }
 
 /// Creates topics, or only validates them if `validate_only` is set.

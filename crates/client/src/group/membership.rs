@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use model::ErrorCode;
+use model::{ErrorCode, clamp};
 use protocol::Str;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol, JoinGroupResponse};
 use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
@@ -111,7 +111,7 @@ async fn send_join(
     member_id: &str,
     topics: Vec<Str>,
 ) -> Result<JoinGroupResponse, ClientError> {
-    let ms = |time: Duration| i32::try_from(time.as_millis()).unwrap_or(i32::MAX);
+    let ms = clamp::millis_i32;
     let subscription = ConsumerProtocolSubscription { topics, ..ConsumerProtocolSubscription::default() };
     let protocol = JoinGroupRequestProtocol {
         name: ASSIGNOR,

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{ErrorCode, ProducerEpoch, ProducerId};
+use model::{clamp, ErrorCode, ProducerEpoch, ProducerId};
 use parking_lot::Mutex;
 use protocol::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic};
 use protocol::messages::end_txn::EndTxnRequest;
@@ -71,7 +71,7 @@ impl Identity {
     async fn ask(&self, cluster: &Cluster) -> Result<ProducerIdentity, ClientError> {
         let request = InitProducerIdRequest {
             transactional_id: self.transactional_id.as_deref().map(Into::into),
-            transaction_timeout_ms: i32::try_from(self.transaction_timeout.as_millis()).unwrap_or(i32::MAX),
+            transaction_timeout_ms: clamp::millis_i32(self.transaction_timeout),
             ..InitProducerIdRequest::default()
         };
         let target = match &self.transactional_id {

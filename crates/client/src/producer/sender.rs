@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{BrokerId, ErrorCode};
+use model::{clamp, BrokerId, ErrorCode};
 use protocol::Records;
 use protocol::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
@@ -186,7 +186,7 @@ async fn request(shared: &Shared, batches: &mut [(Key, Batch)]) -> Result<Produc
             }),
         }
     }
-    let timeout_ms = i32::try_from(shared.ack_timeout.as_millis()).unwrap_or(i32::MAX);
+    let timeout_ms = clamp::millis_i32(shared.ack_timeout);
     Ok(ProduceRequest {
         transactional_id: transactional_id.map(Into::into),
         // Without a response, the sender could not tell when to send the next request.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{BrokerId, Uuid};
+use model::{clamp, BrokerId, Uuid};
 use protocol::Records;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 
@@ -72,7 +72,7 @@ impl Fetch {
         let first = (turn >> 8) % topics.len().max(1);
         topics.rotate_left(first);
         let request = FetchRequest {
-            max_wait_ms: i32::try_from(options.max_wait.as_millis()).unwrap_or(i32::MAX),
+            max_wait_ms: clamp::millis_i32(options.max_wait),
             min_bytes: 1,
             max_bytes: options.bytes_max,
             isolation_level: i8::from(options.committed_only),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use model::{ErrorCode, Uuid};
+use model::{clamp, ErrorCode, Uuid};
 use protocol::Str;
 use protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use tokio::sync::watch;
@@ -86,7 +86,7 @@ async fn run(
                     });
                     assign.send_modify(|assignment| *assignment = Ok(all.collect()));
                 }
-                let asked = Duration::from_millis(u64::try_from(response.heartbeat_interval_ms).unwrap_or(0));
+                let asked = clamp::timeout(response.heartbeat_interval_ms);
                 let is_assigned = assign.borrow().as_ref().is_ok_and(|partitions| !partitions.is_empty());
                 interval_max = if is_assigned { asked } else { asked.min(interval_max) };
             }

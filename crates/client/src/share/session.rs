@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{BrokerId, ErrorCode, Uuid};
+use model::{clamp, BrokerId, ErrorCode, Uuid};
 use protocol::messages::share_acknowledge::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch, ShareAcknowledgeRequest,
 };
@@ -146,7 +146,7 @@ impl Session {
             group_id: Some(member.group.clone()),
             member_id: Some(member.id.clone()),
             share_session_epoch: self.epoch,
-            max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
+            max_wait_ms: clamp::millis_i32(wait),
             min_bytes: 1,
             max_bytes: FETCH_BYTES_MAX,
             max_records,

@@ -47,6 +47,7 @@ mod value;
 mod value_rules;
 mod voters;
 
+use std::time::Duration;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -326,6 +327,19 @@ impl Config {
     #[must_use]
     pub fn get_long(&self, key: &Key<impl Integer>) -> i64 {
         self.number(key).unwrap_or_else(|| invalid_default(key))
+    }
+
+    /// Reads a key in milliseconds. Kafka gives some timeouts no lower bound; a negative one has already expired.
+    #[must_use]
+    pub fn get_duration(&self, key: &Key<impl Integer>) -> Duration {
+        debug_assert!(key.ends_with(".ms"), "{key} is not in milliseconds");
+        model::clamp::timeout(self.get_long(key))
+    }
+
+    /// Reads a number of bytes or items. Not for keys in which -1 means "no limit".
+    #[must_use]
+    pub fn get_size(&self, key: &Key<impl Integer>) -> usize {
+        model::clamp::limit(self.get_long(key))
     }
 
     /// Reads an integer that has no default.

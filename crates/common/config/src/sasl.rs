@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use model::clamp;
 use security::{LoginModule, Mechanism};
 
 use super::error::Problem;
@@ -108,7 +109,7 @@ impl SaslConfig {
         let bytes_max = own.find(keys::SASL_SERVER_MAX_RECEIVE_SIZE)?;
         let is_set = bytes_max.source_label.starts_with("listener.")
             || config.static_value(keys::SASL_SERVER_MAX_RECEIVE_SIZE).is_some();
-        let bytes_max = usize::try_from(bytes_max.number()).unwrap_or(0);
+        let bytes_max = clamp::limit(bytes_max.number());
         Ok(Self {
             mechanisms,
             users,

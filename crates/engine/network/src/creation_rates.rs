@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use model::clamp;
 use parking_lot::Mutex;
 use security::quota::{Meters, Samples, Windows};
 use supervisor::Task;
@@ -140,7 +141,7 @@ impl CreationRates {
     }
 
     fn now(&self) -> Monotonic {
-        Monotonic(i64::try_from(self.started.elapsed().as_millis()).unwrap_or(i64::MAX))
+        Monotonic(clamp::millis_i64(self.started.elapsed()))
     }
 }
 

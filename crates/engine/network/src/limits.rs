@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use model::clamp;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use slab::Slab;
@@ -384,7 +385,7 @@ impl ConnectionEntry {
     }
 
     fn now_ms(&self) -> u64 {
-        u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
+        clamp::millis_u64(self.started.elapsed())
     }
 }
 

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
+use model::clamp;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
@@ -225,7 +226,7 @@ async fn hmac_of(session: &Session, token: &str) -> Result<Vec<u8>, Failure> {
 }
 
 fn milliseconds(span: Duration) -> i64 {
-    i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
+    clamp::millis_i64(span)
 }
 
 fn new_file(path: &Path) -> Result<std::fs::File, Failure> {

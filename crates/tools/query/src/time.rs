@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use model::{Millis, calendar};
+use model::{clamp, Millis, calendar};
 
 pub(crate) const MILLISECOND_NS: i128 = 1_000_000;
 /// From here on, a number that stands for a time is not milliseconds: those would be 30,000 years away.
@@ -54,7 +54,7 @@ pub fn parse_time(text: &str, now_ms: i64) -> Result<i64, String> {
     }
     if let Some(ago) = text.strip_suffix("ago").or_else(|| text.strip_prefix('-')) {
         let ago = parse_span(ago.trim()).map_err(|_| wrong())?;
-        return Ok(now_ms.saturating_sub(i64::try_from(ago.as_millis()).unwrap_or(i64::MAX)));
+        return Ok(now_ms.saturating_sub(clamp::millis_i64(ago)));
     }
     date_time_ns(text).map(|ns| ns.div_euclid(MILLISECOND_NS) as i64).ok_or_else(wrong)
 }

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use model::{ApiError, ErrorCode};
+use model::{clamp, ApiError, ErrorCode};
 use node::client_quotas::QuotaKind;
 use node::context::RequestContext;
 
@@ -57,6 +57,6 @@ impl<'a> MutationQuota<'a> {
             let quotas = &context.node.live.client_quotas;
             quotas.throttled(QuotaKind::ControllerMutation, context.client(), self.wait);
         }
-        i32::try_from(self.wait.as_millis()).unwrap_or(i32::MAX)
+        clamp::millis_i32(self.wait)
     }
 }

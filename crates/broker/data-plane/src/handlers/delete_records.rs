@@ -6,9 +6,8 @@
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
-use std::time::Duration;
 
-use model::{ErrorCode, Offset};
+use model::{clamp, ErrorCode, Offset};
 use network::file_work;
 use node::context::RequestContext;
 use node::topics::{REMOTE_LOG_METADATA, is_internal};
@@ -28,7 +27,7 @@ const HIGH_WATERMARK: i64 = -1;
 type Deletion = (Arc<Partition>, Option<Offset>);
 
 pub(super) async fn handle(context: RequestContext, request: DeleteRecordsRequest) -> DeleteRecordsResponse {
-    let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
+    let timeout = clamp::timeout(request.timeout_ms);
     let deadline = Instant::now() + timeout;
     let topics = request.topics.into_iter().filter(|topic| !topic.partitions.is_empty());
     let partition_params = topics.map(|topic| {

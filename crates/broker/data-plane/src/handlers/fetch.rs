@@ -33,7 +33,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use model::{BrokerEpoch, BrokerId, ErrorCode, Offset};
+use model::{clamp, BrokerEpoch, BrokerId, ErrorCode, Offset};
 use network::compute::Lane;
 use network::connection::Reply;
 use network::file_work;
@@ -82,7 +82,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     };
     let is_expensive = session.session.lock().partitions.due_len() > INLINE_PARTITIONS_MAX;
     let fetch = Fetch::new(context, &request, session);
-    let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+    let wait = clamp::timeout(request.max_wait_ms);
     if is_expensive && !fetch.context.resources.is_offloaded() {
         return Ok(fetch.context.scheduler().defer(Lane::Light, Box::pin(async move { start(fetch, wait) })));
     }
@@ -231,14 +231,14 @@ struct Fetch {
 impl Fetch {
     fn new(context: Context, request: &FetchRequest, session: FetchContext) -> Self {
         let isolation = isolation(request);
-        let requested = usize::try_from(request.max_bytes).unwrap_or(0);
+        let requested = clamp::limit(request.max_bytes);
         let replica = replica(request);
         let quota_max = match replica {
             Some(_) => usize::MAX,
             None => context.node.live.client_quotas.fetch_bytes_max(context.client()),
         };
         let max_bytes = requested.min(context.node.settings.fetch_max_bytes).min(quota_max);
-        let min_bytes = usize::try_from(request.min_bytes).unwrap_or(0).min(max_bytes);
+        let min_bytes = clamp::limit(request.min_bytes).min(max_bytes);
         let may_wait = request.max_wait_ms > 0 && !session.session.lock().partitions.is_empty();
         let may_follow = isolation != FetchIsolation::LogEnd && context.api_version >= FOLLOWERS_SINCE;
         let limits = Limits { max_bytes, isolation, replica, may_follow };
@@ -272,7 +272,7 @@ impl Fetch {
             self.round.partition_results.iter().any(|partition_result| is_awaited(&partition_result.found));
         let service = is_any.then_some(&self.context.service)?;
         let wait_ms = service.node.live.broker_number(keys::REMOTE_FETCH_MAX_WAIT_MS)?;
-        Some(Duration::from_millis(u64::try_from(wait_ms).unwrap_or(0)))
+        Some(clamp::timeout(wait_ms))
     }
 
     /// Returns whether the response can be sent now.

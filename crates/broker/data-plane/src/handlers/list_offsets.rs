@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use config::keys;
 use futures_util::{StreamExt, stream};
-use model::{ErrorCode, LeaderEpoch, Offset};
+use model::{clamp, ErrorCode, LeaderEpoch, Offset};
 use network::file_work;
 use node::clock;
 use node::context::RequestContext;
@@ -79,7 +79,7 @@ async fn remote_lookups(
         _ => context.node.config.get_long(keys::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS),
     };
     let wait_ms = timeout_ms - (timeout_ms / 10).min(TIMEOUT_MARGIN_MS_MAX);
-    let deadline = begun + Duration::from_millis(u64::try_from(wait_ms).unwrap_or(0));
+    let deadline = begun + clamp::timeout(wait_ms);
     let isolation = isolation(context, request);
     let lookups = by_time(context, request).into_iter().map(|(key, partition, requested)| async move {
         let (timestamp, epoch) = requested;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use config::{Config, keys};
 use indexmap::IndexMap;
-use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{clamp, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
 use network::peer::{ExpectedNode, PeerClient, PeerOptions};
 use node::live_configs::LiveConfigs;
 use protocol::messages::fetch::{
@@ -120,7 +120,7 @@ impl PeerEndpoint {
             options.host == *endpoint.host && options.port == endpoint.port
         };
         if !self.client.as_ref().is_some_and(has_same_address) {
-            let max_bytes = usize::try_from(self.settings.max_bytes).unwrap_or(0);
+            let max_bytes = clamp::limit(self.settings.max_bytes);
             let client_id = format!("broker-{}-fetcher-{number}", self.replica.0);
             self.client = Some(PeerClient::new(PeerOptions {
                 expected: Some(ExpectedNode::new(image.cluster_id(), leader)),

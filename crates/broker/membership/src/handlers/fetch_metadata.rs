@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use controller::{Controller, FetchedMetadata};
-use model::{BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{clamp, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
 use node::context::RequestContext;
 use protocol::Records;
 use protocol::messages::fetch::{
@@ -40,11 +40,11 @@ pub(super) async fn handle(context: RequestContext, request: FetchRequest) -> Fe
         let old = context.api_version < REPLICA_STATE_SINCE;
         let id = BrokerId(if old { request.replica_id } else { request.replica_state.replica_id });
         let observer = (id, requested.replica_directory_id);
-        let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)).min(WAIT_MAX);
+        let wait = clamp::timeout(request.max_wait_ms).min(WAIT_MAX);
         let from = Offset(requested.fetch_offset);
         // An observer that is caught up waits for the next entry.
         drop(tokio::time::timeout(wait, controller.applied(from)).await);
-        let bytes_max = usize::try_from(requested.partition_max_bytes).unwrap_or(0).min(BYTES_MAX);
+        let bytes_max = clamp::limit(requested.partition_max_bytes).min(BYTES_MAX);
         read(controller, observer, from, bytes_max)
     } else {
         failed(ErrorCode::UnknownTopicOrPartition, controller)

@@ -7,7 +7,7 @@
 use std::ops::RangeInclusive;
 
 use controller::{Controller, FetchSnapshotError, SnapshotId};
-use model::{BrokerId, ErrorCode, LeaderEpoch, Offset};
+use model::{clamp, BrokerId, ErrorCode, LeaderEpoch, Offset};
 use node::context::RequestContext;
 use protocol::Records;
 use protocol::messages::fetch_snapshot::{
@@ -28,7 +28,7 @@ pub(super) fn handle(context: &RequestContext, request: FetchSnapshotRequest) ->
     }
     let [topic] = &*request.topics else { return refused(ErrorCode::InvalidRequest) };
     let [requested] = &*topic.partitions else { return refused(ErrorCode::InvalidRequest) };
-    let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(BYTES_MAX);
+    let bytes_max = clamp::limit(request.max_bytes).min(BYTES_MAX);
     let read = if &*topic.name == TOPIC && requested.partition == 0 {
         check_epoch(controller, requested.current_leader_epoch)
             .and_then(|()| read(controller, requested, bytes_max))

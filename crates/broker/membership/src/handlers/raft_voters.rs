@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use controller::{Voter, VoterListener};
-use model::{ApiError, BrokerId, ErrorCode};
+use model::{clamp, ApiError, BrokerId, ErrorCode};
 use network::connection::Reply;
 use node::context::RequestContext;
 use node::responses::errors::code_and_message;
@@ -49,7 +49,7 @@ async fn add_voter(context: RequestContext, request: AddRaftVoterRequest) -> Add
 }
 
 async fn begin_adding(context: &RequestContext, request: AddRaftVoterRequest) -> Result<(), ApiError> {
-    let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
+    let timeout = clamp::timeout(request.timeout_ms);
     let timeout = timeout.clamp(TIMEOUT_MIN, TIMEOUT_MAX);
     let listeners = request.listeners.iter();
     let voter = Voter {

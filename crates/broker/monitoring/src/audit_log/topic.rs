@@ -5,7 +5,7 @@ use std::sync::Arc;
 use config::keys;
 use controller::NewTopic;
 use metadata::{MetadataImage, TopicImage};
-use model::{ApiError, BatchBuilder};
+use model::{clamp, ApiError, BatchBuilder};
 use node::Node;
 use node::authorization::audit::Entry;
 use node::topic_writer::TopicWriter;
@@ -38,7 +38,7 @@ impl AuditTopic {
     /// future is dropped.
     pub(super) async fn write(&self, entries: &[Entry], written: &mut usize) -> Result<(), ApiError> {
         let bytes_max = self.node.live.log_config(&self.name).max_message_bytes;
-        let bytes_max = usize::try_from(bytes_max).unwrap_or(0);
+        let bytes_max = clamp::limit(bytes_max);
         let topic = |_: &MetadataImage| Ok(NewTopic::with_defaults(Arc::clone(&self.name)));
         while *written < entries.len() {
             let mut batch = BatchBuilder::new();

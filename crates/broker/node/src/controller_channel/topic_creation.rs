@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use controller::NewTopic;
-use model::{ApiError, ErrorCode};
+use model::{clamp, ApiError, ErrorCode};
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
 };
@@ -37,7 +37,7 @@ impl ControllerChannel {
 fn request(topics: &[NewTopic]) -> CreateTopicsRequest {
     CreateTopicsRequest {
         topics: topics.iter().map(creatable).collect(),
-        timeout_ms: i32::try_from(ATTEMPT_TIMEOUT.as_millis()).unwrap_or(i32::MAX),
+        timeout_ms: clamp::millis_i32(ATTEMPT_TIMEOUT),
         ..CreateTopicsRequest::default()
     }
 }

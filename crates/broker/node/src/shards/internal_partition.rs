@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordinator::{PartitionWriter, WriteError};
-use model::{ErrorCode, LeaderEpoch, Millis, Offset};
+use model::{clamp, ErrorCode, LeaderEpoch, Millis, Offset};
 use replication::{Partition, ReadRequest, Topic};
 use storage::validate::ValidBatch;
 use tokio::time::Instant;
@@ -28,7 +28,7 @@ impl InternalPartition {
 
 impl PartitionWriter for InternalPartition {
     fn batch_bytes_max(&self) -> usize {
-        usize::try_from(self.topic.config().max_message_bytes).unwrap_or(0)
+        clamp::limit(self.topic.config().max_message_bytes)
     }
 
     fn append(&self, batch: Bytes, now: Millis) -> Result<Offset, WriteError> {

@@ -135,7 +135,7 @@ fn connection_registry(config: &Config) -> Arc<ConnectionRegistry> {
 }
 
 fn delete_delay(config: &Config) -> Duration {
-    Duration::from_millis(u64::try_from(config.get_long(keys::LOG_SEGMENT_DELETE_DELAY_MS)).unwrap_or(0))
+    config.get_duration(keys::LOG_SEGMENT_DELETE_DELAY_MS)
 }
 
 /// Starts fetching the metadata from the controllers, on a broker-only node.

@@ -17,10 +17,9 @@ mod wait;
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
-use std::time::Duration;
 
 use coordinator::share_partition::{AcquireMode, AcquireOptions};
-use model::{ErrorCode, Uuid};
+use model::{clamp, ErrorCode, Uuid};
 use network::connection::Reply;
 use node::counters::waiting::Operation;
 use node::responses::entries::{UNKNOWN_PARTITIONS_MAX, is_group_id_affordable};
@@ -45,7 +44,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     let member = match begin(&context, &request, &topics, stage) {
         Ok(member) => member,
         Err(ErrorCode::ShareSessionLimitReached) => {
-            let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+            let wait = clamp::timeout(request.max_wait_ms);
             // Delay the error, so that the client does not retry at once.
             return Ok(context.reply_later(async move {
                 tokio::time::sleep(wait).await;
@@ -55,7 +54,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
         Err(error) => return Ok(context.reply(&failed(error))),
     };
     let acknowledgements = acknowledge(&context, &member, topics, request.is_renew_ack);
-    let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+    let wait = clamp::timeout(request.max_wait_ms);
     let mut pending_fetch = PendingFetch::default();
     if stage != Stage::Ends && !request.is_renew_ack {
         pending_fetch = PendingFetch::new(&context, &member, &request);

@@ -7,7 +7,6 @@
 //! - A marker is written even if the producer has no records in the partition.
 
 use std::ops::RangeInclusive;
-use std::time::Duration;
 
 use config::keys;
 use model::{EndTxnMarker, ErrorCode, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker};
@@ -33,8 +32,8 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     // Append all markers in connection order before waiting for any of them.
     let appended: Vec<_> =
         request.markers.into_iter().map(|marker| append(&context.service, marker)).collect();
-    let timeout_ms = u64::try_from(context.node.config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0);
-    let deadline = Instant::now() + Duration::from_millis(timeout_ms);
+    let timeout = context.node.config.get_duration(keys::REQUEST_TIMEOUT_MS);
+    let deadline = Instant::now() + timeout;
     Ok(context.reply_later(async move {
         let mut markers = Vec::with_capacity(appended.len());
         for (producer_id, topics) in appended.into_iter().filter(|(_, topics)| !topics.is_empty()) {

@@ -4,7 +4,6 @@
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::Arc;
-use std::time::Duration;
 
 use config::keys;
 use coordinator::txn::Producer;
@@ -56,8 +55,8 @@ pub(super) struct VerifyRequest {
 
 impl Remote {
     pub(super) fn new(live: &LiveConfigs) -> Self {
-        let timeout_ms = u64::try_from(live.config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0);
-        let pool = |client_id: &str| live.broker_pool(client_id, Duration::from_millis(timeout_ms));
+        let timeout = live.config.get_duration(keys::REQUEST_TIMEOUT_MS);
+        let pool = |client_id: &str| live.broker_pool(client_id, timeout);
         Self {
             marker_clients: pool("transaction-markers"),
             coordinator_clients: pool("transaction-partitions"),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
-use model::{ErrorCode, Uuid};
+use model::{clamp, ErrorCode, Uuid};
 use protocol::Str;
 use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, RequestTopicPartitions,
@@ -62,7 +62,7 @@ impl Heartbeat {
         let (owned, seen) = watch::channel(Owned::new());
         let mut topics: Vec<Str> = topics.map(|name| name.as_str().into()).collect();
         topics.sort_unstable();
-        let rebalance_timeout_ms = i32::try_from(options.rebalance_timeout.as_millis()).unwrap_or(i32::MAX);
+        let rebalance_timeout_ms = clamp::millis_i32(options.rebalance_timeout);
         let all = ConsumerGroupHeartbeatRequest {
             rebalance_timeout_ms,
             subscribed_topic_names: Some(topics),
@@ -186,7 +186,7 @@ impl Beat {
             ErrorCode::None => {
                 self.epoch.store(answer.member_epoch, Ordering::Relaxed);
                 *interval =
-                    Duration::from_millis(u64::try_from(answer.heartbeat_interval_ms).unwrap_or(0).max(1));
+                    clamp::timeout(answer.heartbeat_interval_ms.max(1));
                 if let Some(assignment) = answer.assignment {
                     let topics = assignment.topic_partitions.into_iter();
                     let all = topics.flat_map(|topic| {

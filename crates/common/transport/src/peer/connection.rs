@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use model::clamp;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use supervisor::Task;
@@ -152,7 +153,7 @@ impl Connection {
     }
 
     fn note_progress(&self) {
-        let now_ms = u64::try_from(self.opened.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let now_ms = clamp::millis_u64(self.opened.elapsed());
         self.received_ms.store(now_ms.max(1), Ordering::Relaxed);
         self.is_receiving.store(true, Ordering::Relaxed);
     }

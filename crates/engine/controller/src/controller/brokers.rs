@@ -1,7 +1,7 @@
 //! Requests from brokers: registration, heartbeats, ISR changes and shutdown.
 
 use metadata::MetadataImage;
-use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset};
+use model::{clamp, ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset};
 
 use super::{Controller, to_api_error};
 use crate::commands::alter_partition::{self, IsrChange, IsrChanged};
@@ -65,7 +65,7 @@ impl Controller {
             let (id, _) = broker;
             tracing::warn!(broker = %id, partitions, "moved leadership away from a broker that its followers cannot reach");
             let interval = self.options.duties.leader_imbalance_check_interval.unwrap_or_default();
-            let interval_ms = i64::try_from(interval.as_millis()).unwrap_or(i64::MAX);
+            let interval_ms = clamp::millis_i64(interval);
             self.with_sessions(term, &self.image(), |sessions| {
                 sessions.handovers.record(id, interval_ms, now());
             });

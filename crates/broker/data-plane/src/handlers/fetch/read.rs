@@ -1,7 +1,7 @@
 //! Reads one partition for a fetch, and builds its part of the response.
 
 use bytes::Bytes;
-use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Millis, Offset};
+use model::{clamp, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Millis, Offset};
 use protocol::messages::fetch::{AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, PartitionData};
 use protocol::{Records, UnknownTags};
 use replication::{FetchIsolation, Partition, PartitionError, PartitionRead, ReadRequest, ReplicaState};
@@ -34,7 +34,7 @@ pub(super) fn read_one(
 ) -> ReadOutcome {
     let request = ReadRequest {
         offset: params.fetch_offset,
-        max_bytes: usize::try_from(params.max_bytes).unwrap_or(0).min(left),
+        max_bytes: clamp::limit(params.max_bytes).min(left),
         min_one_batch: is_first,
         isolation: limits.isolation,
         current_leader_epoch: epoch(params.current_leader_epoch),

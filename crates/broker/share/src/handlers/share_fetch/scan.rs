@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use coordinator::share_partition::AcquireOptions;
-use model::ErrorCode;
+use model::{ErrorCode, clamp};
 use parking_lot::Mutex;
 use protocol::messages::share_fetch::ShareFetchRequest;
 use security::acl::ResourceType;
@@ -60,7 +60,7 @@ impl Default for Limits {
 
 impl PendingFetch {
     pub(super) fn new(context: &Context, member: &Membership, request: &ShareFetchRequest) -> Self {
-        let requested = usize::try_from(request.max_bytes).unwrap_or(0);
+        let requested = clamp::limit(request.max_bytes);
         // A larger response would throttle the member for longer than its locks last, so it could not
         // acknowledge.
         let quota_max = context.node.live.client_quotas.fetch_bytes_max(context.client()).max(1);
@@ -71,7 +71,7 @@ impl PendingFetch {
             limits: Limits {
                 acquire_options: acquire_options(request),
                 bytes_max,
-                bytes_min: usize::try_from(request.min_bytes).unwrap_or(0).min(bytes_max),
+                bytes_min: clamp::limit(request.min_bytes).min(bytes_max),
                 may_wait: request.max_wait_ms > 0,
             },
             ..Self::default()

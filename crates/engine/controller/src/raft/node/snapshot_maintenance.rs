@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{Millis, Offset};
+use model::{clamp, Millis, Offset};
 use parking_lot::Mutex;
 use storage::fs::serving::allow_blocking;
 use supervisor::{Task, spawn_restarting};
@@ -80,7 +80,7 @@ impl RaftNode {
                 () = tokio::time::sleep(interval) => {}
             }
             let now = Instant::now();
-            let elapsed_ms = i64::try_from((now - last).as_millis()).unwrap_or(i64::MAX);
+            let elapsed_ms = clamp::millis_i64(now - last);
             if snapshot_task.options.is_due(self.state_machine.bytes_since_snapshot(), elapsed_ms) {
                 let made = self.make_snapshot().await;
                 has_failed = made.is_err();
@@ -109,7 +109,7 @@ impl RaftNode {
             .await;
         let StoredSnapshot { bytes, .. } = stored.map_err(io::Error::other)??;
         let (end_offset, took_ms) =
-            (id.end_offset.0, u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX));
+            (id.end_offset.0, clamp::millis_u64(began.elapsed()));
         tracing::info!(end_offset, epoch = id.epoch.0, bytes, took_ms, "metadata snapshot written");
         self.state_machine.written(snapshot, bytes_in_it);
         self.raft.trigger().snapshot().await.map_err(raft_error)?;
