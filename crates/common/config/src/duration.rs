@@ -3,6 +3,19 @@
 /// Returns the duration in milliseconds, or `None` if it is invalid or negative.
 #[must_use]
 pub fn parse_duration_ms(text: &str) -> Option<i64> {
+    sum_of_parts_ms(text).filter(|ms| *ms >= 0)
+}
+
+/// Returns the duration in milliseconds, or `None` if it is invalid. The whole and each part may have a sign.
+#[must_use]
+pub fn parse_signed_duration_ms(text: &str) -> Option<i64> {
+    match text.strip_prefix('-') {
+        Some(rest) => sum_of_parts_ms(rest)?.checked_neg(),
+        None => sum_of_parts_ms(text.strip_prefix('+').unwrap_or(text)),
+    }
+}
+
+fn sum_of_parts_ms(text: &str) -> Option<i64> {
     const SECOND_MS: i64 = 1_000;
     const MINUTE_MS: i64 = 60 * SECOND_MS;
     const HOUR_MS: i64 = 60 * MINUTE_MS;
@@ -26,7 +39,7 @@ pub fn parse_duration_ms(text: &str) -> Option<i64> {
         sum_ms = sum_ms.checked_add(whole.parse::<i64>().ok()?.checked_mul(SECOND_MS)?.checked_add(ms)?)?;
         time = "";
     }
-    (days.is_empty() && time.is_empty() && sum_ms >= 0).then_some(sum_ms)
+    (days.is_empty() && time.is_empty()).then_some(sum_ms)
 }
 
 /// Consumes a leading number with the suffix `unit`. Returns 0 if the unit is absent.

@@ -58,7 +58,7 @@ pub use describe::{
     ConfigSource, DescribedConfig, Synonym, describe_broker, describe_client_metrics,
     describe_default_broker, describe_group, describe_topic,
 };
-pub use duration::parse_duration_ms;
+pub use duration::{parse_duration_ms, parse_signed_duration_ms};
 pub use dynamic::{DynamicBrokerConfigs, broker_synonyms, broker_value};
 pub use error::{ConfigErrors, Problem, expected_value};
 pub use http_endpoint::HttpEndpoint;

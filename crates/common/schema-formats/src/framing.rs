@@ -12,6 +12,7 @@ use std::fmt;
 use std::ops::Deref;
 
 use crate::source::Format;
+use crate::varint::{self, INT_BYTES_MAX};
 
 /// Name of the header that holds the key's tag.
 pub const KEY_HEADER: &str = "__key_schema_id";
@@ -168,16 +169,8 @@ pub enum FramingError {
 
 /// Reads a zig-zag varint of 32 bits. Returns `None` if it is truncated, too long or negative.
 fn read_varint(bytes: &mut &[u8]) -> Option<u32> {
-    let mut zigzag = 0_u64;
-    for shift in [0, 7, 14, 21, 28] {
-        let (byte, rest) = bytes.split_first()?;
-        *bytes = rest;
-        zigzag |= u64::from(byte & 0x7f) << shift;
-        if byte & 0x80 == 0 {
-            return u32::try_from(zigzag).ok().filter(|zigzag| zigzag & 1 == 0).map(|zigzag| zigzag >> 1);
-        }
-    }
-    None
+    let zigzag = varint::read(bytes, INT_BYTES_MAX).ok()?;
+    u32::try_from(zigzag).ok().filter(|zigzag| zigzag & 1 == 0).map(|zigzag| zigzag >> 1)
 }
 
 fn write_varint(bytes: &mut Vec<u8>, value: u64) {

@@ -18,6 +18,7 @@ mod protobuf;
 mod schema;
 mod source;
 pub mod value;
+mod varint;
 
 pub use comparison::{Comparison, Difference, Policy};
 pub use error::{PayloadError, SchemaError};

@@ -4,7 +4,6 @@ use model::{Millis, calendar};
 
 use crate::throwable::Throwable;
 
-const DAY_MS: i64 = 86_400_000;
 
 /// Parses `2026-12-20T04:05:06.789` into milliseconds since the epoch. It may end in `Z` or an offset such as
 /// `+01:00`, and is UTC otherwise.
@@ -59,40 +58,9 @@ fn offset(zone: &str) -> Option<i64> {
 
 /// Parses `P1DT2H3M4.5S` into milliseconds. Each part may have a sign.
 pub(crate) fn duration(text: &str) -> Result<i64, Throwable> {
-    parse_duration(&text.to_uppercase()).ok_or_else(|| {
+    config::parse_signed_duration_ms(text).ok_or_else(|| {
         Throwable::new("java.time.format.DateTimeParseException", "Text cannot be parsed to a Duration")
     })
-}
-
-fn parse_duration(text: &str) -> Option<i64> {
-    let (sign, text) = match text.strip_prefix('-') {
-        Some(rest) => (-1, rest),
-        None => (1, text.strip_prefix('+').unwrap_or(text)),
-    };
-    let (days, clock) = text.strip_prefix('P')?.split_once('T').unwrap_or((text.strip_prefix('P')?, ""));
-    if days.is_empty() && clock.is_empty() || text.ends_with('T') {
-        return None;
-    }
-    let mut total = 0;
-    for (mut rest, units) in
-        [(days, &[('D', DAY_MS)][..]), (clock, &[('H', 3_600_000), ('M', 60_000), ('S', 1000)])]
-    {
-        for (unit, length) in units {
-            let Some((count, after)) = rest.split_once(*unit) else { continue };
-            rest = after;
-            let whole: f64 = count.parse().ok().filter(|count: &f64| count.is_finite())?;
-            if whole.fract() != 0.0 && *unit != 'S' {
-                return None;
-            }
-            #[allow(clippy::cast_possible_truncation, clippy::cast_precision_loss)]
-            let part = (whole * *length as f64) as i64;
-            total += part;
-        }
-        if !rest.is_empty() {
-            return None;
-        }
-    }
-    Some(sign * total)
 }
 
 #[cfg(test)]
@@ -124,6 +92,15 @@ mod tests {
             assert_eq!(duration(text).unwrap(), ms, "{text}");
         }
         for text in ["", "P", "PT", "1H", "PT1X", "P1Y", "PT1.5H"] {
+            assert!(duration(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_duration_is_exact_and_never_overflows() {
+        assert_eq!(duration("PT1.001S").unwrap(), 1001);
+        assert_eq!(duration("PT1,5S").unwrap(), 1500);
+        for text in ["P99999999999999DT1H", "PT1E3S", "P1.0D", "PT.5S"] {
             assert!(duration(text).is_err(), "{text}");
         }
     }

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::varint::{self, INT_BYTES_MAX, LONG_BYTES_MAX, VarintError};
+
 /// Why bytes are not a value of their schema. It holds no text, so reading allocates nothing.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Malformed {
@@ -80,22 +82,16 @@ impl<'a> Cursor<'a> {
 
     #[inline]
     pub(super) fn long(&mut self) -> Result<i64, Malformed> {
-        let (mut number, mut shift) = (0_u64, 0);
-        while shift < 64 {
-            let [byte] = self.array()?;
-            number |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Ok((number >> 1) as i64 ^ -((number & 1) as i64));
-            }
-            shift += 7;
+        match varint::read(&mut self.rest, LONG_BYTES_MAX) {
+            Ok(number) => Ok((number >> 1) as i64 ^ -((number & 1) as i64)),
+            Err(VarintError::Truncated) => Err(Malformed::Truncated),
+            Err(VarintError::TooLong) => Err(Malformed::NumberTooLong),
         }
-        Err(Malformed::NumberTooLong)
     }
 
     /// Reads a number that Java's `readInt` accepts and does not truncate.
     #[inline]
     pub(super) fn int(&mut self) -> Result<i32, Malformed> {
-        const INT_BYTES_MAX: usize = 5;
         let before = self.rest.len();
         let number = i32::try_from(self.long()?).map_err(|_| Malformed::IntRange)?;
         if before - self.rest.len() <= INT_BYTES_MAX { Ok(number) } else { Err(Malformed::NumberTooLong) }

@@ -2,6 +2,8 @@
 
 use prost_reflect::prost_types::field_descriptor_proto::Type;
 
+use crate::varint::{self, LONG_BYTES_MAX, VarintError};
+
 /// Maximum nesting of messages in a payload. Google's parsers have the same default.
 pub(super) const DEPTH_MAX: usize = 100;
 pub(super) const TOO_DEEP: Malformed = "messages are nested more than 100 levels deep";
@@ -145,15 +147,10 @@ pub(super) fn read_number(input: &mut &[u8], wire_type: WireType) -> Result<Raw<
 }
 
 fn read_varint(input: &mut &[u8]) -> Result<u64, Malformed> {
-    let mut value = 0;
-    for position in 0..10 {
-        let byte = *input.split_off_first().ok_or(TRUNCATED)?;
-        value |= u64::from(byte & 0x7f) << (7 * position);
-        if byte < 0x80 {
-            return Ok(value);
-        }
-    }
-    Err("a varint is longer than 10 bytes")
+    varint::read(input, LONG_BYTES_MAX).map_err(|error| match error {
+        VarintError::Truncated => TRUNCATED,
+        VarintError::TooLong => "a varint is longer than 10 bytes",
+    })
 }
 
 /// A message that is being encoded.
