@@ -2,6 +2,7 @@
 
 mod manifests;
 mod modules;
+mod unused;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -356,13 +356,6 @@ impl Config {
         }
     }
 
-    #[must_use]
-    pub fn get_double(&self, key: &Key<f64>) -> f64 {
-        match self.value(key) {
-            Value::Double(value) => value,
-            _ => invalid_default(key),
-        }
-    }
 
     #[must_use]
     pub fn get_str(&self, key: &Key<String>) -> String {

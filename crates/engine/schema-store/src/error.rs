@@ -59,15 +59,7 @@ impl Error {
         Self::new(405, message)
     }
 
-    /// Creates error 413, for a request body that was not read to its end.
-    pub fn body_too_large(message: impl Into<String>) -> Self {
-        Self::new(413, message)
-    }
 
-    /// Creates error 415.
-    pub fn unsupported_media_type(message: impl Into<String>) -> Self {
-        Self::new(415, message)
-    }
 
     /// Creates error 429.
     #[must_use]

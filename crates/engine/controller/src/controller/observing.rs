@@ -84,11 +84,6 @@ impl Controller {
         })
     }
 
-    /// Returns whether this node is an observer of the quorum.
-    #[must_use]
-    pub fn is_observer(&self) -> bool {
-        matches!(self.node, Node::Observer(_))
-    }
 
     /// Returns the committed batches from offset `from` on, for an observer (id and directory id) that has
     /// everything before it. Returns `None` if this node is not active.
