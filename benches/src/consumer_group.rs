@@ -27,7 +27,7 @@ pub struct ConsumerMember {
     pub epoch: i32,
     owned: Vec<RequestTopicPartitions>,
     /// Whether the current assignment still has to be reported to the coordinator.
-    has_news: bool,
+    has_changed: bool,
 }
 
 impl ConsumerMember {
@@ -42,7 +42,7 @@ impl ConsumerMember {
         topic: &str,
     ) -> anyhow::Result<Self> {
         let (group, member_id) = (Str::from(group), Str::from(member_id));
-        let mut member = Self { group, member_id, epoch: 0, owned: Vec::new(), has_news: false };
+        let mut member = Self { group, member_id, epoch: 0, owned: Vec::new(), has_changed: false };
         let request = ConsumerGroupHeartbeatRequest {
             rebalance_timeout_ms: 60_000,
             subscribed_topic_names: Some(vec![Str::from(topic)]),
@@ -64,8 +64,8 @@ impl ConsumerMember {
     /// # Errors
     /// When the member is no longer in the group.
     pub fn beat(&mut self, connection: &mut Connection) -> anyhow::Result<()> {
-        let news = std::mem::take(&mut self.has_news).then(|| self.owned.clone());
-        let request = ConsumerGroupHeartbeatRequest { topic_partitions: news, ..self.request() };
+        let changed = std::mem::take(&mut self.has_changed).then(|| self.owned.clone());
+        let request = ConsumerGroupHeartbeatRequest { topic_partitions: changed, ..self.request() };
         let code = self.ask(connection, &request)?;
         ensure!(code == 0, "heartbeat failed with error {code}");
         Ok(())
@@ -119,7 +119,7 @@ impl ConsumerMember {
                 partitions: topic.partitions,
                 ..RequestTopicPartitions::default()
             });
-            (self.owned, self.has_news) = (owned.collect(), true);
+            (self.owned, self.has_changed) = (owned.collect(), true);
         }
         Ok(0)
     }

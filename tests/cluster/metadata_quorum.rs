@@ -25,7 +25,7 @@ fn three_nodes_form_a_cluster_and_survive_losing_the_active_controller() {
         wait::until("all topics are known", || (1..=3).all(|by| cluster.has_topic(id, &format!("by-{by}"))));
     }
     for id in cluster.ids() {
-        wait::until("all voters are told of", || caught_up_voters(&cluster, id) == [1, 2, 3]);
+        wait::until("all voters are reported", || caught_up_voters(&cluster, id) == [1, 2, 3]);
     }
     let first = cluster.active_controller();
     cluster.kill(first);

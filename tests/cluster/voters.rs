@@ -47,7 +47,7 @@ fn quorum_grows_from_one_node_and_survives_losing_it() {
             cluster.has_topic(id, "alone"),
             "a controller that does not vote yet is a broker all the same"
         );
-        wait::until("it is told of as an observer", || ids(&cluster.quorum(id).observers).contains(&id));
+        wait::until("it is reported as an observer", || ids(&cluster.quorum(id).observers).contains(&id));
         let printed = add(&cluster, 1, id).stdout();
         assert!(printed.contains(&format!("Added controller {id} with directory id ")), "{printed}");
     }

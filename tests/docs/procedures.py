@@ -73,7 +73,7 @@ def local_cluster(s: Session) -> None:
     s.shell.keyboard.type(f"export OTTLA_BROKERS={brokers}")
     s.run(block(section, "ottla topic create"), "healthy: 3 brokers")
     dev.keyboard.type("kill 2")
-    s.retry("ottla partition list --ailing", "payments-0")
+    s.retry("ottla partition list --unhealthy", "payments-0")
     dev.keyboard.type("start 2")
     s.run("ottla cluster health --wait 2m")
     dev.stop()

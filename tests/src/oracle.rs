@@ -122,13 +122,13 @@ impl Oracle {
     pub fn stop_node(&self, id: i32) {
         let path = self.nodes().join(id.to_string()).join("pid");
         let pid = std::fs::read_to_string(path).expect("the file with its pid");
-        let is_told = |signal: &str| {
-            let told =
+        let send_signal = |signal: &str| {
+            let exit_status =
                 Command::new("kill").args([signal, pid.trim()]).stderr(std::process::Stdio::null()).status();
-            told.expect("kill").success()
+            exit_status.expect("kill").success()
         };
-        assert!(is_told("-TERM"), "node {id} does not run");
-        crate::wait::until("a node has ended", || !is_told("-0"));
+        assert!(send_signal("-TERM"), "node {id} does not run");
+        crate::wait::until("a node has ended", || !send_signal("-0"));
     }
 
     /// Restarts one node after [`Oracle::stop_node`]. Then sleeps so that it can catch up, which it does not

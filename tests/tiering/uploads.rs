@@ -136,7 +136,7 @@ fn empty_directory_replacing_the_store_loses_no_records() {
     let broker = broker.restart();
     let local = offset(&mut client, EARLIEST_LOCAL);
     produce(&mut client, 100, 200);
-    until("readers are told", || fetch_error(&broker) == KAFKA_STORAGE_ERROR);
+    until("readers get the error", || fetch_error(&broker) == KAFKA_STORAGE_ERROR);
     assert_eq!(read(&mut client, local, 200), expected(local, 200), "what is on the disk is read");
     assert_eq!(offset(&mut client, EARLIEST_LOCAL), local, "nothing leaves the disk");
     assert_eq!(files_below(store), Vec::<PathBuf>::new(), "nothing is uploaded to this store");

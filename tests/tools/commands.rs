@@ -10,7 +10,7 @@ mod doctor;
 mod encodings;
 mod exact_input;
 mod groups;
-mod habits;
+mod spellings;
 mod import;
 mod loading;
 mod records;

@@ -15,7 +15,7 @@ pub enum ClientError {
     #[error("lost the connection to {address}: {reason}")]
     Disconnected { address: String, reason: String },
     /// The cluster returned an error code.
-    #[error("{what}: {code}{}", said(message.as_deref()))]
+    #[error("{what}: {code}{}", message_suffix(message.as_deref()))]
     Refused {
         code: ErrorCode,
         /// The error message from the response.
@@ -48,7 +48,7 @@ const ABSENCES: [&str; 5] = [
     "unexpected end of file",
 ];
 
-fn said(message: Option<&str>) -> String {
+fn message_suffix(message: Option<&str>) -> String {
     message.filter(|text| !text.is_empty()).map_or_else(String::new, |text| format!(": {text}"))
 }
 

@@ -316,22 +316,22 @@ impl GroupConsumer {
 
     async fn commit_done(&mut self) -> Result<(), ClientError> {
         let Some(joined) = &mut self.joined else { return Ok(()) };
-        let mut news = uncommitted(&joined.done, &joined.committed, |topic, partition, offset| {
+        let mut to_commit = uncommitted(&joined.done, &joined.committed, |topic, partition, offset| {
             joined.reader.epoch_before(topic, partition, offset)
         });
-        if !news.is_empty() {
+        if !to_commit.is_empty() {
             // Offsets are committed by name, and would make the group skip records of a recreated topic.
-            let mut names: Vec<&str> = news.iter().map(|it| it.topic.as_str()).collect();
+            let mut names: Vec<&str> = to_commit.iter().map(|it| it.topic.as_str()).collect();
             names.dedup();
             let recreated =
                 joined.reader.recreated_topics(&self.cluster.metadata(Topics::Named(&names)).await?);
-            news.retain(|it| !recreated.contains(it.topic.as_str()));
+            to_commit.retain(|it| !recreated.contains(it.topic.as_str()));
         }
-        if news.is_empty() {
+        if to_commit.is_empty() {
             return Ok(());
         }
         let member = joined.membership.as_committer();
-        for (_, committed) in groups::commit_all(&self.cluster, &self.options.group, &member, &news).await? {
+        for (_, committed) in groups::commit_all(&self.cluster, &self.options.group, &member, &to_commit).await? {
             committed?;
         }
         joined.committed.clone_from(&joined.done);

@@ -25,13 +25,13 @@ impl Ledger {
         let mut child = producer.args([bootstrap, topic]).spawn_with_input();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let acknowledged = thread::spawn(move || {
-            let mut told = BTreeMap::new();
+            let mut acknowledged_offsets = BTreeMap::new();
             for line in lines.map_while(Result::ok) {
                 let (offset, number) = line.split_once(' ').unwrap();
-                let before = told.insert(offset.parse().unwrap(), number.parse().unwrap());
+                let before = acknowledged_offsets.insert(offset.parse().unwrap(), number.parse().unwrap());
                 assert_eq!(before, None, "two records at offset {offset}");
             }
-            told
+            acknowledged_offsets
         });
         Self { child, acknowledged }
     }

@@ -64,7 +64,7 @@ fn first_members_wait_for_others_up_to_the_maximum(address: SocketAddr) -> Vec<S
     let mut observations: Vec<String> = joined
         .iter()
         .map(|(error, generation, members)| {
-            format!("{error:?}, generation {generation}, told of {members} members")
+            format!("{error:?}, generation {generation}, received {members} members")
         })
         .collect();
     observations.sort();

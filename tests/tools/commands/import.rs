@@ -217,13 +217,13 @@ fn conflicting_target_topic_is_skipped_and_the_others_are_copied() {
 fn follow_reports_a_skipped_topic_immediately() {
     let (source, target) = source_and_target();
     target.fill("orders", "3", "a:other\nb:other\nc:other\n");
-    let log = target.home.path().join("said");
+    let log = target.home.path().join("output");
     let follower = target.tool(&["import", "--from", &source.address(), "--follow"]);
     let follower = follower.spawn_logging(std::fs::File::create(&log).unwrap());
-    let has_said = |words: &str| std::fs::read_to_string(&log).unwrap().contains(words);
-    wait::until("the topic is named", || has_said("not a copy"));
-    wait::until("the rest is here", || has_said("Do not switch yet"));
-    assert!(!has_said("To switch"));
+    let has_logged = |words: &str| std::fs::read_to_string(&log).unwrap().contains(words);
+    wait::until("the topic is named", || has_logged("not a copy"));
+    wait::until("the rest is here", || has_logged("Do not switch yet"));
+    assert!(!has_logged("To switch"));
     end(follower);
 }
 
@@ -360,7 +360,7 @@ fn a_topic_that_is_recreated_during_a_run_is_no_longer_copied() {
     for topic in ["source", "target", "untouched"] {
         source.fill(topic, "1", "k:old\n");
     }
-    let log = target.home.path().join("said");
+    let log = target.home.path().join("output");
     let follower = target.tool(&["import", "--from", &source.address(), "--follow"]);
     let mut follower = follower.spawn_logging(std::fs::File::create(&log).unwrap());
     let printed = || std::fs::read_to_string(&log).unwrap();

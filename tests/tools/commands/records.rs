@@ -149,5 +149,5 @@ fn consume_and_produce_follow_a_leader_change() {
     assert!(writer.wait().unwrap().success());
     assert_eq!(read.next().as_deref(), Some("after"));
     end(reader);
-    wait::until("the missing replica is told", || ottla(&["cluster", "health"]).run().code == Some(1));
+    wait::until("the missing replica is reported", || ottla(&["cluster", "health"]).run().code == Some(1));
 }

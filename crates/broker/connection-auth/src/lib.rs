@@ -223,7 +223,7 @@ impl Authentication {
                         Reply::Nothing { muted_for: Duration::ZERO }
                     }
                     Ok(lasts) => answer(framing.success(token, lasts)),
-                    Err(told) => self.refuse(framing.failure(&told)),
+                    Err(message) => self.refuse(framing.failure(&message)),
                 }
             }
             Err(Failure { refused, detail }) => {
@@ -231,7 +231,7 @@ impl Authentication {
                 if refused.why.is_transient() {
                     return self.refuse(None);
                 }
-                self.refuse(framing.failure(&mechanism.told(refused.why)))
+                self.refuse(framing.failure(&mechanism.refusal_message(refused.why)))
             }
         }
     }
@@ -396,10 +396,10 @@ impl TokenFraming {
     }
 
     /// Builds the failure response. With bare tokens, there is no way to report an error.
-    fn failure(self, told: &str) -> Option<Bytes> {
+    fn failure(self, message: &str) -> Option<Bytes> {
         let response = SaslAuthenticateResponse {
             error_code: ErrorCode::SaslAuthenticationFailed.code(),
-            error_message: Some(told.into()),
+            error_message: Some(message.into()),
             ..SaslAuthenticateResponse::default()
         };
         if matches!(self, Self::Bare) { None } else { self.wrap(response) }

@@ -68,7 +68,7 @@ fn collect_counts(groups: &[GroupSnapshot], families: &mut Families) {
     families.set(catalog::OFFSETS, &[], offsets);
 }
 
-/// By type, and for each type by every state that its groups can be in: one that nobody is in is told as 0.
+/// By type, and for each type by every state that its groups can be in: a state without groups is reported as 0.
 fn collect_types(groups: &[GroupSnapshot], families: &mut Families) {
     let types: [(&'static Metric, &str, &[&str]); 4] = [
         (

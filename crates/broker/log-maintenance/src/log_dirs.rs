@@ -26,7 +26,7 @@ use crate::retention::known_log;
 pub(super) struct LogDirWatch {
     offline: BTreeSet<PathBuf>,
     full: Vec<Uuid>,
-    /// Logs whose place it was not told of yet.
+    /// Logs whose directory has not been reported to the controller yet.
     placed: Vec<LogPlacement>,
 }
 

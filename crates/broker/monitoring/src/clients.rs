@@ -16,7 +16,7 @@ const LOST: &str = "ottla_telemetry_lost_total";
 /// Values by formatted label set, which must be unique per sample.
 type Samples = BTreeMap<String, f64>;
 
-/// Prometheus' text of what every client said last.
+/// Renders every client's latest metrics as Prometheus text.
 pub fn clients(node: Option<&Node>, now: Monotonic) -> String {
     let Some(node) = node else { return String::new() };
     let (clients, lost) = node.live.telemetry.clients(now);

@@ -181,8 +181,8 @@ impl ShareStates {
     }
 }
 
-fn unexpected_reply(said: &StateReply) -> ApiError {
-    tracing::error!(?said, "internal error: unexpected share coordinator response");
+fn unexpected_reply(reply: &StateReply) -> ApiError {
+    tracing::error!(?reply, "internal error: unexpected share coordinator response");
     ErrorCode::UnknownServerError.into()
 }
 

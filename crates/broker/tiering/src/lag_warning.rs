@@ -61,7 +61,7 @@ mod tests {
         assert_eq!(
             lag_warning.failed(key(5), begun + Duration::from_secs(60)),
             Some(1),
-            "that is news again"
+            "that is reported again"
         );
     }
 }

@@ -2,7 +2,7 @@
 //! assigns partitions.
 //!
 //! ```text
-//! coordinator ◀──ConsumerGroupHeartbeat──▶ heartbeat.rs ──News──▶ member ──▶ Reader
+//! coordinator ◀──ConsumerGroupHeartbeat──▶ heartbeat.rs ──event──▶ member ──▶ Reader
 //!                                               ▲───────owned───────┘
 //! ```
 
@@ -87,8 +87,8 @@ impl ConsumerGroupMember {
             self.names = self.topics().await?;
             self.heartbeat = Some(Heartbeat::start(&self.cluster, &self.options, self.names.values()));
         }
-        while let Some(news) = self.heartbeat.as_mut().and_then(Heartbeat::try_news) {
-            self.take(news).await?;
+        while let Some(event) = self.heartbeat.as_mut().and_then(Heartbeat::try_event) {
+            self.take(event).await?;
         }
         if self.options.commit_interval.is_some_and(|interval| self.committed_at.elapsed() >= interval) {
             // The next commit makes up for a failed one.
@@ -97,8 +97,8 @@ impl ConsumerGroupMember {
         }
         if self.owned.is_empty() {
             let Some(heartbeat) = &mut self.heartbeat else { return Ok(Vec::new()) };
-            if let Ok(news) = timeout(self.options.reader.max_wait, heartbeat.news()).await {
-                self.take(news).await?;
+            if let Ok(event) = timeout(self.options.reader.max_wait, heartbeat.next_event()).await {
+                self.take(event).await?;
             }
             return Ok(Vec::new());
         }
@@ -169,8 +169,8 @@ impl ConsumerGroupMember {
         ClientError::check(ErrorCode::UnknownTopicId.code(), None, || "an assigned topic".to_owned())
     }
 
-    async fn take(&mut self, news: HeartbeatEvent) -> Result<(), ClientError> {
-        let wanted: BTreeSet<Key> = match news {
+    async fn take(&mut self, event: HeartbeatEvent) -> Result<(), ClientError> {
+        let wanted: BTreeSet<Key> = match event {
             HeartbeatEvent::Failed(error) => return Err(error),
             HeartbeatEvent::Lost => BTreeSet::new(),
             HeartbeatEvent::Assigned(partitions) => {
@@ -222,15 +222,15 @@ impl ConsumerGroupMember {
 
     async fn commit(&mut self) -> Result<(), ClientError> {
         let Some(heartbeat) = &self.heartbeat else { return Ok(()) };
-        let news = uncommitted(&self.given, &self.committed, |topic, partition, offset| {
+        let to_commit = uncommitted(&self.given, &self.committed, |topic, partition, offset| {
             self.reader.epoch_before(topic, partition, offset)
         });
-        if news.is_empty() {
+        if to_commit.is_empty() {
             return Ok(());
         }
         for left in (0..COMMIT_TRIES).rev() {
             let member = Committer { member_id: heartbeat.member_id(), generation_id: heartbeat.epoch() };
-            let answers = groups::commit_all(&self.cluster, &self.options.group, &member, &news).await?;
+            let answers = groups::commit_all(&self.cluster, &self.options.group, &member, &to_commit).await?;
             match answers.into_iter().find_map(|(_, answer)| answer.err()) {
                 None => break,
                 Some(error) if left > 0 && error.code() == Some(ErrorCode::StaleMemberEpoch) => {

@@ -132,7 +132,7 @@ mod tests {
     /// The expected messages are those of Apache Kafka 4.3.1.
     #[test]
     fn error_messages_match_kafka() {
-        for (name, value, said) in [
+        for (name, value, text) in [
             (
                 "retention.ms",
                 "abc",
@@ -173,7 +173,7 @@ mod tests {
             ),
         ] {
             let refused = message(validate_topic_config(name, Some(value)));
-            assert_eq!(refused, (ErrorCode::InvalidConfig, said.to_owned()));
+            assert_eq!(refused, (ErrorCode::InvalidConfig, text.to_owned()));
         }
     }
 
@@ -185,12 +185,12 @@ mod tests {
             let dynamic = DynamicBrokerConfigs { cluster_default, ..DynamicBrokerConfigs::default() };
             validate_topic_configs(&config, &dynamic, overrides)
         };
-        let said = "conflict topic config setting min.compaction.lag.ms (10) > max.compaction.lag.ms (5)";
+        let text = "conflict topic config setting min.compaction.lag.ms (10) > max.compaction.lag.ms (5)";
         let (min, max) = (("min.compaction.lag.ms", "10"), ("max.compaction.lag.ms", "5"));
-        assert_eq!(message(judge(&[], &[], &[min, max])).1, said);
-        assert_eq!(message(judge(&[("log.cleaner.max.compaction.lag.ms", "5")], &[], &[min])).1, said);
-        assert_eq!(message(judge(&[("log.cleaner.min.compaction.lag.ms", "10")], &[], &[max])).1, said);
-        assert_eq!(message(judge(&[], &[("log.cleaner.max.compaction.lag.ms", "5")], &[min])).1, said);
+        assert_eq!(message(judge(&[], &[], &[min, max])).1, text);
+        assert_eq!(message(judge(&[("log.cleaner.max.compaction.lag.ms", "5")], &[], &[min])).1, text);
+        assert_eq!(message(judge(&[("log.cleaner.min.compaction.lag.ms", "10")], &[], &[max])).1, text);
+        assert_eq!(message(judge(&[], &[("log.cleaner.max.compaction.lag.ms", "5")], &[min])).1, text);
         assert_eq!(judge(&[], &[], &[min]), Ok(()));
     }
 
@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn static_broker_keys_reject_dynamic_updates() {
-        for (name, value, broker, said) in [
+        for (name, value, broker, text) in [
             ("num.partitions", "3", "1", "Cannot update these configs dynamically: [num.partitions]"),
             (
                 "listeners",
@@ -227,7 +227,7 @@ mod tests {
             ),
         ] {
             let refused = message(validate_broker_config(name, Some(value), broker));
-            assert_eq!(refused, (ErrorCode::InvalidRequest, said.to_owned()));
+            assert_eq!(refused, (ErrorCode::InvalidRequest, text.to_owned()));
         }
         assert!(validate_broker_config("nosuch", Some("1"), "1").is_ok());
     }

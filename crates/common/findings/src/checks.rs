@@ -112,7 +112,7 @@ checks! {
         );
 
     PARTITIONS_OFFLINE = "KafkaPartitionsOffline", Critical, Partitions,
-        "Start the brokers that `ottla partition list --ailing` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records.",
+        "Start the brokers that `ottla partition list --unhealthy` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records.",
         alert(
             "sum by (kafka_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0",
             "1m",
@@ -126,7 +126,7 @@ checks! {
             "{{ $value }} partitions of {{ $labels.instance }} are below min.insync.replicas and refuse acks=all"
         );
     UNDER_REPLICATED = "KafkaUnderReplicated", Degraded, Partitions,
-        "Look for a broker that is down, slow or out of disk space; `ottla partition list --ailing` names the replicas.",
+        "Look for a broker that is down, slow or out of disk space; `ottla partition list --unhealthy` names the replicas.",
         alert(
             "kafka_server_replicamanager_underreplicatedpartitions > 0",
             "10m",

@@ -48,7 +48,7 @@ struct Burst {
     /// How often each line was logged, by its hash.
     lines: HashMap<u64, u32>,
     events: u32,
-    /// Lines that were not told, and the first of them.
+    /// Lines that were suppressed, and the first of them.
     again: u64,
     message: String,
     level: Level,

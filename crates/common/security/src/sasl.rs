@@ -96,8 +96,8 @@ impl Mechanism {
     /// Returns the error message that Kafka sends to a rejected client. It does not reveal whether the user
     /// exists.
     #[must_use]
-    pub fn told(self, why: Refusal) -> String {
-        let told = match (self, why) {
+    pub fn refusal_message(self, why: Refusal) -> String {
+        let reason = match (self, why) {
             (_, Refusal::AuthorizationIdMismatch) => {
                 "Client requested an authorization id that is different from username"
             }
@@ -114,7 +114,7 @@ impl Mechanism {
                 );
             }
         };
-        format!("Authentication failed: {told}")
+        format!("Authentication failed: {reason}")
     }
 }
 

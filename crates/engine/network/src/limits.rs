@@ -315,9 +315,9 @@ impl Inner {
     fn remove(&mut self, key: usize) {
         let Some(entry) = self.entries.try_remove(key) else { return };
         self.counted -= usize::from(entry.share != Share::Uncounted);
-        let was_told = entry.is_closing();
-        self.leaving -= usize::from(was_told);
-        self.common -= usize::from(entry.share == Share::Common && !was_told);
+        let was_closing = entry.is_closing();
+        self.leaving -= usize::from(was_closing);
+        self.common -= usize::from(entry.share == Share::Common && !was_closing);
         count_down(&mut self.per_ip, &entry.ip);
         count_down(&mut self.per_listener, &entry.listener);
     }
@@ -437,7 +437,7 @@ mod tests {
         gate.admit(LOCAL).now_or_never().flatten()
     }
 
-    fn is_told_to_close(slot: &ConnectionSlot) -> bool {
+    fn is_asked_to_close(slot: &ConnectionSlot) -> bool {
         slot.entry().closed(|| 0).now_or_never().is_some()
     }
 
@@ -476,13 +476,13 @@ mod tests {
         busy.entry().note(Activity::Working);
         assert!(now(&clients).is_none(), "full");
         let broker = now(&brokers).unwrap();
-        assert!(is_told_to_close(&silent) && !is_told_to_close(&busy));
+        assert!(is_asked_to_close(&silent) && !is_asked_to_close(&busy));
         let second = now(&brokers).unwrap();
-        assert!(is_told_to_close(&busy));
+        assert!(is_asked_to_close(&busy));
         drop((silent, busy));
         assert!(now(&clients).is_none(), "the brokers' connections count");
         let third = now(&brokers).unwrap();
-        assert!([&broker, &second, &third].iter().all(|slot| !is_told_to_close(slot)));
+        assert!([&broker, &second, &third].iter().all(|slot| !is_asked_to_close(slot)));
         drop((broker, second, third));
         assert!(now(&clients).is_some() && registry.is_empty());
     }
@@ -495,7 +495,7 @@ mod tests {
         assert!(controllers.iter().all(Option::is_some));
         let clients = gate(&registry, "CLIENTS", Share::Common);
         let client = now(&clients).unwrap();
-        assert!(!is_told_to_close(&client));
+        assert!(!is_asked_to_close(&client));
         let few = gate(&registry, "FEW", Share::Protected);
         let one = now(&few).unwrap();
         assert!(now(&few).is_none(), "listener.name.few.max.connections");
@@ -510,7 +510,7 @@ mod tests {
             (gate(&registry, "A", Share::Common), gate(&registry, "CONTROLLER", Share::Uncounted));
         let client = now(&clients).unwrap();
         let many: Vec<_> = std::iter::from_fn(|| now(&controllers)).take(9).collect();
-        assert_eq!((many.len(), is_told_to_close(&client)), (4, true));
+        assert_eq!((many.len(), is_asked_to_close(&client)), (4, true));
         drop((client, many));
         let many: Vec<_> = std::iter::from_fn(|| now(&clients)).take(9).collect();
         assert_eq!(many.len(), 4);
@@ -524,7 +524,7 @@ mod tests {
         tokio::time::advance(Duration::from_secs(1)).await;
         slots[1].entry().note(Activity::Idle);
         registry.set_limits(limits(1, 9));
-        assert_eq!(slots.each_ref().map(is_told_to_close), [true, false, true]);
+        assert_eq!(slots.each_ref().map(is_asked_to_close), [true, false, true]);
     }
 
     #[tokio::test(start_paused = true)]

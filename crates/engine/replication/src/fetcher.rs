@@ -343,13 +343,13 @@ impl<E: LeaderEndpoint> Fetcher<E> {
 
     /// Stops following the partition until its metadata changes.
     fn mark_failed(&mut self, key: PartitionKey, error: &PartitionError) {
-        let is_news = matches!(
+        let has_changed = matches!(
             error,
             PartitionError::FencedLeaderEpoch { .. }
                 | PartitionError::NotReplica(_)
                 | PartitionError::Deleted
         );
-        if let Some(followed) = self.partitions.get(&key).filter(|_| !is_news) {
+        if let Some(followed) = self.partitions.get(&key).filter(|_| !has_changed) {
             tracing::error!(partition = %followed.partition.id(), %error, "failed to replicate a partition; stopped fetching it");
         }
         self.forget(key);

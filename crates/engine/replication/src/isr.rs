@@ -355,14 +355,14 @@ impl Isr {
     /// Applies an ISR that the controller accepted. Returns `false` if it is not newer than the current
     /// state.
     pub(crate) fn agreed(&mut self, isr: &[BrokerId], partition_epoch: i32) -> bool {
-        let is_news = partition_epoch > self.partition_epoch;
-        if is_news {
+        let has_changed = partition_epoch > self.partition_epoch;
+        if has_changed {
             self.committed_by_controller(isr, partition_epoch);
         } else if partition_epoch == self.partition_epoch {
             // The proposal changed nothing, because the ISR already matched it.
             self.proposal = None;
         }
-        is_news
+        has_changed
     }
 
     fn committed_by_controller(&mut self, isr: &[BrokerId], partition_epoch: i32) {

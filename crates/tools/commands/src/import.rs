@@ -13,7 +13,7 @@ mod copy_positions;
 mod entity_settings;
 mod groups;
 mod identity;
-mod news;
+mod new_topics;
 mod producers;
 mod records;
 mod shares;
@@ -287,7 +287,7 @@ async fn copy_records(
     outcome.print_failures();
     let mut progress = Progress::new(is_quiet);
     let total = copier.lag();
-    let (mut looked, mut told) = (Instant::now(), None);
+    let (mut looked, mut printed_advice) = (Instant::now(), None);
     let mut interrupted = std::pin::pin!(tokio::signal::ctrl_c());
     while !copier.is_done() {
         let read = tokio::select! {
@@ -296,7 +296,7 @@ async fn copy_records(
                 let is_complete = copier.drop_recreated().await.is_ok()
                     && import.args.follow
                     && copier.drop_diverged().await.is_ok()
-                    && news::start_new_topics(import, ready, copier).await.is_ok();
+                    && new_topics::start_new_topics(import, ready, copier).await.is_ok();
                 return Ok(is_complete && copier.lag() == 0 && copier.failed.is_empty());
             }
         };
@@ -308,19 +308,19 @@ async fn copy_records(
         }
         if import.args.follow && copier.is_caught_up() {
             if import.args.until_caught_up && copier.has_caught_up().await {
-                news::start_new_topics(import, ready, copier).await?;
+                new_topics::start_new_topics(import, ready, copier).await?;
                 if copier.is_caught_up() {
                     break;
                 }
             }
-            let news = if copier.failed.is_empty() { SWITCH } else { NO_SWITCH };
-            if told.replace(news) != Some(news) && !is_quiet && !import.args.until_caught_up {
+            let advice = if copier.failed.is_empty() { SWITCH } else { NO_SWITCH };
+            if printed_advice.replace(advice) != Some(advice) && !is_quiet && !import.args.until_caught_up {
                 progress.clear();
-                print_stderr(news);
+                print_stderr(advice);
             }
         }
         let lag = copier.lag();
-        if told.is_some() {
+        if printed_advice.is_some() {
             progress.line(&format!("{} records copied, lag {}", count(copier.records()), count(lag)));
         } else {
             progress.show(total.saturating_sub(lag), total, copier.bytes);
@@ -331,7 +331,7 @@ async fn copy_records(
                 if import.wants(Kind::Groups) {
                     drop(groups.copy(import, &ends(copier, false)).await);
                 }
-                drop(news::start_new_topics(import, ready, copier).await);
+                drop(new_topics::start_new_topics(import, ready, copier).await);
                 copier.trim().await;
             }
             looked = Instant::now();

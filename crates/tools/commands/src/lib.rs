@@ -1,7 +1,7 @@
 //! The `ottla` commands that act on a cluster. They work with any broker that speaks the Kafka protocol.
 //!
 //! ```text
-//! arguments ──habits, clap (one noun alone)──▶ verb ──client──▶ cluster
+//! arguments ──spellings, clap (one noun alone)──▶ verb ──client──▶ cluster
 //!                                               └─▶ Answer: items, failures ──▶ table, JSON, YAML, CSV; exit code
 //! ```
 //!
@@ -25,7 +25,7 @@ mod decoding;
 mod doctor;
 mod feature;
 mod group;
-mod habits;
+mod spellings;
 mod import;
 mod interrupt;
 mod load;
@@ -59,7 +59,7 @@ use clap::{Args, Command, FromArgMatches, Subcommand};
 
 pub use common::{Common, Session};
 pub use connection::Connection;
-pub use habits::respell_command;
+pub use spellings::respell_command;
 pub use query::time::parse_span;
 use ui::Output;
 pub use ui::{Column, Failure, Outcome, col, escape};
@@ -186,7 +186,7 @@ fn parse<T: FromArgMatches>(
     arguments: &[OsString],
     run: impl FnOnce(T) -> ExitCode,
 ) -> ExitCode {
-    let arguments = &match habits::respell_options(&command, arguments) {
+    let arguments = &match spellings::respell_options(&command, arguments) {
         Ok(respelled) => respelled,
         Err(advice) => {
             let output = if common::wants_json(arguments) { Output::Json } else { Output::Table };

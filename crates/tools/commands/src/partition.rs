@@ -29,7 +29,7 @@ pub(crate) use plan::{Assignment, Placement};
 #[derive(Subcommand, Debug)]
 pub(crate) enum PartitionVerb {
     /// List partitions, or only the unhealthy ones
-    #[command(visible_alias = "ls", after_help = "Examples:\n  ottla partition list --ailing")]
+    #[command(visible_alias = "ls", after_help = "Examples:\n  ottla partition list --unhealthy")]
     List(ListArgs),
     /// Reassign partitions to other brokers
     #[command(after_help = "Examples:\n  ottla partition move orders:0 --to 2,3,1 --wait\n  \
@@ -59,8 +59,8 @@ pub(crate) struct ListArgs {
     #[arg(value_name = "TOPIC")]
     topics: Vec<String>,
     /// Only partitions that are offline or under-replicated
-    #[arg(long)]
-    ailing: bool,
+    #[arg(long, alias = "ailing")]
+    unhealthy: bool,
     #[command(flatten)]
     common: Common,
 }
@@ -147,7 +147,7 @@ async fn list(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
         topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
     let is_unhealthy = |p: &client::Partition| p.leader.is_none() || p.isr.len() < p.replicas.len();
     let items =
-        all.filter(|(_, partition)| !args.ailing || is_unhealthy(partition)).map(|(topic, partition)| {
+        all.filter(|(_, partition)| !args.unhealthy || is_unhealthy(partition)).map(|(topic, partition)| {
             json!({
                 "partition": format!("{}-{}", topic.name, partition.index),
                 "leader": partition.leader.map(|id| id.0),

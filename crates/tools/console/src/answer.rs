@@ -43,21 +43,21 @@ impl Page {
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     pub(crate) status: StatusCode,
-    said: String,
+    text: String,
 }
 
 impl Failure {
-    pub(crate) fn new(status: StatusCode, said: impl Into<String>) -> Self {
-        Self { status, said: said.into() }
+    pub(crate) fn new(status: StatusCode, text: impl Into<String>) -> Self {
+        Self { status, text: text.into() }
     }
 
     /// Returns a 400 Bad Request.
-    pub(crate) fn bad(said: impl Into<String>) -> Self {
-        Self::new(StatusCode::BAD_REQUEST, said)
+    pub(crate) fn bad(text: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, text)
     }
 
     pub(crate) fn into_response(self) -> Response {
-        respond(self.status, &json!({ "error": self.said }))
+        respond(self.status, &json!({ "error": self.text }))
     }
 
     /// Converts a client error, with `what` as the subject if it is an error code from a broker.
@@ -71,7 +71,7 @@ impl Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.said)
+        f.write_str(&self.text)
     }
 }
 
@@ -130,19 +130,19 @@ pub(crate) fn not_found() -> Failure {
 }
 
 /// Converts an error code from a broker's response into a `Result`. `what` names the subject of the request.
-pub(crate) fn refused(code: i16, said: Option<&str>, what: &str) -> Result<(), Failure> {
+pub(crate) fn refused(code: i16, text: Option<&str>, what: &str) -> Result<(), Failure> {
     let code = ErrorCode::from_code(code);
-    if code.is_error() { Err(failed(code, said, what)) } else { Ok(()) }
+    if code.is_error() { Err(failed(code, text, what)) } else { Ok(()) }
 }
 
-fn failed(code: ErrorCode, said: Option<&str>, what: &str) -> Failure {
-    let said = said.filter(|said| !said.is_empty()).map_or_else(|| describe_error(code), ToOwned::to_owned);
-    Failure::new(status(code), format!("{what}: {said}"))
+fn failed(code: ErrorCode, text: Option<&str>, what: &str) -> Failure {
+    let text = text.filter(|text| !text.is_empty()).map_or_else(|| describe_error(code), ToOwned::to_owned);
+    Failure::new(status(code), format!("{what}: {text}"))
 }
 
 /// Explains an error code to the user, falling back to the code's name.
 pub(crate) fn describe_error(code: ErrorCode) -> String {
-    let said = match code {
+    let text = match code {
         ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId => "there is no such topic",
         ErrorCode::InvalidTopicException => "invalid topic name",
         ErrorCode::GroupIdNotFound => "there is no such group",
@@ -158,7 +158,7 @@ pub(crate) fn describe_error(code: ErrorCode) -> String {
         ErrorCode::KafkaStorageError => "its log directory is offline",
         _ => return code.name().to_owned(),
     };
-    said.to_owned()
+    text.to_owned()
 }
 
 fn status(code: ErrorCode) -> StatusCode {

@@ -66,8 +66,8 @@ mod tests {
         for partition in 0..30 {
             missing.add(format!("orders-{partition}"), "no leader");
         }
-        let told = missing.to_json();
-        assert_eq!(told.as_array().unwrap().len(), GAPS_MAX + 1);
-        assert_eq!(told[GAPS_MAX]["what"], "11 more");
+        let reported = missing.to_json();
+        assert_eq!(reported.as_array().unwrap().len(), GAPS_MAX + 1);
+        assert_eq!(reported[GAPS_MAX]["what"], "11 more");
     }
 }

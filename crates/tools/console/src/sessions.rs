@@ -291,11 +291,11 @@ async fn sweep_periodically(sessions: Weak<Sessions>) {
 
 /// Converts a failed login into a response. A rejection is reworded, because its message is meant for a
 /// broker's log.
-fn refused(mechanism: Mechanism, said: &str) -> Failure {
-    if said.contains("rejected the credentials") {
+fn refused(mechanism: Mechanism, text: &str) -> Failure {
+    if text.contains("rejected the credentials") {
         return Failure::new(StatusCode::UNAUTHORIZED, "invalid user name or password");
     }
-    Failure::new(StatusCode::BAD_GATEWAY, format!("failed to authenticate with {}: {said}", mechanism.name()))
+    Failure::new(StatusCode::BAD_GATEWAY, format!("failed to authenticate with {}: {text}", mechanism.name()))
 }
 
 #[cfg(test)]

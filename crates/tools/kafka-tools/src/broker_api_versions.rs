@@ -41,11 +41,11 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
 pub(crate) async fn print_versions(admin: &Admin, console: &mut Console) -> Result<(), Throwable> {
     for Node { id, host, port, rack, .. } in admin.nodes().await? {
         let rack = rack.as_deref().unwrap_or("null");
-        let said = match admin.api_versions(id).await {
+        let wording = match admin.api_versions(id).await {
             Ok(versions) => table(&versions),
             Err(error) => format!("ERROR: {}", error.message()),
         };
-        console.print_line(format!("{host}:{port} (id: {id} rack: {rack} isFenced: false) -> {said}"));
+        console.print_line(format!("{host}:{port} (id: {id} rack: {rack} isFenced: false) -> {wording}"));
     }
     Ok(())
 }

@@ -94,12 +94,12 @@ mod tests {
     #[test]
     fn bad_directory_error_has_a_remedy() {
         let dir = tempfile::tempdir().unwrap();
-        let said = |path: &Path| install(path, Path::new("/ottla"), true).unwrap_err().to_string();
+        let message = |path: &Path| install(path, Path::new("/ottla"), true).unwrap_err().to_string();
         let missing = dir.path().join("missing");
-        assert!(said(&missing).contains("mkdir -p"));
+        assert!(message(&missing).contains("mkdir -p"));
         fs::write(&missing, "").unwrap();
-        assert!(said(&missing).ends_with("is not a directory: name one that is in your PATH"));
+        assert!(message(&missing).ends_with("is not a directory: name one that is in your PATH"));
         fs::create_dir(dir.path().join("kafka-topics.sh")).unwrap();
-        assert!(said(dir.path()).contains("is a directory"));
+        assert!(message(dir.path()).contains("is a directory"));
     }
 }

@@ -93,7 +93,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have no leader"
-          action: "Start the brokers that `ottla partition list --ailing` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records."
+          action: "Start the brokers that `ottla partition list --unhealthy` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records."
       - alert: KafkaWritesRefused
         expr: "kafka_server_replicamanager_underminisrpartitioncount > 0"
         for: 1m
@@ -107,7 +107,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.instance }} are under-replicated"
-          action: "Look for a broker that is down, slow or out of disk space; `ottla partition list --ailing` names the replicas."
+          action: "Look for a broker that is down, slow or out of disk space; `ottla partition list --unhealthy` names the replicas."
       - alert: KafkaRecordsMayBeLost
         expr: "increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0"
         for: 0m

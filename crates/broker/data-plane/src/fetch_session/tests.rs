@@ -184,7 +184,7 @@ fn an_error_is_urgent_once() {
     let cache = cache_of(10);
     let refused = |_| ErrorCode::NotLeaderOrFollower;
     assert_eq!(urgencies(&open(&cache, 1), refused).0, [Urgency::Immediate]);
-    assert_eq!(urgencies(&next(&cache, 1, &[]), refused).0, [Urgency::Waits], "was told");
+    assert_eq!(urgencies(&next(&cache, 1, &[]), refused).0, [Urgency::Waits], "already reported");
     assert_eq!(
         urgencies(&next(&cache, 2, &[(key(0), params(0))]), refused).0,
         [Urgency::Immediate],

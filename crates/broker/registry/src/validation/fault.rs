@@ -1,4 +1,4 @@
-//! What can be wrong with a record, and how its producer is told.
+//! What can be wrong with a record, and the error that its producer receives.
 
 use schema_formats::PayloadError;
 use schema_formats::framing::{FramingError, KEY_HEADER, SchemaId, VALUE_HEADER};

@@ -102,7 +102,7 @@ mod tests {
         assert!(queue.join(seen, &a) && queue.join(seen, &b));
         queue.on_change();
         assert!(is_woken(&a) && !is_woken(&b));
-        assert!(!queue.join(seen, &a), "there were news");
+        assert!(!queue.join(seen, &a), "records arrived meanwhile");
 
         // Fetch `a` acquired nothing and waits again.
         assert!(queue.join(queue.notifications(), &a));

@@ -39,7 +39,7 @@ type Owned = Vec<(Uuid, Vec<i32>)>;
 pub(super) struct Heartbeat {
     member_id: Str,
     epoch: Arc<AtomicI32>,
-    news: mpsc::UnboundedReceiver<HeartbeatEvent>,
+    events: mpsc::UnboundedReceiver<HeartbeatEvent>,
     owned: watch::Sender<Owned>,
     task: JoinHandle<()>,
 }
@@ -58,7 +58,7 @@ impl Heartbeat {
     ) -> Self {
         let member_id: Str = Uuid::generate(rand::random).to_string().into();
         let epoch = Arc::new(AtomicI32::new(JOINING));
-        let (tell, news) = mpsc::unbounded_channel();
+        let (sender, events) = mpsc::unbounded_channel();
         let (owned, seen) = watch::channel(Owned::new());
         let mut topics: Vec<Str> = topics.map(|name| name.as_str().into()).collect();
         topics.sort_unstable();
@@ -68,8 +68,8 @@ impl Heartbeat {
             subscribed_topic_names: Some(topics),
             ..request(options, &member_id, JOINING)
         };
-        let beat = Beat { cluster: Arc::clone(cluster), all, epoch: Arc::clone(&epoch), owned: seen, tell };
-        Self { member_id, epoch, news, owned, task: tokio::spawn(beat.run()) }
+        let beat = Beat { cluster: Arc::clone(cluster), all, epoch: Arc::clone(&epoch), owned: seen, sender };
+        Self { member_id, epoch, events, owned, task: tokio::spawn(beat.run()) }
     }
 
     pub(super) fn member_id(&self) -> String {
@@ -80,13 +80,13 @@ impl Heartbeat {
         self.epoch.load(Ordering::Relaxed)
     }
 
-    pub(super) fn try_news(&mut self) -> Option<HeartbeatEvent> {
-        self.news.try_recv().ok()
+    pub(super) fn try_event(&mut self) -> Option<HeartbeatEvent> {
+        self.events.try_recv().ok()
     }
 
-    pub(super) async fn news(&mut self) -> HeartbeatEvent {
-        match self.news.recv().await {
-            Some(news) => news,
+    pub(super) async fn next_event(&mut self) -> HeartbeatEvent {
+        match self.events.recv().await {
+            Some(event) => event,
             None => HeartbeatEvent::Failed(ClientError::Invalid("the member has left its group".to_owned())),
         }
     }
@@ -123,7 +123,7 @@ struct Beat {
     all: ConsumerGroupHeartbeatRequest,
     epoch: Arc<AtomicI32>,
     owned: watch::Receiver<Owned>,
-    tell: mpsc::UnboundedSender<HeartbeatEvent>,
+    sender: mpsc::UnboundedSender<HeartbeatEvent>,
 }
 
 impl Beat {
@@ -192,13 +192,13 @@ impl Beat {
                     let all = topics.flat_map(|topic| {
                         topic.partitions.into_iter().map(move |partition| (topic.topic_id, partition))
                     });
-                    self.tell.send(HeartbeatEvent::Assigned(all.collect())).ok()?;
+                    self.sender.send(HeartbeatEvent::Assigned(all.collect())).ok()?;
                 }
                 Some(false)
             }
             ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId => {
                 self.epoch.store(JOINING, Ordering::Relaxed);
-                self.tell.send(HeartbeatEvent::Lost).ok()?;
+                self.sender.send(HeartbeatEvent::Lost).ok()?;
                 Some(true)
             }
             ErrorCode::CoordinatorLoadInProgress
@@ -210,7 +210,7 @@ impl Beat {
                 let refused =
                     ClientError::check(code.code(), message, || format!("group {}", self.all.group_id));
                 if let Err(error) = refused {
-                    drop(self.tell.send(HeartbeatEvent::Failed(error)));
+                    drop(self.sender.send(HeartbeatEvent::Failed(error)));
                 }
                 None
             }

@@ -127,8 +127,8 @@ mod tests {
         assert_eq!(refusal(&[]), None);
         assert_eq!(refusal(&[("cleanup.policy", "")]), None);
         for policy in ["compact", "compact,delete"] {
-            let said = refusal(&[("cleanup.policy", policy)]).unwrap();
-            assert!(said.starts_with("Remote log storage only supports topics"), "{said}");
+            let text = refusal(&[("cleanup.policy", policy)]).unwrap();
+            assert!(text.starts_with("Remote log storage only supports topics"), "{text}");
         }
         let bytes = [("retention.bytes", "100"), ("local.retention.bytes", "101")];
         assert_eq!(

@@ -146,14 +146,14 @@ mod tests {
 
     #[test]
     fn invalid_cidr_errors_match_kafka() {
-        let said = |text: &str| HostPattern::check(text).unwrap_err().to_string();
-        assert_eq!(said("10.0.0.0/33"), "Value [33] not in range [0,32]");
-        assert_eq!(said("10.0.0.256/8"), "Value [256] not in range [0,255]");
-        assert_eq!(said("10.0.0/8"), "Could not parse [10.0.0/8]");
-        assert_eq!(said("10.0.0.0/"), "Could not parse [10.0.0.0/]");
-        assert_eq!(said("::1/x"), "Could not parse [::1/x] - invalid prefix length");
-        assert_eq!(said("::1/129"), "Could not parse [::1/129] - prefix length must be between 0 and 128");
-        assert_eq!(said("::ffff:1.2.3.4/96"), "Could not parse [::ffff:1.2.3.4] - not an IPv6 address");
+        let message = |text: &str| HostPattern::check(text).unwrap_err().to_string();
+        assert_eq!(message("10.0.0.0/33"), "Value [33] not in range [0,32]");
+        assert_eq!(message("10.0.0.256/8"), "Value [256] not in range [0,255]");
+        assert_eq!(message("10.0.0/8"), "Could not parse [10.0.0/8]");
+        assert_eq!(message("10.0.0.0/"), "Could not parse [10.0.0.0/]");
+        assert_eq!(message("::1/x"), "Could not parse [::1/x] - invalid prefix length");
+        assert_eq!(message("::1/129"), "Could not parse [::1/129] - prefix length must be between 0 and 128");
+        assert_eq!(message("::ffff:1.2.3.4/96"), "Could not parse [::ffff:1.2.3.4] - not an IPv6 address");
         assert_eq!(HostPattern::check("10.0.0.9"), Ok(()));
     }
 }

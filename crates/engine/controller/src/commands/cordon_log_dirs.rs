@@ -13,10 +13,10 @@ pub(crate) fn decide(
     (id, epoch): (BrokerId, BrokerEpoch),
     cordoned: &[Uuid],
 ) -> Decision<()> {
-    let is_news = image.broker(id).is_some_and(|broker| {
+    let has_changed = image.broker(id).is_some_and(|broker| {
         broker.epoch == epoch && broker.cordoned_log_dirs.as_deref().unwrap_or_default() != cordoned
     });
-    let record = is_news.then(|| BrokerRegistrationChangeRecord {
+    let record = has_changed.then(|| BrokerRegistrationChangeRecord {
         broker_id: id.0,
         broker_epoch: epoch.0,
         cordoned_log_dirs: Some(cordoned.to_vec()),

@@ -243,7 +243,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_and_errors_are_told_apart_by_kind_version_and_code() {
+    fn requests_and_errors_are_counted_by_kind_version_and_code() {
         let metrics = RequestMetrics::default();
         let stamp = |kind, version| RequestStamp::new(kind, version, Instant::now());
         metrics.answered(&stamp(RequestKind::of(ApiKey::Fetch), 12));

@@ -5,7 +5,7 @@
 //!   ┌──────────────▶ quiet ── non-urgent change ───▶ noted
 //!   │                  │ awaited records               │ awaited records
 //!   │                  ▼                               ▼
-//!   └──────────────── told ◀───────────────────────────┘
+//!   └─────────────── notify ◀───────────────────────────┘
 //! ```
 //!
 //! A partition has one watcher for each session that reads it, which persists between fetches. A change is
@@ -265,7 +265,7 @@ mod tests {
         assert_eq!(changed_tokens(&watch), [3, 4]);
         watchers.moved(FetchIsolation::HighWatermark, Offset(6));
         watch.notified().await;
-        assert!(changed_tokens(&watch).is_empty(), "told before");
+        assert!(changed_tokens(&watch).is_empty(), "already reported");
 
         watchers.find(&watch, 3).unwrap().notified_state = Notified::Nothing;
         watchers.moved(FetchIsolation::HighWatermark, Offset(6));

@@ -32,13 +32,13 @@ pub(super) async fn copy(import: &Import<'_>, outcome: &mut Outcome) -> Result<(
             altered?;
         }
         let verb = if import.is_dry_run() { "would get" } else { "have" };
-        let values = said(&changes[0].1);
+        let values = described(&changes[0].1);
         let line = format!("all brokers {verb} {}", values.join(", "));
         let item = json!({ "kind": "broker_settings", "values": values, "copied": !import.is_dry_run() });
         outcome.done(&escape(&line), item);
     }
     if !left_out.is_empty() {
-        let values = said(&left_out);
+        let values = described(&left_out);
         let line = format!("cluster-wide broker settings that are not copied: {}", values.join(", "));
         outcome.done(&escape(&line), json!({ "kind": "broker_settings", "values": values, "copied": false }));
     }
@@ -53,7 +53,7 @@ async fn report_per_broker_settings(import: &Import<'_>, outcome: &mut Outcome) 
         let resource = Resource::new(ResourceKind::Broker, &broker.id.to_string());
         let set = dynamic_settings(import, &resource, SOURCE_PER_BROKER).await?;
         if !set.is_empty() {
-            found.push(format!("broker {} has {}", broker.id, said(&set).join(", ")));
+            found.push(format!("broker {} has {}", broker.id, described(&set).join(", ")));
         }
     }
     if !found.is_empty() {
@@ -128,12 +128,12 @@ async fn is_refused(import: &Import<'_>, all: &Resource, settings: &[KeyChange])
     })
 }
 
-fn said(settings: &[KeyChange]) -> Vec<String> {
-    let said = settings.iter().map(|(key, _, value)| match value {
+fn described(settings: &[KeyChange]) -> Vec<String> {
+    let described = settings.iter().map(|(key, _, value)| match value {
         Some(value) => format!("{key}={value}"),
         None => key.clone(),
     });
-    said.collect()
+    described.collect()
 }
 
 #[test]

@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn warnings_are_told_from_differences() {
+    fn warnings_are_distinguished_from_differences() {
         assert_eq!(text(false, &["Warning: a: b", "c: d"]), "- c: d\nwarning: a: b\n");
         assert_eq!(text(true, &["c: d"]), "warning: c: d\n");
     }

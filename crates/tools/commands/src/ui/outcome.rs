@@ -13,7 +13,7 @@ pub struct Outcome {
     items: Vec<Value>,
     failures: Vec<Failure>,
     /// Number of failures already printed.
-    said: usize,
+    printed_failures: usize,
     /// Lines for stderr that follow the failures, in every output format.
     notes: Vec<String>,
     columns: &'static [Column],
@@ -60,8 +60,8 @@ impl Outcome {
     /// Prints the failures so far, while the command is still running. [`Self::print`] prints only later
     /// ones.
     pub(crate) fn print_failures(&mut self) {
-        self.failures.iter().skip(self.said).for_each(Failure::print_stderr);
-        self.said = self.failures.len();
+        self.failures.iter().skip(self.printed_failures).for_each(Failure::print_stderr);
+        self.printed_failures = self.failures.len();
     }
 
     pub(crate) fn failures_mut(&mut self) -> &mut [Failure] {

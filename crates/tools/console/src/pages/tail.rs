@@ -54,7 +54,7 @@ struct Tail {
     looked: Instant,
     /// The next offset of each partition, and the epochs of the records before it.
     next: HashMap<i32, (i64, FetchedEpochs)>,
-    said: Instant,
+    last_sent: Instant,
 }
 
 /// Starts a tail at the current end of the topic.
@@ -76,7 +76,7 @@ pub(crate) async fn follow(user: &Arc<User>, topic: &str, query: &Parameters) ->
         topology: Topology::default(),
         looked: Instant::now(),
         next: HashMap::new(),
-        said: Instant::now(),
+        last_sent: Instant::now(),
     });
     let missing = tail.refresh_partitions(user).await?;
     let first = event(&json!({ "messages": [], "passed": 0, "missing": missing.to_json() }));
@@ -138,13 +138,13 @@ impl Tail {
                 self.looked = self.looked.checked_sub(METADATA_REFRESH_INTERVAL).unwrap_or(self.looked);
             }
             if !messages.is_empty() || passed > 0 || !missing.is_empty() {
-                self.said = Instant::now();
+                self.last_sent = Instant::now();
                 return Some(event(
                     &json!({ "messages": messages, "passed": passed, "missing": missing.to_json() }),
                 ));
             }
-            if self.said.elapsed() > KEEP_ALIVE_INTERVAL {
-                self.said = Instant::now();
+            if self.last_sent.elapsed() > KEEP_ALIVE_INTERVAL {
+                self.last_sent = Instant::now();
                 return Some(KEEP_ALIVE.to_owned());
             }
         }

@@ -207,14 +207,14 @@ impl Sender {
     /// Queues a record, waiting up to `max.block.ms` for the cluster and for buffer space.
     async fn take(&self, record: NewRecord, console: &mut Console) -> Result<Delivery, ClientError> {
         let taken = timeout(self.max_block, async {
-            let mut is_told = false;
+            let mut has_warned = false;
             loop {
                 match self.producer.send(record.clone()).await {
                     Err(error) if error.is_of_network() => {
-                        if !is_told {
+                        if !has_warned {
                             console.warn(&format!("{error}. It is tried again."));
                         }
-                        is_told = true;
+                        has_warned = true;
                         sleep(PAUSE).await;
                     }
                     taken => return taken,

@@ -61,7 +61,7 @@ fn invalid_acls_get_kafkas_error_messages() {
         acl("t", ""),
         acl("t", "10.0.0.0/8"),
     ];
-    let said = |image: &mut MetadataImage| {
+    let text = |image: &mut MetadataImage| {
         let errors = create(image, &wrong).into_iter().map(Result::unwrap_err);
         errors.map(|error| (error.code, error.message.unwrap())).collect::<Vec<_>>()
     };
@@ -79,7 +79,7 @@ fn invalid_acls_get_kafkas_error_messages() {
     .into();
     let message = "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.";
     expected.push((ErrorCode::UnsupportedVersion, message.to_owned()));
-    assert_eq!(said(&mut image), expected);
+    assert_eq!(text(&mut image), expected);
     let newest =
         FeatureLevelRecord { name: METADATA_VERSION.into(), feature_level: 32, ..Default::default() };
     image.apply(&[newest.into()], Offset(0)).unwrap();

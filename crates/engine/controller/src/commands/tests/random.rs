@@ -166,12 +166,12 @@ impl Run {
     fn check(&mut self) {
         let partition = self.partition();
         let Some(leader) = partition.leader else { return };
-        let told = || self.log[self.log.len().saturating_sub(12)..].join("\n");
-        assert!(self.world.image.broker(leader).unwrap().is_active(), "{leader} is not up\n{}", told());
+        let last_steps = || self.log[self.log.len().saturating_sub(12)..].join("\n");
+        assert!(self.world.image.broker(leader).unwrap().is_active(), "{leader} is not up\n{}", last_steps());
         let has = self.records[&leader];
         if has < self.committed {
             let is_recovering = partition.leader_recovery_state == LeaderRecoveryState::Recovering;
-            assert!(is_recovering, "{leader} has {has} of {}\n{}", self.committed, told());
+            assert!(is_recovering, "{leader} has {has} of {}\n{}", self.committed, last_steps());
             self.losses += 1;
             self.committed = has;
             for kept in self.records.values_mut() {
@@ -180,7 +180,7 @@ impl Run {
         }
         for member in &partition.isr {
             let has = self.records[member];
-            assert!(has == self.committed, "{member} of the ISR has {has} of {}\n{}", self.committed, told());
+            assert!(has == self.committed, "{member} of the ISR has {has} of {}\n{}", self.committed, last_steps());
         }
     }
 }

@@ -146,12 +146,12 @@ fn doubtful_lines_are_written_unchanged_with_a_warning() {
         for file in [None, Some("file")] {
             let records = read_from(&input(""), file, &line).unwrap();
             let values: Vec<&[u8]> = records.iter().filter_map(|record| record.value.as_deref()).collect();
-            let said = warning("", file.is_some(), &line);
+            let wording = warning("", file.is_some(), &line);
             if file.is_some() && is_converted_in_file {
-                assert_eq!((values, said), (vec![&b"text"[..]], ""));
+                assert_eq!((values, wording), (vec![&b"text"[..]], ""));
             } else {
                 assert_eq!(values, [&line[..]]);
-                assert!(said.contains(fix), "{fix}: {said}");
+                assert!(wording.contains(fix), "{fix}: {wording}");
             }
         }
         assert_eq!(warning("--encoding binary", false, &line), "");

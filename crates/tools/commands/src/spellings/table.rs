@@ -6,12 +6,12 @@ use super::{is_option, positions};
 use crate::saved_profiles;
 use Meaning::{Advice, EntityType, Flag, Header, List, Name, Partitions, Position, Value, Without};
 
-pub(super) struct Habit {
+pub(super) struct ForeignOption {
     /// Commands, separated by `|`. `*` stands for all that connect to a cluster.
     pub(super) commands: &'static str,
     /// The option's names, separated by spaces.
     pub(super) spellings: &'static str,
-    /// A condition on the value. Only a habit that has one can replace an option of ours, so the condition must hold
+    /// A condition on the value. Only a foreign option that has one can replace an option of ours, so the condition must hold
     /// only for values that our option rejects.
     pub(super) condition: Option<fn(&str) -> bool>,
     pub(super) meaning: Meaning,
@@ -22,7 +22,7 @@ pub(super) struct Habit {
 pub(super) enum Meaning {
     /// Takes no value, and becomes this option. An empty one is our default.
     Flag(&'static str),
-    /// Takes no value, and removes this option if another habit has added it.
+    /// Takes no value, and removes this option if another foreign option has added it.
     Without(&'static str),
     /// Becomes this option, or else this operand after the others.
     Value(&'static str),
@@ -42,11 +42,11 @@ pub(super) enum Meaning {
     Advice(&'static str),
 }
 
-const fn on(commands: &'static str, spellings: &'static str, meaning: Meaning) -> Habit {
-    Habit { commands, spellings, condition: None, meaning }
+const fn on(commands: &'static str, spellings: &'static str, meaning: Meaning) -> ForeignOption {
+    ForeignOption { commands, spellings, condition: None, meaning }
 }
 
-impl Habit {
+impl ForeignOption {
     const fn when(self, condition: fn(&str) -> bool) -> Self {
         Self { condition: Some(condition), ..self }
     }
@@ -95,9 +95,9 @@ const ON_PARTITIONS: &str = "consume|topic trim|partition move|partition elect|t
 const ON_TOPICS: &str = "topic list|topic describe|topic create|topic delete|topic undelete|topic add-partitions|produce|\
                          partition list|bench produce|bench consume|group delete-offsets|share seek";
 
-/// The first habit that fits applies.
+/// The first foreign option that fits applies.
 #[rustfmt::skip]
-pub(super) const HABITS: &[Habit] = &[
+pub(super) const FOREIGN_OPTIONS: &[ForeignOption] = &[
     // Topics
     on(ON_TOPICS, "-t --topic", Value("{}")),
     on(ON_PARTITIONS, "-t --topic", Value("{}")),
@@ -113,7 +113,7 @@ pub(super) const HABITS: &[Habit] = &[
     on("topic list", "-r --regex --exclude-internal", Flag("")),
     on("topic describe", "-a --print-all -c --print-configs --print-partitions -s --print-summary", Flag("")),
     on("topic describe", "-p", Advice("it takes a profile; the partitions are always shown")).when(is_missing),
-    on("topic describe", "--under-replicated-partitions --unavailable-partitions --under-min-isr-partitions", Advice("use ottla partition list --ailing")),
+    on("topic describe", "--under-replicated-partitions --unavailable-partitions --under-min-isr-partitions", Advice("use ottla partition list --unhealthy")),
     on("topic describe", "-Q", Advice("use ottla consume TOPIC:PARTITION --from @MILLISECONDS -n 1 -f '%o\\n'")),
     on("topic describe|topic delete", "-r --regex", Advice("pass the names that ottla topic list PATTERN -o name prints")),
     on("topic add-partitions", "--partitions", Value("--to={}")),

@@ -5,10 +5,10 @@ use std::ffi::OsString;
 
 use clap::{Arg, Command};
 
-use super::table::{HABITS, Habit, Meaning, VERBS};
+use super::table::{FOREIGN_OPTIONS, ForeignOption, Meaning, VERBS};
 use super::{as_text, is_option, positions, routes};
 
-/// Rewrites the `arguments` that follow a noun, whose parser is `noun`. Returns them unchanged if no habit applies.
+/// Rewrites the `arguments` that follow a noun, whose parser is `noun`. Returns them unchanged if no foreign option applies.
 ///
 /// # Errors
 /// An option has no exact counterpart. The message names our spelling.
@@ -24,7 +24,7 @@ pub(crate) fn respell_options(noun: &Command, arguments: &[OsString]) -> Result<
     let name = verb.map_or_else(|| noun.get_name().to_owned(), |verb| format!("{} {verb}", noun.get_name()));
     let given = &words[usize::from(verb.is_some())..];
     let rest = given.iter().map(|word| (*word).to_owned()).collect();
-    let mut line = Line { parser: &parser, name: &name, rest, parts: Parts::default(), has_habit: false };
+    let mut line = Line { parser: &parser, name: &name, rest, parts: Parts::default(), has_foreign_option: false };
     while let Some(word) = line.rest.pop_front() {
         line.read(word)?;
     }
@@ -33,7 +33,7 @@ pub(crate) fn respell_options(noun: &Command, arguments: &[OsString]) -> Result<
     if name == "config unset" && !keys.is_empty() && names.len() + operands.len() != 1 {
         return Err("name exactly one resource: use ottla config unset topic:NAME KEY".to_owned());
     }
-    let words = if line.has_habit {
+    let words = if line.has_foreign_option {
         line.parts.assemble()?
     } else {
         given.iter().map(|word| (*word).to_owned()).collect()
@@ -53,14 +53,14 @@ struct Line<'a> {
     name: &'a str,
     rest: VecDeque<String>,
     parts: Parts,
-    has_habit: bool,
+    has_foreign_option: bool,
 }
 
 #[derive(Default)]
 struct Parts {
     /// Our own options as they were written, and unknown ones for the parser to reject.
     options: Vec<String>,
-    /// The options that habits stand for.
+    /// The options that foreign options stand for.
     added: Vec<String>,
     /// The flags not to add: those that are given or cancelled.
     omitted: Vec<String>,
@@ -84,13 +84,13 @@ impl Line<'_> {
         let (option, attached) = split(&word);
         let own = self.parser.get_arguments().find(|arg| is_named(arg, option));
         let value = attached.or(self.rest.front().map(String::as_str)).unwrap_or_default();
-        let applies = |habit: &&Habit| {
-            habit.spellings.split(' ').any(|spelling| spelling == option)
-                && habit.commands.split('|').any(|name| name == self.name || (name == "*" && self.connects()))
-                && habit.condition.map_or(own.is_none(), |holds| holds(value))
+        let applies = |foreign: &&ForeignOption| {
+            foreign.spellings.split(' ').any(|spelling| spelling == option)
+                && foreign.commands.split('|').any(|name| name == self.name || (name == "*" && self.connects()))
+                && foreign.condition.map_or(own.is_none(), |holds| holds(value))
         };
         let selector = || (own.is_none() && routes::selects(option, self.name)).then_some(Meaning::Flag(""));
-        match (HABITS.iter().find(applies).map(|habit| habit.meaning).or_else(selector), own) {
+        match (FOREIGN_OPTIONS.iter().find(applies).map(|foreign| foreign.meaning).or_else(selector), own) {
             (Some(meaning), _) => return self.translate(meaning, option, attached),
             (None, Some(own)) => self.keep(own, &word),
             (None, None) => self.parts.options.push(word),
@@ -127,7 +127,7 @@ impl Line<'_> {
     }
 
     fn translate(&mut self, meaning: Meaning, option: &str, attached: Option<&str>) -> Result<(), String> {
-        self.has_habit = true;
+        self.has_foreign_option = true;
         let value = match meaning {
             Meaning::Advice(advice) => return Err(format!("{option} in ottla {}: {advice}", self.name)),
             Meaning::Flag(_) | Meaning::Without(_) => {

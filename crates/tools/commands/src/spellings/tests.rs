@@ -4,7 +4,7 @@ use clap::Command;
 
 use super::options::is_named;
 use super::routes::ROUTES;
-use super::table::{HABITS, Meaning};
+use super::table::{FOREIGN_OPTIONS, Meaning};
 use super::{respell_command, respell_options};
 
 /// Returns the respelled command line, which our parser must accept.
@@ -111,7 +111,7 @@ fn our_own_command_lines_are_unchanged() {
 }
 
 #[test]
-fn habits_without_an_exact_counterpart_name_our_spelling() {
+fn foreign_options_without_an_exact_counterpart_name_our_spelling() {
     for (line, expected) in [
         ("topic list --config a=sesame", "use -X KEY=VALUE"),
         ("user create alice -p sesame", "read from stdin"),
@@ -153,12 +153,12 @@ fn tables_name_only_commands_and_options_that_exist() {
         assert!(parser(&words.join(" ")).is_some(), "{ours}");
         assert!(!options.is_empty() || parser(start).is_none(), "{start} is a command of ours");
     }
-    for habit in HABITS {
+    for foreign in FOREIGN_OPTIONS {
         // The `ottla` crate defines `acl check`.
-        for name in habit.commands.split('|').filter(|name| *name != "acl check") {
+        for name in foreign.commands.split('|').filter(|name| *name != "acl check") {
             let parser = parser(if name == "*" { "topic list" } else { name });
             let parser = parser.unwrap_or_else(|| panic!("no command {name}"));
-            let (Meaning::Flag(ours) | Meaning::Value(ours) | Meaning::List(ours)) = habit.meaning else {
+            let (Meaning::Flag(ours) | Meaning::Value(ours) | Meaning::List(ours)) = foreign.meaning else {
                 continue;
             };
             let option = if ours.starts_with("-X") { "-X" } else { ours.split('=').next().unwrap() };
