@@ -99,8 +99,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "http-listeners",
             "admin",
             "membership",
-"log-maintenance",
-"self-balancing",
+            "log-maintenance",
+            "self-balancing",
             "discovery",
             "groups",
             "monitoring",
@@ -230,7 +230,8 @@ fn layers_do_not_reach_upwards_even_indirectly() {
 #[test]
 fn client_tools_do_not_depend_on_the_engine_even_indirectly() {
     const TOOLS: &[&str] = &["config", "transport", "client", "health", "commands", "kafka-tools", "console"];
-    const ENGINE: &[&str] = &["storage", "coordinator", "remote-store", "network", "replication", "controller"];
+    const ENGINE: &[&str] =
+        &["storage", "coordinator", "remote-store", "network", "replication", "controller"];
     let crates = crates();
     let dependencies = |name: &str, section: &str| -> Vec<String> {
         let names = manifests::dependencies(&crates[name], section).into_iter();

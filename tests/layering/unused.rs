@@ -9,7 +9,8 @@ use regex::Regex;
 use super::{crates, manifests, visit};
 
 /// Other programs use the items of these crates, or the compiler does.
-const PUBLIC_CRATES: &[&str] = &["client", "model", "protocol", "protocol-derive", "base2histogram", "display-more"];
+const PUBLIC_CRATES: &[&str] =
+    &["client", "model", "protocol", "protocol-derive", "base2histogram", "display-more"];
 
 fn source(dir: &Path) -> String {
     let mut all = String::new();
@@ -24,7 +25,9 @@ fn every_public_item_is_used() {
     for word in all.split(|c: char| !c.is_ascii_alphanumeric() && c != '_') {
         *counts.entry(word).or_default() += 1;
     }
-    let item = Regex::new(r"^pub (?:const |async )*(?:fn|struct|enum|const|static|trait|type) ([A-Za-z0-9_]+)").unwrap();
+    let item =
+        Regex::new(r"^pub (?:const |async )*(?:fn|struct|enum|const|static|trait|type) ([A-Za-z0-9_]+)")
+            .unwrap();
     let mut unused = Vec::new();
     for (name, dir) in crates().iter().filter(|(name, _)| !PUBLIC_CRATES.contains(&name.as_str())) {
         let text = source(dir);

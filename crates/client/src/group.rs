@@ -331,7 +331,9 @@ impl GroupConsumer {
             return Ok(());
         }
         let member = joined.membership.as_committer();
-        for (_, committed) in groups::commit_all(&self.cluster, &self.options.group, &member, &to_commit).await? {
+        for (_, committed) in
+            groups::commit_all(&self.cluster, &self.options.group, &member, &to_commit).await?
+        {
             committed?;
         }
         joined.committed.clone_from(&joined.done);

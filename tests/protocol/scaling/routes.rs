@@ -54,7 +54,8 @@ pub(super) fn registry() -> Vec<String> {
 }
 
 pub(super) fn status() -> Vec<String> {
-    let (path, text) = (Regex::new(r#""(/[a-z_/-]*)""#).unwrap(), source("broker/http-listeners/src/status/routes.rs"));
+    let (path, text) =
+        (Regex::new(r#""(/[a-z_/-]*)""#).unwrap(), source("broker/http-listeners/src/status/routes.rs"));
     let paths: BTreeSet<String> = path.captures_iter(&text).map(|found| found[1].to_owned()).collect();
     paths.into_iter().collect()
 }

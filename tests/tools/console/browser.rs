@@ -80,7 +80,7 @@ fn a_message_is_written_in_one_page_and_seen_live_in_another() {
     browser.type_into("#key", "first");
     browser.type_into("#value", SCRIPT);
     browser.run("document.querySelector('form button.main').click()");
-    browser.wait_for("document.querySelector('#said').textContent.includes('at offset 0')");
+    browser.wait_for("document.querySelector('#feedback').textContent.includes('at offset 0')");
 
     browser.run(
         "[...document.querySelectorAll('.tabs a')].find((tab) => tab.textContent === 'Messages').click()",

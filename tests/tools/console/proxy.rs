@@ -98,7 +98,7 @@ fn users_log_in_read_and_write_through_a_tls_proxy() {
     browser.wait_for("document.querySelector('#value')");
     browser.type_into("#value", "second");
     browser.run("document.querySelector('form button.main').click()");
-    browser.wait_for("document.querySelector('#said').textContent.includes('at offset 1')");
+    browser.wait_for("document.querySelector('#feedback').textContent.includes('at offset 1')");
 }
 
 /// Without TLS, browsers send only the origin and not whether the request is same-site.

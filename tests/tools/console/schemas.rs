@@ -194,7 +194,7 @@ fn pages_render_decoded_records_and_diffs_as_text() {
         assert_eq!(browser.run("document.querySelectorAll('main script').length"), 0, "{page}");
     }
     browser.run("document.querySelector('[name=level]').value = 'FULL'; document.querySelector('button.main').click()");
-    browser.wait_for("document.querySelector('.said').textContent.includes('now FULL')");
+    browser.wait_for("document.querySelector('.feedback').textContent.includes('now FULL')");
     assert_eq!(console.get("/schemas/orders-value")["compatibility"], "FULL");
     assert_eq!(browser.console_errors(), Vec::<String>::new());
 }

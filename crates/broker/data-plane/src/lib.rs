@@ -11,8 +11,8 @@ mod replica_fetchers;
 use std::sync::Arc;
 
 use config::keys;
-use futures_util::future::BoxFuture;
 use findings::{Finding, checks};
+use futures_util::future::BoxFuture;
 use metadata::{MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
 use network::buffer::BufferPool;
@@ -21,9 +21,9 @@ use node::Node;
 use node::api::Api;
 use node::clock;
 use node::context::ServiceContext;
+use node::schema_validation::SchemaValidator;
 use node::service::{Service, Tick};
 use platform::allocator::release_free_memory;
-use node::schema_validation::SchemaValidator;
 use supervisor::Task;
 use transactions::Transactions;
 
@@ -55,9 +55,13 @@ pub struct Records {
 
 impl Records {
     #[must_use]
-    pub fn new(node: &Arc<Node>, transactions: &Arc<Transactions>, validator: Arc<dyn SchemaValidator>) -> Arc<Self> {
-        let slots = node.config.get_int(keys::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
-        let sessions = FetchSessionCache::new(usize::try_from(slots).unwrap_or(0), node.connections.budget());
+    pub fn new(
+        node: &Arc<Node>,
+        transactions: &Arc<Transactions>,
+        validator: Arc<dyn SchemaValidator>,
+    ) -> Arc<Self> {
+        let slots = node.config.get_size(keys::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
+        let sessions = FetchSessionCache::new(slots, node.connections.budget());
         Arc::new(Self {
             node: Arc::clone(node),
             transactions: Arc::clone(transactions),

@@ -225,7 +225,7 @@ impl GroupCoordinator {
     }
 
     fn follow(&self, topic: &TopicImage) {
-        let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+        let count = topic.partition_count();
         self.partition_count.store(count, Ordering::Relaxed);
         let within = Cluster::clone(&self.cluster.load());
         let shard = |_| {

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use coordinator::group::GroupSnapshot;
 use chart_history::{FINE_STEP_MS, GroupLag, LAG_STEP_MS, LagRecorder, LagReport};
+use coordinator::group::GroupSnapshot;
 use metadata::MetadataImage;
 use network::file_work;
 use node::slot_timer::SlotTimer;

@@ -13,9 +13,16 @@ impl LocalGroups for Groups {
         self.coordinator.partition_for(group_id)
     }
 
-    fn describe<'a>(&'a self, group_id: &'a str, timeout_ms: u64) -> BoxFuture<'a, Result<DescribedGroup, ErrorCode>> {
+    fn describe<'a>(
+        &'a self,
+        group_id: &'a str,
+        timeout_ms: u64,
+    ) -> BoxFuture<'a, Result<DescribedGroup, ErrorCode>> {
         Box::pin(async move {
-            let request = GroupRequest::DescribeGroup { group_id: group_id.to_owned().into(), reports_unknown_group: false };
+            let request = GroupRequest::DescribeGroup {
+                group_id: group_id.to_owned().into(),
+                reports_unknown_group: false,
+            };
             match self.coordinator.submit(group_id, request).outcome(timeout_ms).await? {
                 GroupResponse::DescribeGroup(group) => Ok(group),
                 other => Err(replies::unexpected(&other)),

@@ -14,9 +14,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use connection_auth::{HttpAuthenticator, ListenerSecurity};
 use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, HttpEndpoint, Listener, TlsConfig};
+use connection_auth::{HttpAuthenticator, ListenerSecurity};
 use network::limits::Share;
 use network::listener::accept_loop;
 use node::Node;

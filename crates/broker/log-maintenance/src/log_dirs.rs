@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use membership::Lifecycle;
 use controller::DirectoryAssignment;
+use membership::Lifecycle;
 use model::{ApiError, ErrorCode, TopicPartition, Uuid};
 use network::file_work;
 use node::controller_channel::REQUEST_TIMEOUT;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use membership::Membership;
 use config::keys;
 use futures_util::future::BoxFuture;
+use membership::Membership;
 use metadata::MetadataImage;
 use metric_catalog::Collector;
 use network::file_work;

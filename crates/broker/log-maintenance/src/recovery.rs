@@ -16,7 +16,7 @@ pub(crate) fn recover_in_background(node: &Node) {
     if log_manager.dirs().iter().all(|dir| dir.is_offline() || dir.was_clean()) {
         return;
     }
-    let threads = usize::try_from(config.get_int(keys::NUM_RECOVERY_THREADS_PER_DATA_DIR)).unwrap_or(1);
+    let threads = config.get_size(keys::NUM_RECOVERY_THREADS_PER_DATA_DIR);
     let (replicas, log_manager) = (Arc::clone(replicas), Arc::clone(log_manager));
     let recover = move || {
         let known = |id: &model::TopicPartition| known_log(&replicas, id);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use config::{Config, keys};
 use controller::{Controller, SnapshotFetch, SnapshotId};
-use model::{clamp, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
 use network::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
 use node::peers::Peers;
 use protocol::Records;

@@ -5,9 +5,10 @@ use std::fmt::Write as _;
 
 use metric_catalog::families::{escaped, number};
 use model::Uuid;
-use node::Node;
 use pushed_metrics::{Attribute, Client};
 use timebase::Monotonic;
+
+use crate::Monitoring;
 
 /// Info metric: always 1, with the client's details as labels.
 const INFO: &str = "ottla_telemetry_client_info";
@@ -17,9 +18,9 @@ const LOST: &str = "ottla_telemetry_lost_total";
 type Samples = BTreeMap<String, f64>;
 
 /// Renders every client's latest metrics as Prometheus text.
-pub fn clients(node: Option<&Node>, now: Monotonic) -> String {
-    let Some(node) = node else { return String::new() };
-    let (clients, lost) = node.live.telemetry.clients(now);
+pub fn clients(monitoring: Option<&Monitoring>, now: Monotonic) -> String {
+    let Some(monitoring) = monitoring else { return String::new() };
+    let (clients, lost) = monitoring.telemetry.clients(now);
     let mut text = encode(&clients);
     let _ = write!(
         text,

@@ -59,7 +59,7 @@ async fn write(writer: &TopicWriter, node_id: BrokerId, records: &[Record], time
     };
     // If the topic has been given more partitions, spread the brokers over them.
     let index = |topic: &TopicImage| {
-        let count = i32::try_from(topic.partitions.len()).unwrap_or(1).max(1);
+        let count = topic.partition_count().max(1);
         node_id.0.rem_euclid(count)
     };
     let mut left = records.iter().peekable();

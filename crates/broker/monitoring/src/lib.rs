@@ -5,6 +5,7 @@
 //! calls the collector of each service.
 
 mod audit_log;
+mod client_telemetry;
 mod clients;
 mod cruise_control;
 mod handlers;
@@ -14,8 +15,9 @@ mod scrape;
 
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
 use findings::Finding;
+use futures_util::future::BoxFuture;
+use metadata::{ConfigResourceKind, MetadataDelta, MetadataImage};
 use node::Node;
 use node::api::Api;
 use node::service::ServiceRegistry;
@@ -23,6 +25,7 @@ use node::service::{Service, Tasks, Tick};
 use supervisor::spawn_restarting;
 
 use audit_log::AuditLog;
+pub use client_telemetry::ClientTelemetry;
 pub use clients::clients;
 pub use panics::panic_findings;
 pub use sampler::Sampler;
@@ -32,23 +35,40 @@ pub use scrape::Scraper;
 pub struct Monitoring {
     pub node: Arc<Node>,
     pub history: Arc<Sampler>,
+    pub telemetry: Arc<ClientTelemetry>,
     services: Arc<ServiceRegistry>,
 }
 
 impl Monitoring {
     #[must_use]
     pub fn new(node: &Arc<Node>, services: &Arc<ServiceRegistry>) -> Arc<Self> {
-        Arc::new(Self { node: Arc::clone(node), history: Sampler::new(), services: Arc::clone(services) })
+        Arc::new(Self {
+            node: Arc::clone(node),
+            history: Sampler::new(),
+            telemetry: Arc::new(ClientTelemetry::new(&node.config)),
+            services: Arc::clone(services),
+        })
     }
 }
 
 impl Service for Monitoring {
     fn apis(self: Arc<Self>) -> Vec<Api> {
-        handlers::apis()
+        handlers::apis(&self.telemetry)
     }
 
     fn runs_on_controllers(&self) -> bool {
         true
+    }
+
+    fn load(&self, image: &Arc<MetadataImage>) {
+        self.telemetry.update(image);
+    }
+
+    fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        // Once per delta: an update rebuilds every subscription.
+        if delta.configs_changed.iter().any(|resource| resource.kind == ConfigResourceKind::ClientMetrics) {
+            self.telemetry.update(image);
+        }
     }
 
     fn run(self: Arc<Self>, tasks: &Tasks) {

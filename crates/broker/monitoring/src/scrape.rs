@@ -76,8 +76,9 @@ impl Scraper {
         let mut families = Families::new(dialect);
         families.set(catalog::BUILD_INFO, &[env!("CARGO_PKG_VERSION")], 1);
         families.set(catalog::BROKER_STATE, &[], state(monitoring.map(|it| &*it.node)));
-        if let Some(Monitoring { node, services, .. }) = monitoring {
+        if let Some(Monitoring { node, services, telemetry, .. }) = monitoring {
             requests::collect(node, &mut memory, now.monotonic, &mut families);
+            families.set(catalog::TELEMETRY_CLIENTS, &[], telemetry.client_count(now.monotonic));
             resources::collect(node, &mut families);
             quotas::collect(node, &mut families);
             topics::collect(node, &mut memory, now.monotonic, &mut families);

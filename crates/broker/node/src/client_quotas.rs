@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
-use model::clamp;
 use arc_swap::ArcSwap;
 use config::{Config, keys};
 use controller::{CLIENT_ID, USER};
 use metadata::MetadataImage;
+use model::clamp;
 use parking_lot::Mutex;
 use security::quota::{Limits, Meters, Samples, TokenBucket, Windows};
 use timebase::Monotonic;

@@ -10,8 +10,8 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::clamp;
 use bytes::Bytes;
+use model::clamp;
 use network::api_id::ApiId;
 use network::connection::Reply;
 use network::counters::requests::RequestStamp;

@@ -5,7 +5,7 @@
 //! already has it.
 
 use config::keys::{self, topic};
-use config::{Config, DynamicBrokerConfigs, TopicConfig};
+use config::{Config, TopicConfig};
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode};
 use storage::log::{CleanupPolicy, LogConfig};
@@ -184,7 +184,7 @@ pub fn check_growth(image: &MetadataImage, name: &str) -> Result<(), ApiError> {
 
 #[cfg(test)]
 mod tests {
-    use config::topic_log_config;
+    use config::{DynamicBrokerConfigs, topic_log_config};
     use metadata::MetadataRecord;
     use model::Offset;
     use protocol::records::metadata::config_record::ConfigRecord;

@@ -2,7 +2,8 @@
 //!
 //! A feature is a [`Service`](service::Service). It owns its state, declares the [APIs](api) that it serves,
 //! and reaches everything else through the [`Node`]: configuration, metadata image, replicas, the channel to
-//! the controller, authorization and quotas. This crate knows none of the features.
+//! the controller, authorization and quotas. This crate depends on none of the features. It has only what several of
+//! them share, such as the rules of the [internal topics](internal_topics).
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
 
@@ -10,7 +11,6 @@ pub mod api;
 pub mod authorization;
 pub mod caller;
 pub mod client_quotas;
-pub mod client_telemetry;
 pub mod clock;
 pub mod connection_limits;
 pub mod context;

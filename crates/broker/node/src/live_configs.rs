@@ -17,7 +17,6 @@ use tokio::sync::Notify;
 
 use crate::authorization::audit::AuditTrail;
 use crate::client_quotas::ClientQuotas;
-use crate::client_telemetry::ClientTelemetry;
 use crate::delegation_tokens::DelegationTokens;
 use crate::internal_topics;
 use crate::peers::Peers;
@@ -45,7 +44,6 @@ pub struct LiveConfigs {
     /// `None` if `ottla.audit` is off.
     pub audit: Option<Arc<AuditTrail>>,
     pub client_quotas: ClientQuotas,
-    pub telemetry: ClientTelemetry,
 }
 
 impl LiveConfigs {
@@ -56,7 +54,6 @@ impl LiveConfigs {
         let image = ArcSwap::from_pointee(MetadataImage::default());
         let (client_quotas, listeners_changed) = (ClientQuotas::new(&config), Notify::new());
         let listener_tls = Mutex::default();
-        let telemetry = ClientTelemetry::new(&config);
         Self {
             config,
             applied_image: ArcSwap::new(image.load_full()),
@@ -69,7 +66,6 @@ impl LiveConfigs {
             delegation_tokens,
             audit,
             client_quotas,
-            telemetry,
         }
     }
 

@@ -11,5 +11,9 @@ pub trait LocalGroups: Debug + Send + Sync {
     fn partition_for(&self, group_id: &str) -> i32;
 
     /// Describes a classic group that this broker coordinates. An unknown group is not an error.
-    fn describe<'a>(&'a self, group_id: &'a str, timeout_ms: u64) -> BoxFuture<'a, Result<DescribedGroup, ErrorCode>>;
+    fn describe<'a>(
+        &'a self,
+        group_id: &'a str,
+        timeout_ms: u64,
+    ) -> BoxFuture<'a, Result<DescribedGroup, ErrorCode>>;
 }

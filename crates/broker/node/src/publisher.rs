@@ -81,7 +81,6 @@ impl BrokerPublisher {
             self.remove_deleted_later(self.delete_delay);
         }
         self.live.client_quotas.update(image);
-        self.live.telemetry.update(image);
         self.update_connection_limits(image);
         self.update_cordons(image);
         self.warn_of_overridden_min_isr(image);
@@ -122,10 +121,6 @@ impl BrokerPublisher {
                 }
                 _ => {}
             }
-        }
-        // Once per delta: an update rebuilds every subscription.
-        if has_changed(ConfigResourceKind::ClientMetrics) {
-            self.live.telemetry.update(image);
         }
     }
 

@@ -16,7 +16,8 @@ use crate::context::Resources;
 /// The schema validation of one broker.
 pub trait SchemaValidator: Debug + Send + Sync {
     /// Returns the observer for the pass over one batch of `topic`.
-    fn screen<'a>(self: Arc<Self>, topic: &'a Topic, settings: SchemaValidation) -> Box<dyn BatchScreen + 'a>;
+    fn screen<'a>(self: Arc<Self>, topic: &'a Topic, settings: SchemaValidation)
+    -> Box<dyn BatchScreen + 'a>;
 
     /// Drops the counters of deleted topics. Call this periodically.
     fn forget_deleted_topics(&self);
@@ -45,7 +46,11 @@ impl RecordObserver for Box<dyn BatchScreen + '_> {
 pub trait Suspect: Send {
     /// Judges the batch. The future yields before it does any work, and must then be continued in the compute pool.
     /// Audit mode has no errors.
-    fn inspect<'a>(self: Box<Self>, resources: &'a Arc<Resources>, catch_up: &'a mut CatchUp) -> BoxFuture<'a, Result<(), Rejection>>;
+    fn inspect<'a>(
+        self: Box<Self>,
+        resources: &'a Arc<Resources>,
+        catch_up: &'a mut CatchUp,
+    ) -> BoxFuture<'a, Result<(), Rejection>>;
 }
 
 /// Why a batch must not be appended.

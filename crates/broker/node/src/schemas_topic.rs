@@ -63,8 +63,7 @@ pub fn check_settings(config: &Config, image: &MetadataImage, after: &ConfigImag
     if image.topic(SCHEMAS).is_none() || !protects(after) {
         return Ok(());
     }
-    let (dynamic, none) =
-        (image.dynamic_broker_configs(BrokerId(config.node_id())), ConfigImage::default());
+    let (dynamic, none) = (image.dynamic_broker_configs(BrokerId(config.node_id())), ConfigImage::default());
     let before = image.configs(&ConfigResource::topic(SCHEMAS)).unwrap_or(&none);
     let [before, after] = [before, after]
         .map(|overrides| TopicConfig::new(config, &dynamic, overrides).list(topic::CLEANUP_POLICY));

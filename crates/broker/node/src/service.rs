@@ -4,8 +4,8 @@ use std::fmt;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use findings::Finding;
+use futures_util::future::BoxFuture;
 use metadata::{MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
 use tokio::runtime::Handle;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use controller::NewTopic;
 use metadata::{MetadataImage, TopicImage};
-use model::{clamp, ApiError, BrokerId, ErrorCode, Offset, Uuid};
+use model::{ApiError, BrokerId, ErrorCode, Offset, Uuid, clamp};
 use network::peer::PeerPool;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{Records, UnknownTags};

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metadata::TopicImage;
-use model::{clamp, ApiError, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{ApiError, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
 use node::Node;
 use node::log_tail::{Position, Tail};
 use node::topics::SCHEMAS;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use node::local_groups::LocalGroups;
 use model::ErrorCode;
 use network::peer::PeerPool;
 use node::Node;
+use node::local_groups::LocalGroups;
 use node::topics::CONSUMER_OFFSETS;
 use protocol::messages::describe_groups::DescribeGroupsRequest;
 

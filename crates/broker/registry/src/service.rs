@@ -9,14 +9,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
-use node::local_groups::LocalGroups;
 use findings::Finding;
+use futures_util::future::BoxFuture;
 use metadata::{MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
 use model::Offset;
 use node::api::Api;
 use node::http::Endpoint;
+use node::local_groups::LocalGroups;
 use node::service::{Service, Tasks, Tick};
 use node::topics::SCHEMAS;
 use node::{Node, shards};

@@ -18,16 +18,16 @@ mod statistics;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use metric_catalog::families::Families;
+use model::record::Record;
 use network::compute::{JobOptions, Lane};
 use node::Node;
 use node::context::Resources;
+use node::schema_validation::{BatchScreen, CatchUp, Rejection, SchemaValidator, Suspect};
 use replication::Topic;
 use storage::log::SchemaValidation;
 use storage::validate::RecordObserver;
-use futures_util::future::BoxFuture;
-use model::record::Record;
-use node::schema_validation::{BatchScreen, CatchUp, Rejection, SchemaValidator, Suspect};
 use supervisor::Task;
 use tokio::sync::Semaphore;
 
@@ -123,7 +123,11 @@ impl Validator {
 }
 
 impl SchemaValidator for Validator {
-    fn screen<'a>(self: Arc<Self>, topic: &'a Topic, settings: SchemaValidation) -> Box<dyn BatchScreen + 'a> {
+    fn screen<'a>(
+        self: Arc<Self>,
+        topic: &'a Topic,
+        settings: SchemaValidation,
+    ) -> Box<dyn BatchScreen + 'a> {
         let batch = Screen::new(topic, settings, self.registry.snapshot().as_ref());
         Box::new(Validating { validator: self, batch })
     }
@@ -163,7 +167,11 @@ impl BatchScreen for Validating<Screen<'_>> {
 }
 
 impl Suspect for Validating<SuspectBatch> {
-    fn inspect<'a>(self: Box<Self>, resources: &'a Arc<Resources>, catch_up: &'a mut CatchUp) -> BoxFuture<'a, Result<(), Rejection>> {
+    fn inspect<'a>(
+        self: Box<Self>,
+        resources: &'a Arc<Resources>,
+        catch_up: &'a mut CatchUp,
+    ) -> BoxFuture<'a, Result<(), Rejection>> {
         let Self { validator, batch } = *self;
         Box::pin(async move { validator.inspect(batch, resources, catch_up).await })
     }

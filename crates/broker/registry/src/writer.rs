@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use config::keys::topic::OTTLA_IMPORT_SOURCE_TOPIC_ID;
-use node::local_groups::LocalGroups;
 use metadata::ConfigResource;
-use model::{clamp, BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
 use network::file_work;
+use node::local_groups::LocalGroups;
 use node::topics::SCHEMAS;
 use node::{Node, clock};
 use parking_lot::Mutex;

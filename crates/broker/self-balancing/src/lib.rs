@@ -23,10 +23,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use membership::Membership;
-use membership::disk_usage::{DiskUsage, Sizes};
 use bytes::Bytes;
 use config::{CONTROLLER, Value, broker_value, keys};
+use membership::Membership;
+use membership::disk_usage::{DiskUsage, Sizes};
 use metadata::{ConfigResourceKind, MetadataDelta, MetadataImage, PartitionImage};
 use metric_catalog::Collector;
 use model::BrokerId;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use membership::disk_usage::Sizes;
 use balancer::{Obstacle, Options, Reason};
 use controller::PlannedMove;
+use membership::disk_usage::Sizes;
 use metadata::{MetadataImage, MoveReason};
 use model::{BrokerId, Uuid};
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use membership::disk_usage::Sizes;
 use balancer::BrokerState;
 use controller::{PlannedMove, Voter};
+use membership::disk_usage::Sizes;
 use metadata::{MetadataImage, MoveTerms, NodeState};
 use model::{BrokerId, Uuid};
 use protocol::balancing::{BalancingResponse, LISTED_MOVES_MAX, Move, NodeProgress, state};

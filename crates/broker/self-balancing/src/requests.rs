@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use membership::disk_usage::REPORT_TAG;
 use controller::{NodeChange, requested_throttle};
 use futures_util::future::join_all;
+use membership::disk_usage::REPORT_TAG;
 use model::{ApiError, BrokerId, ErrorCode};
 use network::file_work;
 use network::peer::{ExpectedNode, NODE_SOFTWARE_NAME, PeerClient, PeerOptions};

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use membership::disk_usage::Sizes;
 use balancer::BrokerState;
 use controller::without_leaving_additions;
+use membership::disk_usage::Sizes;
 use metadata::MetadataImage;
 use model::{BrokerEpoch, BrokerId};
 use timebase::Monotonic;

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
-use membership::disk_usage::Sizes;
 use balancer::BrokerState::{self, Active, Decommissioning, Down, Gone};
+use membership::disk_usage::Sizes;
 use metadata::{MetadataImage, MetadataRecord, MoveReason, MoveTerms, NodeState, node_state_record};
 use model::{BrokerId, Millis, Offset, Uuid};
 use protocol::balancing::state;

@@ -5,12 +5,13 @@ mod manual;
 
 use std::sync::Arc;
 
-use request_gate::changes::{self, Routed};
-use request_gate::gate;
+use monitoring::ClientTelemetry;
 use network::connection::Reply;
 use node::api::{Api, ApiId, ApiSpec};
 use node::context::RequestContext;
 use protocol::Decoder;
+use request_gate::changes::{self, Routed};
+use request_gate::gate;
 
 use crate::handlers::{self, ServedApis};
 
@@ -26,8 +27,8 @@ impl ApiTable {
     ///
     /// # Panics
     /// Two services declare the same API for the same kind of listener.
-    pub(crate) fn new(mut apis: Vec<Api>) -> Self {
-        let served = Arc::new(ServedApis::default());
+    pub(crate) fn new(mut apis: Vec<Api>, telemetry: &Arc<ClientTelemetry>) -> Self {
+        let served = ServedApis::new(telemetry);
         apis.extend(handlers::apis(&served));
         served.set(&apis);
         let mut indexes = Vec::new();

@@ -30,7 +30,7 @@ impl Broker {
         let apis = services.all.iter().flat_map(|service| Arc::clone(service).apis());
         let console = Arc::default();
         let apis = apis.chain([Diagnostics::api(&node, &services, &console)]);
-        let apis = Arc::new(ApiTable::new(apis.collect()));
+        let apis = Arc::new(ApiTable::new(apis.collect(), &services.monitoring.telemetry));
         Arc::new(Self { tickets: Tickets::new(&node), node, services, apis, console })
     }
 

@@ -17,6 +17,8 @@ use axum::{Extension, Router};
 use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, Listener, SaslConfig, TlsConfig, keys};
 use console::{AccessControl, Arrival, Console, Options, PeerAddress};
+use http_listeners::accept::{Service, accept_loop};
+use http_listeners::bind::{BoundListener, HttpBindError, listen};
 use network::peer::PeerSecurity;
 use network::tls::{ClientTls, ServerTls};
 use node::clock;
@@ -26,8 +28,6 @@ use security::Mechanism;
 use storage::fs::serving::run_blocking;
 use supervisor::Task;
 use tokio::net::TcpListener;
-use http_listeners::accept::{Service, accept_loop};
-use http_listeners::bind::{BoundListener, HttpBindError, listen};
 
 use crate::broker::Broker;
 use access::BrokerAccess;

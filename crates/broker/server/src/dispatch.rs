@@ -14,9 +14,9 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
-use connection_auth::Identified;
 use bytes::Bytes;
 use config::keys;
+use connection_auth::Identified;
 use network::compute::{Lane, Tenant};
 use network::connection::{Reply, Service};
 use network::counters::requests::{RequestKind, RequestStamp};

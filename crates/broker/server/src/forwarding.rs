@@ -14,8 +14,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::clamp;
 use bytes::{BufMut as _, Bytes, BytesMut};
+use model::clamp;
 use network::connection::Reply;
 use network::response::Response;
 use node::api::Forwarding;

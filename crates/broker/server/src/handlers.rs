@@ -8,6 +8,7 @@ mod sasl_handshake;
 
 use std::sync::{Arc, OnceLock};
 
+use monitoring::ClientTelemetry;
 use node::api::{Api, ApiId, ApiSpec, Listeners};
 use node::context::ServiceContext;
 use protocol::ApiKey;
@@ -15,18 +16,26 @@ use protocol::ApiKey;
 type Context = ServiceContext<ServedApis>;
 
 /// Every API that the node serves, in the order of their keys. It is filled once all have been declared.
-#[derive(Debug, Default)]
-pub(crate) struct ServedApis(OnceLock<Vec<ApiSpec>>);
+#[derive(Debug)]
+pub(crate) struct ServedApis {
+    specs: OnceLock<Vec<ApiSpec>>,
+    /// Decides which clients are offered the telemetry APIs.
+    telemetry: Arc<ClientTelemetry>,
+}
 
 impl ServedApis {
+    pub(crate) fn new(telemetry: &Arc<ClientTelemetry>) -> Arc<Self> {
+        Arc::new(Self { specs: OnceLock::new(), telemetry: Arc::clone(telemetry) })
+    }
+
     pub(crate) fn set(&self, apis: &[Api]) {
         let mut specs: Vec<ApiSpec> = apis.iter().map(|api| api.spec.clone()).collect();
         specs.sort_by_key(|spec| spec.key.index());
-        assert!(self.0.set(specs).is_ok(), "the list is filled once");
+        assert!(self.specs.set(specs).is_ok(), "the list is filled once");
     }
 
     fn iter(&self) -> impl Iterator<Item = &ApiSpec> {
-        self.0.get().into_iter().flatten()
+        self.specs.get().into_iter().flatten()
     }
 
     fn is_forwarded(&self, key: ApiId) -> bool {

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use admin::Admin;
-use log_maintenance::LogMaintenance;
-use membership::Membership;
-use self_balancing::Balancing;
+use data_plane::Records;
 use discovery::Discovery;
 use groups::Groups;
+use log_maintenance::LogMaintenance;
+use membership::Membership;
 use monitoring::Monitoring;
 use node::Node;
 use node::service::{Service, ServiceRegistry};
-use data_plane::Records;
 use registry::{Registry, Validator};
+use self_balancing::Balancing;
 use share::Share;
 use tiering::Tiering;
 use transactions::Transactions;

@@ -31,11 +31,14 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::clamp;
-use connection_auth::Authenticator;
 use config::listeners::host_and_port;
 use config::{BROKER, Config, keys};
+use connection_auth::Authenticator;
 use controller::{Controller, ControllerError};
+use http_listeners::bind::{BoundListener, HttpBindError};
+use http_listeners::endpoints::EndpointListeners;
+use http_listeners::status::{HttpServer, load_access};
+use model::clamp;
 use node::descriptors::raise_limit;
 use node::service::Tasks;
 use storage::log_manager::LogManagerError;
@@ -43,9 +46,6 @@ use supervisor::Supervisor;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
-use http_listeners::bind::{BoundListener, HttpBindError};
-use http_listeners::endpoints::EndpointListeners;
-use http_listeners::status::{HttpServer, load_access};
 
 use crate::banner::ReadyInfo;
 use crate::console::ConsoleListener;

@@ -17,7 +17,7 @@ use config::keys::{self, topic};
 use controller::{NewTopic, accepts_replicas};
 use coordinator::share_partition::DeadLetter;
 use metadata::{ConfigResourceKind, MetadataImage, TopicImage};
-use model::{clamp, ApiError, Offset, TopicPartition};
+use model::{ApiError, Offset, TopicPartition, clamp};
 use node::clock;
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
@@ -188,5 +188,5 @@ impl DeadLetters {
 
 /// Returns the partition of the dead-letter topic that receives the letters of `source`.
 fn partition_for(source: &TopicPartition, queue: &TopicImage) -> i32 {
-    source.partition % i32::try_from(queue.partitions.len()).unwrap_or(i32::MAX).max(1)
+    source.partition % queue.partition_count().max(1)
 }

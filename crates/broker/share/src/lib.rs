@@ -8,8 +8,8 @@
 
 mod collector;
 mod dead_letters;
-mod health;
 mod handlers;
+mod health;
 mod positions;
 pub mod share_coordinator;
 mod share_group_states;
@@ -18,10 +18,10 @@ mod share_states;
 
 use std::sync::Arc;
 
+use findings::Finding;
 use futures_util::future::BoxFuture;
 use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
-use findings::Finding;
 use metadata::{MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
 use node::Node;

@@ -204,7 +204,7 @@ impl ShareCoordinator {
 }
 
 fn count(topic: &TopicImage) -> i32 {
-    i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)
+    topic.partition_count()
 }
 
 fn shard_config(config: &Config) -> ShareConfig {

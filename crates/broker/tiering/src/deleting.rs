@@ -178,7 +178,7 @@ pub(super) fn topic_exists(image: &MetadataImage, topic_id: Uuid) -> bool {
 /// Returns the leader of the `__remote_log_metadata` partition that describes `id`.
 pub(super) fn leader_of(image: &MetadataImage, id: &TopicIdPartition) -> Option<BrokerId> {
     let topic = image.topic(REMOTE_LOG_METADATA)?;
-    let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+    let count = topic.partition_count();
     topic.partition(id.metadata_partition(count))?.leader
 }
 

@@ -31,7 +31,7 @@ impl Tiering {
         let Some(store_id) = self.store.id() else { return };
         let image = node.image();
         let Some(topic) = image.topic(REMOTE_LOG_METADATA) else { return };
-        let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+        let count = topic.partition_count();
         let mut followed = tiered_partitions(node);
         followed.retain(|partition| partition.followed_leader().is_some());
         let index_of = |partition: &Partition| id_of(partition).metadata_partition(count);

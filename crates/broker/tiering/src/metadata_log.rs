@@ -273,7 +273,7 @@ fn needed_by(node: &Node, topic: &TopicImage) -> BTreeSet<i32> {
 }
 
 fn count_of(topic: &TopicImage) -> i32 {
-    i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)
+    topic.partition_count()
 }
 
 fn leader_of(topic: &TopicImage, index: i32) -> (Option<BrokerId>, LeaderEpoch) {

@@ -32,7 +32,7 @@ impl Tiering {
         let image = node.image();
         // If the metadata topic does not exist, nothing was ever copied.
         let Some(records) = image.topic(REMOTE_LOG_METADATA) else { return Ok(()) };
-        let count = i32::try_from(records.partitions.len()).unwrap_or(i32::MAX);
+        let count = records.partition_count();
         let partitions = (0..).zip(&topic.partitions);
         let ids: Vec<TopicIdPartition> =
             partitions.map(|(index, _)| TopicIdPartition::new(topic.id, topic.name.clone(), index)).collect();

@@ -207,7 +207,7 @@ impl TransactionCoordinator {
     }
 
     fn follow(&self, topic: &TopicImage) {
-        let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+        let count = topic.partition_count();
         self.partition_count.store(count, Ordering::Relaxed);
         let loaded = Arc::clone(&self.loaded);
         self.shard_loader.follow(

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use bytes::Bytes;
-use model::{clamp, ErrorCode, Uuid};
+use model::{ErrorCode, Uuid, clamp};
 use protocol::Records;
 use protocol::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{clamp, ErrorCode, ProducerEpoch, ProducerId};
+use model::{ErrorCode, ProducerEpoch, ProducerId, clamp};
 use parking_lot::Mutex;
 use protocol::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic};
 use protocol::messages::end_txn::EndTxnRequest;

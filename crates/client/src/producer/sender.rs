@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{clamp, BrokerId, ErrorCode};
+use model::{BrokerId, ErrorCode, clamp};
 use protocol::Records;
 use protocol::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,

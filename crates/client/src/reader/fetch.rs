@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{clamp, BrokerId, Uuid};
+use model::{BrokerId, Uuid, clamp};
 use protocol::Records;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use model::{clamp, ErrorCode, Uuid};
+use model::{ErrorCode, Uuid, clamp};
 use protocol::Str;
 use protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use tokio::sync::watch;

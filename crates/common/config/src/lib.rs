@@ -47,9 +47,9 @@ mod value;
 mod value_rules;
 mod voters;
 
-use std::time::Duration;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use config_resource::FeatureLevels;
 
@@ -355,7 +355,6 @@ impl Config {
             _ => invalid_default(key),
         }
     }
-
 
     #[must_use]
     pub fn get_str(&self, key: &Key<String>) -> String {

@@ -1,9 +1,9 @@
 //! A topic's effective configuration: its overrides, then the broker's layers, then the defaults.
 
+use config_resource::ConfigImage;
 use log_config::{
     CleanupPolicy, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig, TopicCompression,
 };
-use config_resource::ConfigImage;
 use model::batch::TimestampType;
 use model::compression::Compression;
 

@@ -72,7 +72,11 @@ impl MakeWriter<'_> for Recorded {
     }
 
     fn make_writer_for(&self, event: &Metadata<'_>) -> LineWriter {
-        LineWriter { output: self.0(), is_kept: is_kept(*event.level(), event.target()), renamed: targets::renamed(event.target()) }
+        LineWriter {
+            output: self.0(),
+            is_kept: is_kept(*event.level(), event.target()),
+            renamed: targets::renamed(event.target()),
+        }
     }
 }
 

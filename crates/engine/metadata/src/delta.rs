@@ -6,9 +6,9 @@ use std::sync::Arc;
 use model::BrokerId;
 
 use crate::image::MetadataImage;
-use config_resource::ConfigResource;
 use crate::image::node_state::holds_node_states;
 use crate::image::topic::TopicImage;
+use config_resource::ConfigResource;
 
 /// The difference between two images. A topic appears in only one of `topics_created`, `topics_changed` and
 /// `topics_deleted`, in its latest state.

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
-pub use config_resource::FeatureLevels;
 use crate::image::broker::FeatureRange;
 use crate::image::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, GROUP_VERSION, METADATA_VERSION, SHARE_VERSION, STREAMS_VERSION,
     TRANSACTION_VERSION,
 };
 use crate::metadata_version::MetadataVersion;
+pub use config_resource::FeatureLevels;
 
 /// The feature that lets the quorum's voters change (KIP-853). Its level is stored by the quorum, not in the
 /// image.

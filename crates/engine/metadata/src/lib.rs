@@ -11,13 +11,13 @@ mod metadata_version;
 mod record;
 mod replay;
 
+pub use config_resource::{ConfigImage, ConfigResource, ConfigResourceKind};
 pub use delta::{MetadataDelta, TopicDelta};
 pub use features::{
     FEATURES, Feature, FeatureLevels, KRAFT_VERSION, feature, initial_levels, supported_features,
 };
 pub use image::broker::{BrokerImage, Endpoint, FeatureRange};
 pub use image::client_quota::{QuotaEntity, QuotaValues};
-pub use config_resource::{ConfigImage, ConfigResource, ConfigResourceKind};
 pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{DeletedTopic, forget_topics, remove_topic};
 pub use image::full_log_dirs::{read_full_log_dirs, write_full_log_dirs};

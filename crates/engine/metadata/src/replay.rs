@@ -18,13 +18,13 @@ use protocol::records::metadata::{
 use crate::delta::{MetadataDelta, TopicDelta};
 use crate::image::broker::BrokerImage;
 use crate::image::client_quota::QuotaEntity;
-use config_resource::{ConfigResource, ConfigResourceKind};
 use crate::image::delegation_token::DelegationToken;
 use crate::image::deleted_topic::{DeletedTopic, forgotten, kept_until};
 use crate::image::scram::ScramCredential;
 use crate::image::topic::{PartitionImage, TopicImage};
 use crate::image::{MetadataImage, acl};
 use crate::record::MetadataRecord;
+use config_resource::{ConfigResource, ConfigResourceKind};
 
 /// A record that is inconsistent with the image. The log is damaged or was written by other software, so the
 /// process must stop instead of skipping the record.

@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use model::clamp;
 use arc_swap::ArcSwap;
+use model::clamp;
 use parking_lot::Mutex;
 use slab::Slab;
 use tokio::sync::Notify;

@@ -59,8 +59,6 @@ impl Error {
         Self::new(405, message)
     }
 
-
-
     /// Creates error 429.
     #[must_use]
     pub fn too_many_requests(cause: &str) -> Self {

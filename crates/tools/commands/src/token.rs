@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use model::clamp;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
 use client::Properties;
 use client::admin::delegation_tokens::{self, NewToken};
+use model::clamp;
 use protocol::messages::describe_delegation_token::DescribedDelegationToken;
 use security::Principal;
 use serde_json::{Value, json};

@@ -1,8 +1,8 @@
 //! Reads the history that the brokers record, with the user's permissions.
 
+use chart_history::{LagPoint, LagReport};
 use client::{ClientError, Target};
 use futures_util::future::join_all;
-use chart_history::{LagPoint, LagReport};
 use model::BrokerId;
 use protocol::diagnostics::DiagnosticsRequest;
 use serde::de::DeserializeOwned;
@@ -52,8 +52,11 @@ pub(crate) async fn lag_curves(
     missing: &Missing,
 ) -> LagReport {
     let names = name.into_iter().map(Into::into).collect();
-    let request =
-        DiagnosticsRequest { section: chart_history::LAG_SECTION.into(), names, ..DiagnosticsRequest::default() };
+    let request = DiagnosticsRequest {
+        section: chart_history::LAG_SECTION.into(),
+        names,
+        ..DiagnosticsRequest::default()
+    };
     let brokers: Vec<BrokerId> =
         brokers.iter().copied().filter(|broker| !missing.has_broker(*broker)).collect();
     let mut merged = LagReport::default();

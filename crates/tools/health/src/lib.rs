@@ -14,10 +14,11 @@ mod inspect;
 mod rules;
 mod snapshot;
 
-pub use findings::{Area, Check, Finding, NODE_REPORT_TAG, NodeReport, Severity, VOTER_SILENCE_MAX_MS, alert_rules, checks};
+pub use findings::{
+    Area, Check, Finding, NODE_REPORT_TAG, NodeReport, Severity, VOTER_SILENCE_MAX_MS, alert_rules, checks,
+};
 pub use inspect::inspect;
 pub use rules::{
-    Problem, blocked_groups, by_cause, evaluate, offline_partitions,
-    under_replicated_partitions,
+    Problem, blocked_groups, by_cause, evaluate, offline_partitions, under_replicated_partitions,
 };
 pub use snapshot::{Snapshot, fenced_brokers};

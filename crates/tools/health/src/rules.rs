@@ -12,8 +12,8 @@ pub use partitions::{offline_partitions, under_replicated_partitions};
 
 use std::collections::HashSet;
 
-use crate::checks;
 use crate::Finding;
+use crate::checks;
 use crate::snapshot::{Quorum, Snapshot};
 
 /// Returns the findings about controllers, brokers, partitions and disks, the most urgent first.

@@ -4,7 +4,6 @@ use model::{Millis, calendar};
 
 use crate::throwable::Throwable;
 
-
 /// Parses `2026-12-20T04:05:06.789` into milliseconds since the epoch. It may end in `Z` or an offset such as
 /// `+01:00`, and is UTC otherwise.
 pub(crate) fn point(text: &str) -> Result<i64, Throwable> {

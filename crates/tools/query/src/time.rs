@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use model::{clamp, Millis, calendar};
+use model::{Millis, calendar, clamp};
 
 pub(crate) const MILLISECOND_NS: i128 = 1_000_000;
 /// From here on, a number that stands for a time is not milliseconds: those would be 30,000 years away.

@@ -14,7 +14,7 @@ use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use config::{describe_topic};
+use config::describe_topic;
 use controller::{CreatedTopic, NewTopic};
 use metadata::ConfigImage;
 use model::{ApiError, BrokerId, ErrorCode};

@@ -8,8 +8,8 @@ use std::ops::RangeInclusive;
 
 use config::keys::topic::OTTLA_IMPORT_SOURCE_TOPIC_ID;
 use config::{
-    ConfigSource, DescribedConfig, describe_broker, describe_client_metrics,
-    describe_default_broker, describe_group, describe_topic,
+    ConfigSource, DescribedConfig, describe_broker, describe_client_metrics, describe_default_broker,
+    describe_group, describe_topic,
 };
 use indexmap::IndexMap;
 use logging::log_levels;

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use model::{clamp, ApiError, ErrorCode};
+use model::{ApiError, ErrorCode, clamp};
 use node::client_quotas::QuotaKind;
 use node::context::RequestContext;
 

@@ -7,7 +7,7 @@
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use model::{clamp, ErrorCode, Offset};
+use model::{ErrorCode, Offset, clamp};
 use network::file_work;
 use node::context::RequestContext;
 use node::topics::{REMOTE_LOG_METADATA, is_internal};

@@ -33,7 +33,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use model::{clamp, BrokerEpoch, BrokerId, ErrorCode, Offset};
+use model::{BrokerEpoch, BrokerId, ErrorCode, Offset, clamp};
 use network::compute::Lane;
 use network::connection::Reply;
 use network::file_work;

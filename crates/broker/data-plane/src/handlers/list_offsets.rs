@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use config::keys;
 use futures_util::{StreamExt, stream};
-use model::{clamp, ErrorCode, LeaderEpoch, Offset};
+use model::{ErrorCode, LeaderEpoch, Offset, clamp};
 use network::file_work;
 use node::clock;
 use node::context::RequestContext;

@@ -37,13 +37,13 @@ use node::clock;
 use node::context::RequestContext;
 use node::counters::waiting::Operation;
 use node::responses::endpoints;
+use node::schema_validation::CatchUp;
 use node::topics::is_internal;
 use protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData,
     PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceResponse,
 };
 use protocol::{Decoder, Records, UnknownTags};
-use node::schema_validation::CatchUp;
 use replication::{Partition, PartitionError, Topic};
 use security::acl::ResourceType;
 use storage::log::{AppendError, SchemaValidation};

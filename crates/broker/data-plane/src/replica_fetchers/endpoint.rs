@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use config::{Config, keys};
 use indexmap::IndexMap;
-use model::{clamp, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
 use network::peer::{ExpectedNode, PeerClient, PeerOptions};
 use node::live_configs::LiveConfigs;
 use protocol::messages::fetch::{

@@ -116,7 +116,7 @@ async fn metrics(State(state): State<Arc<HttpState>>, dialect: Dialect) -> Respo
 }
 
 async fn clients(State(state): State<Arc<HttpState>>) -> Response {
-    collected(move || monitoring::clients(state.node(), clock::monotonic())).await
+    collected(move || monitoring::clients(state.monitoring.get().map(Arc::as_ref), clock::monotonic())).await
 }
 
 /// Runs a slow collection on a blocking thread.

@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use controller::{Controller, FetchedMetadata};
-use model::{clamp, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
+use model::{BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
 use node::context::RequestContext;
 use protocol::Records;
 use protocol::messages::fetch::{

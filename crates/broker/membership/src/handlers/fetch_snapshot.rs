@@ -7,7 +7,7 @@
 use std::ops::RangeInclusive;
 
 use controller::{Controller, FetchSnapshotError, SnapshotId};
-use model::{clamp, BrokerId, ErrorCode, LeaderEpoch, Offset};
+use model::{BrokerId, ErrorCode, LeaderEpoch, Offset, clamp};
 use node::context::RequestContext;
 use protocol::Records;
 use protocol::messages::fetch_snapshot::{

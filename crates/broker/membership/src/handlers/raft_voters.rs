@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use controller::{Voter, VoterListener};
-use model::{clamp, ApiError, BrokerId, ErrorCode};
+use model::{ApiError, BrokerId, ErrorCode, clamp};
 use network::connection::Reply;
 use node::context::RequestContext;
 use node::responses::errors::code_and_message;

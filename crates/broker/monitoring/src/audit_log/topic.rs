@@ -5,7 +5,7 @@ use std::sync::Arc;
 use config::keys;
 use controller::NewTopic;
 use metadata::{MetadataImage, TopicImage};
-use model::{clamp, ApiError, BatchBuilder};
+use model::{ApiError, BatchBuilder, clamp};
 use node::Node;
 use node::authorization::audit::Entry;
 use node::topic_writer::TopicWriter;

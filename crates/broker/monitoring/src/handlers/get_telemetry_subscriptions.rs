@@ -13,6 +13,8 @@ use protocol::messages::get_telemetry_subscriptions::{
 };
 use pushed_metrics::{Caller, Details};
 
+use super::Context;
+
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
 
 /// In order of preference: clients use the first one that they support.
@@ -20,10 +22,10 @@ const COMPRESSIONS: [Compression; 4] =
     [Compression::Zstd, Compression::Lz4, Compression::Gzip, Compression::Snappy];
 
 pub(super) fn handle(
-    context: &RequestContext,
+    context: &Context,
     request: GetTelemetrySubscriptionsRequest,
 ) -> GetTelemetrySubscriptionsResponse {
-    let telemetry = &context.node.live.telemetry;
+    let telemetry = &context.service;
     let id = if request.client_instance_id.is_zero() {
         Uuid::generate(rand::random)
     } else {

@@ -25,7 +25,6 @@ pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, fam
         families.set(catalog::DELAYED_OPERATIONS, &[operation.name()], count);
     }
     collect_connections(node, memory, now, families);
-    families.set(catalog::TELEMETRY_CLIENTS, &[], node.live.telemetry.client_count(now));
     let mut flushes = Counted::default();
     metrics.flushes.0.add_to(&mut flushes);
     let recent = memory.flush_times.observe(now, &flushes);

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use controller::NewTopic;
-use model::{clamp, ApiError, ErrorCode};
+use model::{ApiError, ErrorCode, clamp};
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
 };

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordinator::{PartitionWriter, WriteError};
-use model::{clamp, ErrorCode, LeaderEpoch, Millis, Offset};
+use model::{ErrorCode, LeaderEpoch, Millis, Offset, clamp};
 use replication::{Partition, ReadRequest, Topic};
 use storage::validate::ValidBatch;
 use tokio::time::Instant;

@@ -2,8 +2,8 @@
 
 use std::collections::HashSet;
 
-use groups::Groups;
 use chart_history::LagCurve;
+use groups::Groups;
 use model::{ApiError, ErrorCode};
 use monitoring::Monitoring;
 use node::Node;

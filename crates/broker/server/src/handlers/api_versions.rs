@@ -64,7 +64,7 @@ fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsRespon
         // A connection keeps the first name that it sends.
         context.origin.software.get_or_init(|| software.enter(&context.listener_name, name, version));
     }
-    let telemetry = &context.node.live.telemetry;
+    let telemetry = &context.service.telemetry;
     let has_telemetry =
         telemetry.is_offered_to(&request.client_software_name, &request.client_software_version);
     let api_keys = context

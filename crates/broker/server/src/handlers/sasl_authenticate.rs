@@ -1,7 +1,7 @@
 //! SaslAuthenticate, versions 0 to 2, from a client that is already authenticated or need not be. Returns
 //! ILLEGAL_SASL_STATE.
 //!
-//! `authentication` handles the clients that must authenticate.
+//! `connection-auth` handles the clients that must authenticate.
 
 use std::ops::RangeInclusive;
 

@@ -1,7 +1,7 @@
 //! SaslHandshake, versions 0 and 1, from a client that is already authenticated or need not be. Returns
 //! ILLEGAL_SASL_STATE.
 //!
-//! `authentication` handles the clients that must authenticate.
+//! `connection-auth` handles the clients that must authenticate.
 
 use std::ops::RangeInclusive;
 

@@ -3,11 +3,11 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use config::{CONTROLLER, Config, DynamicBrokerConfigs, keys};
 use connection_auth::Authenticator;
+use controller::Controller;
 use membership::observer::{MetadataFetcher, discover};
 use membership::quorum::{follows_others, is_new, new_cluster_id, quorum_options};
-use config::{CONTROLLER, Config, DynamicBrokerConfigs, keys};
-use controller::Controller;
 use model::BrokerId;
 use network::limits::ConnectionRegistry;
 use node::Settings;

@@ -4,8 +4,8 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use connection_auth::Identified;
 use bytes::Bytes;
+use connection_auth::Identified;
 use controller::Controller;
 use model::{BrokerEpoch, BrokerId};
 use network::connection::{Reply, Service};

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use membership::registration::register;
 use config::{BROKER, Config, keys};
 use controller::{BrokerRegistration, restored_incarnation_id};
+use membership::registration::register;
 use model::{BrokerEpoch, BrokerId};
 use network::compute::ComputePool;
 use node::controller_channel::ControllerChannel;

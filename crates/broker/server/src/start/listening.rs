@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::{Arc, OnceLock};
 
-use connection_auth::{Authenticator, ListenerSecurity};
-use membership::quorum::own_host;
 use config::{BROKER, CONTROLLER, Config, Listener, keys};
+use connection_auth::{Authenticator, ListenerSecurity};
 use controller::Controller;
+use membership::quorum::own_host;
 use metadata::Endpoint;
 use network::limits::{ConnectionRegistry, Share};
 use network::listener::{accept_loop, open};

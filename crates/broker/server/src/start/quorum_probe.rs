@@ -3,8 +3,8 @@
 use std::io;
 use std::time::Duration;
 
-use membership::quorum::other_bootstrap_servers;
 use config::Config;
+use membership::quorum::other_bootstrap_servers;
 use model::{BrokerId, ErrorCode};
 use network::peer::{PeerClient, PeerOptions};
 use node::peers::Peers;

@@ -19,7 +19,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use coordinator::share_partition::{AcquireMode, AcquireOptions};
-use model::{clamp, ErrorCode, Uuid};
+use model::{ErrorCode, Uuid, clamp};
 use network::connection::Reply;
 use node::counters::waiting::Operation;
 use node::responses::entries::{UNKNOWN_PARTITIONS_MAX, is_group_id_affordable};

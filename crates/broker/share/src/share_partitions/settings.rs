@@ -2,7 +2,7 @@
 //! broker's values.
 
 use config::keys::{self, group_entity};
-use config::{parse_duration_ms};
+use config::parse_duration_ms;
 use coordinator::share_partition::{RetryDelay, SharePartitionConfig};
 use groups::group_cluster::GroupSettings;
 use metadata::{ConfigImage, ConfigResource, ConfigResourceKind};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
-use model::{clamp, ErrorCode, Uuid};
+use model::{ErrorCode, Uuid, clamp};
 use protocol::Str;
 use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, RequestTopicPartitions,
@@ -185,8 +185,7 @@ impl Beat {
         match ErrorCode::from_code(answer.error_code) {
             ErrorCode::None => {
                 self.epoch.store(answer.member_epoch, Ordering::Relaxed);
-                *interval =
-                    clamp::timeout(answer.heartbeat_interval_ms.max(1));
+                *interval = clamp::timeout(answer.heartbeat_interval_ms.max(1));
                 if let Some(assignment) = answer.assignment {
                     let topics = assignment.topic_partitions.into_iter();
                     let all = topics.flat_map(|topic| {

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use model::clamp;
 use bytes::Bytes;
+use model::clamp;
 use parking_lot::Mutex;
 use supervisor::Task;
 use tokio::net::TcpStream;

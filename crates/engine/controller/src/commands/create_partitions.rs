@@ -48,7 +48,7 @@ fn grow(
     random: fn() -> u128,
 ) -> Result<Vec<MetadataRecord>, ApiError> {
     let refuse = |code, message: String| Err(ApiError::new(code, message));
-    let existing = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+    let existing = topic.partition_count();
     let (name, count) = (&topic.name, wanted.count);
     if count == existing {
         return refuse(ErrorCode::InvalidPartitions, format!("Topic already has {existing} partition(s)."));

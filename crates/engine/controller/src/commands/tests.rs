@@ -336,7 +336,8 @@ fn restored_topic_is_led_by_a_replica_that_kept_its_files() {
     let id = world.create(topic("kept.min2", 1, 2)).unwrap().id;
     let says = |world: &mut World, broker, directory| {
         let assignment = DirectoryAssignment { topic_id: id, partition: 0, directory };
-        world.run(|image| assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(broker), &[assignment]));
+        world
+            .run(|image| assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(broker), &[assignment]));
         let partition = &world.image.topic("kept.min2").unwrap().partitions[0];
         (partition.leader, [&partition.isr[..], &partition.elr].concat())
     };

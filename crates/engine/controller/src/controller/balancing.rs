@@ -1,4 +1,4 @@
-//! Commands for maintenance, decommission and self-balancing. The `cluster` crate plans the moves and calls these.
+//! Commands for maintenance, decommission and self-balancing. The `self-balancing` crate plans the moves and calls these.
 
 use std::collections::BTreeSet;
 

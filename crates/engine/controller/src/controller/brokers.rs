@@ -1,7 +1,7 @@
 //! Requests from brokers: registration, heartbeats, ISR changes and shutdown.
 
 use metadata::MetadataImage;
-use model::{clamp, ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset};
+use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, clamp};
 
 use super::{Controller, to_api_error};
 use crate::commands::alter_partition::{self, IsrChange, IsrChanged};

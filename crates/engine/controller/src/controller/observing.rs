@@ -84,7 +84,6 @@ impl Controller {
         })
     }
 
-
     /// Returns the committed batches from offset `from` on, for an observer (id and directory id) that has
     /// everything before it. Returns `None` if this node is not active.
     ///

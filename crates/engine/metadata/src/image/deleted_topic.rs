@@ -15,9 +15,9 @@ use model::{Millis, Uuid};
 use protocol::records::metadata::no_op_record::NoOpRecord;
 use protocol::records::metadata::remove_topic_record::RemoveTopicRecord;
 
-use config_resource::ConfigImage;
 use super::topic::TopicImage;
 use crate::MetadataRecord;
+use config_resource::ConfigImage;
 
 /// Tag in RemoveTopicRecord: the deadline for restoring the topic, in Unix milliseconds. Without it, the
 /// deletion is final.

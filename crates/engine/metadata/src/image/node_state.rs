@@ -12,8 +12,8 @@ use model::{BrokerId, Millis, Uuid};
 use protocol::records::metadata::config_record::ConfigRecord;
 
 use super::MetadataImage;
-use config_resource::{ConfigResource, ConfigResourceKind};
 use crate::MetadataRecord;
+use config_resource::{ConfigResource, ConfigResourceKind};
 
 const RESOURCE_NAME: &str = "ottla.node.states";
 

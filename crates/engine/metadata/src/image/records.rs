@@ -17,13 +17,13 @@ use protocol::{Str, UnknownTags};
 
 use super::broker::BrokerImage;
 use super::client_quota::{QuotaEntity, QuotaValues};
-use config_resource::{ConfigImage, ConfigResource};
 use super::deleted_topic::{DeletedTopic, remove_topic};
 use super::move_terms::MoveTerms;
 use super::scram::ScramCredential;
 use super::topic::{PLACED_BY_OPERATOR_TAG, PartitionImage, TopicImage};
 use super::{MetadataImage, acl};
 use crate::MetadataRecord;
+use config_resource::{ConfigImage, ConfigResource};
 
 /// Broker id in a snapshot's producer id record, which represents no particular broker's allocation.
 const NO_BROKER: i32 = -1;

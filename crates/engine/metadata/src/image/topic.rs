@@ -17,6 +17,12 @@ pub struct TopicImage {
 }
 
 impl TopicImage {
+    /// Returns the number of partitions. It fits, because partition indexes are `i32`.
+    #[must_use]
+    pub fn partition_count(&self) -> i32 {
+        i32::try_from(self.partitions.len()).unwrap_or(i32::MAX)
+    }
+
     #[must_use]
     pub fn partition(&self, index: i32) -> Option<&Arc<PartitionImage>> {
         usize::try_from(index).ok().and_then(|index| self.partitions.get(index))

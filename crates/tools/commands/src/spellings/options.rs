@@ -24,7 +24,8 @@ pub(crate) fn respell_options(noun: &Command, arguments: &[OsString]) -> Result<
     let name = verb.map_or_else(|| noun.get_name().to_owned(), |verb| format!("{} {verb}", noun.get_name()));
     let given = &words[usize::from(verb.is_some())..];
     let rest = given.iter().map(|word| (*word).to_owned()).collect();
-    let mut line = Line { parser: &parser, name: &name, rest, parts: Parts::default(), has_foreign_option: false };
+    let mut line =
+        Line { parser: &parser, name: &name, rest, parts: Parts::default(), has_foreign_option: false };
     while let Some(word) = line.rest.pop_front() {
         line.read(word)?;
     }
@@ -86,7 +87,10 @@ impl Line<'_> {
         let value = attached.or(self.rest.front().map(String::as_str)).unwrap_or_default();
         let applies = |foreign: &&ForeignOption| {
             foreign.spellings.split(' ').any(|spelling| spelling == option)
-                && foreign.commands.split('|').any(|name| name == self.name || (name == "*" && self.connects()))
+                && foreign
+                    .commands
+                    .split('|')
+                    .any(|name| name == self.name || (name == "*" && self.connects()))
                 && foreign.condition.map_or(own.is_none(), |holds| holds(value))
         };
         let selector = || (own.is_none() && routes::selects(option, self.name)).then_some(Meaning::Flag(""));

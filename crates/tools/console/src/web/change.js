@@ -6,7 +6,7 @@ import { notice, terminal } from '/assets/parts.js';
 
 // Posts the result of `request` to `path`, or to `path/preview`, which only returns the command.
 export function change({ title, label, fields, path, request, done, open = false }) {
-  const feedback = el('div', { class: 'said', 'aria-live': 'polite' });
+  const feedback = el('div', { class: 'feedback', 'aria-live': 'polite' });
   const send = async (event, isPreview) => {
     event.preventDefault();
     try {

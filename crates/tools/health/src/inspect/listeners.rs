@@ -6,8 +6,8 @@ use client::text::span;
 use client::{Broker, ClientOptions, Cluster, Metadata, Topics, now_ms};
 use futures_util::future::join_all;
 
-use crate::checks;
 use crate::Finding;
+use crate::checks;
 use crate::snapshot::{Snapshot, within};
 
 const CERTIFICATE_WARNING_S: i64 = 30 * 86_400;

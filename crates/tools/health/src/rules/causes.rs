@@ -11,8 +11,8 @@ use model::BrokerId;
 
 use super::partitions::{is_under_replicated, list, refuses_writes};
 use crate::checks;
-use crate::{Check, Finding, Severity};
 use crate::snapshot::Snapshot;
+use crate::{Check, Finding, Severity};
 
 /// The checks that mean that a broker cannot serve or replicate some of its partitions.
 const BROKER_FAILURES: [&Check; 5] = [

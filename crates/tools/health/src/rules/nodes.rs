@@ -8,9 +8,9 @@ use protocol::balancing::{NodeProgress, state};
 use protocol::messages::describe_log_dirs::DescribeLogDirsResult;
 use protocol::messages::describe_quorum::ReplicaState;
 
-use crate::{VOTER_SILENCE_MAX_MS, checks};
 use crate::Finding;
 use crate::snapshot::{Quorum, Snapshot};
+use crate::{VOTER_SILENCE_MAX_MS, checks};
 
 const VOTER_LAG_MAX: i64 = 10_000;
 const FREE_PERCENT_MIN: i64 = 10;

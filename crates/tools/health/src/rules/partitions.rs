@@ -6,8 +6,8 @@ use client::text::plural;
 use client::{Partition, Topic};
 use model::BrokerId;
 
-use crate::checks;
 use crate::Finding;
+use crate::checks;
 use crate::snapshot::Snapshot;
 
 const NAMES_MAX: usize = 5;

@@ -43,7 +43,7 @@ fn list(context: &RequestContext) -> DeletedTopics {
     let item = |deleted: &metadata::DeletedTopic| DeletedTopic {
         name: (&*deleted.topic.name).into(),
         topic_id: deleted.topic.id,
-        partitions: i32::try_from(deleted.topic.partitions.len()).unwrap_or(i32::MAX),
+        partitions: deleted.topic.partition_count(),
         left_ms: deleted.until.0.saturating_sub(now.0),
         ..DeletedTopic::default()
     };

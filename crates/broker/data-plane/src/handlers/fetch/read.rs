@@ -1,7 +1,7 @@
 //! Reads one partition for a fetch, and builds its part of the response.
 
 use bytes::Bytes;
-use model::{clamp, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Millis, Offset};
+use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Millis, Offset, clamp};
 use protocol::messages::fetch::{AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, PartitionData};
 use protocol::{Records, UnknownTags};
 use replication::{FetchIsolation, Partition, PartitionError, PartitionRead, ReadRequest, ReplicaState};

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use findings::{NODE_REPORT_TAG, NodeReport, checks};
+use futures_util::future::join_all;
 use model::BrokerId;
 use network::peer::{NODE_SOFTWARE_NAME, PeerClient, PeerPool};
 use node::{CUT_OFF_TAG, Node};

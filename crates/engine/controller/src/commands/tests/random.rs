@@ -180,7 +180,12 @@ impl Run {
         }
         for member in &partition.isr {
             let has = self.records[member];
-            assert!(has == self.committed, "{member} of the ISR has {has} of {}\n{}", self.committed, last_steps());
+            assert!(
+                has == self.committed,
+                "{member} of the ISR has {has} of {}\n{}",
+                self.committed,
+                last_steps()
+            );
         }
     }
 }

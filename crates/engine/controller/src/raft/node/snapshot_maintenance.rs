@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{clamp, Millis, Offset};
+use model::{Millis, Offset, clamp};
 use parking_lot::Mutex;
 use storage::fs::serving::allow_blocking;
 use supervisor::{Task, spawn_restarting};
@@ -108,8 +108,7 @@ impl RaftNode {
             .spawn_blocking(allow_blocking(move || files.store(id, &written)))
             .await;
         let StoredSnapshot { bytes, .. } = stored.map_err(io::Error::other)??;
-        let (end_offset, took_ms) =
-            (id.end_offset.0, clamp::millis_u64(began.elapsed()));
+        let (end_offset, took_ms) = (id.end_offset.0, clamp::millis_u64(began.elapsed()));
         tracing::info!(end_offset, epoch = id.epoch.0, bytes, took_ms, "metadata snapshot written");
         self.state_machine.written(snapshot, bytes_in_it);
         self.raft.trigger().snapshot().await.map_err(raft_error)?;

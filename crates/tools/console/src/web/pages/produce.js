@@ -16,7 +16,7 @@ export const produce = {
     const isRaw = el('input', { id: 'raw', type: 'checkbox' });
     const headers = el('textarea', { rows: 2, spellcheck: 'false', placeholder: 'name: value' });
     const partition = el('select', null, el('option', { value: '' }, 'Chosen by key'), data.partition_list.map((row) => el('option', { value: row.partition }, row.partition)));
-    const feedback = el('div', { id: 'said' });
+    const feedback = el('div', { id: 'feedback' });
     const submit = async (event) => {
       event.preventDefault();
       const record = {
