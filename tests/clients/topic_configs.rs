@@ -20,7 +20,7 @@ fn log_append_time_overrides_record_timestamps() {
     produce_dated(&subject, &topic).succeeds();
     let read = ["-C", "-q", "-e", "-t", &topic, "-o", "beginning", "-f", "%T"];
     let timestamp: i64 = kcat(&subject, &read).stdout().parse().unwrap();
-    assert!(timestamp > 1_700_000_000_000, "{timestamp} is what the client said");
+    assert!(timestamp > 1_700_000_000_000, "{timestamp} is what the client sent");
 }
 
 #[test]

@@ -86,7 +86,7 @@ func (c *console) move(group string, offsets map[int32]int64) {
 	answer := must(request.RequestWith(c.ctx, c.client)).Topics[0]
 	slices.SortFunc(answer.Partitions, func(a, b kmsg.OffsetCommitResponseTopicPartition) int { return int(a.Partition - b.Partition) })
 	for _, partition := range answer.Partitions {
-		say("  move %d: %s", partition.Partition, told(partition.ErrorCode, nil))
+		say("  move %d: %s", partition.Partition, errorText(partition.ErrorCode, nil))
 	}
 }
 
@@ -98,10 +98,10 @@ func (c *console) forget(group, topic string, index int32) {
 	request := kmsg.NewPtrOffsetDeleteRequest()
 	request.Group, request.Topics = group, append(request.Topics, wanted)
 	answer := must(request.RequestWith(c.ctx, c.client))
-	say("forget %s of %s: %s", topic, group, told(answer.ErrorCode, nil))
+	say("forget %s of %s: %s", topic, group, errorText(answer.ErrorCode, nil))
 	for _, topic := range answer.Topics {
 		for _, partition := range topic.Partitions {
-			say("  %d %s", partition.Partition, told(partition.ErrorCode, nil))
+			say("  %d %s", partition.Partition, errorText(partition.ErrorCode, nil))
 		}
 	}
 }
@@ -120,7 +120,7 @@ func (c *console) acls() {
 	rule(kmsg.ACLResourceTypeCluster, "orders", "User:bob", kmsg.ACLOperationDescribe)
 	rule(kmsg.ACLResourceTypeTopic, "orders", "bob", kmsg.ACLOperationRead)
 	for i, result := range must(request.RequestWith(c.ctx, c.client)).Results {
-		say("create rule %d: %s", i, told(result.ErrorCode, result.ErrorMessage))
+		say("create rule %d: %s", i, errorText(result.ErrorCode, result.ErrorMessage))
 	}
 	c.await("three rules are known", func() bool { return len(c.rules(nil)) == 3 })
 	say("%s", strings.Join(c.rules(nil), "\n"))
@@ -132,7 +132,7 @@ func (c *console) acls() {
 	deletion := kmsg.NewPtrDeleteACLsRequest()
 	deletion.Filters = append(deletion.Filters, filter)
 	result := must(deletion.RequestWith(c.ctx, c.client)).Results[0]
-	say("delete those of alice: %s, %d", told(result.ErrorCode, result.ErrorMessage), len(result.MatchingACLs))
+	say("delete those of alice: %s, %d", errorText(result.ErrorCode, result.ErrorMessage), len(result.MatchingACLs))
 	c.await("one rule is left", func() bool { return len(c.rules(nil)) == 1 })
 }
 
@@ -142,7 +142,7 @@ func (c *console) rules(principal *string) []string {
 	request.Operation, request.PermissionType, request.Principal = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny, principal
 	answer := must(request.RequestWith(c.ctx, c.client))
 	if answer.ErrorCode != 0 {
-		panic(told(answer.ErrorCode, answer.ErrorMessage))
+		panic(errorText(answer.ErrorCode, answer.ErrorMessage))
 	}
 	var rules []string
 	for _, resource := range answer.Resources {
@@ -184,7 +184,7 @@ func (c *console) quotas() {
 		request := kmsg.NewPtrAlterClientQuotasRequest()
 		request.Entries = append(request.Entries, entry)
 		answer := must(request.RequestWith(c.ctx, c.client)).Entries[0]
-		say("%s of %s %s: %s", key, kind, text(name), told(answer.ErrorCode, answer.ErrorMessage))
+		say("%s of %s %s: %s", key, kind, text(name), errorText(answer.ErrorCode, answer.ErrorMessage))
 	}
 	alter("client-id", kmsg.StringPtr("billing-1"), "producer_byte_rate", 1_048_576, false)
 	alter("user", nil, "consumer_byte_rate", 2_097_152, false)
@@ -192,7 +192,7 @@ func (c *console) quotas() {
 	alter("team", kmsg.StringPtr("blue"), "producer_byte_rate", 1, false)
 	show := func() []string {
 		answer := must(kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(c.ctx, c.client))
-		lines := []string{told(answer.ErrorCode, answer.ErrorMessage)}
+		lines := []string{errorText(answer.ErrorCode, answer.ErrorMessage)}
 		for _, entry := range answer.Entries {
 			for _, value := range entry.Values {
 				lines = append(lines, fmt.Sprintf("  %s %s: %s %v", entry.Entity[0].Type, text(entry.Entity[0].Name), value.Key, value.Value))

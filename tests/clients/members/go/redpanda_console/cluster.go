@@ -40,7 +40,7 @@ func (c *console) brokerSettings(broker int32) {
 		"log.retention.hours", "log.retention.ms", "message.max.bytes", "min.insync.replicas", "num.partitions", "ssl.key.password", "super.users",
 	}
 	found := c.describe(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)))
-	say("broker %d has settings: %s", broker, told(found.ErrorCode, found.ErrorMessage))
+	say("broker %d has settings: %s", broker, errorText(found.ErrorCode, found.ErrorMessage))
 	sayConfigs(found.Configs, func(config string) bool { return slices.Contains(shown, config) })
 }
 
@@ -118,10 +118,10 @@ func (c *console) reassign(topic string, replicas []int32) {
 	request := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	request.Topics = append(request.Topics, wanted)
 	answer := must(request.RequestWith(c.ctx, c.client))
-	say("%s to %v: %s", topic, replicas, told(answer.ErrorCode, answer.ErrorMessage))
+	say("%s to %v: %s", topic, replicas, errorText(answer.ErrorCode, answer.ErrorMessage))
 	for _, topic := range answer.Topics {
 		for _, partition := range topic.Partitions {
-			say("  %d %s", partition.Partition, told(partition.ErrorCode, partition.ErrorMessage))
+			say("  %d %s", partition.Partition, errorText(partition.ErrorCode, partition.ErrorMessage))
 		}
 	}
 }

@@ -67,7 +67,7 @@ func must[T any](value T, err error) T {
 }
 
 // Formats the broker's result for one item.
-func told(code int16, message *string) string {
+func errorText(code int16, message *string) string {
 	if code == 0 {
 		return "ok"
 	}

@@ -75,7 +75,7 @@ func (c *console) create(topic string, partitions int32, replicas [][]int32, con
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, wanted)
 	made := must(request.RequestWith(c.ctx, c.client)).Topics[0]
-	say("create %s: %s", topic, told(made.ErrorCode, made.ErrorMessage))
+	say("create %s: %s", topic, errorText(made.ErrorCode, made.ErrorMessage))
 	if made.ErrorCode != 0 {
 		return
 	}
@@ -119,7 +119,7 @@ func (c *console) settings() {
 	found := c.describe(kmsg.ConfigResourceTypeTopic, "orders")
 	sayConfigs(found.Configs, func(string) bool { return true })
 	missing := c.describe(kmsg.ConfigResourceTypeTopic, "nowhere")
-	say("nowhere: %s", told(missing.ErrorCode, missing.ErrorMessage))
+	say("nowhere: %s", errorText(missing.ErrorCode, missing.ErrorMessage))
 
 	topic := kmsg.ConfigResourceTypeTopic
 	c.alter(topic, "orders", change{"cleanup.policy", add, "delete"}, change{"max.message.bytes", set, "2000000"})
@@ -146,7 +146,7 @@ func (c *console) settings() {
 	request := kmsg.NewPtrAlterConfigsRequest()
 	request.Resources = append(request.Resources, resource)
 	answer := must(request.RequestWith(c.ctx, c.client)).Resources[0]
-	say("as a whole: %s", told(answer.ErrorCode, answer.ErrorMessage))
+	say("as a whole: %s", errorText(answer.ErrorCode, answer.ErrorMessage))
 	c.await("the settings are known", func() bool {
 		return slices.ContainsFunc(c.describe(topic, "orders").Configs, func(config kmsg.DescribeConfigsResponseResourceConfig) bool {
 			return config.Name == "max.message.bytes" && text(config.Value) != "2000000"
@@ -169,7 +169,7 @@ func (c *console) alter(kind kmsg.ConfigResourceType, resource string, changes .
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Resources = append(request.Resources, wanted)
 	answer := must(request.RequestWith(c.ctx, c.client)).Resources[0]
-	say("alter %s %s: %s", answer.ResourceType, answer.ResourceName, told(answer.ErrorCode, answer.ErrorMessage))
+	say("alter %s %s: %s", answer.ResourceType, answer.ResourceName, errorText(answer.ErrorCode, answer.ErrorMessage))
 }
 
 // Uses a new client for each record, as Console does.
@@ -273,7 +273,7 @@ func (c *console) deletions() {
 	answer := must(request.RequestWith(c.ctx, c.client)).Topics[0]
 	slices.SortFunc(answer.Partitions, func(a, b kmsg.DeleteRecordsResponseTopicPartition) int { return int(a.Partition - b.Partition) })
 	for _, partition := range answer.Partitions {
-		say("partition %d begins at %d: %s", partition.Partition, partition.LowWatermark, told(partition.ErrorCode, nil))
+		say("partition %d begins at %d: %s", partition.Partition, partition.LowWatermark, errorText(partition.ErrorCode, nil))
 	}
 	for _, topic := range []string{"orders", "moved", "nowhere"} {
 		wanted := kmsg.NewDeleteTopicsRequestTopic()
@@ -281,6 +281,6 @@ func (c *console) deletions() {
 		request := kmsg.NewPtrDeleteTopicsRequest()
 		request.TopicNames, request.Topics, request.TimeoutMillis = []string{topic}, append(request.Topics, wanted), 30_000
 		answer := must(request.RequestWith(c.ctx, c.client)).Topics[0]
-		say("delete %s: %s", topic, told(answer.ErrorCode, answer.ErrorMessage))
+		say("delete %s: %s", topic, errorText(answer.ErrorCode, answer.ErrorMessage))
 	}
 }
