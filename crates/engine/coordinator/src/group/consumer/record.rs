@@ -8,22 +8,20 @@ use bytes::Bytes;
 use model::{Millis, Uuid};
 use protocol::records::group::consumer_group_current_member_assignment as current;
 use protocol::records::group::consumer_group_member_metadata as metadata;
-use protocol::records::group::consumer_group_metadata::{
-    ConsumerGroupMetadataKey, ConsumerGroupMetadataValue,
-};
+use protocol::records::group::consumer_group_metadata::ConsumerGroupMetadataValue;
 use protocol::records::group::consumer_group_regular_expression::{
     ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue,
 };
 use protocol::records::group::consumer_group_target_assignment_member as target;
-use protocol::records::group::consumer_group_target_assignment_metadata::{
-    ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue,
-};
+use protocol::records::group::consumer_group_target_assignment_metadata::ConsumerGroupTargetAssignmentMetadataValue as TargetEpochValue;
 use protocol::{Message, Str, UnknownTags};
 
 use super::member::{ClassicMember, Current, MemberInfo, MemberState, Subscription};
 use super::pattern::Matched;
 use crate::group::assignor::Partitions;
-use crate::group::modern::record::{record, shared, text};
+use crate::group::modern::record::{
+    decode_group, decode_member, group_record, member_record, record, shared, text,
+};
 use crate::group::modern::{GroupChange, GroupEpoch, Owned};
 use crate::record_codec::decode_value;
 use crate::shard::CoordinatorRecord;
@@ -67,104 +65,62 @@ impl Change {
     /// Decodes a record into its group id and change. Returns `None` for other record types and malformed
     /// records.
     pub(in crate::group) fn decode(kind: i16, key: Bytes, value: Option<&[u8]>) -> Option<(Str, Self)> {
-        Some(match kind {
-            METADATA => {
-                let key = ConsumerGroupMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<ConsumerGroupMetadataValue> = decode_value(value)?;
-                let epoch = |value: ConsumerGroupMetadataValue| GroupEpoch {
-                    epoch: value.epoch,
-                    metadata_hash: value.metadata_hash,
-                };
-                (key.group_id, Self::Epoch(value.map(epoch)))
-            }
-            MEMBER_METADATA => {
-                let key = metadata::ConsumerGroupMemberMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<metadata::ConsumerGroupMemberMetadataValue> = decode_value(value)?;
-                (key.group_id, Self::Member(shared(&key.member_id), value.as_ref().map(info)))
-            }
-            TARGET_METADATA => {
-                let key = ConsumerGroupTargetAssignmentMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<ConsumerGroupTargetAssignmentMetadataValue> = decode_value(value)?;
-                let epoch = value.map(|value| (value.assignment_epoch, Millis(value.assignment_timestamp)));
-                (key.group_id, Self::TargetEpoch(epoch))
-            }
-            TARGET_MEMBER => {
-                let key = target::ConsumerGroupTargetAssignmentMemberKey::from_bytes(key, 0).ok()?;
-                let value: Option<target::ConsumerGroupTargetAssignmentMemberValue> = decode_value(value)?;
-                (key.group_id, Self::Target(shared(&key.member_id), value.map(|value| partitions(&value))))
-            }
-            CURRENT_ASSIGNMENT => {
-                let key = current::ConsumerGroupCurrentMemberAssignmentKey::from_bytes(key, 0).ok()?;
-                let value: Option<current::ConsumerGroupCurrentMemberAssignmentValue> = decode_value(value)?;
-                (key.group_id, Self::Current(shared(&key.member_id), value.as_ref().map(assignment)))
-            }
+        match kind {
+            METADATA => decode_group(key, value, epoch, Self::Epoch),
+            MEMBER_METADATA => decode_member(key, value, info, Self::Member),
+            TARGET_METADATA => decode_group(key, value, target_epoch, Self::TargetEpoch),
+            TARGET_MEMBER => decode_member(key, value, target, Self::Target),
+            CURRENT_ASSIGNMENT => decode_member(key, value, current, Self::Current),
             REGULAR_EXPRESSION => {
                 let key = ConsumerGroupRegularExpressionKey::from_bytes(key, 0).ok()?;
-                let value: Option<ConsumerGroupRegularExpressionValue> = decode_value(value)?;
-                let matched = |value: ConsumerGroupRegularExpressionValue| {
-                    Arc::new(Matched {
-                        topics: value.topics.iter().map(shared).collect(),
-                        version: value.version,
-                        matched_at: Millis(value.timestamp),
-                    })
-                };
-                (key.group_id, Self::Pattern(shared(&key.regular_expression), value.map(matched)))
+                let matched = decode_value(value)?.as_ref().map(matched);
+                Some((key.group_id, Self::Pattern(shared(&key.regular_expression), matched)))
             }
-            _ => return None,
-        })
+            _ => None,
+        }
     }
 
     pub(in crate::group) fn encode(&self, group_id: &str) -> CoordinatorRecord {
-        let group_id = Str::from(group_id);
-        let unknown_tags = UnknownTags::default();
         match self {
-            Self::Epoch(epoch) => {
-                let value = epoch.map(|GroupEpoch { epoch, metadata_hash }| ConsumerGroupMetadataValue {
-                    epoch,
-                    metadata_hash,
-                    unknown_tags: UnknownTags::default(),
-                });
-                record(METADATA, &ConsumerGroupMetadataKey { group_id, unknown_tags }, value)
-            }
-            Self::Member(member_id, info) => {
-                let member_id = text(member_id);
-                let key = metadata::ConsumerGroupMemberMetadataKey { group_id, member_id, unknown_tags };
-                record(MEMBER_METADATA, &key, info.as_ref().map(info_value))
+            Self::Epoch(epoch) => group_record(METADATA, group_id, epoch.map(epoch_value)),
+            Self::Member(id, info) => {
+                member_record(MEMBER_METADATA, group_id, id, info.as_ref().map(info_value))
             }
             Self::TargetEpoch(epoch) => {
-                let value = epoch.map(|(epoch, computed_at)| ConsumerGroupTargetAssignmentMetadataValue {
-                    assignment_epoch: epoch,
-                    assignment_timestamp: computed_at.0,
-                    unknown_tags: UnknownTags::default(),
-                });
-                let key = ConsumerGroupTargetAssignmentMetadataKey { group_id, unknown_tags };
-                record(TARGET_METADATA, &key, value)
+                group_record(TARGET_METADATA, group_id, epoch.map(target_epoch_value))
             }
-            Self::Target(member_id, partitions) => {
-                let member_id = text(member_id);
-                let key =
-                    target::ConsumerGroupTargetAssignmentMemberKey { group_id, member_id, unknown_tags };
-                record(TARGET_MEMBER, &key, partitions.as_deref().map(target_value))
+            Self::Target(id, target) => {
+                member_record(TARGET_MEMBER, group_id, id, target.as_deref().map(target_value))
             }
-            Self::Current(member_id, assignment) => {
-                let member_id = text(member_id);
-                let key =
-                    current::ConsumerGroupCurrentMemberAssignmentKey { group_id, member_id, unknown_tags };
-                record(CURRENT_ASSIGNMENT, &key, assignment.as_ref().map(current_value))
+            Self::Current(id, current) => {
+                member_record(CURRENT_ASSIGNMENT, group_id, id, current.as_ref().map(current_value))
             }
             Self::Pattern(pattern, matched) => {
-                let regular_expression = text(pattern);
-                let key = ConsumerGroupRegularExpressionKey { group_id, regular_expression, unknown_tags };
-                let value = matched.as_ref().map(|matched| ConsumerGroupRegularExpressionValue {
-                    topics: matched.topics.iter().map(text).collect(),
-                    version: matched.version,
-                    timestamp: matched.matched_at.0,
+                let key = ConsumerGroupRegularExpressionKey {
+                    group_id: Str::from(group_id),
+                    regular_expression: text(pattern),
                     unknown_tags: UnknownTags::default(),
-                });
-                record(REGULAR_EXPRESSION, &key, value)
+                };
+                record(REGULAR_EXPRESSION, &key, matched.as_deref().map(matched_value))
             }
         }
     }
+}
+
+fn epoch(value: &ConsumerGroupMetadataValue) -> GroupEpoch {
+    GroupEpoch { epoch: value.epoch, metadata_hash: value.metadata_hash }
+}
+
+fn epoch_value(GroupEpoch { epoch, metadata_hash }: GroupEpoch) -> ConsumerGroupMetadataValue {
+    ConsumerGroupMetadataValue { epoch, metadata_hash, unknown_tags: UnknownTags::default() }
+}
+
+fn target_epoch(value: &TargetEpochValue) -> (i32, Millis) {
+    (value.assignment_epoch, Millis(value.assignment_timestamp))
+}
+
+fn target_epoch_value((assignment_epoch, computed_at): (i32, Millis)) -> TargetEpochValue {
+    TargetEpochValue { assignment_epoch, assignment_timestamp: computed_at.0, ..Default::default() }
 }
 
 fn info(value: &metadata::ConsumerGroupMemberMetadataValue) -> MemberInfo {
@@ -220,7 +176,7 @@ fn info_value(info: &MemberInfo) -> metadata::ConsumerGroupMemberMetadataValue {
     }
 }
 
-fn partitions(value: &target::ConsumerGroupTargetAssignmentMemberValue) -> Arc<Partitions> {
+fn target(value: &target::ConsumerGroupTargetAssignmentMemberValue) -> Arc<Partitions> {
     let topics = value.topic_partitions.iter().filter(|topic| !topic.partitions.is_empty());
     Arc::new(topics.map(|topic| (topic.topic_id, topic.partitions.iter().copied().collect())).collect())
 }
@@ -237,7 +193,7 @@ fn target_value(partitions: &Partitions) -> target::ConsumerGroupTargetAssignmen
     }
 }
 
-fn assignment(value: &current::ConsumerGroupCurrentMemberAssignmentValue) -> Current {
+fn current(value: &current::ConsumerGroupCurrentMemberAssignmentValue) -> Current {
     let owned = |topics: &[current::TopicPartitions]| {
         let mut owned = Owned::default();
         for topic in topics {
@@ -275,6 +231,20 @@ fn current_value(current: &Current) -> current::ConsumerGroupCurrentMemberAssign
         state: current.state.code(),
         assigned_partitions: topics(&current.assigned),
         partitions_pending_revocation: topics(&current.revoking),
+        unknown_tags: UnknownTags::default(),
+    }
+}
+
+fn matched(value: &ConsumerGroupRegularExpressionValue) -> Arc<Matched> {
+    let topics = value.topics.iter().map(shared).collect();
+    Arc::new(Matched { topics, version: value.version, matched_at: Millis(value.timestamp) })
+}
+
+fn matched_value(matched: &Matched) -> ConsumerGroupRegularExpressionValue {
+    ConsumerGroupRegularExpressionValue {
+        topics: matched.topics.iter().map(text).collect(),
+        version: matched.version,
+        timestamp: matched.matched_at.0,
         unknown_tags: UnknownTags::default(),
     }
 }

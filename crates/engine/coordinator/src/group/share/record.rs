@@ -8,20 +8,17 @@ use bytes::Bytes;
 use model::{Millis, Uuid};
 use protocol::records::group::share_group_current_member_assignment as current;
 use protocol::records::group::share_group_member_metadata as metadata;
-use protocol::records::group::share_group_metadata::{ShareGroupMetadataKey, ShareGroupMetadataValue};
+use protocol::records::group::share_group_metadata::ShareGroupMetadataValue;
 use protocol::records::group::share_group_state_partition_metadata as states;
 use protocol::records::group::share_group_target_assignment_member as target;
-use protocol::records::group::share_group_target_assignment_metadata::{
-    ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue,
-};
-use protocol::{Message, Str, UnknownTags};
+use protocol::records::group::share_group_target_assignment_metadata::ShareGroupTargetAssignmentMetadataValue as TargetEpochValue;
+use protocol::{Str, UnknownTags};
 
 use super::member::{Current, MemberInfo};
 use super::states::{States, TopicStates, Topics};
 use crate::group::assignor::Partitions;
-use crate::group::modern::record::{record, shared, text};
+use crate::group::modern::record::{decode_group, decode_member, group_record, member_record, shared, text};
 use crate::group::modern::{GroupChange, GroupEpoch};
-use crate::record_codec::decode_value;
 use crate::shard::CoordinatorRecord;
 
 const MEMBER_METADATA: i16 = 10;
@@ -66,95 +63,53 @@ impl Change {
     /// Decodes a record into its group id and change. Returns `None` for other record types and malformed
     /// records.
     pub(in crate::group) fn decode(kind: i16, key: Bytes, value: Option<&[u8]>) -> Option<(Str, Self)> {
-        Some(match kind {
-            METADATA => {
-                let key = ShareGroupMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<ShareGroupMetadataValue> = decode_value(value)?;
-                let epoch = |value: ShareGroupMetadataValue| GroupEpoch {
-                    epoch: value.epoch,
-                    metadata_hash: value.metadata_hash,
-                };
-                (key.group_id, Self::Epoch(value.map(epoch)))
-            }
-            MEMBER_METADATA => {
-                let key = metadata::ShareGroupMemberMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<metadata::ShareGroupMemberMetadataValue> = decode_value(value)?;
-                (key.group_id, Self::Member(shared(&key.member_id), value.as_ref().map(info)))
-            }
-            TARGET_METADATA => {
-                let key = ShareGroupTargetAssignmentMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<ShareGroupTargetAssignmentMetadataValue> = decode_value(value)?;
-                let epoch = value.map(|value| (value.assignment_epoch, Millis(value.assignment_timestamp)));
-                (key.group_id, Self::TargetEpoch(epoch))
-            }
-            TARGET_MEMBER => {
-                let key = target::ShareGroupTargetAssignmentMemberKey::from_bytes(key, 0).ok()?;
-                let value: Option<target::ShareGroupTargetAssignmentMemberValue> = decode_value(value)?;
-                let topic = |topic: target::TopicPartition| (topic.topic_id, topic.partitions);
-                let partitions = value.map(|value| partitions(value.topic_partitions.into_iter().map(topic)));
-                (key.group_id, Self::Target(shared(&key.member_id), partitions))
-            }
-            CURRENT_ASSIGNMENT => {
-                let key = current::ShareGroupCurrentMemberAssignmentKey::from_bytes(key, 0).ok()?;
-                let value: Option<current::ShareGroupCurrentMemberAssignmentValue> = decode_value(value)?;
-                (key.group_id, Self::Current(shared(&key.member_id), value.map(assignment)))
-            }
-            STATE_PARTITIONS => {
-                let key = states::ShareGroupStatePartitionMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<states::ShareGroupStatePartitionMetadataValue> = decode_value(value)?;
-                (key.group_id, Self::States(value.map(|value| Arc::new(of_topics(&value)))))
-            }
-            _ => return None,
-        })
+        match kind {
+            METADATA => decode_group(key, value, epoch, Self::Epoch),
+            MEMBER_METADATA => decode_member(key, value, info, Self::Member),
+            TARGET_METADATA => decode_group(key, value, target_epoch, Self::TargetEpoch),
+            TARGET_MEMBER => decode_member(key, value, target, Self::Target),
+            CURRENT_ASSIGNMENT => decode_member(key, value, current, Self::Current),
+            STATE_PARTITIONS => decode_group(key, value, states, Self::States),
+            _ => None,
+        }
     }
 
     pub(in crate::group) fn encode(&self, group_id: &str) -> CoordinatorRecord {
-        let group_id = Str::from(group_id);
-        let unknown_tags = UnknownTags::default();
         match self {
-            Self::Epoch(epoch) => {
-                let value = epoch.map(|GroupEpoch { epoch, metadata_hash }| ShareGroupMetadataValue {
-                    epoch,
-                    metadata_hash,
-                    unknown_tags: UnknownTags::default(),
-                });
-                record(METADATA, &ShareGroupMetadataKey { group_id, unknown_tags }, value)
-            }
-            Self::Member(member_id, info) => {
-                let member_id = text(member_id);
-                let key = metadata::ShareGroupMemberMetadataKey { group_id, member_id, unknown_tags };
-                record(MEMBER_METADATA, &key, info.as_ref().map(info_value))
+            Self::Epoch(epoch) => group_record(METADATA, group_id, epoch.map(epoch_value)),
+            Self::Member(id, info) => {
+                member_record(MEMBER_METADATA, group_id, id, info.as_ref().map(info_value))
             }
             Self::TargetEpoch(epoch) => {
-                let value = epoch.map(|(epoch, computed_at)| ShareGroupTargetAssignmentMetadataValue {
-                    assignment_epoch: epoch,
-                    assignment_timestamp: computed_at.0,
-                    unknown_tags: UnknownTags::default(),
-                });
-                let key = ShareGroupTargetAssignmentMetadataKey { group_id, unknown_tags };
-                record(TARGET_METADATA, &key, value)
+                group_record(TARGET_METADATA, group_id, epoch.map(target_epoch_value))
             }
-            Self::Target(member_id, partitions) => {
-                let member_id = text(member_id);
-                let key = target::ShareGroupTargetAssignmentMemberKey { group_id, member_id, unknown_tags };
-                record(TARGET_MEMBER, &key, partitions.as_deref().map(target_value))
+            Self::Target(id, target) => {
+                member_record(TARGET_MEMBER, group_id, id, target.as_deref().map(target_value))
             }
-            Self::Current(member_id, assignment) => {
-                let member_id = text(member_id);
-                let key = current::ShareGroupCurrentMemberAssignmentKey { group_id, member_id, unknown_tags };
-                record(CURRENT_ASSIGNMENT, &key, assignment.as_ref().map(current_value))
+            Self::Current(id, current) => {
+                member_record(CURRENT_ASSIGNMENT, group_id, id, current.as_ref().map(current_value))
             }
             Self::States(states) => {
-                let key = states::ShareGroupStatePartitionMetadataKey { group_id, unknown_tags };
-                record(STATE_PARTITIONS, &key, states.as_deref().map(states_value))
+                group_record(STATE_PARTITIONS, group_id, states.as_deref().map(states_value))
             }
         }
     }
 }
 
-fn partitions(topics: impl Iterator<Item = (Uuid, Vec<i32>)>) -> Arc<Partitions> {
-    let topics = topics.filter(|(_, partitions)| !partitions.is_empty());
-    Arc::new(topics.map(|(topic_id, partitions)| (topic_id, partitions.into_iter().collect())).collect())
+fn epoch(value: &ShareGroupMetadataValue) -> GroupEpoch {
+    GroupEpoch { epoch: value.epoch, metadata_hash: value.metadata_hash }
+}
+
+fn epoch_value(GroupEpoch { epoch, metadata_hash }: GroupEpoch) -> ShareGroupMetadataValue {
+    ShareGroupMetadataValue { epoch, metadata_hash, unknown_tags: UnknownTags::default() }
+}
+
+fn target_epoch(value: &TargetEpochValue) -> (i32, Millis) {
+    (value.assignment_epoch, Millis(value.assignment_timestamp))
+}
+
+fn target_epoch_value((assignment_epoch, computed_at): (i32, Millis)) -> TargetEpochValue {
+    TargetEpochValue { assignment_epoch, assignment_timestamp: computed_at.0, ..Default::default() }
 }
 
 fn info(value: &metadata::ShareGroupMemberMetadataValue) -> MemberInfo {
@@ -176,6 +131,15 @@ fn info_value(info: &MemberInfo) -> metadata::ShareGroupMemberMetadataValue {
     }
 }
 
+fn partitions<'a>(topics: impl Iterator<Item = (Uuid, &'a Vec<i32>)>) -> Arc<Partitions> {
+    let topics = topics.filter(|(_, partitions)| !partitions.is_empty());
+    Arc::new(topics.map(|(topic_id, partitions)| (topic_id, partitions.iter().copied().collect())).collect())
+}
+
+fn target(value: &target::ShareGroupTargetAssignmentMemberValue) -> Arc<Partitions> {
+    partitions(value.topic_partitions.iter().map(|topic| (topic.topic_id, &topic.partitions)))
+}
+
 fn target_value(partitions: &Partitions) -> target::ShareGroupTargetAssignmentMemberValue {
     let topic = |(topic_id, partitions): (&Uuid, &BTreeSet<i32>)| target::TopicPartition {
         topic_id: *topic_id,
@@ -188,12 +152,13 @@ fn target_value(partitions: &Partitions) -> target::ShareGroupTargetAssignmentMe
     }
 }
 
-fn assignment(value: current::ShareGroupCurrentMemberAssignmentValue) -> Current {
-    let topic = |topic: current::TopicPartitions| (topic.topic_id, topic.partitions);
+fn current(value: &current::ShareGroupCurrentMemberAssignmentValue) -> Current {
     Current {
         epoch: value.member_epoch,
         previous_epoch: value.previous_member_epoch,
-        assigned: partitions(value.assigned_partitions.into_iter().map(topic)),
+        assigned: partitions(
+            value.assigned_partitions.iter().map(|topic| (topic.topic_id, &topic.partitions)),
+        ),
     }
 }
 
@@ -212,7 +177,7 @@ fn current_value(current: &Current) -> current::ShareGroupCurrentMemberAssignmen
     }
 }
 
-fn of_topics(value: &states::ShareGroupStatePartitionMetadataValue) -> States {
+fn states(value: &states::ShareGroupStatePartitionMetadataValue) -> Arc<States> {
     let topics = |topics: &[states::TopicPartitionsInfo]| -> Topics {
         let topic = |topic: &states::TopicPartitionsInfo| {
             let partitions = topic.partitions.iter().copied().collect();
@@ -221,11 +186,11 @@ fn of_topics(value: &states::ShareGroupStatePartitionMetadataValue) -> States {
         topics.iter().map(topic).collect()
     };
     let deleting = value.deleting_topics.iter().map(|topic| (topic.topic_id, shared(&topic.topic_name)));
-    States {
+    Arc::new(States {
         initializing: topics(&value.initializing_topics),
         initialized: topics(&value.initialized_topics),
         deleting: deleting.collect(),
-    }
+    })
 }
 
 fn states_value(states: &States) -> states::ShareGroupStatePartitionMetadataValue {

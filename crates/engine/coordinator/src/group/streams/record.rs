@@ -8,22 +8,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::Millis;
-use protocol::records::group::streams_group_current_member_assignment as current;
-use protocol::records::group::streams_group_member_metadata as metadata;
-use protocol::records::group::streams_group_metadata::{StreamsGroupMetadataKey, StreamsGroupMetadataValue};
-use protocol::records::group::streams_group_target_assignment_member as target;
-use protocol::records::group::streams_group_target_assignment_metadata::{
-    StreamsGroupTargetAssignmentMetadataKey, StreamsGroupTargetAssignmentMetadataValue,
-};
-use protocol::records::group::streams_group_topology::StreamsGroupTopologyKey;
-use protocol::{Message, Str, UnknownTags};
+use protocol::Str;
+use protocol::records::group::streams_group_topology::StreamsGroupTopologyValue;
 
 use super::member::{Current, MemberInfo};
 use super::task::Tasks;
 use super::topology::Topology;
 use crate::group::modern::GroupChange;
-use crate::group::modern::record::{record, shared, text};
-use crate::record_codec::decode_value;
+use crate::group::modern::record::{decode_group, decode_member, group_record, member_record};
 use crate::shard::CoordinatorRecord;
 
 const METADATA: i16 = 17;
@@ -101,86 +93,37 @@ impl Change {
     /// Decodes a record into its group id and change. Returns `None` for other record types and malformed
     /// records.
     pub(in crate::group) fn decode(kind: i16, key: Bytes, value: Option<&[u8]>) -> Option<(Str, Self)> {
-        Some(match kind {
-            METADATA => {
-                let key = StreamsGroupMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<StreamsGroupMetadataValue> = decode_value(value)?;
-                (key.group_id, Self::Epoch(value.as_ref().map(values::epoch)))
-            }
-            MEMBER_METADATA => {
-                let key = metadata::StreamsGroupMemberMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<metadata::StreamsGroupMemberMetadataValue> = decode_value(value)?;
-                (key.group_id, Self::Member(shared(&key.member_id), value.as_ref().map(values::info)))
-            }
-            TARGET_METADATA => {
-                let key = StreamsGroupTargetAssignmentMetadataKey::from_bytes(key, 0).ok()?;
-                let value: Option<StreamsGroupTargetAssignmentMetadataValue> = decode_value(value)?;
-                let epoch = value.map(|value| (value.assignment_epoch, Millis(value.assignment_timestamp)));
-                (key.group_id, Self::TargetEpoch(epoch))
-            }
-            TARGET_MEMBER => {
-                let key = target::StreamsGroupTargetAssignmentMemberKey::from_bytes(key, 0).ok()?;
-                let value: Option<target::StreamsGroupTargetAssignmentMemberValue> = decode_value(value)?;
-                let tasks = value.map(|value| Arc::new(values::target(&value)));
-                (key.group_id, Self::Target(shared(&key.member_id), tasks))
-            }
-            CURRENT_ASSIGNMENT => {
-                let key = current::StreamsGroupCurrentMemberAssignmentKey::from_bytes(key, 0).ok()?;
-                let value: Option<current::StreamsGroupCurrentMemberAssignmentValue> = decode_value(value)?;
-                (key.group_id, Self::Current(shared(&key.member_id), value.as_ref().map(values::current)))
-            }
+        match kind {
+            METADATA => decode_group(key, value, values::epoch, Self::Epoch),
+            MEMBER_METADATA => decode_member(key, value, values::info, Self::Member),
+            TARGET_METADATA => decode_group(key, value, values::target_epoch, Self::TargetEpoch),
+            TARGET_MEMBER => decode_member(key, value, values::target, Self::Target),
+            CURRENT_ASSIGNMENT => decode_member(key, value, values::current, Self::Current),
             TOPOLOGY => {
-                let key = StreamsGroupTopologyKey::from_bytes(key, 0).ok()?;
-                let topology = decode_value(value)?.map(|value| Arc::new(Topology(value)));
-                (key.group_id, Self::Topology(topology))
+                let topology = |value: &StreamsGroupTopologyValue| Arc::new(Topology(value.clone()));
+                decode_group(key, value, topology, Self::Topology)
             }
-            _ => return None,
-        })
+            _ => None,
+        }
     }
 
     pub(in crate::group) fn encode(&self, group_id: &str) -> CoordinatorRecord {
-        let (group_id, unknown_tags) = (Str::from(group_id), UnknownTags::default());
         match self {
-            Self::Epoch(epoch) => {
-                let key = StreamsGroupMetadataKey { group_id, unknown_tags };
-                record(METADATA, &key, epoch.as_ref().map(values::epoch_value))
-            }
-            Self::Member(member_id, info) => {
-                let key = metadata::StreamsGroupMemberMetadataKey {
-                    group_id,
-                    member_id: text(member_id),
-                    unknown_tags,
-                };
-                record(MEMBER_METADATA, &key, info.as_ref().map(values::info_value))
+            Self::Epoch(epoch) => group_record(METADATA, group_id, epoch.as_ref().map(values::epoch_value)),
+            Self::Member(id, info) => {
+                member_record(MEMBER_METADATA, group_id, id, info.as_ref().map(values::info_value))
             }
             Self::TargetEpoch(epoch) => {
-                let key = StreamsGroupTargetAssignmentMetadataKey { group_id, unknown_tags };
-                let value = epoch.map(|(epoch, computed_at)| StreamsGroupTargetAssignmentMetadataValue {
-                    assignment_epoch: epoch,
-                    assignment_timestamp: computed_at.0,
-                    unknown_tags: UnknownTags::default(),
-                });
-                record(TARGET_METADATA, &key, value)
+                group_record(TARGET_METADATA, group_id, epoch.map(values::target_epoch_value))
             }
-            Self::Target(member_id, tasks) => {
-                let key = target::StreamsGroupTargetAssignmentMemberKey {
-                    group_id,
-                    member_id: text(member_id),
-                    unknown_tags,
-                };
-                record(TARGET_MEMBER, &key, tasks.as_deref().map(values::target_value))
+            Self::Target(id, target) => {
+                member_record(TARGET_MEMBER, group_id, id, target.as_deref().map(values::target_value))
             }
-            Self::Current(member_id, current) => {
-                let key = current::StreamsGroupCurrentMemberAssignmentKey {
-                    group_id,
-                    member_id: text(member_id),
-                    unknown_tags,
-                };
-                record(CURRENT_ASSIGNMENT, &key, current.as_ref().map(values::current_value))
+            Self::Current(id, current) => {
+                member_record(CURRENT_ASSIGNMENT, group_id, id, current.as_ref().map(values::current_value))
             }
             Self::Topology(topology) => {
-                let key = StreamsGroupTopologyKey { group_id, unknown_tags };
-                record(TOPOLOGY, &key, topology.as_ref().map(|topology| topology.0.clone()))
+                group_record(TOPOLOGY, group_id, topology.as_ref().map(|topology| topology.0.clone()))
             }
         }
     }

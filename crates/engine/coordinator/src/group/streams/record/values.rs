@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use model::Millis;
 use protocol::records::group::streams_group_current_member_assignment as current;
 use protocol::records::group::streams_group_member_metadata as metadata;
 use protocol::records::group::streams_group_metadata::{LastAssignmentConfig, StreamsGroupMetadataValue};
 use protocol::records::group::streams_group_target_assignment_member as target;
+use protocol::records::group::streams_group_target_assignment_metadata::StreamsGroupTargetAssignmentMetadataValue as TargetEpochValue;
 use protocol::{Str, UnknownTags};
 
 use super::{DescriptionEpochs, GroupEpoch};
@@ -43,6 +45,14 @@ pub(super) fn epoch_value(epoch: &GroupEpoch) -> StreamsGroupMetadataValue {
         failed_description_topology_epoch: epoch.descriptions.failed,
         unknown_tags: UnknownTags::default(),
     }
+}
+
+pub(super) fn target_epoch(value: &TargetEpochValue) -> (i32, Millis) {
+    (value.assignment_epoch, Millis(value.assignment_timestamp))
+}
+
+pub(super) fn target_epoch_value((assignment_epoch, computed_at): (i32, Millis)) -> TargetEpochValue {
+    TargetEpochValue { assignment_epoch, assignment_timestamp: computed_at.0, ..Default::default() }
 }
 
 pub(super) fn info(value: &metadata::StreamsGroupMemberMetadataValue) -> MemberInfo {
@@ -84,13 +94,13 @@ pub(super) fn info_value(info: &MemberInfo) -> metadata::StreamsGroupMemberMetad
     }
 }
 
-pub(super) fn target(value: &target::StreamsGroupTargetAssignmentMemberValue) -> Tasks {
+pub(super) fn target(value: &target::StreamsGroupTargetAssignmentMemberValue) -> Arc<Tasks> {
     let of = |ids: &[target::TaskIds]| tasks(ids.iter().map(|ids| (&ids.subtopology_id, &ids.partitions)));
-    Tasks {
+    Arc::new(Tasks {
         active: of(&value.active_tasks),
         standby: of(&value.standby_tasks),
         warmup: of(&value.warmup_tasks),
-    }
+    })
 }
 
 pub(super) fn target_value(tasks: &Tasks) -> target::StreamsGroupTargetAssignmentMemberValue {
