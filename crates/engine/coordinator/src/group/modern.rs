@@ -15,6 +15,6 @@ pub(super) mod target;
 pub(super) use context::Context;
 pub(super) use deadlines::MemberDeadlines;
 pub(super) use epoch::GroupEpoch;
-pub(super) use live_group::{GroupChange, ModernGroup, Replayed};
+pub(super) use live_group::{GroupChange, GroupType, LiveGroup, ModernGroup, Replayed};
 pub(super) use owned::Owned;
 pub(super) use target::Target;

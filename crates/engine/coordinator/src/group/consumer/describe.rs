@@ -8,7 +8,6 @@ use protocol::Str;
 use protocol::messages::consumer_group_describe::{
     Assignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
 };
-use protocol::messages::list_groups::ListedGroup;
 
 use super::group::HardState;
 use super::member::Member;
@@ -54,16 +53,6 @@ impl HardState {
         }
         let (name, _) = votes.into_iter().max_by_key(|(_, count)| *count)?;
         Assignor::named(name)
-    }
-
-    pub(in crate::group) fn listed(&self) -> ListedGroup {
-        ListedGroup {
-            group_id: Str::from(&*self.group_id),
-            protocol_type: Str::from_static("consumer"),
-            group_state: Str::from_static(self.state().name()),
-            group_type: Str::from_static("consumer"),
-            ..ListedGroup::default()
-        }
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use protocol::messages::list_groups::ListedGroup;
+use rpds::RedBlackTreeMapSync;
 use timebase::Now;
 
 use super::draft::Draft;
@@ -13,17 +13,11 @@ use super::member::{Member, MemberState};
 use super::record::Change;
 use crate::group::cluster::Cluster;
 use crate::group::event_log::{Identity, Reason, Transition};
-use crate::group::modern::{MemberDeadlines, ModernGroup, Replayed};
+use crate::group::modern::{GroupType, LiveGroup, Replayed};
 use crate::group::timers::Timers;
 use crate::shard::CoordinatorRecord;
 
-#[derive(Debug)]
-pub(in crate::group) struct ConsumerGroup {
-    pub(in crate::group) hard: HardState,
-    deadlines: MemberDeadlines,
-    /// The `GroupShard::topics_version` at which the group last checked its topics.
-    pub(in crate::group) topics_version: u64,
-}
+pub(in crate::group) type ConsumerGroup = LiveGroup<HardState>;
 
 impl ConsumerGroup {
     /// Starts the member's rebalance timeout unless it is already running.
@@ -43,76 +37,51 @@ impl ConsumerGroup {
     }
 }
 
-impl ModernGroup for ConsumerGroup {
-    fn state(&self) -> &'static str {
-        self.hard.state().name()
+impl GroupType for HardState {
+    const NAME: &'static str = "consumer";
+
+    type Member = Member;
+    type Soft = ();
+
+    fn group_id(&self) -> &Arc<str> {
+        &self.group_id
     }
 
-    fn member_count(&self) -> usize {
-        self.hard.member_count()
+    fn members_by_id(&self) -> &RedBlackTreeMapSync<Arc<str>, Arc<Member>> {
+        &self.members
     }
 
-    fn listed(&self) -> ListedGroup {
-        self.hard.listed()
+    fn state_name(&self) -> &'static str {
+        self.state().name()
     }
 
-    fn topics(&self) -> BTreeSet<Arc<str>> {
-        self.hard.topics()
+    fn subscribed_topics(&self) -> BTreeSet<Arc<str>> {
+        self.topics()
     }
 
-    fn topics_version(&self) -> u64 {
-        self.topics_version
-    }
-
-    fn deadlines(&self) -> &MemberDeadlines {
-        &self.deadlines
-    }
-
-    fn deadlines_mut(&mut self) -> &mut MemberDeadlines {
-        &mut self.deadlines
-    }
-
-    fn renew_session(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
-        let (Some(member_id), Some(member)) = (self.hard.member_key(member_id), self.hard.member(member_id))
-        else {
-            return;
-        };
-        let timeout_ms = match &member.info.classic {
+    fn session_timeout_ms(&self, member: &Member, cluster: &Cluster) -> i32 {
+        match &member.info.classic {
             Some(classic) => classic.session_timeout_ms,
-            None => cluster.consumer.of(&self.hard.group_id).session_timeout_ms,
-        };
-        self.deadlines.expect_heartbeat(&member_id, now.deadline_in(timeout_ms), timers);
-    }
-
-    fn start_rebalance_timeout(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
-        let (Some(member_id), Some(member)) = (self.hard.member_key(member_id), self.hard.member(member_id))
-        else {
-            return;
-        };
-        let due = now.deadline_in(member.info.rebalance_timeout_ms.max(0));
-        self.deadlines.expect_rebalance(&member_id, due, timers);
-    }
-
-    fn loaded(&mut self, now: Now, cluster: &Cluster, timers: &mut Timers) {
-        let members: Vec<(Arc<str>, Arc<Member>)> =
-            self.hard.members().map(|(id, member)| (Arc::clone(id), Arc::clone(member))).collect();
-        for (member_id, member) in &members {
-            self.renew_session(member_id, (now, cluster), timers);
-            if !member.is_classic() && member.current.state == MemberState::UnrevokedPartitions {
-                self.start_rebalance_timeout(member_id, now, timers);
-            }
+            None => cluster.consumer.of(&self.group_id).session_timeout_ms,
         }
     }
 
+    fn rebalance_timeout_ms(member: &Member) -> Option<i32> {
+        Some(member.info.rebalance_timeout_ms)
+    }
+
+    fn is_revoking(member: &Member) -> bool {
+        !member.is_classic() && member.current.state == MemberState::UnrevokedPartitions
+    }
+
     fn tombstones(&self) -> Vec<CoordinatorRecord> {
-        let mut draft = Draft::new(self.hard.clone());
+        let mut draft = Draft::new(self.clone());
         draft.remove_group();
         draft.records
     }
 
-    fn check(&self) {
-        self.hard.check();
-        self.deadlines.check(self.hard.members().map(|(member_id, _)| member_id));
+    fn check_with(&self, (): &()) {
+        self.check();
     }
 }
 
@@ -120,8 +89,7 @@ impl Replayed for ConsumerGroup {
     type Change = Change;
 
     fn new(group_id: Arc<str>) -> Self {
-        let deadlines = MemberDeadlines::new(Arc::clone(&group_id));
-        Self { hard: HardState::new(group_id), deadlines, topics_version: 0 }
+        Self::with(HardState::new(group_id))
     }
 
     fn transition(&self, change: &Change) -> Option<Transition> {
@@ -161,9 +129,7 @@ impl Replayed for ConsumerGroup {
             Change::Member(member_id, None) => self.deadlines.forget(member_id),
             Change::Current(member_id, Some(current)) => {
                 let Some(member) = self.hard.member(member_id).cloned() else { return };
-                if !self.deadlines.has_session(member_id) {
-                    self.renew_session(member_id, (now, cluster), timers);
-                }
+                self.ensure_session(member_id, (now, cluster), timers);
                 if member.is_classic() || current.state == MemberState::UnrevokedPartitions {
                     self.start_rebalance_timeout(member_id, now, timers);
                 } else {

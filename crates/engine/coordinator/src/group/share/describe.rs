@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use metadata::MetadataImage;
 use model::Uuid;
 use protocol::Str;
-use protocol::messages::list_groups::ListedGroup;
 use protocol::messages::share_group_describe::{
     Assignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
 };
@@ -28,16 +27,6 @@ impl HardState {
             assignor_name: Str::from_static(simple::NAME),
             members: members.collect(),
             ..DescribedGroup::default()
-        }
-    }
-
-    pub(in crate::group) fn listed(&self) -> ListedGroup {
-        ListedGroup {
-            group_id: Str::from(&*self.group_id),
-            protocol_type: Str::from_static("share"),
-            group_state: Str::from_static(self.state()),
-            group_type: Str::from_static("share"),
-            ..ListedGroup::default()
         }
     }
 }

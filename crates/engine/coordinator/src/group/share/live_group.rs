@@ -4,24 +4,23 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use protocol::messages::list_groups::ListedGroup;
+use rpds::RedBlackTreeMapSync;
 use timebase::{Monotonic, Now};
 
 use super::draft::Draft;
 use super::group::HardState;
+use super::member::Member;
 use super::record::Change;
 use crate::group::cluster::Cluster;
 use crate::group::event_log::{Identity, Reason, Transition};
-use crate::group::modern::{Context, MemberDeadlines, ModernGroup, Replayed};
+use crate::group::modern::{Context, GroupType, LiveGroup, Replayed};
 use crate::group::timers::Timers;
 use crate::shard::CoordinatorRecord;
 
-#[derive(Debug)]
-pub(in crate::group) struct ShareGroup {
-    pub(in crate::group) hard: HardState,
-    deadlines: MemberDeadlines,
-    /// The `GroupShard::topics_version` at which the group last checked its topics.
-    pub(in crate::group) topics_version: u64,
+pub(in crate::group) type ShareGroup = LiveGroup<HardState>;
+
+#[derive(Debug, Default)]
+pub(in crate::group) struct SoftState {
     /// Time of the last progress on the states that are being initialised.
     states_changed_at: Monotonic,
 }
@@ -29,7 +28,7 @@ pub(in crate::group) struct ShareGroup {
 impl ShareGroup {
     /// Returns whether pending state initialisation has timed out.
     pub(in crate::group) fn has_waited_for_states(&self, context: &Context<'_>) -> bool {
-        context.now.monotonic.ms_since(self.states_changed_at)
+        context.now.monotonic.ms_since(self.soft.states_changed_at)
             >= context.config.share_initialize_retry_interval_ms
     }
 
@@ -46,63 +45,46 @@ impl ShareGroup {
     }
 }
 
-impl ModernGroup for ShareGroup {
-    fn state(&self) -> &'static str {
-        self.hard.state()
+impl GroupType for HardState {
+    const NAME: &'static str = "share";
+    const EXPIRES: bool = false;
+
+    type Member = Member;
+    type Soft = SoftState;
+
+    fn group_id(&self) -> &Arc<str> {
+        &self.group_id
     }
 
-    fn member_count(&self) -> usize {
-        self.hard.member_count()
+    fn members_by_id(&self) -> &RedBlackTreeMapSync<Arc<str>, Arc<Member>> {
+        &self.members
     }
 
-    fn listed(&self) -> ListedGroup {
-        self.hard.listed()
+    fn state_name(&self) -> &'static str {
+        self.state()
     }
 
-    fn topics(&self) -> BTreeSet<Arc<str>> {
-        self.hard.topics()
+    fn subscribed_topics(&self) -> BTreeSet<Arc<str>> {
+        self.topics()
     }
 
-    fn topics_version(&self) -> u64 {
-        self.topics_version
+    fn session_timeout_ms(&self, _: &Member, cluster: &Cluster) -> i32 {
+        cluster.share.of(&self.group_id).session_timeout_ms
     }
 
-    fn deadlines(&self) -> &MemberDeadlines {
-        &self.deadlines
-    }
-
-    fn deadlines_mut(&mut self) -> &mut MemberDeadlines {
-        &mut self.deadlines
-    }
-
-    fn renew_session(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
-        if let Some(member_id) = self.hard.member_key(member_id) {
-            let timeout_ms = cluster.share.of(&self.hard.group_id).session_timeout_ms;
-            self.deadlines.expect_heartbeat(&member_id, now.deadline_in(timeout_ms), timers);
-        }
-    }
-
-    fn loaded(&mut self, now: Now, cluster: &Cluster, timers: &mut Timers) {
+    fn loaded(soft: &mut SoftState, now: Now) {
         // Initialisation requests from the previous leader may still be in progress.
-        self.states_changed_at = now.monotonic;
-        let members: Vec<Arc<str>> =
-            self.hard.members().map(|(member_id, _)| Arc::clone(member_id)).collect();
-        members.iter().for_each(|member_id| self.renew_session(member_id, (now, cluster), timers));
-    }
-
-    fn expires(&self) -> bool {
-        false
+        soft.states_changed_at = now.monotonic;
     }
 
     fn tombstones(&self) -> Vec<CoordinatorRecord> {
-        let mut draft = Draft::new(self.hard.clone());
+        let mut draft = Draft::new(self.clone());
         draft.remove_group();
         draft.records
     }
 
-    fn check(&self) {
-        self.hard.check();
-        self.deadlines.check(self.hard.members().map(|(member_id, _)| member_id));
+    fn check_with(&self, _: &SoftState) {
+        self.check();
     }
 }
 
@@ -110,8 +92,7 @@ impl Replayed for ShareGroup {
     type Change = Change;
 
     fn new(group_id: Arc<str>) -> Self {
-        let deadlines = MemberDeadlines::new(Arc::clone(&group_id));
-        Self { hard: HardState::new(group_id), deadlines, topics_version: 0, states_changed_at: Monotonic(0) }
+        Self::with(HardState::new(group_id))
     }
 
     fn transition(&self, change: &Change) -> Option<Transition> {
@@ -148,10 +129,8 @@ impl Replayed for ShareGroup {
     fn arm(&mut self, change: &Change, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         match change {
             Change::Member(member_id, None) => self.deadlines.forget(member_id),
-            Change::Member(member_id, Some(_)) if !self.deadlines.has_session(member_id) => {
-                self.renew_session(member_id, (now, cluster), timers);
-            }
-            Change::States(Some(_)) => self.states_changed_at = now.monotonic,
+            Change::Member(member_id, Some(_)) => self.ensure_session(member_id, (now, cluster), timers),
+            Change::States(Some(_)) => self.soft.states_changed_at = now.monotonic,
             _ => {}
         }
     }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use metadata::MetadataImage;
-use protocol::messages::list_groups::ListedGroup;
 use protocol::messages::streams_group_describe::{
     Assignment, DescribedGroup, Endpoint, KeyValue, Member as DescribedMember, Subtopology, TaskIds,
     TaskOffset, TopicInfo, Topology as DescribedTopology,
@@ -40,16 +39,6 @@ impl HardState {
             members: members.collect(),
             assignor_name: Some(Str::from_static(STICKY)),
             ..DescribedGroup::default()
-        }
-    }
-
-    pub(in crate::group) fn listed(&self) -> ListedGroup {
-        ListedGroup {
-            group_id: Str::from(&*self.group_id),
-            protocol_type: Str::from_static("streams"),
-            group_state: Str::from_static(self.state().name()),
-            group_type: Str::from_static("streams"),
-            ..ListedGroup::default()
         }
     }
 }

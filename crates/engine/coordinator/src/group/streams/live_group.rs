@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::Millis;
-use protocol::messages::list_groups::ListedGroup;
+use rpds::RedBlackTreeMapSync;
 use timebase::Now;
 
 use super::draft::Draft;
@@ -15,23 +15,14 @@ use super::record::Change;
 use super::soft::SoftState;
 use crate::group::cluster::Cluster;
 use crate::group::event_log::{Identity, Reason, Transition};
-use crate::group::modern::{MemberDeadlines, ModernGroup, Replayed};
+use crate::group::modern::{GroupType, LiveGroup, Replayed};
 use crate::group::timers::Timers;
 use crate::shard::CoordinatorRecord;
 
 /// Maximum number of members removed per write. A write is one batch, and batch size is limited.
 const REMOVED_MAX: usize = 1_000;
 
-#[derive(Debug)]
-pub(in crate::group) struct StreamsGroup {
-    pub(in crate::group) hard: HardState,
-    pub(in crate::group) soft: SoftState,
-    deadlines: MemberDeadlines,
-    /// The `GroupShard::topics_version` at which the group last checked its topics.
-    pub(in crate::group) topics_version: u64,
-    /// Whether the last applied change added the first member to a new or empty group.
-    has_begun: bool,
-}
+pub(in crate::group) type StreamsGroup = LiveGroup<HardState>;
 
 impl StreamsGroup {
     /// Adopts the soft state that a member's request produced.
@@ -72,75 +63,50 @@ impl StreamsGroup {
     }
 }
 
-impl ModernGroup for StreamsGroup {
-    fn state(&self) -> &'static str {
-        self.hard.state().name()
+impl GroupType for HardState {
+    const NAME: &'static str = "streams";
+
+    type Member = Member;
+    type Soft = SoftState;
+
+    fn group_id(&self) -> &Arc<str> {
+        &self.group_id
     }
 
-    fn member_count(&self) -> usize {
-        self.hard.member_count()
+    fn members_by_id(&self) -> &RedBlackTreeMapSync<Arc<str>, Arc<Member>> {
+        &self.members
     }
 
-    fn listed(&self) -> ListedGroup {
-        self.hard.listed()
+    fn state_name(&self) -> &'static str {
+        self.state().name()
     }
 
-    fn topics(&self) -> BTreeSet<Arc<str>> {
-        self.hard.source_topics()
+    fn subscribed_topics(&self) -> BTreeSet<Arc<str>> {
+        self.source_topics()
     }
 
-    fn topics_version(&self) -> u64 {
-        self.topics_version
+    fn session_timeout_ms(&self, _: &Member, cluster: &Cluster) -> i32 {
+        cluster.streams.of(&self.group_id).session_timeout_ms
     }
 
-    fn deadlines(&self) -> &MemberDeadlines {
-        &self.deadlines
+    fn rebalance_timeout_ms(member: &Member) -> Option<i32> {
+        Some(member.info.rebalance_timeout_ms)
     }
 
-    fn deadlines_mut(&mut self) -> &mut MemberDeadlines {
-        &mut self.deadlines
-    }
-
-    fn renew_session(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
-        let Some(member_id) = self.hard.member_key(member_id) else { return };
-        let timeout_ms = cluster.streams.of(&self.hard.group_id).session_timeout_ms;
-        self.deadlines.expect_heartbeat(&member_id, now.deadline_in(timeout_ms), timers);
-    }
-
-    fn start_rebalance_timeout(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
-        let (Some(member_id), Some(member)) = (self.hard.member_key(member_id), self.hard.member(member_id))
-        else {
-            return;
-        };
-        let due = now.deadline_in(member.info.rebalance_timeout_ms.max(0));
-        self.deadlines.expect_rebalance(&member_id, due, timers);
-    }
-
-    fn loaded(&mut self, now: Now, cluster: &Cluster, timers: &mut Timers) {
-        let members: Vec<(Arc<str>, Arc<Member>)> =
-            self.hard.members().map(|(id, member)| (Arc::clone(id), Arc::clone(member))).collect();
-        for (member_id, member) in &members {
-            self.renew_session(member_id, (now, cluster), timers);
-            if member.current.state == MemberState::UnrevokedTasks {
-                self.start_rebalance_timeout(member_id, now, timers);
-            }
-        }
+    fn is_revoking(member: &Member) -> bool {
+        member.current.state == MemberState::UnrevokedTasks
     }
 
     fn tombstones(&self) -> Vec<CoordinatorRecord> {
-        let mut draft = Draft::new(self.hard.clone(), SoftState::default());
+        let mut draft = Draft::new(self.clone(), SoftState::default());
         draft.remove_group();
         draft.records
     }
 
-    fn check(&self) {
-        self.hard.check();
-        self.deadlines.check(self.hard.members().map(|(member_id, _)| member_id));
-        let id = &self.hard.group_id;
-        assert!(
-            self.soft.offsets.size() <= self.hard.member_count() + 1,
-            "{id}: task offsets of an unknown member"
-        );
+    fn check_with(&self, soft: &SoftState) {
+        self.check();
+        let id = &self.group_id;
+        assert!(soft.offsets.size() <= self.member_count() + 1, "{id}: task offsets of an unknown member");
     }
 }
 
@@ -148,9 +114,7 @@ impl Replayed for StreamsGroup {
     type Change = Change;
 
     fn new(group_id: Arc<str>) -> Self {
-        let deadlines = MemberDeadlines::new(Arc::clone(&group_id));
-        let hard = HardState::new(group_id);
-        Self { hard, soft: SoftState::default(), deadlines, topics_version: 0, has_begun: false }
+        Self::with(HardState::new(group_id))
     }
 
     fn transition(&self, change: &Change) -> Option<Transition> {
@@ -183,7 +147,7 @@ impl Replayed for StreamsGroup {
     fn apply(&mut self, change: &Change) {
         // Replacing a static member can empty the group for a moment, but then the group already has an
         // assignment.
-        self.has_begun = matches!(change, Change::Member(_, Some(_)))
+        self.soft.has_begun = matches!(change, Change::Member(_, Some(_)))
             && self.hard.member_count() == 0
             && self.hard.target.computed_at == Millis(0);
         self.hard.apply(change);
@@ -192,11 +156,9 @@ impl Replayed for StreamsGroup {
     fn arm(&mut self, change: &Change, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         match change {
             Change::Member(member_id, None) => self.forget(member_id),
-            Change::Member(_, Some(_)) if self.has_begun => self.begin((now, cluster)),
+            Change::Member(_, Some(_)) if self.soft.has_begun => self.begin((now, cluster)),
             Change::Current(member_id, Some(current)) => {
-                if !self.deadlines.has_session(member_id) {
-                    self.renew_session(member_id, (now, cluster), timers);
-                }
+                self.ensure_session(member_id, (now, cluster), timers);
                 if current.state == MemberState::UnrevokedTasks {
                     self.start_rebalance_timeout(member_id, now, timers);
                 } else {

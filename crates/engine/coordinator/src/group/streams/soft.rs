@@ -23,6 +23,8 @@ pub(in crate::group) struct SoftState {
     /// The member that requested an application shutdown.
     pub(super) shutdown_by: Option<Arc<str>>,
     pub(super) offsets: RedBlackTreeMapSync<Arc<str>, Arc<Offsets>>,
+    /// Whether the last applied change added the first member to a new or empty group.
+    pub(super) has_begun: bool,
 }
 
 /// The amount of local state that a member has, as a sum of changelog offsets per task.
