@@ -10,6 +10,7 @@ mod cluster;
 mod committed_offset;
 mod config;
 mod consumer;
+mod count;
 mod event_log;
 mod group_shard;
 mod join;

@@ -157,6 +157,7 @@ impl SharePartition {
         Some(Effect::Persist(StateWrite {
             id,
             start_offset: self.start_offset(),
+            // Saturates: a gap left by compaction counts as complete, and can span any number of offsets.
             delivery_complete_count: i32::try_from(self.window.complete()).unwrap_or(i32::MAX),
             batches,
         }))

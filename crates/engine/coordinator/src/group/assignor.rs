@@ -103,8 +103,3 @@ fn have_equal_topics(members: &BTreeMap<Arc<str>, MemberSpec>) -> bool {
     // Members of a group usually share the same `Arc`, so compare pointers first.
     first.is_none_or(|first| subscriptions.all(|other| Arc::ptr_eq(first, other) || first == other))
 }
-
-/// Converts a partition index to its wire type. A topic's partition count always fits in an `i32`.
-fn number(partition: usize) -> i32 {
-    i32::try_from(partition).unwrap_or(i32::MAX)
-}

@@ -76,7 +76,7 @@ impl<S: Shard> Load<S> {
         let active = Active::new(self.shard, self.writer, loaded.end);
         let now = clock();
         let is_active = self.slot.activate(self.runtime.effect_context(now), self.number, active);
-        let took_ms = now.monotonic.ms_since(started.monotonic);
+        let took_ms = now.monotonic.0.abs_diff(started.monotonic.0);
         self.runtime.load_times.add(took_ms);
         if is_active && loaded.records > 0 {
             let Loaded { end, records, bytes } = loaded;

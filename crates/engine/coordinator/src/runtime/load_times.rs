@@ -11,8 +11,7 @@ pub struct LoadTimes {
 }
 
 impl LoadTimes {
-    pub(super) fn add(&self, took_ms: i64) {
-        let took_ms = u64::try_from(took_ms).unwrap_or(0);
+    pub(super) fn add(&self, took_ms: u64) {
         self.count.fetch_add(1, Ordering::Relaxed);
         self.sum_ms.fetch_add(took_ms, Ordering::Relaxed);
         self.longest_ms.fetch_max(took_ms, Ordering::Relaxed);

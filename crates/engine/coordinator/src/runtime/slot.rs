@@ -303,7 +303,7 @@ impl<S: Shard> Active<S> {
             return self.append(effect_context, second, producer);
         }
         self.end = self.writer.append(batch, effect_context.now.wall)?;
-        let first = self.end.0 - i64::try_from(records.len()).unwrap_or(0);
+        let first = self.end.0 - records.len() as i64;
         for (offset, record) in (first..).zip(records) {
             let content = ReplayContent::Record { key: &record.key, value: record.value.as_deref() };
             self.shard.replay(effect_context.now, Replay { offset: Offset(offset), producer, content });

@@ -59,8 +59,7 @@ impl<S: Shard> Runtime<S> {
             match self.expire(now) {
                 Some(deadline) => {
                     // A shard whose deadline does not move must not make this spin.
-                    let wait_ms =
-                        u64::try_from(deadline.0.saturating_sub(now.monotonic.0)).unwrap_or(0).max(1);
+                    let wait_ms = deadline.0.saturating_sub(now.monotonic.0).max(1).unsigned_abs();
                     tokio::select! {
                         () = tokio::time::sleep(Duration::from_millis(wait_ms)) => {}
                         () = changed => {}

@@ -224,7 +224,7 @@ impl AcknowledgeBatch {
         let mut next = first;
         for same in self.types.chunk_by(|a, b| a == b) {
             let begin = next;
-            next += i64::try_from(same.len()).unwrap_or(0);
+            next += same.len() as i64;
             ranges.push((begin.max(start)..next, same[0]));
         }
         ranges.retain(|(range, _)| !range.is_empty());

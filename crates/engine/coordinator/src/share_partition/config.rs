@@ -51,7 +51,7 @@ impl SharePartitionConfig {
     /// Returns the earliest redelivery time of a record whose delivery failed at `failed_at`. `None` if there is no delay.
     pub(super) fn retry_at(&self, failed_at: Instant, delivery_count: i16) -> Option<Instant> {
         let delay = self.retry_delay?;
-        let doublings = u32::try_from(delivery_count - 1).unwrap_or(0).min(32);
+        let doublings = (delivery_count - 1).clamp(0, 32);
         Some(after(failed_at, delay.first_ms.saturating_mul(1 << doublings).min(delay.max_ms)))
     }
 

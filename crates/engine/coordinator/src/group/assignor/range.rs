@@ -11,7 +11,8 @@ use std::sync::Arc;
 
 use model::Uuid;
 
-use super::{MemberSpec, Partitions, Topics, number};
+use super::{MemberSpec, Partitions, Topics};
+use crate::group::count::to_i32;
 
 pub(super) fn assign(
     members: &BTreeMap<Arc<str>, MemberSpec>,
@@ -41,7 +42,7 @@ pub(super) fn assign(
             let range = start(*before)..start(*before + 1);
             *before += 1;
             if !range.is_empty() {
-                partitions.insert(*topic_id, range.map(number).collect());
+                partitions.insert(*topic_id, range.map(to_i32).collect());
             }
         }
         assigned.insert(Arc::clone(member_id), partitions);

@@ -14,8 +14,10 @@ use std::sync::Arc;
 
 use model::Uuid;
 
-use super::{MemberSpec, Partitions, Topics, number};
+use super::{MemberSpec, Partitions, Topics};
 use line::Line;
+
+use crate::group::count::to_i32;
 
 /// Maximum number of balancing passes over the topics.
 const ROUNDS_MAX: usize = 16;
@@ -159,7 +161,7 @@ impl Group {
         for topic in &self.topics {
             for (partition, owner) in topic.owners.iter().enumerate() {
                 if let Some(owner) = owner {
-                    assigned[*owner].entry(topic.topic_id).or_default().insert(number(partition));
+                    assigned[*owner].entry(topic.topic_id).or_default().insert(to_i32(partition));
                 }
             }
         }

@@ -11,7 +11,8 @@ use std::sync::Arc;
 
 use model::Uuid;
 
-use super::{MemberSpec, Partitions, Topics, number};
+use super::{MemberSpec, Partitions, Topics};
+use crate::group::count::to_i32;
 
 pub(super) fn assign(
     members: &BTreeMap<Arc<str>, MemberSpec>,
@@ -94,7 +95,7 @@ impl Owned {
     fn unowned(&self) -> Vec<(Uuid, i32)> {
         let topics = self.0.iter();
         let partitions = topics.flat_map(|(topic_id, owned)| {
-            owned.iter().enumerate().map(|(partition, is_owned)| (*topic_id, number(partition), *is_owned))
+            owned.iter().enumerate().map(|(partition, is_owned)| (*topic_id, to_i32(partition), *is_owned))
         });
         partitions
             .filter(|(_, _, is_owned)| !is_owned)

@@ -12,6 +12,7 @@ use super::pattern;
 use super::reconcile::Reconciliation;
 use super::record::Change;
 use crate::group::assignor::{Assignor, MemberSpec, Partitions};
+use crate::group::count::to_i32;
 use crate::group::modern::metadata_hash::metadata_hash;
 use crate::group::modern::{Context, GroupEpoch};
 use crate::group::{GroupConfig, VisibleTopics};
@@ -180,11 +181,8 @@ impl Draft {
             (Arc::clone(member_id), spec)
         });
         let members: BTreeMap<Arc<str>, MemberSpec> = members.collect();
-        let partitions = |topic_id: &Uuid| {
-            image
-                .topic_by_id(*topic_id)
-                .map(|topic| i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))
-        };
+        let partitions =
+            |topic_id: &Uuid| image.topic_by_id(*topic_id).map(|topic| to_i32(topic.partitions.len()));
         for (member_id, partitions) in self.assignor(context.config).assign(&members, &partitions) {
             if self.group.target.of(&member_id).is_none_or(|before| **before != partitions) {
                 self.put(&Change::Target(member_id, Some(Arc::new(partitions))));

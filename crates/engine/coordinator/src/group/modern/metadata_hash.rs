@@ -7,6 +7,8 @@ use std::sync::Arc;
 use metadata::{MetadataImage, TopicImage};
 use twox_hash::XxHash3_64;
 
+use crate::group::count::to_i32;
+
 /// Version of the topic hash scheme.
 const VERSION: u8 = 0;
 
@@ -53,7 +55,7 @@ impl Fields {
     }
 
     fn int(&mut self, value: usize) {
-        self.0.extend(u32::try_from(value).unwrap_or(u32::MAX).to_le_bytes());
+        self.0.extend(to_i32(value).to_le_bytes());
     }
 
     /// Appends the UTF-16 code units, followed by their count.

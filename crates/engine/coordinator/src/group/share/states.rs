@@ -7,6 +7,7 @@ use metadata::MetadataImage;
 use model::Uuid;
 
 use crate::group::assignor::Partitions;
+use crate::group::count::to_i32;
 
 /// A ShareGroupStatePartitionMetadata record. Has no empty topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,7 +46,7 @@ impl States {
             }
             let asked =
                 self.initializing.get(&topic.id).filter(|_| !is_late).map_or(&none, |of| &of.partitions);
-            let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+            let count = to_i32(topic.partitions.len());
             let partitions =
                 (0..count).filter(|partition| !initialized.contains(partition) && !asked.contains(partition));
             let partitions: BTreeSet<i32> = partitions.collect();
@@ -108,7 +109,7 @@ impl States {
         if self.deleting.contains_key(&topic_id)
             && let Some(topic) = image.topic_by_id(topic_id)
         {
-            partitions.extend(0..i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX));
+            partitions.extend(0..to_i32(topic.partitions.len()));
         }
         partitions
     }

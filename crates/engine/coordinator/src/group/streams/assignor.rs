@@ -84,7 +84,7 @@ impl Sticky {
         subtopologies: &BTreeMap<Arc<str>, SubtopologySpec>,
         replicas: usize,
     ) -> Self {
-        let count = |subtopology: &SubtopologySpec| usize::try_from(subtopology.tasks).unwrap_or(0);
+        let count = |subtopology: &SubtopologySpec| (0..subtopology.tasks).len();
         let active: usize = subtopologies.values().map(count).sum();
         let stateful: usize =
             subtopologies.values().filter(|subtopology| subtopology.is_stateful).map(count).sum();

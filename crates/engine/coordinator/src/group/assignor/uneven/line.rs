@@ -86,5 +86,5 @@ impl Line {
 }
 
 fn size(sizes: &[usize], member: usize) -> isize {
-    isize::try_from(sizes[member]).unwrap_or(isize::MAX)
+    sizes[member].cast_signed()
 }

@@ -152,5 +152,5 @@ impl Loads {
 
 /// Task counts are small enough to be exact as floats.
 fn as_number(count: usize) -> f64 {
-    u32::try_from(count).unwrap_or(u32::MAX).into()
+    count as f64
 }

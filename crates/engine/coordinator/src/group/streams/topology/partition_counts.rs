@@ -11,6 +11,7 @@ use protocol::records::group::streams_group_topology::Subtopology;
 
 use super::refusal::Refusal;
 use super::{invalid, sources};
+use crate::group::count::to_i32;
 use crate::group::streams::status::Status;
 
 pub(super) struct PartitionCounts<'a> {
@@ -41,8 +42,7 @@ impl<'a> PartitionCounts<'a> {
 
     /// Returns a topic's actual partition count if it exists, or else the computed one.
     pub(super) fn of(&self, topic: &str) -> Option<i32> {
-        let existing =
-            self.image.topic(topic).map(|topic| i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX));
+        let existing = self.image.topic(topic).map(|topic| to_i32(topic.partitions.len()));
         existing.or_else(|| self.decided(topic))
     }
 
@@ -111,10 +111,10 @@ impl<'a> PartitionCounts<'a> {
         let fixed: BTreeSet<i32> = fixed.collect();
         for subtopology in subtopologies {
             for group in &subtopology.copartition_groups {
-                let idx = |idx: &i16| usize::try_from(*idx).unwrap_or(usize::MAX);
-                let external = group.source_topics.iter().map(idx);
+                let idx = |idx: &i16| usize::try_from(*idx).ok();
+                let external = group.source_topics.iter().filter_map(idx);
                 let external = external.filter_map(|idx| subtopology.source_topics.get(idx));
-                let repartition = group.repartition_source_topics.iter().map(idx);
+                let repartition = group.repartition_source_topics.iter().filter_map(idx);
                 let repartition =
                     repartition.filter_map(|idx| Some(&subtopology.repartition_source_topics.get(idx)?.name));
                 let topics = external.chain(repartition).map(|topic| &**topic).collect();
