@@ -160,7 +160,7 @@ async fn losing_leadership_fails_all_pending_requests() {
     assert!(old.is_none(), "an old leadership");
     load(&runtime, 2, &log);
     runtime.unload(0, LeaderEpoch(1));
-    assert_eq!(done(ask(&runtime, TestRequest::Ping)), Ok(None), "old news are ignored");
+    assert_eq!(done(ask(&runtime, TestRequest::Ping)), Ok(None), "a stale leader epoch is ignored");
 }
 
 #[test]

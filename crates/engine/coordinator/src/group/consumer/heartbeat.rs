@@ -42,12 +42,12 @@ impl Draft {
             || (request.rebalance_timeout_ms != -1
                 && (request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some())
                 && request.topic_partitions.is_some());
-        let is_told = is_full || member.current.assigned != before.current.assigned;
+        let sends_assignment = is_full || member.current.assigned != before.current.assigned;
         Ok(ConsumerGroupHeartbeatResponse {
             member_id: Some(Str::from(&*member_id)),
             member_epoch: member.current.epoch,
             heartbeat_interval_ms: context.cluster.consumer.of(&self.group.group_id).heartbeat_interval_ms,
-            assignment: is_told.then(|| Box::new(assignment(&member.current.assigned))),
+            assignment: sends_assignment.then(|| Box::new(assignment(&member.current.assigned))),
             ..ConsumerGroupHeartbeatResponse::default()
         })
     }

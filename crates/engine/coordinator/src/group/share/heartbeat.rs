@@ -37,14 +37,14 @@ impl Draft {
         let Some(member) = self.group.member(&member_id) else {
             return Err(ErrorCode::UnknownMemberId.into());
         };
-        let is_told = request.member_epoch == JOIN_EPOCH
+        let sends_assignment = request.member_epoch == JOIN_EPOCH
             || request.subscribed_topic_names.is_some()
             || member.current.assigned != before.current.assigned;
         let response = ShareGroupHeartbeatResponse {
             member_id: Some(Str::from(&*member_id)),
             member_epoch: member.current.epoch,
             heartbeat_interval_ms: context.cluster.share.of(&self.group.group_id).heartbeat_interval_ms,
-            assignment: is_told.then(|| Box::new(assignment(&member.current.assigned))),
+            assignment: sends_assignment.then(|| Box::new(assignment(&member.current.assigned))),
             ..ShareGroupHeartbeatResponse::default()
         };
         Ok(ShareHeartbeat { response, initialize })

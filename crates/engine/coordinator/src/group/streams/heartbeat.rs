@@ -149,7 +149,7 @@ impl Draft {
         let config = self.config(context);
         let assigned = &member.current.assigned;
         let has_other_tasks = *assigned != before.current.assigned;
-        let is_told = wants_tasks || has_other_tasks;
+        let sends_tasks = wants_tasks || has_other_tasks;
         if member.info.endpoint != before.info.endpoint || has_other_tasks && member.info.endpoint.is_some() {
             self.soft.endpoint_epoch += 1;
         }
@@ -159,9 +159,9 @@ impl Draft {
             heartbeat_interval_ms: config.heartbeat_interval_ms,
             task_offset_interval_ms: config.task_offset_interval_ms,
             acceptable_recovery_lag: config.acceptable_recovery_lag,
-            active_tasks: is_told.then(|| ids(assigned.active.keys())),
-            standby_tasks: is_told.then(|| ids(&assigned.standby)),
-            warmup_tasks: is_told.then(|| ids(&assigned.warmup)),
+            active_tasks: sends_tasks.then(|| ids(assigned.active.keys())),
+            standby_tasks: sends_tasks.then(|| ids(&assigned.standby)),
+            warmup_tasks: sends_tasks.then(|| ids(&assigned.warmup)),
             ..StreamsGroupHeartbeatResponse::default()
         }
     }

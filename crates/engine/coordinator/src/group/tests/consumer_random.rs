@@ -93,7 +93,7 @@ struct Member {
     epoch: i32,
     reads: Partitions,
     /// The last assignment received, if it has not been applied yet.
-    told: Option<Partitions>,
+    received: Option<Partitions>,
     topics: Vec<Str>,
     next: Next,
     heard_at: i64,
@@ -127,7 +127,7 @@ impl Member {
 
     /// Drops all partitions and prepares to rejoin.
     fn lose(&mut self) {
-        (self.epoch, self.reads, self.told) = (0, Partitions::new(), None);
+        (self.epoch, self.reads, self.received) = (0, Partitions::new(), None);
         self.next = Next::Join;
     }
 }
@@ -222,8 +222,8 @@ impl Test {
         if !member.is_alive || member.next == Next::Nothing {
             return;
         }
-        if let Some(told) = member.told.take() {
-            member.reads = told;
+        if let Some(received) = member.received.take() {
+            member.reads = received;
         }
         let member = member.clone();
         let request = if member.is_classic { self.classic(&member) } else { heartbeat(&member) };
@@ -305,7 +305,7 @@ impl Test {
                         let topics = assignment.topic_partitions.into_iter();
                         let given =
                             topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect()));
-                        member.told = Some(given.collect());
+                        member.received = Some(given.collect());
                     }
                 }
                 Answer::Given(GroupResponse::ConsumerGroupHeartbeat(_)) => member.lose(),
@@ -424,14 +424,15 @@ impl Test {
 /// Computes a classic leader's assignment: members keep their partitions, and unowned ones go to the least
 /// loaded member.
 fn assign(members: &[JoinGroupResponseMember], image: &MetadataImage) -> Vec<SyncGroupRequestAssignment> {
-    let said: Vec<_> =
+    let subscriptions: Vec<_> =
         members.iter().map(|member| embedded::subscription(&member.metadata, image).unwrap()).collect();
     let mut given = vec![Owned::default(); members.len()];
     for topic in image.topics() {
         for partition in 0..topic.partitions.len() as i32 {
-            let wants = |idx: &usize| said[*idx].subscription.topics.contains(&topic.name);
-            let has =
-                |idx: &usize| said[*idx].owned.get(&topic.id).is_some_and(|owned| owned.contains(&partition));
+            let wants = |idx: &usize| subscriptions[*idx].subscription.topics.contains(&topic.name);
+            let has = |idx: &usize| {
+                subscriptions[*idx].owned.get(&topic.id).is_some_and(|owned| owned.contains(&partition))
+            };
             let candidates: Vec<usize> = (0..members.len()).filter(wants).collect();
             // A revoked partition becomes free in the next rebalance, once no member reports it as owned.
             let is_owned = (0..members.len()).any(|idx| has(&idx));

@@ -97,7 +97,7 @@ struct Script {
 struct Client {
     member_id: String,
     generation_id: i32,
-    told: MemberView,
+    view: MemberView,
     streams: streams::MemberView,
 }
 
@@ -106,7 +106,7 @@ impl Default for Client {
         Self {
             member_id: String::new(),
             generation_id: -1,
-            told: MemberView::default(),
+            view: MemberView::default(),
             streams: streams::MemberView::default(),
         }
     }
@@ -157,24 +157,24 @@ impl Script {
                 self.asked.insert(ticket, (String::new(), "topics"));
             }
             "joins" | "beats" | "keeps" | "leaves" => {
-                let told = &mut self.clients.entry(command.who.to_owned()).or_default().told;
-                let request = command.consumer_heartbeat(told);
+                let view = &mut self.clients.entry(command.who.to_owned()).or_default().view;
+                let request = command.consumer_heartbeat(view);
                 let ticket = self.world().ask(request);
                 self.asked.insert(ticket, (command.who.to_owned(), "heartbeat"));
             }
             "starts" | "runs" | "holds" | "stops" => {
-                let told = &mut self.clients.entry(command.who.to_owned()).or_default().streams;
-                let request = command.streams_heartbeat(told);
+                let view = &mut self.clients.entry(command.who.to_owned()).or_default().streams;
+                let request = command.streams_heartbeat(view);
                 let ticket = self.world().ask(request);
                 self.asked.insert(ticket, (command.who.to_owned(), "heartbeat"));
             }
             "share-joins" | "share-beats" | "share-leaves" => {
-                let epoch = self.clients.entry(command.who.to_owned()).or_default().told.epoch;
+                let epoch = self.clients.entry(command.who.to_owned()).or_default().view.epoch;
                 let ticket = self.world().ask(command.share_heartbeat(epoch));
                 self.asked.insert(ticket, (command.who.to_owned(), "heartbeat"));
             }
             "states" => {
-                for request in share::told(&mut self.states, command.word(0)) {
+                for request in share::outcome_requests(&mut self.states, command.word(0)) {
                     let ticket = self.world().ask(request);
                     self.asked.insert(ticket, (String::new(), "states"));
                 }
@@ -231,7 +231,7 @@ impl Script {
 
     fn remember(&mut self, who: &str, response: &GroupResponse) {
         if let GroupResponse::ConsumerGroupHeartbeat(response) = response {
-            self.clients.get_mut(who).unwrap().told.hear(response);
+            self.clients.get_mut(who).unwrap().view.hear(response);
         }
         if let GroupResponse::StreamsGroupHeartbeat(heartbeat) = response {
             self.clients.get_mut(who).unwrap().streams.hear(heartbeat);
@@ -242,7 +242,7 @@ impl Script {
         if let GroupResponse::ShareGroupHeartbeat(heartbeat) = response
             && heartbeat.response.error_code == 0
         {
-            self.clients.get_mut(who).unwrap().told.epoch = heartbeat.response.member_epoch;
+            self.clients.get_mut(who).unwrap().view.epoch = heartbeat.response.member_epoch;
         }
         if let GroupResponse::JoinGroup(joined) = response {
             let client = self.clients.get_mut(who).unwrap();

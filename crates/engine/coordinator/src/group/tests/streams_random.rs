@@ -83,14 +83,14 @@ struct Member {
     epoch: i32,
     runs: Tasks,
     /// The last assignment received, if it has not been applied yet.
-    told: Option<Tasks>,
+    received: Option<Tasks>,
     heard_at: i64,
 }
 
 impl Member {
     /// Drops all tasks and prepares to rejoin.
     fn lose(&mut self) {
-        (self.epoch, self.runs, self.told) = (0, Tasks::default(), None);
+        (self.epoch, self.runs, self.received) = (0, Tasks::default(), None);
     }
 }
 
@@ -180,8 +180,8 @@ impl Test {
         if !member.is_alive {
             return;
         }
-        if let Some(told) = member.told.take() {
-            member.runs = told;
+        if let Some(received) = member.received.take() {
+            member.runs = received;
         }
         let request = heartbeat(member);
         let ticket = self.world.ask(request);
@@ -206,7 +206,8 @@ impl Test {
             if let (Some(active), Some(standby), Some(warmup)) =
                 (response.active_tasks, response.standby_tasks, response.warmup_tasks)
             {
-                member.told = Some(Tasks { active: of(active), standby: of(standby), warmup: of(warmup) });
+                member.received =
+                    Some(Tasks { active: of(active), standby: of(standby), warmup: of(warmup) });
             }
         }
     }

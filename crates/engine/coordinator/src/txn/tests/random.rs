@@ -77,7 +77,7 @@ struct Run {
     dispatched: Vec<Markers>,
     asked_for_markers: Option<Ticket>,
     /// The outcomes reported to producers: which records must be committed and which must not.
-    told: BTreeMap<u64, Fate>,
+    reported: BTreeMap<u64, Fate>,
     last_record: u64,
 }
 
@@ -92,7 +92,7 @@ impl Run {
             partitions: Partitions::default(),
             dispatched: Vec::new(),
             asked_for_markers: None,
-            told: BTreeMap::new(),
+            reported: BTreeMap::new(),
             last_record: 0,
         }
     }
@@ -151,7 +151,7 @@ impl Run {
             // Whatever was open is aborted by now.
             let client = &mut self.clients[who];
             for (_, record) in std::mem::take(&mut client.wrote) {
-                self.told.insert(record, Fate::Aborted);
+                self.reported.insert(record, Fate::Aborted);
             }
             client.producer = Some(producer);
             client.is_fenced = false;
@@ -204,7 +204,7 @@ impl Run {
                 }
                 let fate = if is_commit { Fate::Committed } else { Fate::Aborted };
                 for (_, record) in std::mem::take(&mut client.wrote) {
-                    self.told.insert(record, fate);
+                    self.reported.insert(record, fate);
                 }
             }
             Some(TxnResponse::EndTransaction(Err(
@@ -278,8 +278,8 @@ impl Run {
         }
         let open: Vec<_> = self.partitions.fates.iter().filter(|(_, fate)| **fate == Fate::Open).collect();
         assert!(open.is_empty(), "open for ever: {open:?}");
-        for (record, told) in &self.told {
-            assert_eq!(self.partitions.fates[record], *told, "record {record}");
+        for (record, reported) in &self.reported {
+            assert_eq!(self.partitions.fates[record], *reported, "record {record}");
         }
         assert!(self.world.shard.transactions.values().all(|of| of.state.is_idle()));
         self.world.pass(10_000_000);
@@ -297,7 +297,7 @@ fn reported_transaction_outcomes_match_the_partitions() {
             run.step();
         }
         run.settle();
-        committed += run.told.values().filter(|fate| **fate == Fate::Committed).count();
+        committed += run.reported.values().filter(|fate| **fate == Fate::Committed).count();
     }
     assert!(committed > 1_000, "{committed}");
 }

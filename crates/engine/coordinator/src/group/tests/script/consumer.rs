@@ -83,22 +83,22 @@ impl Command<'_> {
         Cluster { streams: streams.into(), ..cluster }
     }
 
-    pub(super) fn consumer_heartbeat(&self, told: &mut MemberView) -> GroupRequest {
+    pub(super) fn consumer_heartbeat(&self, view: &mut MemberView) -> GroupRequest {
         let is_joining = self.verb == "joins";
         let default_epoch = match self.verb {
             "joins" => 0,
             "leaves" => -1,
-            _ => told.epoch,
+            _ => view.epoch,
         };
-        let tells = std::mem::take(&mut told.has_changed) && self.verb == "beats";
+        let reports = std::mem::take(&mut view.has_changed) && self.verb == "beats";
         let owned = match self.option("owned") {
             Some(text) => Some(partitions(text)),
             None if is_joining => Some(Vec::new()),
-            None if tells => Some(told.assigned.clone()),
+            None if reports => Some(view.assigned.clone()),
             None => None,
         };
         if self.verb == "keeps" {
-            told.has_changed = true;
+            view.has_changed = true;
         }
         let topics = self.option("topics").map(|topics| {
             topics.split(',').filter(|topic| !topic.is_empty()).map(Str::from).collect::<Vec<_>>()

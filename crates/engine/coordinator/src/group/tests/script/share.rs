@@ -102,7 +102,7 @@ pub(super) fn remember(asked: &mut RequestedStates, states: &InitializeStates) {
 }
 
 /// Builds the requests with which the server reports the outcome to the groups.
-pub(super) fn told(asked: &mut RequestedStates, what: &str) -> Vec<GroupRequest> {
+pub(super) fn outcome_requests(asked: &mut RequestedStates, what: &str) -> Vec<GroupRequest> {
     let requests =
         std::mem::take(asked).into_iter().filter(|_| what != "lost").map(|(group_id, partitions)| {
             let (initialized, failed) = match what {

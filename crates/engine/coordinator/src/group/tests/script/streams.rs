@@ -42,7 +42,7 @@ scripts! {
     members_expire,
     a_static_member_comes_back,
     an_application_is_shut_down,
-    endpoints_are_told,
+    endpoints_are_returned,
     offsets_belong_to_epochs,
     a_new_leader_finds_the_streams_group_as_it_was,
     a_lost_write_changes_nothing,
@@ -67,14 +67,14 @@ impl MemberView {
         }
         (self.epoch, self.endpoint_epoch) = (response.member_epoch, response.endpoint_information_epoch);
         let roles = [&response.active_tasks, &response.standby_tasks, &response.warmup_tasks];
-        for (known, told) in self.tasks.iter_mut().zip(roles) {
-            let Some(told) = told else { continue };
+        for (known, received) in self.tasks.iter_mut().zip(roles) {
+            let Some(received) = received else { continue };
             let ids = |ids: &ResponseTaskIds| RequestTaskIds {
                 subtopology_id: ids.subtopology_id.clone(),
                 partitions: ids.partitions.clone(),
                 ..Default::default()
             };
-            *known = told.iter().map(ids).collect();
+            *known = received.iter().map(ids).collect();
             self.has_changed = true;
         }
     }
@@ -92,25 +92,25 @@ impl Command<'_> {
         }
     }
 
-    pub(super) fn streams_heartbeat(&self, told: &mut MemberView) -> GroupRequest {
+    pub(super) fn streams_heartbeat(&self, view: &mut MemberView) -> GroupRequest {
         let is_joining = self.verb == "starts";
         let default_epoch = match self.verb {
             "starts" => 0,
             "stops" => -1,
-            _ => told.epoch,
+            _ => view.epoch,
         };
-        let tells = std::mem::take(&mut told.has_changed) && self.verb == "runs";
+        let reports = std::mem::take(&mut view.has_changed) && self.verb == "runs";
         let roles = ["active", "standby", "warmup"];
         let says = roles.iter().any(|role| self.option(role).is_some());
         let tasks = |role: usize| match self.option(roles[role]) {
             Some(text) => Some(tasks(text)),
             None if is_joining || says => Some(Vec::new()),
-            None if tells => Some(told.tasks[role].clone()),
+            None if reports => Some(view.tasks[role].clone()),
             None => None,
         };
         let [active_tasks, standby_tasks, warmup_tasks] = [tasks(0), tasks(1), tasks(2)];
         if self.verb == "holds" {
-            told.has_changed = true;
+            view.has_changed = true;
         }
         let epoch = self.number("epoch-of-topology", 0);
         let topology = is_joining.then(|| self.option("topology").unwrap_or("0/t/-/s"));
@@ -118,7 +118,7 @@ impl Command<'_> {
             group_id: self.group_id(),
             member_id: self.option("id").unwrap_or(&self.who.to_lowercase()).into(),
             member_epoch: self.number("epoch", default_epoch),
-            endpoint_information_epoch: told.endpoint_epoch,
+            endpoint_information_epoch: view.endpoint_epoch,
             instance_id: self.instance_id(),
             rack_id: self.option("rack").map(Str::from),
             rebalance_timeout_ms: self.number("rebalance", if is_joining { 60_000 } else { -1 }),
