@@ -33,9 +33,7 @@ mod visible_topics;
 
 pub use classic::tag::GroupTag;
 use classic::{step, tag};
-pub use cluster::{
-    Cluster, ConsumerGroupConfig, ConsumerGroupConfigs, GroupConfigs, ShareGroupConfig, StreamsGroupConfig,
-};
+pub use cluster::{Cluster, ConsumerGroupConfig, GroupConfigs, ShareGroupConfig, StreamsGroupConfig};
 pub use config::{GroupConfig, MigrationPolicy};
 pub use group_shard::GroupShard;
 pub use rebalances::Rebalances;

@@ -18,7 +18,7 @@
 //! acknowledgement takes effect once the share coordinator has written it. Until then the record is settling,
 //! and it returns to its member if the write fails.
 //!
-//! The caller asks where to read ([`next_fetch_offset`](SharePartition::next_fetch_offset)), reads the log
+//! The caller asks where to read ([`next_read`](SharePartition::next_read)), reads the log
 //! there, and gives the member the records that [`acquire`](SharePartition::acquire) returns.
 //!
 //! Two extensions to Kafka are off by default: [key ordering](SharePartitionConfig::is_ordered_by_key) and a
@@ -112,7 +112,7 @@ impl SharePartition {
 
     /// Returns the offset from which no record has been acquired yet.
     #[must_use]
-    pub fn end_offset(&self) -> Offset {
+    fn end_offset(&self) -> Offset {
         Offset(self.window.end())
     }
 

@@ -18,18 +18,18 @@ use model::Uuid;
 
 /// Partitions that a member is assigned or owns, by topic id. Assignors never return a topic with an empty
 /// set.
-pub type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
+pub(super) type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// An assignor's input for one member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct MemberSpec {
-    pub instance_id: Option<Arc<str>>,
+pub(super) struct MemberSpec {
+    pub(super) instance_id: Option<Arc<str>>,
     /// Ignored by these assignors, as it is by Kafka's.
-    pub rack_id: Option<Arc<str>>,
+    pub(super) rack_id: Option<Arc<str>>,
     /// The topics that the member subscribes to.
-    pub topic_ids: Arc<BTreeSet<Uuid>>,
+    pub(super) topic_ids: Arc<BTreeSet<Uuid>>,
     /// The member's previous assignment.
-    pub assigned: Partitions,
+    pub(super) assigned: Partitions,
 }
 
 /// A server-side assignor.
@@ -60,7 +60,7 @@ impl Assignor {
     ///
     /// `partitions` returns a topic's partition count, or `None` if the topic does not exist, in which case
     /// it is skipped.
-    pub fn assign(
+    pub(super) fn assign(
         self,
         members: &BTreeMap<Arc<str>, MemberSpec>,
         partitions: &dyn Fn(&Uuid) -> Option<i32>,

@@ -29,9 +29,6 @@ pub struct GroupConfigs<Config> {
     pub by_group: HashMap<Arc<str>, Config>,
 }
 
-/// The effective configuration for consumer groups.
-pub type ConsumerGroupConfigs = GroupConfigs<ConsumerGroupConfig>;
-
 /// All times in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConsumerGroupConfig {

@@ -62,8 +62,8 @@ pub struct AcquiredRecords {
 
 impl SharePartition {
     /// Returns the offset of the first available record, or else the end offset.
-    #[must_use]
-    pub fn next_fetch_offset(&self, now: Instant) -> Offset {
+    #[cfg(test)]
+    pub(super) fn next_fetch_offset(&self, now: Instant) -> Offset {
         self.next_read(now, 1).map_or(self.end_offset(), |range| range.start)
     }
 

@@ -97,7 +97,7 @@ impl TransactionVersion {
     }
 
     #[must_use]
-    pub fn bumps_epoch(self) -> bool {
+    pub(super) fn bumps_epoch(self) -> bool {
         self >= Self::V2
     }
 }

@@ -7,7 +7,7 @@ use model::{Offset, Uuid};
 use protocol::records::metadata::partition_record::PartitionRecord;
 use protocol::records::metadata::topic_record::TopicRecord;
 
-use crate::group::{Cluster, ConsumerGroupConfig, ConsumerGroupConfigs, GroupConfigs, ShareGroupConfig};
+use crate::group::{Cluster, ConsumerGroupConfig, GroupConfigs, ShareGroupConfig};
 
 /// Builds a cluster from topic names and partition counts. A different set of topics gets a different
 /// metadata offset.
@@ -35,7 +35,7 @@ pub(super) fn cluster(topics: &[(&str, i32)], consumer: ConsumerGroupConfig) -> 
     let assignment_interval_ms = consumer.assignment_interval_ms;
     let share = ShareGroupConfig { assignment_interval_ms, ..ShareGroupConfig::default() };
     let share = Arc::new(GroupConfigs { default: share, ..GroupConfigs::default() });
-    let consumer = ConsumerGroupConfigs { default: consumer, ..ConsumerGroupConfigs::default() };
+    let consumer = GroupConfigs { default: consumer, ..GroupConfigs::default() };
     Cluster { image: Arc::new(image), consumer: Arc::new(consumer), share, ..Cluster::default() }
 }
 
