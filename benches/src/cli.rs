@@ -1,5 +1,6 @@
 //! The command line.
 
+mod partitions;
 mod single;
 mod sql;
 
@@ -41,6 +42,8 @@ enum Command {
     Memory(single::Memory),
     /// Fill a broker, kill -9, restart, fetch
     Recovery(single::Recovery),
+    /// Write to many partitions under a descriptor limit; measure memory, idle CPU, stop and recovery
+    Partitions(partitions::Partitions),
     /// Compare ottla sql with kcat | jq on JSON records; needs both programs
     Sql(sql::Sql),
 }
@@ -62,7 +65,7 @@ struct Compare {
     /// Maximum repetitions of a measurement that is disturbed by CPU steal time (default: 3)
     #[arg(long)]
     repetitions: Option<usize>,
-    /// Only rows whose key begins with one of these (perf-test: large, small, latency)
+    /// Only rows whose key begins with one of these (perf-test: large, small, latency; only if named: fleet, backlog, synced)
     #[arg(long, value_delimiter = ',')]
     rows: Vec<String>,
     /// Systems to measure
@@ -115,6 +118,7 @@ impl Cli {
             Command::Startup(args) => args.run(),
             Command::Memory(args) => args.run(),
             Command::Recovery(args) => args.run(),
+            Command::Partitions(args) => args.run(),
             Command::Sql(args) => args.run(),
         }
     }

@@ -5,6 +5,7 @@ mod cluster_partitions;
 mod consumer_groups;
 mod faults;
 mod fetch;
+mod fleet;
 mod groups;
 mod librdkafka;
 mod log_cleanup;
@@ -35,16 +36,19 @@ pub use cluster_partitions::{PartitionsReport, many_partitions};
 pub use consumer_groups::{LargeGroupReport, MemberEnd, hand_over, idle_consumers, large_group};
 pub use faults::{End, Victim, catch_up, time_to_new_controller, time_without_leader};
 pub use fetch::{FetchPlan, fetch};
+pub use fleet::{Fleet, FleetPlan, FleetReport};
 pub use groups::{CommitPlan, commits, failover, heartbeats, memory_of_groups, restart_with_offsets};
 pub use librdkafka::{ClientLoad, ClientReport};
 pub use log_cleanup::{
     CompactionReport, DisturbanceReport, compaction, produce_beside_compaction, retention_pass,
 };
+pub(crate) use memory::settle;
 pub use memory::{MemoryReport, create_idle_partitions, idle, memory};
 pub use perf_test::PerfTools;
 pub use produce::{ProducePlan, paced, produce};
 pub use recovery::{RecoveryPlan, recovery};
 pub use registry::{LoadReport, schema_load, schema_lookups};
+pub(crate) use security::tls_settings;
 pub use security::{fetch_through_tls, handshakes, memory_of_tls, produce_through_tls, produce_with_acls};
 pub use share_groups::{share_latency, share_throughput};
 pub use startup::{first_acknowledged_produce, startup};

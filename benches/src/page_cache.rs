@@ -6,6 +6,7 @@
 
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
@@ -56,6 +57,32 @@ impl Filler {
         }
         Ok(())
     }
+}
+
+/// Writes back the files below `dir` and drops them from the page cache, so that the next reads go to the disk.
+///
+/// # Errors
+/// `dir` cannot be synced.
+pub fn evict(dir: &Path) -> anyhow::Result<()> {
+    rustix::fs::syncfs(File::open(dir)?)?;
+    // A running broker may delete a file meanwhile.
+    for file in files_below(dir).iter().filter_map(|path| File::open(path).ok()) {
+        rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed)?;
+    }
+    Ok(())
+}
+
+/// Lists the files below `dir`, skipping directories that cannot be read.
+pub(crate) fn files_below(dir: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            files.extend(files_below(&entry.path()));
+        } else {
+            files.push(entry.path());
+        }
+    }
+    files
 }
 
 /// Returns a field of `/proc/meminfo` in KiB.

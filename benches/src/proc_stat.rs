@@ -47,6 +47,15 @@ pub fn read_and_written(pid: u32) -> anyhow::Result<u64> {
     Ok(read + written)
 }
 
+/// Returns the bytes written to the block device of the temporary directory, or `None` if it has none.
+#[must_use]
+pub fn disk_bytes_written() -> Option<u64> {
+    let device = rustix::fs::stat(std::env::temp_dir()).ok()?.st_dev;
+    let path = format!("/sys/dev/block/{}:{}/stat", rustix::fs::major(device), rustix::fs::minor(device));
+    let sectors: u64 = fs::read_to_string(path).ok()?.split_ascii_whitespace().nth(6)?.parse().ok()?;
+    Some(sectors * 512)
+}
+
 /// Bytes that the process has caused to be written to the disk.
 ///
 /// # Errors

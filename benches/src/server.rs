@@ -78,6 +78,15 @@ impl Broker {
         }
     }
 
+    /// Returns the directory that contains all data.
+    #[must_use]
+    pub fn dir(&self) -> &Path {
+        match self {
+            Self::Ottla(server) => server.dir(),
+            Self::Kafka(server) => server.dir(),
+        }
+    }
+
     #[must_use]
     pub fn pid(&self) -> u32 {
         match self {

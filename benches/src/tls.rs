@@ -49,6 +49,17 @@ impl Certificates {
         self.dir.path().join("ca.pem")
     }
 
+    /// Writes the properties with which a Java client trusts the CA, and returns the file's path.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn java_client_config(&self) -> anyhow::Result<PathBuf> {
+        let path = self.dir.path().join("java-client.properties");
+        let location = format!("ssl.truststore.location={}", self.authority().display());
+        std::fs::write(&path, format!("security.protocol=SSL\nssl.truststore.type=PEM\n{location}\n"))?;
+        Ok(path)
+    }
+
     /// Makes all later connections to `address` use TLS 1.3, without session resumption.
     ///
     /// # Errors

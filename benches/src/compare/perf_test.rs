@@ -16,6 +16,7 @@ use crate::measure::PerfTools;
 use crate::page_cache::Filler;
 use crate::proc_stat::CpuTimes;
 use crate::server::{System, ensure_disk_holds};
+use crate::tls::Certificates;
 use contender::{Contender, Kind, Sample, Unit};
 
 /// A warm-up pass that beats the best earlier figure by more than this factor shows that the JVM is still compiling.
@@ -28,7 +29,8 @@ pub struct PerfTestOptions {
     /// Brokers: 1, or 3 with three replicas and min.insync.replicas=2
     #[arg(long, default_value_t = 1)]
     nodes: usize,
-    /// Multiplies the load of 1,000,000 records of 1 KiB, 4,000,000 of 100 B and 10,000 round trips (one node: 1, three: 0.4)
+    /// Multiplies the load of 1,000,000 records of 1 KiB, 4,000,000 of 100 B and 10,000 round trips (one node: 1, three: 0.4),
+    /// and the fleet's 15 seconds
     #[arg(long)]
     scale: Option<f64>,
     /// Maximum number of warm-up passes for Apache Kafka
@@ -37,6 +39,12 @@ pub struct PerfTestOptions {
     /// Do not fill the page cache before each pass: faster, but appends cost more where a hypervisor reclaims free memory
     #[arg(long)]
     no_fill: bool,
+    /// Records per second of the fleet (one node: 2,000, three: 500)
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
+    rate: Option<u32>,
+    /// Connect all clients with TLS; one node only
+    #[arg(long)]
+    tls: bool,
 }
 
 impl PerfTestOptions {
@@ -49,12 +57,16 @@ impl PerfTestOptions {
     fn scale(self) -> f64 {
         self.scale.unwrap_or(if self.nodes == 1 { 1.0 } else { 0.4 })
     }
+
+    fn scaled(self, count: f64) -> u64 {
+        (count * self.scale()).ceil() as u64
+    }
 }
 
 /// State shared by all passes.
 struct Run<'a> {
     settings: &'a Settings,
-    scale: f64,
+    options: PerfTestOptions,
     tools: PerfTools,
     filler: Option<Filler>,
 }
@@ -65,6 +77,7 @@ struct Run<'a> {
 /// A broker does not start, or a tool fails.
 pub fn run(settings: &Settings, options: PerfTestOptions) -> anyhow::Result<String> {
     ensure!(matches!(options.nodes, 1 | 3), "--nodes must be 1 or 3");
+    ensure!(!options.tls || options.nodes == 1, "--tls needs --nodes 1");
     ensure!(options.scale() > 0.0 && settings.pairs > 0, "--scale and --rounds must be positive");
     ensure!(
         contender::LOADS.iter().any(|load| settings.chooses(load)),
@@ -73,15 +86,18 @@ pub fn run(settings: &Settings, options: PerfTestOptions) -> anyhow::Result<Stri
     );
     ensure_disk_holds((options.scale() * options.nodes as f64 * 2e9) as u64)?;
     let (deadline, load_before) = (clock::now() + settings.limit, load_average());
+    let certificates = options.tls.then(Certificates::new).transpose()?;
+    let client_config = certificates.as_ref().map(Certificates::java_client_config).transpose()?;
     let mut run = Run {
         settings,
-        scale: options.scale(),
-        tools: PerfTools::install()?,
+        options,
+        tools: PerfTools::install(client_config)?,
         filler: (!options.no_fill).then(Filler::new).transpose()?,
     };
     let kinds = Kind::ALL.into_iter().filter(|kind| settings.systems.contains(&kind.system()));
-    let mut contenders =
-        kinds.map(|kind| Contender::start(kind, options.nodes)).collect::<Result<Vec<_>, _>>()?;
+    let mut contenders = kinds
+        .map(|kind| Contender::start(kind, options.nodes, certificates.as_ref()))
+        .collect::<Result<Vec<_>, _>>()?;
     let warm_up = match contenders.iter_mut().find(|contender| contender.kind.system() == System::Kafka) {
         Some(kafka) => run.warm_up(kafka, options.warm_ups)?,
         None => String::new(),
@@ -89,10 +105,11 @@ pub fn run(settings: &Settings, options: PerfTestOptions) -> anyhow::Result<Stri
     let before = CpuTimes::now()?;
     let rounds = run.rounds(&mut contenders, deadline)?;
     Ok(format!(
-        "Kafka's benchmark tools, {} node(s), scale {}, {} round(s), {} CPU cores; load average {load_before} before; \
+        "Kafka's benchmark tools, {} node(s){}, scale {}, {} round(s), {} CPU cores; load average {load_before} before; \
          {:.1} % steal time.{warm_up} Median (lowest–highest); ratios are medians over rounds.\n\n{}",
         options.nodes,
-        run.scale,
+        if options.tls { " with TLS" } else { "" },
+        options.scale(),
         rounds.len(),
         std::thread::available_parallelism().map_or(0, usize::from),
         CpuTimes::now()?.stolen_percent_since(before),
@@ -140,7 +157,7 @@ impl Run<'_> {
     fn pass(&mut self, contender: &mut Contender, label: &str) -> anyhow::Result<Vec<Sample>> {
         let started = clock::now();
         self.filler.as_mut().map_or(Ok(()), Filler::fill)?;
-        let samples = contender.measure(&self.tools, self.settings, self.scale)?;
+        let samples = contender.measure(&self.tools, self.settings, self.options)?;
         let values: Vec<f64> = samples.iter().map(|sample| sample.value).collect();
         eprintln!("{label}, {}: {values:.2?} in {:.0?}", contender.kind.name(), clock::now() - started);
         Ok(samples)
@@ -152,8 +169,10 @@ fn improves(pass: &[Sample], earlier: &[Vec<Sample>]) -> bool {
     pass.iter().enumerate().any(|(index, sample)| {
         earlier.iter().all(|earlier| match sample.unit {
             Unit::RecordsPerSecond => sample.value > earlier[index].value * IMPROVEMENT_MIN,
-            Unit::CpuPerGib | Unit::Millis => sample.value * IMPROVEMENT_MIN < earlier[index].value,
-            Unit::Mib => false,
+            Unit::CpuPerGib | Unit::MicrosPerRecord | Unit::Millis => {
+                sample.value * IMPROVEMENT_MIN < earlier[index].value
+            }
+            Unit::Mib | Unit::Percent | Unit::BytesPerByte => false,
         })
     })
 }

@@ -75,7 +75,7 @@ pub fn idle(system: System, span: Duration) -> anyhow::Result<f64> {
 }
 
 /// Waits until the broker has finished the background work that follows a start or a request.
-pub(super) fn settle(pid: u32) -> anyhow::Result<()> {
+pub(crate) fn settle(pid: u32) -> anyhow::Result<()> {
     for _ in 0..SETTLE_MAX.as_secs() / IDLE_SPAN.as_secs() {
         let before = proc_stat::cpu_time(pid)?;
         std::thread::sleep(IDLE_SPAN);

@@ -12,7 +12,9 @@ use crate::server::workspace;
 /// The tools of one Apache Kafka installation.
 #[derive(Debug)]
 pub struct PerfTools {
-    bin: PathBuf,
+    pub(super) home: PathBuf,
+    /// A properties file for every client.
+    pub(super) client_config: Option<PathBuf>,
 }
 
 impl PerfTools {
@@ -20,11 +22,11 @@ impl PerfTools {
     ///
     /// # Errors
     /// The script fails, for example without java or mvn.
-    pub fn install() -> anyhow::Result<Self> {
+    pub fn install(client_config: Option<PathBuf>) -> anyhow::Result<Self> {
         let version = std::env::var("KAFKA_VERSION").unwrap_or_else(|_| "4.4.0".to_owned());
         let output = run(Command::new(workspace().join("tests/kafka/setup.sh")).arg(version))?;
         let home = output.lines().last().context("setup.sh printed no directory")?;
-        Ok(Self { bin: PathBuf::from(home).join("bin") })
+        Ok(Self { home: PathBuf::from(home), client_config })
     }
 
     /// Produces `records` records as fast as possible, and returns records per second.
@@ -66,7 +68,7 @@ impl PerfTools {
     }
 
     fn command(&self, tool: &str, bootstrap: &str, topic: &str, records: u64) -> Command {
-        let mut command = Command::new(self.bin.join(tool));
+        let mut command = Command::new(self.home.join("bin").join(tool));
         command.args([
             "--bootstrap-server",
             bootstrap,
@@ -75,6 +77,9 @@ impl PerfTools {
             "--num-records",
             &records.to_string(),
         ]);
+        if let Some(path) = &self.client_config {
+            command.arg("--command-config").arg(path);
+        }
         // By default `setup.sh` turns the optimizing compiler off so that tools start quickly.
         command.env("KAFKA_JVM_PERFORMANCE_OPTS", "-XX:+UseParallelGC");
         command.env("KAFKA_HEAP_OPTS", "-Xms512m -Xmx512m");

@@ -36,7 +36,7 @@ impl TlsServer {
             let server = FloorServer::start_in(floor, Some(&certificates.node()))?;
             (server.address(), server.pid(), Peer::Floor, Running::Floor { _server: server })
         } else {
-            let lines = settings(system, &certificates.node(), &certificates.authority());
+            let lines = tls_settings(system, &certificates.node(), &certificates.authority());
             let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
             let server = Broker::start_with(system, &lines)?;
             (server.address(), server.pid(), Peer::Kafka, Running::Broker { _server: server })
@@ -47,7 +47,8 @@ impl TlsServer {
     }
 }
 
-fn settings(system: System, node: &Path, authority: &Path) -> Vec<String> {
+/// Returns the settings of a broker whose only client listener uses TLS.
+pub(crate) fn tls_settings(system: System, node: &Path, authority: &Path) -> Vec<String> {
     let mut lines = vec![
         "ssl.keystore.type=PEM".to_owned(),
         format!("ssl.keystore.location={}", node.display()),

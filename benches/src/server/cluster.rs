@@ -55,6 +55,12 @@ impl ClusterServers {
         Ok(cluster)
     }
 
+    /// Returns the directory that contains all data.
+    #[must_use]
+    pub fn dir(&self) -> &Path {
+        self.dir.path()
+    }
+
     /// Returns a node's client address.
     #[must_use]
     pub fn address(&self, id: usize) -> SocketAddr {

@@ -74,6 +74,12 @@ impl KafkaServer {
         Ok(Self { dir, address, pid, started })
     }
 
+    /// Returns the directory that contains all data.
+    #[must_use]
+    pub fn dir(&self) -> &Path {
+        self.dir.path()
+    }
+
     #[must_use]
     pub fn pid(&self) -> u32 {
         self.pid

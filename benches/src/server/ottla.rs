@@ -1,15 +1,16 @@
 //! Ottla as shipped: the release build with the default configuration.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
+use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use super::{System, cleanup, free_port, ready_address, temporary_dir, workspace};
-use crate::clock;
+use crate::{clock, page_cache};
 
 /// A running broker; killed when dropped.
 #[derive(Debug)]
@@ -64,6 +65,12 @@ impl OttlaServer {
         Ok((Self::start_of(system, &[&format!("ottla.registry.listener={registry}")])?, registry))
     }
 
+    /// Returns the directory that contains all data.
+    #[must_use]
+    pub fn dir(&self) -> &Path {
+        self.dir.path()
+    }
+
     #[must_use]
     pub fn pid(&self) -> u32 {
         self.child.id()
@@ -90,6 +97,40 @@ impl OttlaServer {
         let mut output = self.child.stdout.take().context("stdout")?;
         std::thread::spawn(move || std::io::copy(&mut output, &mut std::io::sink()));
         Ok(())
+    }
+
+    /// Sends SIGTERM, and returns the time until the process has exited.
+    ///
+    /// # Errors
+    /// When it fails, or does not exit within `limit`.
+    pub fn stop(&mut self, limit: Duration) -> anyhow::Result<Duration> {
+        let since = clock::now();
+        kill_process(Pid::from_child(&self.child), Signal::TERM)?;
+        loop {
+            let elapsed = clock::now() - since;
+            if let Some(status) = self.child.try_wait()? {
+                cleanup::forget(self.child.id());
+                ensure!(status.success(), "ottla failed to stop gracefully: {status}");
+                return Ok(elapsed);
+            }
+            ensure!(elapsed < limit, "ottla did not stop within {limit:?}");
+            std::thread::sleep(Duration::from_millis(5));
+        }
+    }
+
+    /// Kills the broker, and restarts it with a cold page cache and without its `.boot_id` files. It then
+    /// assumes that the machine has rebooted, and runs the recovery for a power cut, although no write was lost.
+    ///
+    /// # Errors
+    /// When there is no such file, or the process cannot be started.
+    pub fn restart_as_after_power_cut(&mut self) -> anyhow::Result<()> {
+        self.kill();
+        let mut markers = page_cache::files_below(self.dir());
+        markers.retain(|path| path.ends_with(".boot_id"));
+        ensure!(!markers.is_empty(), "failed to find .boot_id in {}", self.dir().display());
+        markers.iter().try_for_each(std::fs::remove_file)?;
+        page_cache::evict(self.dir())?;
+        self.kill_and_restart()
     }
 
     fn kill(&mut self) {

@@ -1,16 +1,20 @@
 //! One column of the comparison: its brokers, and one pass of the load against them.
 
+mod loads;
+
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::PerfTestOptions;
 use crate::admin::{self, Durability, Topic};
 use crate::compare::Settings;
 use crate::measure::{self, PerfTools};
 use crate::proc_stat;
 use crate::server::{Broker, ClusterServers, System};
+use crate::tls::Certificates;
 
-/// Keys for `--rows`. The first includes consuming the records again.
-pub(super) const LOADS: [&str; 3] = ["large", "small", "latency"];
+/// Keys for `--rows`. The first includes consuming the records again. The last three run only if they are named.
+pub(super) const LOADS: [&str; 6] = ["large", "small", "latency", "fleet", "backlog", "synced"];
 const PARTITIONS: i32 = 6;
 /// Time for a broker to remove the files of deleted topics, so that this does not disturb the next contender.
 const DELETED_WITHIN: Duration = Duration::from_secs(1);
@@ -50,8 +54,12 @@ pub(super) enum Unit {
     RecordsPerSecond,
     /// CPU seconds of all brokers per GiB of record values.
     CpuPerGib,
+    /// CPU time of all brokers.
+    MicrosPerRecord,
     Millis,
     Mib,
+    Percent,
+    BytesPerByte,
 }
 
 impl Unit {
@@ -60,7 +68,10 @@ impl Unit {
             Self::RecordsPerSecond => "records/s",
             Self::CpuPerGib => "s/GiB",
             Self::Millis => "ms",
+            Self::MicrosPerRecord => "µs/record",
             Self::Mib => "MiB",
+            Self::Percent => "%",
+            Self::BytesPerByte => "B/B",
         }
     }
 }
@@ -88,9 +99,17 @@ pub(super) struct Contender {
 }
 
 impl Contender {
-    pub(super) fn start(kind: Kind, nodes: usize) -> anyhow::Result<Self> {
-        let brokers = match nodes {
-            1 => Brokers::One(Broker::start(kind.system())?),
+    pub(super) fn start(kind: Kind, nodes: usize, tls: Option<&Certificates>) -> anyhow::Result<Self> {
+        let brokers = match (nodes, tls) {
+            (1, Some(certificates)) => {
+                let lines =
+                    measure::tls_settings(kind.system(), &certificates.node(), &certificates.authority());
+                let broker =
+                    Broker::start_with(kind.system(), &lines.iter().map(String::as_str).collect::<Vec<_>>())?;
+                certificates.enable_for(broker.address())?;
+                Brokers::One(broker)
+            }
+            (1, None) => Brokers::One(Broker::start(kind.system())?),
             _ => Brokers::Three(ClusterServers::start(kind.system())?),
         };
         Ok(Self { kind, brokers, topic_count: 0, topics: Vec::new() })
@@ -101,29 +120,37 @@ impl Contender {
         &mut self,
         tools: &PerfTools,
         settings: &Settings,
-        scale: f64,
+        options: PerfTestOptions,
     ) -> anyhow::Result<Vec<Sample>> {
-        let addresses = self.addresses();
-        let bootstrap = addresses.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
-        let scaled = |count: f64| (count * scale).ceil() as u64;
-        let [large, small, latency] = LOADS.map(|load| settings.chooses(load));
+        let (addresses, bootstrap) = (self.addresses(), self.bootstrap());
+        let [large, small, latency, fleet, backlog, synced] = LOADS.map(|load| settings.chooses(load));
         let mut samples = Vec::new();
         if large {
-            let (topic, records) = (self.create_topic(PARTITIONS)?, scaled(1e6));
+            let (topic, records) = (self.create_topic(PARTITIONS)?, options.scaled(1e6));
             let produce = || tools.produce(&bootstrap, &topic, records, 1024);
             samples.extend(self.throughput("produce, 1 KiB records", records * 1024, produce)?);
             let consume = || tools.consume(&bootstrap, &topic, records);
             samples.extend(self.throughput("consume, 1 KiB records", records * 1024, consume)?);
         }
         if small {
-            let (topic, records) = (self.create_topic(PARTITIONS)?, scaled(4e6));
+            let (topic, records) = (self.create_topic(PARTITIONS)?, options.scaled(4e6));
             let produce = || tools.produce(&bootstrap, &topic, records, 100);
             samples.extend(self.throughput("produce, 100 B records", records * 100, produce)?);
         }
         if latency {
             let topic = self.create_topic(1)?;
-            let value = tools.end_to_end(&bootstrap, &topic, scaled(1e4))?;
+            let value = tools.end_to_end(&bootstrap, &topic, options.scaled(1e4))?;
             samples.push(Sample { name: "end-to-end latency, mean", unit: Unit::Millis, value });
+        }
+        let named = !settings.rows.is_empty();
+        if named && fleet {
+            samples.extend(self.fleet(tools, options)?);
+        }
+        if named && backlog {
+            samples.extend(self.backlog(tools, options)?);
+        }
+        if named && synced {
+            samples.extend(self.synced(tools, options)?);
         }
         samples.extend(self.memory()?);
         self.topics.drain(..).try_for_each(|topic| admin::delete_topic(addresses[0], &topic))?;
@@ -157,10 +184,9 @@ impl Contender {
         bytes: u64,
         load: impl FnOnce() -> anyhow::Result<f64>,
     ) -> anyhow::Result<[Sample; 2]> {
-        let cpu_time = || self.pids().into_iter().map(proc_stat::cpu_time).sum::<anyhow::Result<Duration>>();
-        let before = cpu_time()?;
+        let before = self.cpu_time()?;
         let rate = load()?;
-        let cpu = cpu_time()?.saturating_sub(before).as_secs_f64() * f64::from(1 << 30) / bytes as f64;
+        let cpu = self.cpu_time()?.saturating_sub(before).as_secs_f64() * f64::from(1 << 30) / bytes as f64;
         Ok([
             Sample { name, unit: Unit::RecordsPerSecond, value: rate },
             Sample { name: "— broker CPU", unit: Unit::CpuPerGib, value: cpu },
@@ -179,6 +205,14 @@ impl Contender {
             mean("RSS of a broker after the load", brokers.iter().map(|memory| memory.total_kib).sum()),
             mean("— anonymous", brokers.iter().map(|memory| memory.anonymous_kib).sum()),
         ])
+    }
+
+    fn cpu_time(&self) -> anyhow::Result<Duration> {
+        self.pids().into_iter().map(proc_stat::cpu_time).sum()
+    }
+
+    fn bootstrap(&self) -> String {
+        self.addresses().iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",")
     }
 
     fn addresses(&self) -> Vec<SocketAddr> {

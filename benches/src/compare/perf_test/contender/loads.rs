@@ -1,0 +1,111 @@
+//! The loads that run only when `--rows` names them.
+
+use super::{Brokers, Contender, PARTITIONS, PerfTestOptions, Sample, Unit};
+use crate::measure::{Fleet, FleetPlan, FleetReport, PerfTools};
+use crate::{clock, page_cache, proc_stat};
+
+const RECORD_BYTES: u64 = 1024;
+
+impl Contender {
+    /// Measures many small clients at a fixed rate.
+    pub(super) fn fleet(
+        &mut self,
+        tools: &PerfTools,
+        options: PerfTestOptions,
+    ) -> anyhow::Result<Vec<Sample>> {
+        let mut fleet = self.start_fleet(tools, options)?;
+        let (started, disk_before) = (clock::now(), proc_stat::disk_bytes_written());
+        let (brokers_before, clients_before) = (self.cpu_time()?, proc_stat::cpu_time(fleet.pid())?);
+        let report = fleet.finish()?;
+        let brokers = self.cpu_time()?.saturating_sub(brokers_before);
+        let clients = proc_stat::cpu_time(fleet.pid())?.saturating_sub(clients_before);
+        let cores = std::thread::available_parallelism()?.get() as f64;
+        let busy = (brokers + clients).div_duration_f64(clock::now() - started) / cores;
+        let cpu = brokers.as_secs_f64() * 1e6 / report.records;
+        let mut samples = vec![Sample { name: "fleet, broker CPU", unit: Unit::MicrosPerRecord, value: cpu }];
+        samples.extend(latencies(report));
+        samples.push(Sample {
+            name: "— CPU cores busy, with the clients",
+            unit: Unit::Percent,
+            value: 100.0 * busy,
+        });
+        // Otherwise a broker that does not fsync would seem to write nothing.
+        rustix::fs::sync();
+        samples.extend(self.disk_writes(disk_before, report.records));
+        Ok(samples)
+    }
+
+    /// Measures a consumer that reads old records from the disk, and the fleet's latency beside it.
+    pub(super) fn backlog(
+        &mut self,
+        tools: &PerfTools,
+        options: PerfTestOptions,
+    ) -> anyhow::Result<Vec<Sample>> {
+        let (topic, records) = (self.create_topic(PARTITIONS)?, options.scaled(1e6));
+        tools.produce(&self.bootstrap(), &topic, records, RECORD_BYTES)?;
+        page_cache::evict(match &self.brokers {
+            Brokers::One(broker) => broker.dir(),
+            Brokers::Three(cluster) => cluster.dir(),
+        })?;
+        let mut fleet = self.start_fleet(tools, options)?;
+        let value = tools.consume(&self.bootstrap(), &topic, records)?;
+        let mut samples =
+            vec![Sample { name: "cold backlog beside the fleet", unit: Unit::RecordsPerSecond, value }];
+        samples.extend(latencies(fleet.finish()?));
+        Ok(samples)
+    }
+
+    /// Measures one producer from its launch until the disk has every record, so that the page cache does not hide a slow disk.
+    pub(super) fn synced(
+        &mut self,
+        tools: &PerfTools,
+        options: PerfTestOptions,
+    ) -> anyhow::Result<Vec<Sample>> {
+        let (topic, records) = (self.create_topic(PARTITIONS)?, options.scaled(2e6));
+        let (started, disk_before) = (clock::now(), proc_stat::disk_bytes_written());
+        let mut samples =
+            Vec::from(self.throughput("produce and sync, 1 KiB records", records * RECORD_BYTES, || {
+                tools.produce(&self.bootstrap(), &topic, records, RECORD_BYTES)?;
+                rustix::fs::syncfs(std::fs::File::open(std::env::temp_dir())?)?;
+                Ok(records as f64 / (clock::now() - started).as_secs_f64())
+            })?);
+        samples.extend(self.disk_writes(disk_before, records as f64));
+        Ok(samples)
+    }
+
+    fn start_fleet(&mut self, tools: &PerfTools, options: PerfTestOptions) -> anyhow::Result<Fleet> {
+        let (partitions, producers, consumers, rate) = match self.brokers {
+            Brokers::One(_) => (200, 10, 5, 2_000),
+            Brokers::Three(_) => (100, 8, 4, 500),
+        };
+        let seconds = |full: f64| (full * options.scale.unwrap_or(1.0)).ceil() as u32;
+        let plan = FleetPlan {
+            partitions,
+            producers,
+            consumers,
+            records_per_second: options.rate.unwrap_or(rate),
+            record_bytes: RECORD_BYTES,
+            warm_up_seconds: seconds(9.0).max(3),
+            seconds: seconds(15.0),
+        };
+        let topic = self.create_topic(partitions)?;
+        Fleet::start(tools, self.addresses()[0], &topic, plan)
+    }
+
+    /// Returns the bytes that the disk has received per byte of each replica's record values, if it has statistics.
+    fn disk_writes(&self, before: Option<u64>, records: f64) -> Option<Sample> {
+        let written = proc_stat::disk_bytes_written()?.saturating_sub(before?);
+        let value = written as f64 / (records * RECORD_BYTES as f64 * self.pids().len() as f64);
+        Some(Sample { name: "— written to the disk", unit: Unit::BytesPerByte, value })
+    }
+}
+
+fn latencies(report: FleetReport) -> [Sample; 4] {
+    [
+        ("— acknowledged, p50", report.acknowledged_ms[0]),
+        ("— acknowledged, p99", report.acknowledged_ms[1]),
+        ("— end to end, p50", report.end_to_end_ms[0]),
+        ("— end to end, p99", report.end_to_end_ms[1]),
+    ]
+    .map(|(name, value)| Sample { name, unit: Unit::Millis, value })
+}
