@@ -1,7 +1,7 @@
 # Ottla's images. The default one has the binary and its shared libraries, and no shell.
 #
 #   docker build -f docker/Dockerfile -t ottla/ottla .                      compiles in a container
-#   docker/pack.sh target/release/ottla DIR                                packs a locally built binary,
+#   docker/pack.sh target/dist/ottla DIR                                   packs a locally built binary,
 #   docker build -f docker/Dockerfile --target local -t ottla/ottla DIR     which needs no base image
 #
 # The shell image adds a shell and Kafka's tools, for Testcontainers and debugging:
@@ -38,7 +38,7 @@ WORKDIR /source
 COPY . .
 # The commit for `ottla version`, because the build context has no .git: --build-arg OTTLA_COMMIT=$(git rev-parse --short=12 HEAD)
 ARG OTTLA_COMMIT
-RUN cargo build --release --locked --bin ottla && docker/pack.sh target/release/ottla /image \
+RUN cargo build --profile dist --locked --bin ottla && docker/pack.sh target/dist/ottla /image \
     && cp -a /image /shell && docker/pack-shell.sh /shell
 
 FROM base AS shell

@@ -32,6 +32,20 @@ run_binary() {
   if [ -z "$sysroot" ]; then "$@"; else "qemu-$(architecture_of "$1")" -L "$sysroot" "$@"; fi
 }
 
+# objcopy_for PROGRAM ARGUMENTS…: runs the objcopy of binutils for the binary's architecture.
+objcopy_for() {
+  local sysroot
+  sysroot=$(sysroot_of "$1") || return
+  "${sysroot:+${sysroot##*/}-}objcopy" "${@:2}"
+}
+
+# install_stripped PROGRAM FILE [OBJCOPY_OPTION…]: copies the binary without its symbols.
+install_stripped() {
+  mkdir -p "$(dirname "$2")"
+  objcopy_for "$1" --strip-all "${@:3}" "$1" "$2"
+  chmod 755 "$2"
+}
+
 # version_of PROGRAM
 version_of() {
   local line

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs cargo for another platform on x86-64 Linux: docker/cross-build.sh TARGET [cargo arguments]
 #
-#   docker/cross-build.sh aarch64-unknown-linux-gnu --release --bin ottla    builds target/TARGET/release/ottla
-#   docker/cross-build.sh aarch64-unknown-linux-gnu test -p storage          runs tests under qemu-user
-#   docker/cross-build.sh aarch64-apple-darwin check                         cannot link, which needs Apple's SDK
+#   docker/cross-build.sh aarch64-unknown-linux-gnu --profile dist --bin ottla    builds target/TARGET/dist/ottla
+#   docker/cross-build.sh aarch64-unknown-linux-gnu test -p storage               runs tests under qemu-user
+#   docker/cross-build.sh aarch64-apple-darwin check                              cannot link, which needs Apple's SDK
 #
 # The cargo command defaults to `build`. The standard library is compiled from source, so no target needs a prebuilt one.
 # Needs micromamba, which installs Rust and zig into OTTLA_CACHE (default: ~/.cache/ottla). Linux arm64 also needs the Debian

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Lays out the root file system of the image: docker/pack.sh PROGRAM DIR
-# Needs cargo and python3 for the third-party notices.
+# Needs binutils, and cargo and python3 for the third-party notices.
 set -euo pipefail
 [ $# = 2 ] || { echo "usage: docker/pack.sh PROGRAM DIR" >&2; exit 2; }
 program=$1 root=$2
@@ -10,7 +10,7 @@ sysroot=$(sysroot_of "$program")
 mkdir -p "$root"/{usr/local/bin,etc/kafka/docker,etc/kafka/secrets,mnt/shared/config,var/lib/kafka/data,bitnami/kafka/{config,data},tmp}
 chmod -R g=u "$root"/{etc/kafka,var/lib/kafka,bitnami}
 chmod 1777 "$root/tmp"
-install -m 755 "$program" "$root/usr/local/bin/ottla"
+install_stripped "$program" "$root/usr/local/bin/ottla"
 # Under this name, the binary acts as the image's entry point.
 ln -sfn /usr/local/bin/ottla "$root/etc/kafka/docker/run"
 # A static binary has no libraries to copy. A dynamic one loads the Kerberos library only for GSSAPI, so ldd does not list it.

@@ -14,7 +14,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source docker/binary.sh
 
 # Checked first, because compiling takes long.
-for tool in cargo docker dpkg-deb helm mvn python3; do
+for tool in cargo docker dpkg-deb helm mvn objcopy python3; do
   command -v $tool > /dev/null || fail "failed to find $tool in PATH; install it"
 done
 docker info > /dev/null 2>&1 || fail "failed to reach a Docker daemon, which builds the images; start one, or set DOCKER_HOST"
@@ -27,9 +27,9 @@ trap 'rm -rf "$work"' EXIT
 
 compile() {
   local target=${CARGO_TARGET_DIR:-$PWD/target} arm=aarch64-unknown-linux-gnu
-  cargo build --locked --release --bin ottla
-  docker/cross-build.sh $arm build --locked --release --bin ottla
-  programs=("$target/release/ottla" "$target/$arm/release/ottla")
+  cargo build --locked --profile dist --bin ottla
+  docker/cross-build.sh $arm build --locked --profile dist --bin ottla
+  programs=("$target/dist/ottla" "$target/$arm/dist/ottla")
 }
 
 # save_image STAGE TAG PROGRAM FILE: builds an image from $work/image, and saves it for `docker load`.

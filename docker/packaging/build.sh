@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Builds a Debian package and a tarball from a locally built binary: docker/packaging/build.sh PROGRAM DIR
+# Builds a Debian package, a tarball and a symbol file from a locally built binary: docker/packaging/build.sh PROGRAM DIR
 #
-#   cargo build --release --bin ottla
-#   docker/packaging/build.sh target/release/ottla target/packages
+#   cargo build --profile dist --bin ottla
+#   docker/packaging/build.sh target/dist/ottla target/packages
 #
-# Needs dpkg-deb, and cargo and python3 for the third-party notices.
+# Needs dpkg-deb and binutils, and cargo and python3 for the third-party notices.
 set -euo pipefail
 [ $# = 2 ] || { echo "usage: docker/packaging/build.sh PROGRAM DIR" >&2; exit 2; }
 program=$(realpath "$1")
@@ -31,8 +31,14 @@ if [[ $(libraries_of "$program") == *libc.so* ]] && [ -n "$glibc" ]; then
   needs="libc6 (>= ${glibc#GLIBC_}), libgcc-s1, "
 fi
 
+name=ottla-$version-linux-$(architecture_of "$program")
+objcopy_for "$program" --only-keep-debug "$program" "$out/$name.debug"
+chmod 644 "$out/$name.debug"
+install_stripped "$program" "$work/ottla" --add-gnu-debuglink="$out/$name.debug"
+echo "$out/$name.debug"
+
 root=$work/deb
-install -D -m 755 "$program" "$root/usr/bin/ottla"
+install -D -m 755 "$work/ottla" "$root/usr/bin/ottla"
 install -D -m 644 ottla.toml "$root/etc/ottla/ottla.toml"
 install -D -m 644 ottla.service "$root/usr/lib/systemd/system/ottla.service"
 documentation "$root/usr/share/doc/ottla"
@@ -51,10 +57,9 @@ package=$out/ottla_${version}_$architecture.deb
 dpkg-deb --root-owner-group --build "$root" "$package" > /dev/null
 echo "$package"
 
-name=ottla-$version-linux-$(architecture_of "$program")
 root=$work/$name
 documentation "$root"
-install -m 755 "$program" "$root/ottla"
+install -m 755 "$work/ottla" "$root/ottla"
 install -m 644 ottla.toml "$root"
 sed 's,/usr/bin/ottla,/usr/local/bin/ottla,' ottla.service > "$root/ottla.service"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -cf - "$name" | gzip -n > "$out/$name.tar.gz"

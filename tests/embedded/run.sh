@@ -16,10 +16,8 @@ die() { echo "$*" >&2; exit 1; }
 
 test_python() {
   local wheel licences
-  # The debug information would triple the time that packing and installing take.
-  strip -o stripped bin/ottla
+  wheel=$(WHEEL_COMPRESSION=0 "$root/docker/packaging/python/build.sh" bin/ottla dist)
   rm bin/ottla
-  wheel=$(WHEEL_COMPRESSION=0 "$root/docker/packaging/python/build.sh" stripped dist)
   python3 -m venv --without-pip venv
   "$cache/venv/bin/pip" --python venv/bin/python install -q --disable-pip-version-check --no-index --no-compile "$wheel"
   # Makes pytest and the clients importable.

@@ -68,8 +68,9 @@ verify() {
   expect "what systemd finds wrong with $1" '' "$(systemd-analyze verify --man=no "$1" 2>&1 | grep -F "$(basename "$1")" || true)"
 }
 
-strip -o "$work/ottla" "$program"
-DPKG_DEB_COMPRESSOR_TYPE=gzip DPKG_DEB_COMPRESSOR_LEVEL=1 docker/packaging/build.sh "$work/ottla" "$work/out" > /dev/null
+DPKG_DEB_COMPRESSOR_TYPE=gzip DPKG_DEB_COMPRESSOR_LEVEL=1 docker/packaging/build.sh "$program" "$work/out" > /dev/null
+has_symbols() { if [[ $(readelf --section-headers "$1" 2> /dev/null) == *.symtab* ]]; then echo yes; else echo no; fi; }
+expect "whether the symbol file has symbols" yes "$(has_symbols "$work"/out/ottla-*.debug)"
 
 echo "the Debian package"
 unit=/usr/lib/systemd/system/ottla.service
@@ -77,6 +78,7 @@ install_package() { dpkg -i "$work"/out/ottla_*.deb > "$work/log" 2>&1; [ ! -d /
 install_package
 # Unpacked separately, because dpkg skips /usr/share/doc on minimal systems.
 dpkg-deb -x "$work"/out/ottla_*.deb "$work/deb"
+expect "whether the packaged binary has symbols" no "$(has_symbols "$work/deb/usr/bin/ottla")"
 tests/packaging/notices.sh "$work/deb/usr/share/doc/ottla"
 verify $unit
 expect "who may read the configuration" "root:ottla 640" "$(stat -c '%U:%G %a' /etc/ottla/ottla.toml)"
