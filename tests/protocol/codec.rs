@@ -6,6 +6,7 @@ mod heap;
 mod hex;
 mod jars;
 mod java_oracle;
+#[cfg(feature = "codec-oracle")]
 mod kafka_protocol_oracle;
 pub(super) mod random;
 pub(super) mod robustness;
