@@ -3,12 +3,14 @@
 #
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
-# Steps: format clippy tier1 lints deny docs manual kafka packages chart containers tier2. All of them run unless some are named.
+# Steps: format clippy tier1 benches lints deny docs manual chart tier2. All of them run unless some are named.
+# The steps of tests/wide.sh run only if they are named: kafka packages containers matrix codec.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-all_steps=(format clippy tier1 lints deny docs manual kafka packages chart containers tier2)
+default_steps=(format clippy tier1 benches lints deny docs manual chart tier2)
+all_steps=("${default_steps[@]}" kafka packages containers matrix codec)
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; } # WORD LIST...
 chosen=() excluded=() install=()
@@ -20,7 +22,7 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-[ ${#chosen[@]} -gt 0 ] || chosen=("${all_steps[@]}")
+[ ${#chosen[@]} -gt 0 ] || chosen=("${default_steps[@]}")
 # Succeeds if one of the given steps is to run.
 is_chosen() {
   for each in "$@"; do contains "$each" "${chosen[@]}" && ! contains "$each" "${excluded[@]}" && return; done
@@ -43,16 +45,25 @@ needs() { [ -z "$(unmet "$@")" ] || { echo "SKIPPED: needs$(unmet "$@")"; exit $
 step_format() {
   cargo fmt --all --check
   for bug in tests/bugs/*.patch; do git apply --check "$bug"; done
+  # A library without unit tests saves a compilation with `test = false`. Cargo would silently skip a test that is added later.
+  for manifest in crates/*/Cargo.toml crates/*/*/Cargo.toml; do
+    if [[ $(sed -n '/^\[lib\]/,/^$/p' "$manifest") == *$'\ntest = false'* ]] && grep -rqE '#\[(tokio::)?test' "${manifest%/*}/src"; then
+      echo "${manifest%/*} has unit tests; remove 'test = false' from its Cargo.toml" >&2
+      exit 1
+    fi
+  done
 }
 step_clippy() {
   # Cargo repeats the warnings of crates that are up to date.
-  cargo test --locked --no-run --color never 2>&1 | tee "$logs/build"
+  cargo test --locked --workspace --no-run --color never 2>&1 | tee "$logs/build"
   ! grep -q '^warning' "$logs/build" || { echo "the build has warnings" >&2; exit 1; }
 }
 step_tier1() { cargo test --locked --no-fail-fast; }
+# With `-p benches`, Cargo would select other features and compile the dependencies again.
+step_benches() { "$tools/cargo-nextest" nextest run --locked --workspace -E 'package(benches)'; }
 step_lints() { needs go java node python rdkafka shellcheck; tests/lint.sh; }
 step_deny() { cargo fetch --locked; "$tools/cargo-deny" --frozen --log-level error check licenses bans sources; }
-step_docs() { RUSTDOC=$PWD/tests/rustdoc.sh cargo test --locked --doc --no-fail-fast --quiet; }
+step_docs() { RUSTDOC=$PWD/tests/rustdoc.sh cargo test --locked --workspace --doc --no-fail-fast --quiet; }
 step_manual() {
   needs curl go java openssl python
   OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.docs.check
@@ -67,15 +78,26 @@ step_chart() {
 }
 step_containers() { needs docker kcat python; tests/packaging/docker.sh; }
 
-# Runs the tests that are marked `#[ignore = "tier 2: ..."]`.
-step_tier2() {
-  local ignored name reason lacking runnable=()
+step_tier2() { run_marked_tests tier2; }
+step_matrix() { run_marked_tests matrix; }
+step_codec() { cargo test --locked --features ottla/codec-oracle --test all kafka_protocol_oracle; }
+
+# run_marked_tests STEP: runs the tests marked `#[ignore = "tier 2: ..."]`. Those in wide-tests.txt belong to `matrix`, the others to `tier2`.
+run_marked_tests() {
+  local ignored wide prefix step name reason lacking runnable=()
   # No listing includes the reasons. Selecting the ignored tests by name prints them, and runs nothing.
   cargo test --locked --tests -- --list --ignored 2> /dev/null | sed -n 's/: test$//p' > "$logs/ignored"
   mapfile -t ignored < "$logs/ignored"
   cargo test --locked --tests -- --color never --exact "${ignored[@]:?no ignored tests}" 2> /dev/null | grep ' \.\.\. ignored' > "$logs/reasons"
   [ "$(wc -l < "$logs/reasons")" = ${#ignored[@]} ] || { echo "failed to read the reasons of the ignored tests" >&2; exit 1; }
+  mapfile -t wide < <(grep '^[a-z]' tests/wide-tests.txt)
+  for prefix in "${wide[@]}"; do
+    grep -q "^test $prefix.* ignored, tier 2: " "$logs/reasons" || { echo "tests/wide-tests.txt: no test of tier 2 starts with $prefix" >&2; exit 1; }
+  done
   while read -r name reason; do
+    step=tier2
+    for prefix in "${wide[@]}"; do [[ $name != "$prefix"* ]] || step=matrix; done
+    [ $step = "$1" ] || continue
     lacking=''
     # shellcheck disable=SC2086 # A list of words.
     [[ $reason != needs* ]] || lacking=$(unmet ${reason//,/})
@@ -106,7 +128,7 @@ run() {
 
 can_mount() { mkdir "$logs/mount" && mount -t tmpfs none "$logs/mount" 2> /dev/null && umount "$logs/mount"; }
 
-if is_chosen lints deny manual kafka packages chart containers tier2; then
+if is_chosen benches lints deny manual kafka packages chart containers tier2 matrix; then
   echo "== install"
   tests/install.sh "${install[@]}"
 fi
@@ -116,7 +138,8 @@ can_mount || missing+=(root)
 run format
 run clippy
 run tier1
-! is_chosen manual kafka packages chart containers tier2 || cargo test --locked --no-run --quiet
+run benches
+! is_chosen manual kafka packages chart containers tier2 matrix || cargo test --locked --no-run --quiet
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
 # `tier2` starts, which needs Cargo's lock on the build directory.
 (renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run chart; run deny) > "$logs/static" 2>&1 &
@@ -130,8 +153,11 @@ cat "$logs/static"
 run containers > "$logs/beside" 2>&1 &
 beside=$!
 run tier2
+run matrix
 wait $beside || touch "$logs/failed"
 cat "$logs/beside"
+# Last, because it relinks the binary that the other steps run.
+run codec
 
 # CI systems often keep only the end of a log.
 for name in "${all_steps[@]}"; do

@@ -1,5 +1,5 @@
 # Hosted CI: the first tier of tests and, on a version tag, the release artifacts. See docs/contributing.md.
-# The second tier needs root on Debian, and runs in .ci/run.
+# The second tier and the wide tests need root on Debian, and run in .ci/run and tests/wide.sh.
 name: CI
 
 on:
@@ -32,13 +32,20 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      - run: bash tests/run.sh format clippy tier1 docs
+      - name: Check that the wide tests have passed with these inputs
+        if: github.ref_type == 'tag'
+        run: |
+          changed=$(tests/wide.sh --changed | xargs)
+          [ -z "$changed" ] || { echo "run tests/wide.sh $changed, and commit tests/wide.lock"; exit 1; }
+      - run: bash tests/run.sh format clippy docs
+      # The same wrapper as in tests/run.sh, whose build this reuses.
+      - run: RUSTC_WORKSPACE_WRAPPER=clippy-driver cargo test --locked --workspace --no-fail-fast
 
   release-linux:
     if: github.ref_type == 'tag'
     needs: test
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
@@ -69,13 +76,15 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-      - run: cargo build --locked --release --bin ottla
+      - run: cargo build --locked --profile dist --bin ottla
       - name: Pack a tarball
         run: |
-          version=$(target/release/ottla --version)
+          version=$(target/dist/ottla --version)
           name=ottla-${version#ottla }-macos-aarch64
           mkdir "$RUNNER_TEMP/$name"
-          cp -R target/release/ottla README.md LICENSE NOTICE docs "$RUNNER_TEMP/$name"
+          cp -R target/dist/ottla README.md LICENSE NOTICE docs "$RUNNER_TEMP/$name"
+          strip "$RUNNER_TEMP/$name/ottla"
+          tar -C target/dist -czf "$RUNNER_TEMP/$name-symbols.tar.gz" ottla
           docker/third-party-notices.py > "$RUNNER_TEMP/$name/THIRD-PARTY-NOTICES"
           tar -C "$RUNNER_TEMP" -czf "$RUNNER_TEMP/$name.tar.gz" "$name"
       - uses: actions/upload-artifact@v4
