@@ -1,5 +1,6 @@
 //! Operations on paths and mounted file systems.
 
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -30,6 +31,20 @@ pub fn space(path: &Path) -> io::Result<Space> {
 /// The portable implementation opens each file, so none may be locked by this process; see [`crate::file_lock`].
 pub fn sync_tree(path: &Path) -> io::Result<()> {
     Selected::sync_tree(path)
+}
+
+/// Returns whether [`sync`] is reliable for the file system that holds `file`.
+#[must_use]
+pub fn can_sync(file: &File) -> bool {
+    Selected::can_sync_file_system(file)
+}
+
+/// Makes everything durable that was written to the file system that holds `file`.
+///
+/// # Errors
+/// A write to any of its files has failed since `file` was opened or last passed to this function.
+pub fn sync(file: &File) -> io::Result<()> {
+    Selected::sync_file_system(file)
 }
 
 /// Atomically swaps the names of two files or directories.

@@ -48,6 +48,8 @@ pub(crate) trait System {
     fn memory_file() -> Option<String>;
 
     fn sync_tree(path: &Path) -> io::Result<()>;
+    fn can_sync_file_system(file: &File) -> bool;
+    fn sync_file_system(file: &File) -> io::Result<()>;
     fn exchange(one: &Path, other: &Path) -> io::Result<()>;
     fn mount_points() -> Vec<PathBuf>;
 

@@ -15,7 +15,7 @@
 //! Compaction does not stall appends: it takes the log's lock only to inspect state and to rename files, and
 //! reads and writes no data under it.
 
-mod batch_reader;
+pub(crate) mod batch_reader;
 mod copies;
 mod filter;
 mod groups;
@@ -23,9 +23,9 @@ mod key_file;
 mod log_cleaner;
 mod newest;
 mod offset_map;
-mod output;
+pub(crate) mod output;
 mod run;
-mod swap;
+pub(crate) mod swap;
 mod transactions;
 
 use model::Millis;
@@ -36,6 +36,7 @@ use crate::log::CleaningChanged;
 use crate::log_manager::LogGone;
 
 pub use crate::log::Candidate;
+pub(crate) use filter::empty_batch;
 pub use log_cleaner::{CleanedLog, CleanerOptions, CleanerReport, LogCleaner, Uncleanable};
 pub use run::RunStats;
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use model::{ErrorCode, Offset, TopicPartition};
 
 use crate::checkpoint::TextFileError;
+use crate::damage::Damage;
 use crate::fault::Fault;
 
 /// A disk error, corrupt data, or an offset out of range.
@@ -18,6 +19,11 @@ pub enum StorageError {
     /// Data that was flushed, or fetched from the leader, is corrupt.
     #[error("{} is corrupt at position {position}: {reason}", path.display())]
     Corrupt { path: PathBuf, position: u64, reason: String },
+    /// The records were found damaged, and have not been repaired yet.
+    #[error("the records of {partition} from offset {} to {} are damaged", damage.from, damage.to.0 - 1)]
+    Damaged { partition: TopicPartition, damage: Box<Damage> },
+    #[error("{partition} is closed, because the broker is stopping")]
+    Closed { partition: TopicPartition },
     #[error("{partition}: offset {offset} is out of range ({log_start_offset} to {log_end_offset})")]
     OffsetOutOfRange {
         partition: TopicPartition,
@@ -42,6 +48,8 @@ impl StorageError {
     pub fn error_code(&self) -> ErrorCode {
         match self {
             Self::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+            // Consumers retry a storage error silently and indefinitely.
+            Self::Damaged { damage, .. } if damage.has_no_copy => ErrorCode::CorruptMessage,
             _ => ErrorCode::KafkaStorageError,
         }
     }
@@ -53,7 +61,8 @@ impl StorageError {
             Self::Io { source, .. } => Fault::of(source),
             Self::TextFile(error) => error.fault(),
             Self::Failed { .. } => Fault::Broken,
-            Self::Corrupt { .. } | Self::OffsetOutOfRange { .. } => Fault::Other,
+            Self::Closed { .. } => Fault::Process,
+            Self::Corrupt { .. } | Self::Damaged { .. } | Self::OffsetOutOfRange { .. } => Fault::Other,
         }
     }
 

@@ -6,7 +6,8 @@
 //!
 //! The files of a round are synced concurrently (`sync_pool.rs`), so that they share commits of the file
 //! system's journal. Small unflushed tails are instead copied into a single file (`journal.rs`). A second
-//! thread later syncs those logs' own files in the background, one log at a time (`settler.rs`).
+//! thread later syncs those logs' own files in the background (`settler.rs`). Hundreds of files
+//! are synced with one call for their whole file system.
 //!
 //! A failed sync is never repeated. The kernel reports it once and drops what it could not write, so a second one
 //! would succeed and mean nothing: the log directory is offline for as long as the process lives.
@@ -20,16 +21,17 @@ use std::collections::{BTreeSet, HashSet, VecDeque};
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 use supervisor::Task;
 
 use crate::boot_marker;
+use crate::flush_target::address_of;
 pub use crate::flush_target::{FlushHandle, FlushTarget};
-use crate::flush_target::{Tail, address_of};
 use crate::fs::serving::run_blocking;
 use crate::fs::{File, Fs};
 use crate::journal::{Journal, Written};
@@ -65,6 +67,27 @@ struct Shared {
     pool: SyncPool,
     journal: Mutex<Journal>,
     settling: Settling,
+    file_system: OnceLock<FileSystem>,
+}
+
+/// A file system that can be synced as a whole.
+#[derive(Debug)]
+pub(crate) struct FileSystem {
+    /// Open since startup, so that its sync reports every write error of the file system.
+    file: Arc<dyn File>,
+    id: u64,
+    pub(crate) files_min: usize,
+}
+
+impl FileSystem {
+    /// Returns whether the file is on this file system. A partition's directory may be a link to another disk.
+    pub(crate) fn holds(&self, file: &dyn File) -> bool {
+        file.file_system_id() == Some(self.id)
+    }
+
+    pub(crate) fn sync(&self) -> io::Result<()> {
+        self.file.sync_file_system()
+    }
 }
 
 /// Logs that wait for a flush. Each is queued at most once, so the number of logs bounds the queue.
@@ -90,6 +113,7 @@ impl Flusher {
             work: Condvar::new(),
             pool: SyncPool::default(),
             settling: Settling::default(),
+            file_system: OnceLock::new(),
         };
         Self { shared: Arc::new(shared), thread: Mutex::new(None) }
     }
@@ -127,15 +151,27 @@ impl Flusher {
         self.shared.settle(vec![target]);
     }
 
-    /// Like `request_sync`, but blocks until the sync has ended or the flusher stops.
-    pub(crate) fn sync_and_wait(&self, target: &Arc<dyn FlushTarget>) {
-        self.request_sync(Arc::clone(target));
-        self.shared.settling.wait_until_settled(target);
+    /// Like `request_sync`, but blocks until the syncs have ended, the flusher stops, or `gives_up`.
+    pub(crate) fn sync_and_wait(&self, targets: Vec<Arc<dyn FlushTarget>>, gives_up: impl FnMut() -> bool) {
+        let addresses: Vec<usize> = targets.iter().map(address_of).collect();
+        self.shared.settle(targets);
+        self.shared.settling.wait_until_settled(&addresses, gives_up);
     }
 
-    /// Starts using the journal. It must no longer hold data from an earlier process.
-    pub(crate) fn begin_journal(&self) {
-        self.shared.journal.lock().begin();
+    /// Starts using the journal in `dir`. It must no longer hold data from an earlier process.
+    pub(crate) fn begin_journal(&self, dir: PathBuf) {
+        self.shared.journal.lock().begin(dir);
+    }
+
+    /// Allows syncs of the whole file system, if it supports them. `file` lies in the log directory.
+    pub(crate) fn use_file_system_of(&self, file: &Arc<dyn File>) {
+        if let Some((files_min, id)) = file.file_system_sync_min().zip(file.file_system_id()) {
+            self.shared.file_system.get_or_init(|| FileSystem { file: Arc::clone(file), id, files_min });
+        }
+    }
+
+    pub(crate) fn file_system(&self) -> Option<&FileSystem> {
+        self.shared.file_system.get()
     }
 
     /// Returns whether a sync has failed or `take_offline` was called.
@@ -262,12 +298,17 @@ impl Shared {
             return targets.iter().for_each(|target| target.failed(&offline()));
         }
         let handles = with_handles(targets);
-        let mut written = Written::default();
+        let (mut written, started) = (Written::default(), self.fs.now());
         let synced = self.fs.observe_flush(&mut || {
             written = self.sync(&handles)?;
             Ok(())
         });
         self.report(&handles, synced.map(|()| written));
+        // Includes the write-back that journaled tails cause.
+        let duration = Duration::from_millis(self.fs.now().ms_since(started).unsigned_abs());
+        self.journal
+            .lock()
+            .observe_round(handles.iter().filter_map(|(_, handle)| handle.tail.as_ref()), duration);
     }
 
     /// Notifies the logs of the result of a round.
@@ -285,7 +326,8 @@ impl Shared {
         // The following callbacks may block on disk I/O.
         let own = || written.not_journaled(handles);
         own().for_each(|(target, handle)| target.flushed(handle.up_to));
-        let refused = own().filter(|(_, handle)| handle.tail.as_ref().is_some_and(Tail::is_worth_journaling));
+        let refused = own()
+            .filter(|(_, handle)| handle.tail.as_ref().is_some_and(|tail| self.journal.lock().wants(tail)));
         refused.for_each(|(target, _)| target.prepare_space());
         let copied = journaled().filter_map(|(target, handle)| Some((target, handle.tail.as_ref()?.len)));
         copied.filter(|(_, len)| *len > 0).for_each(|(target, len)| target.begin_write_back(len));
@@ -301,13 +343,14 @@ impl Shared {
             return Err(offline());
         }
         let written = self.journal.lock().write(handles)?;
-        let own: Vec<_> = written.not_journaled(handles).collect();
+        let own: Vec<&FlushHandle> = written.not_journaled(handles).map(|(_, handle)| handle).collect();
+        let own = if self.sync_file_system(&own)? { &[][..] } else { &own };
         let mut seen = HashSet::new();
         let files: Vec<Arc<dyn File>> = own
             .iter()
-            .flat_map(|(_, handle)| &handle.files)
+            .flat_map(|handle| &handle.files)
             .chain(&written.file)
-            .filter(|file| seen.insert(Arc::as_ptr(file).cast::<()>() as usize))
+            .filter(|file| own.is_empty() || seen.insert(Arc::as_ptr(file).cast::<()>() as usize))
             .map(Arc::clone)
             .collect();
         let count = files.len() as u64;
@@ -317,10 +360,25 @@ impl Shared {
             self.pool.sync(files)?;
         }
         self.files_synced.fetch_add(count, Ordering::Relaxed);
-        let dirs: BTreeSet<&PathBuf> = own.iter().flat_map(|(_, handle)| &handle.dirs).collect();
+        let dirs: BTreeSet<&PathBuf> = own.iter().flat_map(|handle| &handle.dirs).collect();
         dirs.into_iter().try_for_each(|dir| self.sync_dir(dir))?;
-        self.settling.wait_for(&own);
         if self.is_offline() { Err(offline()) } else { Ok(written) }
+    }
+
+    /// Syncs the handles with one call if they have many files. Returns whether it did.
+    fn sync_file_system(&self, handles: &[&FlushHandle]) -> io::Result<bool> {
+        let files = || handles.iter().flat_map(|handle| &handle.files);
+        let is_cheaper = |file_system: &&FileSystem| {
+            files().count() >= file_system.files_min && files().all(|file| file_system.holds(&**file))
+        };
+        let Some(file_system) = self.file_system.get().filter(is_cheaper) else { return Ok(false) };
+        file_system.sync()?;
+        // Only a log's files show which file system holds its directory.
+        let mut others =
+            handles.iter().filter(|handle| handle.files.is_empty()).flat_map(|handle| &handle.dirs);
+        others.try_for_each(|dir| self.sync_dir(dir))?;
+        self.files_synced.fetch_add(files().count() as u64, Ordering::Relaxed);
+        Ok(true)
     }
 
     fn sync_dir(&self, dir: &Path) -> io::Result<()> {

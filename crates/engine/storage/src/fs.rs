@@ -8,6 +8,7 @@
 //!
 //! Threads that serve connections may only make calls that do not block on the disk; see [`serving`].
 
+mod device;
 mod file_cache;
 pub(crate) mod in_memory;
 mod map_cache;
@@ -15,6 +16,7 @@ mod map_window;
 pub mod mapped_reads;
 mod real_fs;
 pub mod serving;
+mod watched_fs;
 
 use std::fmt::Debug;
 use std::io::{self, IoSlice};
@@ -24,11 +26,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::Millis;
+use timebase::Monotonic;
 
+pub use device::{CHECK_INTERVAL, Device};
+pub(crate) use file_cache::Descriptor;
 pub use file_cache::{FileCache, FileSlot};
 pub use map_cache::MapCache;
 pub use platform::mapping::Viewed;
 pub use real_fs::{FlushObserver, RealFs};
+pub(crate) use watched_fs::WatchedFs;
 
 /// Chunk size for copying between files.
 const COPIED_BYTES: usize = 1 << 20;
@@ -120,12 +126,16 @@ pub trait Fs: Send + Sync + Debug {
     fn file_identity(&self, _path: &Path) -> Option<String> {
         None
     }
-    /// Runs a round of flushes. This hook lets the caller time it, since storage reads no clock.
+    /// Runs a round of flushes. This hook lets the caller time it for its metrics.
     ///
     /// # Errors
     /// The error of `flush`, which is called once.
     fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
         flush()
+    }
+    /// Returns the time by which flush rounds are compared. If it stands still, they always use the journal.
+    fn now(&self) -> Monotonic {
+        Monotonic(0)
     }
     /// Returns the sizes of the flush journal, which must be the same at every start.
     fn journal_sizes(&self) -> JournalSizes {
@@ -194,12 +204,26 @@ pub trait File: Send + Sync + Debug {
     /// # Errors
     /// Written data may be permanently lost. A second call would not report that, so it must not be retried.
     fn sync_data(&self) -> io::Result<()>;
+    /// Returns the number of files from which one `sync_file_system` is cheaper than a sync of each, or `None` if it is not supported.
+    fn file_system_sync_min(&self) -> Option<usize> {
+        None
+    }
+    /// Makes all files and directories of this file's file system durable.
+    ///
+    /// # Errors
+    /// A write to any of them has failed since this file was opened. As with `sync_data`, it must not be retried.
+    fn sync_file_system(&self) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+    /// Returns a value that the files of one file system share, if it is known.
+    fn file_system_id(&self) -> Option<u64> {
+        None
+    }
     /// Starts write-back of the range from `from` to `to`, so that a later `sync_data` is faster. Does not
     /// wait for completion and guarantees nothing.
     fn begin_write_back(&self, _from: u64, _to: u64) {}
-    /// Switches to direct I/O where it is supported, for as long as writes are whole 4 KiB blocks, aligned
-    /// both in the file and in memory. Such writes block on the disk, and still need `sync_data` to be
-    /// durable. Meant for a file that is not read.
+    /// Switches to direct I/O where it is supported, for as long as reads and writes are whole 4 KiB blocks, aligned
+    /// both in the file and in memory. They block on the disk, and writes still need `sync_data` to be durable.
     fn bypass_page_cache(&self) {}
     /// Returns the best write size for filling the page cache, if it uses large folios for this file: a power
     /// of two of at most 64 KiB.

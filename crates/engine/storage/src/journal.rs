@@ -4,7 +4,7 @@
 //! and syncing a growing file takes twice as long as syncing one of fixed length. A flush round therefore
 //! copies the small unflushed tails of logs into one file and syncs only that. The logs' own files are synced
 //! ("settled") later, a few at a time. After a crash, the copies are appended to the logs that lack them
-//! (`left.rs`, `Log::append_journaled`).
+//! (`previous.rs`, `Log::append_journaled`).
 //!
 //! ```text
 //!          full, and the other file is settled
@@ -16,17 +16,21 @@
 //! ```
 //!
 //! The current file keeps growing until the other one is settled. Rounds fall back to syncing the logs
-//! directly when it reaches its limit, and until the journal of the previous process is settled.
+//! directly when it reaches its limit, and until the journal of the previous process is settled. They also sync
+//! logs with large tails directly if the disk is faster that way (`policy.rs`).
 
 mod blocks;
 mod frame;
-mod left;
+mod location;
+mod policy;
+mod previous;
 
 use std::collections::{BTreeSet, HashSet};
 use std::fmt;
 use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use crate::fault::Fault;
 use crate::flush_target::{FlushHandle, FlushTarget, Tail, address_of};
@@ -34,7 +38,9 @@ use crate::fs::{File, Fs, JournalSizes, Open};
 use blocks::BlockWriter;
 use frame::FrameWriter;
 pub(crate) use frame::JournaledTail;
-pub(crate) use left::{RecoveredTails, load, remove};
+pub(crate) use location::Location;
+use policy::{Policy, Round};
+pub(crate) use previous::{RecoveredTails, load, remove};
 
 /// Kafka ignores unknown files in a log directory. The names avoid the suffix `-0`, which would look like a
 /// partition.
@@ -51,6 +57,8 @@ const TAIL_OF_MEDIUM_BATCHES_MAX: usize = 128 << 10;
 /// next round longer still.
 const TAIL_OF_SMALL_BATCHES_MAX: usize = 512 << 10;
 const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
+/// A tail is large if it fills so many blocks that a direct sync writes little more than the tail.
+const LARGE_TAIL_BYTES_MIN: usize = 8 << 10;
 
 impl Tail {
     /// Returns whether copying the tail into the journal is cheaper than syncing its log.
@@ -63,6 +71,11 @@ impl Tail {
             TAIL_BYTES_MAX
         };
         self.len <= max
+    }
+
+    /// Returns whether some disks are faster if the tail's log is synced directly.
+    fn is_large(&self) -> bool {
+        self.len >= LARGE_TAIL_BYTES_MIN && self.last_batch_len > SMALL_BATCH_BYTES_MAX
     }
 }
 
@@ -85,6 +98,7 @@ pub(crate) struct Journal {
     settling: HashSet<usize>,
     /// The journal holds no data from an earlier process, so it may be written.
     is_ready: bool,
+    policy: Policy,
 }
 
 #[derive(Default)]
@@ -129,12 +143,32 @@ impl Journal {
             known: HashSet::new(),
             settling: HashSet::new(),
             is_ready: false,
+            policy: Policy::default(),
         }
     }
 
     /// Enables the journal, once it holds no data from an earlier process.
-    pub(crate) fn begin(&mut self) {
-        self.is_ready = true;
+    pub(crate) fn begin(&mut self, dir: PathBuf) {
+        (self.dir, self.is_ready) = (dir, true);
+    }
+
+    /// Returns whether the journal takes this tail if it has room.
+    pub(crate) fn wants(&self, tail: &Tail) -> bool {
+        tail.is_worth_journaling() && (self.policy.journals_large() || !tail.is_large())
+    }
+
+    /// Records how long a round with these tails took.
+    pub(crate) fn observe_round<'a>(&mut self, tails: impl Iterator<Item = &'a Tail>, duration: Duration) {
+        let mut round = Round { duration, ..Round::default() };
+        for tail in tails {
+            round.bytes += tail.len;
+            round.large_bytes += if tail.is_large() { tail.len } else { 0 };
+        }
+        let journaled_large = self.policy.journals_large();
+        self.policy.observe(round);
+        if journaled_large != self.policy.journals_large() {
+            tracing::debug!(dir = %self.dir.display(), uses_journal = !journaled_large, "changed how large writes are flushed");
+        }
     }
 
     /// Writes the tails of the targets for which journaling is cheaper than a sync.
@@ -148,7 +182,7 @@ impl Journal {
         }
         let (mut tails, mut tails_len) = (Vec::new(), 0);
         for (index, (_, handle)) in targets.iter().enumerate() {
-            let Some(tail) = handle.tail.as_ref().filter(|tail| tail.is_worth_journaling()) else { continue };
+            let Some(tail) = handle.tail.as_ref().filter(|tail| self.wants(tail)) else { continue };
             if tail.len == 0 {
                 written.journaled.insert(index);
             } else if tails_len + frame::encoded_len(tail) <= self.sizes.frame_max {

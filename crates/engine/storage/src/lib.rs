@@ -3,6 +3,7 @@
 //! This crate knows nothing of roles, clusters or sockets. Each layer uses only those below it:
 //!
 //! ```text
+//! scrub                        finds and repairs damage
 //! cleaner                      compaction
 //! log_manager                  log directories, their checkpoints, and the lock of each open log
 //! log, flush                   one partition's log; group commit. Neither knows the other: they share `flush_target`
@@ -16,6 +17,7 @@
 mod boot_marker;
 pub mod checkpoint;
 pub mod cleaner;
+mod damage;
 pub mod epoch_cache;
 mod error;
 mod fault;
@@ -39,6 +41,7 @@ mod reader;
 mod recovery;
 mod reserve;
 pub mod retention_clock;
+pub mod scrub;
 mod segment;
 pub mod sim_fs;
 pub mod stored_records;
@@ -48,6 +51,7 @@ mod txn_index;
 pub mod validate;
 pub mod wakeups;
 
+pub use damage::Damage;
 pub use fault::Fault;
 pub use log::{
     AppendError, AppendInfo, Log, LogConfig, LogRead, LogSlice, MissingRecords, OpenHint, RecoveryReport,

@@ -17,8 +17,10 @@
 mod ahead;
 mod append;
 mod append_error;
+mod catch_up;
 mod cleaning;
 mod copies;
+mod damaged;
 mod flushing;
 mod gaps;
 mod journaled;
@@ -31,7 +33,6 @@ mod tiered;
 mod timestamps;
 mod transactions;
 mod truncate;
-mod undone;
 mod zeros;
 
 use std::path::PathBuf;
@@ -90,6 +91,8 @@ pub struct Log {
     gaps: Option<Gaps>,
     /// A truncation or compaction failed halfway, so the files no longer match the in-memory state.
     failed: bool,
+    /// See [`Log::refuse_changes`].
+    is_closed: bool,
     /// See [`Log::side_files_are_hints`].
     side_files_are_hints: bool,
     /// See [`Log::never_pad`].
@@ -218,6 +221,7 @@ impl Log {
             producers,
             stored: files.map(|files| Box::new(Stored::recovered(files, log_end_offset))),
             failed: false,
+            is_closed: false,
             side_files_are_hints: false,
             may_pad: true,
             is_checkpointed: true,
@@ -265,6 +269,15 @@ impl Log {
 
     pub(crate) fn is_checkpointed(&self) -> bool {
         self.is_checkpointed
+    }
+
+    /// Makes appends, rolls and truncations fail from here on. After a clean shutdown, recovery trusts every byte of the files.
+    pub(crate) fn refuse_changes(&mut self) {
+        self.is_closed = true;
+    }
+
+    fn check_open(&self) -> Result<(), StorageError> {
+        if self.is_closed { Err(StorageError::Closed { partition: self.partition.clone() }) } else { Ok(()) }
     }
 
     /// Replaces the configuration, with effect from the next append.

@@ -13,13 +13,16 @@
 //!
 //! `__cluster_metadata-0` lives in the same directory but belongs to the controller and is left alone.
 
+mod active_logs;
 mod changes;
 mod closed;
+mod closing;
 mod deletions;
 mod future_dir;
 mod future_log;
 mod log_dir;
 mod logs;
+mod maintenance;
 mod managed_log;
 mod old_files;
 mod recover;
@@ -34,9 +37,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
-use model::{BrokerId, Millis, TopicPartition, Uuid};
+use model::{BrokerId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 use timebase::Monotonic;
 
@@ -44,16 +47,17 @@ use crate::boot_marker::BOOT_ID;
 use crate::checkpoint::TextFileError;
 use crate::error::StorageError;
 use crate::fs::Fs;
-use crate::journal;
 use crate::log::MissingRecords;
 use crate::reserve::{ReservedFs, User};
+use active_logs::ActiveLogs;
 pub use closed::ClosedLog;
 use deletions::Deletions;
 pub use future_log::FutureLog;
-pub(crate) use log_dir::IDENTITY;
 pub use log_dir::{CLEAN_SHUTDOWN, LOCK_FILE, LogDir, RESTORED, is_of_kafka};
-pub use managed_log::{LogGone, LogListener, ManagedLog};
+pub(crate) use log_dir::{IDENTITY, Suspicion};
+pub use managed_log::{LogGone, LogGuard, LogListener, ManagedLog};
 use old_files::OldFiles;
+pub(crate) use recover::Known;
 use retention::ClosedLogScan;
 pub use retention::RetentionPass;
 pub use short_logs::Redundancy;
@@ -99,6 +103,10 @@ pub enum LogManagerError {
     IdentityMismatch { path: PathBuf, key: &'static str, found: String, expected: String },
     #[error("log directory {} is offline", dir.display())]
     Offline { dir: PathBuf },
+    #[error("the disk of log directory {} does not respond", dir.display())]
+    Hung { dir: PathBuf },
+    #[error("the broker is stopping")]
+    Closing,
     #[error("no log directory is online")]
     NoneOnline,
     #[error("found two directories for one partition: {} and {}; move the older one out of the log directories", first.display(), second.display())]
@@ -148,11 +156,12 @@ pub struct LogManager {
     missing: Mutex<BTreeMap<TopicPartition, MissingRecords>>,
     /// Files with the suffix `.deleted`.
     old_files: OldFiles,
-    /// Serializes calls to `note_in_checkpoints`.
-    checkpoint_update_lock: Mutex<()>,
-    /// Whether any log had `flush.ms` set during the last `write_checkpoints`.
+    active_logs: Arc<ActiveLogs<ManagedLog>>,
+    /// Held by the thread that syncs logs to free descriptors.
+    releasing: Mutex<()>,
+    /// Whether `write_checkpoints` has seen a log with `flush.ms`.
     has_flush_times: AtomicBool,
-    /// Set at shutdown, so that pending recoveries are skipped.
+    /// Set at shutdown. No log is opened afterwards.
     is_closing: AtomicBool,
 }
 
@@ -199,20 +208,22 @@ impl LogManager {
             true => Err("only starting the node converts it".to_owned()),
             false => Ok(()),
         };
-        Self::open_and_take_over(fs, options, refuse)
+        Self::open_and_take_over(fs, options, None, refuse)
     }
 
-    /// Like [`Self::open`], but first calls `take_over` to handle data left by Apache Kafka.
+    /// Like [`Self::open`], but first calls `take_over` to handle data left by Apache Kafka. With a `journal_dir`, the flush journals
+    /// are kept below it instead of in their log directories.
     ///
     /// # Errors
     /// Same as [`Self::open`]; `OfKafka` if `take_over` fails.
-    #[expect(clippy::needless_pass_by_value, reason = "the manager takes ownership of the file system")]
     pub fn open_and_take_over(
         fs: Arc<dyn Fs>,
         options: LogManagerOptions<'_>,
+        journal_dir: Option<&Path>,
         take_over: &mut TakeOver<'_>,
     ) -> Result<Self, LogManagerError> {
-        let (cluster_id, dirs, metadata_dir) = log_dir::open_all(&fs, options, take_over)?;
+        let log_dir::Opened { fs, cluster_id, dirs, metadata_dir } =
+            log_dir::open_all(fs, options, journal_dir, take_over)?;
         let reserves: BTreeMap<_, _> = dirs
             .iter()
             .chain(&metadata_dir)
@@ -254,7 +265,8 @@ impl LogManager {
             unreadable: Unreadable::default(),
             missing: Mutex::default(),
             old_files,
-            checkpoint_update_lock: Mutex::default(),
+            active_logs: Arc::default(),
+            releasing: Mutex::default(),
             has_flush_times,
             is_closing,
         };
@@ -367,106 +379,34 @@ impl LogManager {
         removed
     }
 
-    /// Writes the changed checkpoints of every online directory; a failure can take the directory offline.
-    /// Then maintains each log: removes segments of deleted records, and flushes data that would make
-    /// recovery slow. Call this every few seconds.
-    pub fn write_checkpoints(&self) {
-        let mut has_flush_times = false;
-        let mut open = self.open_logs();
-        for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
-            dir.flusher().resume();
-            let logs: Vec<_> = open.extract_if(.., |log| Arc::ptr_eq(log.dir(), dir)).collect();
-            let written = dir.write_checkpoints(&*self.fs, &logs);
-            if let Err(error) = written.and_then(|()| dir.mark_verified(&*self.fs, &logs)) {
-                dir.failed(&error.into());
-                continue;
-            }
-            for log in &logs {
-                log.set_checkpointed();
-                has_flush_times |= log.has_flush_time();
-                if let Some(gone) = log.maintain() {
-                    self.old_files.add(gone);
-                }
-            }
-        }
-        self.has_flush_times.store(has_flush_times, Ordering::Relaxed);
-    }
-
-    /// Adds a new log to the checkpoints, after
-    /// [`Log::awaits_checkpoint`](crate::log::Log::awaits_checkpoint) returned true. Also adds all other logs
-    /// in its directory, since many may be waiting. Slow, but needed only once per log.
-    ///
-    /// # Errors
-    /// The disk error. A disk failure takes the directory offline.
-    pub fn note_in_checkpoints(&self, log: &Arc<ManagedLog>) -> Result<(), StorageError> {
-        let _noting = self.checkpoint_update_lock.lock();
-        if log.lock().is_ok_and(|log| log.is_checkpointed()) {
-            return Ok(());
-        }
-        let mut logs = self.open_logs();
-        logs.retain(|other| Arc::ptr_eq(other.dir(), log.dir()) && !Arc::ptr_eq(other, log));
-        logs.push(Arc::clone(log));
-        log.dir().write_checkpoints(&*self.fs, &logs).map_err(StorageError::from).inspect_err(|error| {
-            log.dir().failed(error);
-        })?;
-        logs.iter().for_each(|log| log.set_checkpointed());
-        Ok(())
-    }
-
-    /// Removes producers that have been idle for `producer.id.expiration.ms` from every open log.
-    pub fn remove_expired_producers(&self, now: Millis) {
-        for log in self.open_logs() {
-            if let Ok(mut log) = log.lock() {
-                log.remove_expired_producers(now);
-            }
-        }
-    }
-
-    /// Returns the open logs, excluding those that are still being opened.
+    /// Returns the open logs, excluding those that are still being opened and those on a hung disk.
     pub(crate) fn open_logs(&self) -> Vec<Arc<ManagedLog>> {
         let logs = self.logs.lock();
         let open = logs.values().filter_map(|entry| match &*entry.state.try_lock()? {
-            State::Open(log) => Some(Arc::clone(log)),
+            State::Open(log) if !entry.dir.device().is_hung() => Some(Arc::clone(log)),
             _ => None,
         });
         open.collect()
     }
 
-    /// Closes every log, writes the checkpoints, and writes the clean shutdown marker in each directory whose
-    /// logs all closed cleanly. Nothing may be appended afterwards.
-    pub fn close(&self, broker_epoch: i64) {
-        self.is_closing.store(true, Ordering::Release);
-        self.finish_deletions();
-        let mut unclean: Vec<Arc<LogDir>> = Vec::new();
-        let entries: Vec<_> = self
-            .logs
-            .lock()
-            .iter()
-            .map(|(partition, entry)| (partition.clone(), Arc::clone(entry)))
-            .collect();
-        for (partition, entry) in entries.into_iter().filter(|(_, entry)| !entry.dir.is_offline()) {
-            let clean = match &*entry.state.lock() {
-                State::Open(log) => log.close_clean().map_err(|error| error.to_string()),
-                State::Closed if !entry.dir.was_clean() => Err("the log was never recovered".to_owned()),
-                State::New | State::Closed | State::Gone => Ok(()),
-            };
-            if let Err(error) = clean {
-                tracing::warn!(topic = %partition.topic, partition = partition.partition, error, "failed to close a log cleanly");
-                unclean.push(Arc::clone(&entry.dir));
-            }
-        }
-        self.write_checkpoints();
-        for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
-            if unclean.iter().any(|other| Arc::ptr_eq(other, dir)) {
-                continue;
-            }
-            // Every log is durable in its own files now.
-            let journal_gone =
-                journal::remove(&*self.fs, dir.path()).map_err(|error| TextFileError::io(dir.path(), error));
-            if let Err(error) = journal_gone.and_then(|()| dir.mark_clean(&*self.fs, broker_epoch)) {
-                tracing::warn!(log_dir = %dir.path().display(), %error, "failed to write the clean shutdown marker");
-            }
-        }
+    /// Returns the partitions that have a log in `dir`, in order.
+    pub(crate) fn partitions_in(&self, dir: &Arc<LogDir>) -> Vec<TopicPartition> {
+        let mut partitions: Vec<_> = self.logs_in(dir).into_iter().map(|(partition, _)| partition).collect();
+        partitions.sort_unstable();
+        partitions
+    }
+
+    /// Checks whether the disks still complete operations. Call this every [`crate::fs::CHECK_INTERVAL`]. Never blocks.
+    pub fn check_devices(&self) {
+        let own_metadata_dir =
+            self.metadata_dir.iter().filter(|dir| !self.dirs.iter().any(|it| Arc::ptr_eq(it, dir)));
+        self.dirs.iter().chain(own_metadata_dir).for_each(|dir| dir.device().check());
+    }
+
+    /// Returns whether an operation on any log directory has passed its deadline and is still running.
+    #[must_use]
+    pub fn has_hung_dir(&self) -> bool {
+        self.dirs.iter().any(|dir| dir.device().is_hung())
     }
 
     /// Returns the previous broker epoch, if every directory was shut down cleanly in it.
@@ -487,9 +427,11 @@ impl Entry {
 const DELETE_SUFFIX: &str = "-delete";
 const STRAY_SUFFIX: &str = "-stray";
 const FUTURE_SUFFIX: &str = "-future";
+/// The progress of a directory's scrub.
+pub(crate) const SCRUB_STATE: &str = ".scrub";
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
-fn dir_name(partition: &TopicPartition) -> String {
+pub(crate) fn dir_name(partition: &TopicPartition) -> String {
     format!("{}-{}", partition.topic, partition.partition)
 }
 

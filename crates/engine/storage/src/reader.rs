@@ -59,6 +59,12 @@ impl LogSlice {
         self.is_new
     }
 
+    /// Returns whether the slice is among the log's latest batches.
+    #[must_use]
+    pub fn is_recent(&self) -> bool {
+        self.appended.is_some()
+    }
+
     /// Returns whether the given range of the slice is in the page cache, as far as the OS reports it.
     #[must_use]
     pub fn is_cached(&self, from: usize, to: usize) -> bool {

@@ -1,11 +1,13 @@
 //! One segment: a file of record batches and its indexes.
 
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use model::batch::BatchHeader;
 use model::{Millis, Offset};
 
+use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::fs::{File, FileSlot};
 use crate::location::{DELETED_SUFFIX, LOG_SUFFIX, LogLocation, SEGMENT_SUFFIXES};
@@ -44,6 +46,8 @@ pub(crate) struct Segment {
     has_seen_all: bool,
     /// The largest timestamp of the first batch, from which the segment's age counts; `None`: not known yet.
     first_timestamp: Option<i64>,
+    /// In order of position.
+    pub(crate) damage: Vec<Damage>,
 }
 
 /// A batch's header and file position.
@@ -84,6 +88,7 @@ impl Segment {
             max_timestamp: None,
             has_seen_all: false,
             first_timestamp: None,
+            damage: Vec::new(),
         }
     }
 
@@ -248,9 +253,19 @@ impl Segment {
 
     /// Returns the first batch whose last offset is at least `offset`.
     pub(crate) fn find(&self, offset: Offset) -> Result<Option<BatchAt>, StorageError> {
-        let from = self.index.position_before(offset).map_err(|e| self.failed(e))?;
+        let intact_from = self.damage.iter().rfind(|it| it.to <= offset).map_or(0, |it| it.positions.end);
+        self.find_within(offset, intact_from..self.size)
+    }
+
+    /// Like `find`, among the batches in `positions`.
+    pub(crate) fn find_within(
+        &self,
+        offset: Offset,
+        positions: Range<u64>,
+    ) -> Result<Option<BatchAt>, StorageError> {
+        let from = self.index.position_before(offset).map_err(|e| self.failed(e))?.max(positions.start);
         let (file, path) = (self.file()?, self.path());
-        let mut scan = self.scan(&*file, &path, from, self.size);
+        let mut scan = self.scan(&*file, &path, from, positions.end);
         while let Some((position, header)) = scan.next()? {
             if header.last_offset() >= offset {
                 return Ok(Some(BatchAt { position, header }));
@@ -345,6 +360,7 @@ impl Segment {
         })();
         truncated.map_err(|error| self.failed(error))?;
         self.size = position;
+        self.damage.retain(|damage| damage.positions.start < position);
         self.bytes_since_index_entry = 0;
         // The time index entry for the remaining batches may have been superseded by a removed batch's, so
         // rescan them.

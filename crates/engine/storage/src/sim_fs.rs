@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use platform::Errno;
 
 use crate::fs::serving::{refuse, run_blocking_read};
-use crate::fs::{File, FileCache, Fs, JournalSizes, Open, Viewed};
+use crate::fs::{Descriptor, File, FileCache, Fs, JournalSizes, Open, Viewed};
 pub use sim_disk::Counts;
 use sim_disk::{Fault, NodeId, Operation, SimDisk};
 use sim_inode::Dice;
@@ -45,11 +45,32 @@ impl SimFs {
     }
 
     fn over(disk: SimDisk) -> Self {
-        Self {
-            disk: Arc::new(Mutex::new(disk)),
-            observer: Arc::default(),
-            cache: Arc::new(FileCache::new(FILES_MAX)),
-        }
+        let cache = disk.descriptor_limit.map_or_else(|| FileCache::new(FILES_MAX), FileCache::for_limit);
+        Self { disk: Arc::new(Mutex::new(disk)), observer: Arc::default(), cache: Arc::new(cache) }
+    }
+
+    /// Creates a file system for a process with few descriptors, also in crash images. The limit is not enforced.
+    #[must_use]
+    pub fn with_descriptor_limit(limit: usize) -> Self {
+        let mut disk = SimDisk::new();
+        disk.descriptor_limit = Some(limit);
+        Self::over(disk)
+    }
+
+    /// Supports [`File::sync_file_system`] from this number of files on, also in crash images.
+    pub fn set_file_system_sync_min(&self, files: usize) {
+        self.disk.lock().file_system_sync_min = Some(files);
+    }
+
+    /// Flips bits of a file's stored and cached bytes, as a decaying disk does.
+    ///
+    /// # Errors
+    /// There is no such file.
+    pub fn flip_bits(&self, path: &Path, at: usize, mask: u8) -> io::Result<()> {
+        let mut disk = self.disk.lock();
+        let node = disk.lookup(path)?;
+        disk.file_mut(node)?.flip_bits(at, mask);
+        Ok(())
     }
 
     /// Returns an image that a power loss could leave now. This file system is unaffected.
@@ -67,7 +88,9 @@ impl SimFs {
     /// Returns the image after a process crash without a reboot, which has all writes.
     #[must_use]
     pub fn crash_of_process(&self) -> Self {
-        Self::over(self.disk.lock().clone())
+        let mut disk = self.disk.lock().clone();
+        disk.has_unreported_error = false;
+        Self::over(disk)
     }
 
     /// Makes everything durable, as a test's starting point.
@@ -201,7 +224,11 @@ impl Fs for SimFs {
         };
         // Give the file a separate cache. The real one may hold the file, which would form a reference cycle.
         let cache = Arc::new(FileCache::new(0));
-        Ok(Arc::new(SimFile { fs: Self { cache, ..self.clone() }, node }))
+        Ok(Arc::new(SimFile {
+            fs: Self { cache, ..self.clone() },
+            node,
+            _descriptor: self.cache.descriptor(),
+        }))
     }
 
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
@@ -277,6 +304,7 @@ impl Fs for SimFs {
 struct SimFile {
     fs: SimFs,
     node: NodeId,
+    _descriptor: Descriptor,
 }
 
 impl fmt::Debug for SimFile {
@@ -350,14 +378,37 @@ impl File for SimFile {
 
     fn sync_data(&self) -> io::Result<()> {
         refuse("sync_data");
+        let mut is_attempted = false;
         let result = self.fs.change(Operation::Sync, |disk| {
-            disk.file_mut(self.node)?.sync();
-            Ok(())
+            is_attempted = true;
+            disk.file_mut(self.node)?.sync_or_report()
         });
-        if result.is_err() {
-            self.fs.disk.lock().file_mut(self.node)?.fail_sync();
+        if !is_attempted {
+            let mut disk = self.fs.disk.lock();
+            disk.has_unreported_error = true;
+            disk.file_mut(self.node)?.fail_sync();
         }
         result
+    }
+
+    fn file_system_sync_min(&self) -> Option<usize> {
+        self.fs.disk.lock().file_system_sync_min
+    }
+
+    fn sync_file_system(&self) -> io::Result<()> {
+        refuse("sync_file_system");
+        let result = self.fs.change(Operation::Sync, |disk| {
+            if std::mem::take(&mut disk.has_unreported_error) {
+                return Err(Errno::IO.into());
+            }
+            disk.sync_all();
+            Ok(())
+        });
+        result.inspect_err(|_| self.fs.disk.lock().fail_write_back())
+    }
+
+    fn file_system_id(&self) -> Option<u64> {
+        Some(0)
     }
 
     /// Tiny, so that the small logs of tests are padded like busy ones.

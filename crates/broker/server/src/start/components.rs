@@ -169,7 +169,7 @@ fn open_logs(
         },
         random: &mut ThreadRandom,
     };
-    LogManager::open_and_take_over(Arc::clone(fs), options, &mut take_over(config, fs))
+    LogManager::open_and_take_over(Arc::clone(fs), options, None, &mut take_over(config, fs))
 }
 
 /// Lower bound on the time for which a follower may be silent. A follower that is busy makes contact about once a second.

@@ -2,6 +2,7 @@
 #![allow(unsafe_code)]
 
 mod inode_marker;
+mod kernel;
 mod large_folios;
 mod memory;
 mod port_holder;
@@ -31,7 +32,9 @@ pub(crate) struct Linux;
 impl System for Linux {
     const BOOT_ID_PATH: &str = "/proc/sys/kernel/random/boot_id";
     const DESCRIPTORS_PATH: &str = "/proc/self/fd";
-    const DEVICE_ERRORS: &[Errno] = &[Errno::UCLEAN, Errno::REMOTEIO];
+    // The block layer reports a medium error as ENODATA and a protection error as EILSEQ; file systems report a bad checksum as EBADMSG.
+    const DEVICE_ERRORS: &[Errno] =
+        &[Errno::UCLEAN, Errno::REMOTEIO, Errno::NODATA, Errno::ILSEQ, Errno::BADMSG];
 
     #[inline]
     fn since_boot_ms() -> i64 {
@@ -96,6 +99,19 @@ impl System for Linux {
 
     fn sync_tree(path: &Path) -> io::Result<()> {
         Ok(rustix::fs::syncfs(File::open(path)?)?)
+    }
+
+    fn can_sync_file_system(file: &File) -> bool {
+        // Earlier kernels hide write errors from `syncfs`, and FUSE and network file systems may not pass it on.
+        const EXT4_XFS_BTRFS_OVERLAY: [u64; 4] = [0xef53, 0x5846_5342, 0x9123_683e, 0x794c_7630];
+        let kind = rustix::fs::fstatfs(file).ok().and_then(|system| u64::try_from(system.f_type).ok());
+        kernel::is_at_least((5, 12)) && kind.is_some_and(|kind| EXT4_XFS_BTRFS_OVERLAY.contains(&kind))
+    }
+
+    fn sync_file_system(file: &File) -> io::Result<()> {
+        rustix::fs::syncfs(file)?;
+        // Without a journal, ext4 writes its last blocks after it has flushed the disk's cache.
+        file.sync_all()
     }
 
     fn exchange(one: &Path, other: &Path) -> io::Result<()> {

@@ -87,6 +87,14 @@ impl System for Portable {
         visit_tree(path, &mut |path| File::open(path)?.sync_all())
     }
 
+    fn can_sync_file_system(_: &File) -> bool {
+        false
+    }
+
+    fn sync_file_system(_: &File) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
     fn exchange(one: &Path, other: &Path) -> io::Result<()> {
         variant::exchange(one, other)
     }

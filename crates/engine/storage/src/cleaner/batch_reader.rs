@@ -14,7 +14,7 @@ use crate::fs::File;
 use crate::fs::mapped_reads::copy_at;
 
 /// A sequential reader of one segment file.
-pub(super) struct BatchReader<'a> {
+pub(crate) struct BatchReader<'a> {
     file: &'a dyn File,
     path: &'a Path,
     /// File position of the next batch.
@@ -26,7 +26,7 @@ pub(super) struct BatchReader<'a> {
 
 /// A read buffer that holds part of the file.
 #[derive(Debug, Default)]
-pub(super) struct Window {
+pub(crate) struct Window {
     bytes: Vec<u8>,
     /// Number of valid bytes in `bytes`.
     filled: usize,
@@ -37,14 +37,14 @@ pub(super) struct Window {
 }
 
 impl Window {
-    pub(super) fn new(read_bytes: usize) -> Self {
+    pub(crate) fn new(read_bytes: usize) -> Self {
         Self { read_bytes, ..Self::default() }
     }
 }
 
 impl<'a> BatchReader<'a> {
     /// Creates a reader at the start of a file that is `end` bytes long.
-    pub(super) fn new(
+    pub(crate) fn new(
         file: &'a dyn File,
         path: &'a Path,
         end: u64,
@@ -55,11 +55,16 @@ impl<'a> BatchReader<'a> {
         Self { file, path, position: 0, end, window, pace }
     }
 
+    /// Continues at the batch at `position`, and stops at `end`.
+    pub(crate) fn seek(&mut self, position: u64, end: u64) {
+        (self.position, self.end, self.window.filled, self.window.at) = (position, end, 0, 0);
+    }
+
     /// Returns the next batch, or `None` at the end of the file.
     ///
     /// # Errors
     /// `Corrupt` if the next bytes are not a complete batch, or its checksum is wrong.
-    pub(super) fn next(&mut self) -> Result<Option<(BatchHeader, &[u8])>, StorageError> {
+    pub(crate) fn next(&mut self) -> Result<Option<(BatchHeader, &[u8])>, StorageError> {
         if self.position >= self.end {
             return Ok(None);
         }
@@ -99,7 +104,7 @@ impl<'a> BatchReader<'a> {
     }
 
     /// Builds a corruption error for the batch that was read last.
-    pub(super) fn corrupt_before(&self, header: &BatchHeader, reason: String) -> StorageError {
+    pub(crate) fn corrupt_before(&self, header: &BatchHeader, reason: String) -> StorageError {
         let position = self.position - header.size() as u64;
         StorageError::Corrupt { path: self.path.to_owned(), position, reason }
     }

@@ -331,7 +331,7 @@ pub(crate) fn plain<'b>(
 }
 
 /// Encodes a header-only batch as Kafka does: without codec, base timestamp or delete horizon.
-fn empty_batch(header: &BatchHeader, out: &mut Vec<u8>) -> BatchHeader {
+pub(crate) fn empty_batch(header: &BatchHeader, out: &mut Vec<u8>) -> BatchHeader {
     let attributes: Attributes =
         header.attributes.with_compression(Compression::None).with_delete_horizon(false);
     let header = BatchHeader { attributes, base_timestamp: -1, records_count: 0, ..*header };

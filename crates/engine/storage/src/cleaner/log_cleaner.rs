@@ -11,6 +11,7 @@ use timebase::Monotonic;
 
 use super::run::{Run, RunOptions, RunOutcome, RunStats};
 use super::{CleanError, Pace};
+use crate::error::StorageError;
 use crate::flush::FlushTarget;
 use crate::log::Candidate;
 use crate::log_manager::{LogManager, ManagedLog};
@@ -163,7 +164,11 @@ impl LogCleaner {
         for log in &logs {
             let aside = state.failed_logs.get(log.partition());
             let is_aside = aside.is_some_and(|aside| aside.retry_at.is_none_or(|at| at > monotonic));
-            if is_aside || state.in_progress.contains(log.partition()) || log.dir().is_offline() {
+            if is_aside
+                || state.in_progress.contains(log.partition())
+                || log.dir().is_offline()
+                || !log.responds()
+            {
                 continue;
             }
             let Some((candidate, min_ratio)) = self.candidate(log, now) else { continue };
@@ -187,7 +192,7 @@ impl LogCleaner {
         let cleaned_up_to = log.dir().cleaned_up_to(log.partition());
         let high_watermark = log.high_watermark();
         let mut locked = log.lock().ok()?;
-        if !locked.config().cleanup_policy.compact {
+        if !locked.config().cleanup_policy.compact || !locked.damage().is_empty() {
             return None;
         }
         let min_ratio = locked.config().min_cleanable_dirty_ratio;
@@ -200,6 +205,7 @@ impl LogCleaner {
         drop(locked);
         if has_rolled {
             log.dir().flusher().request_sync(Arc::clone(log) as Arc<dyn FlushTarget>);
+            self.logs.release_descriptors();
         }
         match candidate {
             Ok(candidate) => candidate.map(|candidate| (candidate, min_ratio)),
@@ -223,7 +229,9 @@ impl LogCleaner {
         };
         let started = pace.monotonic();
         let mut run = Run::new(log, run_options, pace);
+        let rewriting = log.rewriting.lock();
         let outcome = run.clean(&candidate);
+        drop(rewriting);
         let pending_deletes = std::mem::take(&mut run.pending_deletes);
         if !pending_deletes.is_empty() {
             let delay = log.lock().map_or(0, |log| log.config().file_delete_delay_ms);
@@ -258,10 +266,12 @@ impl LogCleaner {
     fn failed(&self, log: &Arc<ManagedLog>, candidate: &Candidate, error: &CleanError, now: Monotonic) {
         let CleanError::Storage(storage) = error else { return };
         log.check_disk(storage);
-        let is_full = storage.is_full_disk();
+        let (is_full, is_corrupt) = (storage.is_full_disk(), matches!(storage, StorageError::Corrupt { .. }));
         let (topic, partition) = (&log.partition().topic, log.partition().partition);
         if is_full {
             tracing::error!(%topic, partition, %error, "failed to compact a log: the disk is full; will retry");
+        } else if is_corrupt {
+            tracing::error!(%topic, partition, %error, "failed to compact a log; will retry once it is repaired");
         } else {
             tracing::error!(%topic, partition, %error, "failed to compact a log; it will not be compacted until the broker restarts");
         }
@@ -269,7 +279,7 @@ impl LogCleaner {
             topic_id: log.topic_id(),
             dir: log.dir().path().to_owned(),
             dirty_bytes: candidate.dirty_bytes,
-            retry_at: is_full.then(|| now.plus_ms(RETRY_MS)),
+            retry_at: (is_full || is_corrupt).then(|| now.plus_ms(RETRY_MS)),
         };
         self.state.lock().failed_logs.insert(log.partition().clone(), aside);
     }

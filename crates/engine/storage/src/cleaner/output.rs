@@ -19,7 +19,7 @@ const WRITE_BYTES: usize = 1 << 20;
 const SYNC_BYTES: u64 = 16 << 20;
 
 /// A `.cleaned` segment that is being written.
-pub(super) struct Output<'a> {
+pub(crate) struct Output<'a> {
     segment: Segment,
     file: Arc<dyn File>,
     pending: Vec<u8>,
@@ -29,7 +29,7 @@ pub(super) struct Output<'a> {
 }
 
 impl<'a> Output<'a> {
-    pub(super) fn create(
+    pub(crate) fn create(
         location: &Arc<LogLocation>,
         base_offset: Offset,
         interval_bytes: i32,
@@ -43,7 +43,7 @@ impl<'a> Output<'a> {
         Ok(Self { segment, file, pending: Vec::new(), unsynced_bytes: 0, interval_bytes, pace })
     }
 
-    pub(super) fn push(&mut self, header: &BatchHeader, batch: &[u8]) -> Result<(), StorageError> {
+    pub(crate) fn push(&mut self, header: &BatchHeader, batch: &[u8]) -> Result<(), StorageError> {
         self.segment.add(header, self.interval_bytes);
         // The index files are synced at the end.
         drop(self.segment.maybe_write_out());
@@ -68,7 +68,7 @@ impl<'a> Output<'a> {
 
     /// Completes the files and syncs their contents, but not their directory entries. Deletes them on
     /// failure.
-    pub(super) fn finish(mut self, aborted: &[AbortedTxn]) -> Result<Segment, StorageError> {
+    pub(crate) fn finish(mut self, aborted: &[AbortedTxn]) -> Result<Segment, StorageError> {
         match self.complete(aborted) {
             Ok(()) => Ok(self.segment),
             Err(error) => {
@@ -93,13 +93,13 @@ impl<'a> Output<'a> {
     }
 
     /// Deletes the files.
-    pub(super) fn discard(self) {
+    pub(crate) fn discard(self) {
         discard(&self.segment);
     }
 }
 
 /// Deletes the output files. Any that cannot be deleted are removed at the next startup.
-pub(super) fn discard(segment: &Segment) {
+pub(crate) fn discard(segment: &Segment) {
     if let Err(error) = segment.remove() {
         tracing::warn!(%error, "failed to delete unused compaction output");
     }

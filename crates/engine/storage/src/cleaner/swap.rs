@@ -31,7 +31,7 @@ use crate::segment::Segment;
 
 /// Replaces `old` with `new`, which lacks tombstones or markers only below `removed_below`. Returns the paths of the
 /// files to delete later.
-pub(super) fn swap(
+pub(crate) fn swap(
     log: &ManagedLog,
     old: &[SegmentShape],
     new: &Segment,
@@ -100,6 +100,6 @@ fn rename_for_deletion(replaced: &[Segment]) -> Result<Vec<PathBuf>, StorageErro
 }
 
 /// Returns the end offset of the last segment.
-pub(super) fn end_of(old: &[SegmentShape]) -> Offset {
+pub(crate) fn end_of(old: &[SegmentShape]) -> Offset {
     old.last().map_or(Offset(0), |last| last.end_offset)
 }

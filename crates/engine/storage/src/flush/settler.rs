@@ -1,4 +1,4 @@
-//! Syncs, one log at a time, the segment files of logs whose latest records are durable only in the journal.
+//! Syncs the segment files of logs whose latest records are durable only in the journal: one log at a time, or all of a long queue at once.
 //!
 //! The thread is idle until it is first needed, and is independent of requests that wait for a flush.
 
@@ -13,6 +13,7 @@ use parking_lot::{Condvar, Mutex};
 use supervisor::Task;
 
 use super::{FlushHandle, FlushTarget, Shared, address_of, offline};
+use crate::fs::serving::HANG_POLL_INTERVAL;
 
 const STACK_BYTES: usize = 128 << 10;
 
@@ -32,29 +33,24 @@ struct Queue {
     targets: VecDeque<Arc<dyn FlushTarget>>,
     /// The addresses of `targets`.
     queued: HashSet<usize>,
-    /// The address of the target whose files are being synced.
-    current: Option<usize>,
+    /// The addresses of the targets whose files are being synced.
+    current: HashSet<usize>,
     thread: Option<JoinHandle<()>>,
     stopping: bool,
 }
 
 impl Settling {
-    /// Waits until no background sync of these targets is in progress. If two threads sync a file
-    /// concurrently, the kernel reports a write error to only one of them.
-    pub(super) fn wait_for(&self, logs: &[&(Arc<dyn FlushTarget>, FlushHandle)]) {
-        let is_in = |current| logs.iter().any(|(log, _)| address_of(log) == current);
+    /// Waits until each of the targets has been synced once. Returns at once if no thread serves the queue.
+    pub(super) fn wait_until_settled(&self, addresses: &[usize], mut gives_up: impl FnMut() -> bool) {
         let mut queue = self.queue.lock();
-        while queue.current.is_some_and(is_in) {
-            self.done.wait(&mut queue);
-        }
-    }
-
-    /// Waits until `target` is neither queued nor being synced. Returns at once if no thread serves the queue.
-    pub(super) fn wait_until_settled(&self, target: &Arc<dyn FlushTarget>) {
-        let address = address_of(target);
-        let mut queue = self.queue.lock();
-        while queue.thread.is_some() && (queue.queued.contains(&address) || queue.current == Some(address)) {
-            self.done.wait(&mut queue);
+        for address in addresses {
+            while queue.thread.is_some()
+                && (queue.queued.contains(address) || queue.current.contains(address))
+            {
+                if self.done.wait_for(&mut queue, HANG_POLL_INTERVAL).timed_out() && gives_up() {
+                    return;
+                }
+            }
         }
     }
 
@@ -68,18 +64,21 @@ impl Settling {
         queue.thread.take()
     }
 
-    fn next(&self) -> Option<Arc<dyn FlushTarget>> {
+    /// Waits for work, and returns the next target, or all of them if there are at least `together_from`.
+    fn next(&self, together_from: usize) -> Option<Vec<Arc<dyn FlushTarget>>> {
         let mut queue = self.queue.lock();
-        while !queue.stopping {
-            if let Some(target) = queue.targets.pop_front() {
-                let address = address_of(&target);
-                queue.queued.remove(&address);
-                queue.current = Some(address);
-                return Some(target);
-            }
-            self.work.wait(&mut queue);
+        self.work.wait_while(&mut queue, |queue| queue.targets.is_empty() && !queue.stopping);
+        if queue.stopping {
+            return None;
         }
-        None
+        let Queue { targets, queued, current, .. } = &mut *queue;
+        let count = if targets.len() >= together_from { targets.len() } else { 1 };
+        let next: Vec<_> = targets.drain(..count).collect();
+        for address in next.iter().map(address_of) {
+            queued.remove(&address);
+            current.insert(address);
+        }
+        Some(next)
     }
 }
 
@@ -113,41 +112,48 @@ impl Shared {
         queue.queued.clear();
         let targets = std::mem::take(&mut queue.targets);
         drop(queue);
-        targets.iter().for_each(|target| self.settle_next(target));
+        targets.into_iter().for_each(|target| self.settle_next(vec![target]));
     }
 
     fn settle_all(&self) {
-        while let Some(target) = self.settling.next() {
-            self.settle_next(&target);
+        // A log has up to four files to sync.
+        let together_from = self.file_system.get().map_or(usize::MAX, |it| it.files_min.div_ceil(4));
+        while let Some(targets) = self.settling.next(together_from) {
+            self.settle_next(targets);
         }
     }
 
-    fn settle_next(&self, target: &Arc<dyn FlushTarget>) {
-        let done = Task::isolated("flush-settler").catch(|| self.settle_one(target));
+    fn settle_next(&self, targets: Vec<Arc<dyn FlushTarget>>) {
+        let done = Task::isolated("flush-settler").catch(|| self.settle_together(&targets));
         let done = done.unwrap_or_else(|| Err(io::Error::other("the settler panicked")));
         if let Err(error) = &done {
             // Must happen before threads that wait for this sync are woken.
             self.take_offline(error);
         }
-        self.settling.queue.lock().current = None;
+        self.settling.queue.lock().current.clear();
         self.settling.done.notify_all();
         if let Err(error) = done {
-            self.fail(vec![Arc::clone(target)], &error);
+            self.fail(targets, &error);
         }
     }
 
-    fn settle_one(&self, target: &Arc<dyn FlushTarget>) -> io::Result<()> {
+    fn settle_together(&self, targets: &[Arc<dyn FlushTarget>]) -> io::Result<()> {
         if self.is_offline() {
             return Err(offline());
         }
         let generation = self.journal.lock().generation();
-        let handle = target.settling_handle();
-        handle.files.iter().try_for_each(|file| file.sync_data())?;
-        handle.dirs.iter().try_for_each(|dir| self.sync_dir(dir))?;
-        self.files_synced.fetch_add(handle.files.len() as u64, Ordering::Relaxed);
-        target.settled(handle.up_to);
-        if handle.up_to != Offset::NONE {
-            self.journal.lock().synced(target, generation);
+        let handles: Vec<FlushHandle> = targets.iter().map(|target| target.settling_handle()).collect();
+        let are_synced = self.sync_file_system(&handles.iter().collect::<Vec<_>>())?;
+        for (target, handle) in targets.iter().zip(handles) {
+            if !are_synced {
+                handle.files.iter().try_for_each(|file| file.sync_data())?;
+                handle.dirs.iter().try_for_each(|dir| self.sync_dir(dir))?;
+                self.files_synced.fetch_add(handle.files.len() as u64, Ordering::Relaxed);
+            }
+            target.settled(handle.up_to);
+            if handle.up_to != Offset::NONE {
+                self.journal.lock().synced(target, generation);
+            }
         }
         Ok(())
     }

@@ -2,8 +2,13 @@
 //!
 //! A log refers to its files through [`FileSlot`]s. A slot holds no descriptor: it finds the open file, or
 //! reopens it if it has been closed. Code that needs a file to stay open (for unsynced bytes or an in-flight
-//! response) keeps the `Arc` it was given. Many logs with unsynced bytes could therefore exhaust the
-//! descriptors; `is_scarce` warns before that happens.
+//! response) keeps the `Arc` it was given. Those files count too, so that storage stays within half of the limit:
+//!
+//! ```text
+//! 0                       1/4                    3/8                        1/2
+//! │ the cache              │ files with unsynced   │ scarce: writers wait      │ exhausted: a read of many logs
+//! │                        │ bytes                 │ until logs are synced     │ opens no further file
+//! ```
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -17,10 +22,6 @@ use super::File;
 const FILES_MAX: usize = 4096;
 /// Lower limit on the cache size, which any system allows.
 const FILES_MIN: usize = 64;
-/// The cache takes the descriptor limit divided by this. Connections need the rest.
-const SHARE_OF_DESCRIPTORS: u64 = 4;
-/// When open files reach the descriptor limit divided by this, files that are held open should be synced.
-const SCARCITY_DIVISOR: u64 = 2;
 
 /// The open files of a file system, evicted with the clock algorithm. A file that was used since the hand
 /// last passed gets a second chance; a file that was accessed only once is evicted first.
@@ -28,6 +29,7 @@ const SCARCITY_DIVISOR: u64 = 2;
 pub struct FileCache {
     files_max: usize,
     scarce_from: usize,
+    exhausted_from: usize,
     /// Number of open files, including those held outside the cache.
     descriptors: Arc<AtomicUsize>,
     clock: Mutex<Clock>,
@@ -51,7 +53,7 @@ pub struct FileSlot(Mutex<Weak<Entry>>);
 
 /// A guard that counts as one open descriptor until it is dropped.
 #[derive(Debug)]
-pub(super) struct Descriptor(Arc<AtomicUsize>);
+pub(crate) struct Descriptor(Arc<AtomicUsize>);
 
 impl Drop for Descriptor {
     fn drop(&mut self) {
@@ -65,6 +67,7 @@ impl FileCache {
         Self {
             files_max: files_max.max(1),
             scarce_from: usize::MAX,
+            exhausted_from: usize::MAX,
             descriptors: Arc::default(),
             clock: Mutex::default(),
         }
@@ -73,23 +76,37 @@ impl FileCache {
     /// Creates a cache sized from the process's descriptor limit.
     #[must_use]
     pub fn for_this_process() -> Self {
-        let limit = platform::limits::descriptors();
-        let share = |of: u64| usize::try_from(limit.unwrap_or(u64::MAX) / of).unwrap_or(usize::MAX);
-        Self {
-            scarce_from: share(SCARCITY_DIVISOR),
-            ..Self::new(share(SHARE_OF_DESCRIPTORS).clamp(FILES_MIN, FILES_MAX))
-        }
+        let limit = platform::limits::descriptors().and_then(|limit| usize::try_from(limit).ok());
+        Self::for_limit(limit.unwrap_or(usize::MAX).max(4 * FILES_MIN))
     }
 
-    /// Returns whether descriptors are scarce enough that files with unsynced bytes should be synced now, so
-    /// that they can be closed.
+    /// Creates a cache for a process that may open `descriptors` files and sockets.
+    #[must_use]
+    pub fn for_limit(descriptors: usize) -> Self {
+        let (scarce_from, exhausted_from) = (descriptors / 8 * 3, descriptors / 2);
+        Self { scarce_from, exhausted_from, ..Self::new((descriptors / 4).min(FILES_MAX)) }
+    }
+
+    /// Returns whether files with unsynced bytes must be synced and closed before more are opened.
     #[must_use]
     pub fn is_scarce(&self) -> bool {
-        self.descriptors.load(Ordering::Relaxed) >= self.scarce_from
+        self.descriptors() >= self.scarce_from
+    }
+
+    /// Returns whether files have used up their share of the descriptors.
+    #[must_use]
+    pub fn is_exhausted(&self) -> bool {
+        self.descriptors() >= self.exhausted_from
+    }
+
+    /// Returns the number of open files, including those that are held outside the cache.
+    #[must_use]
+    pub fn descriptors(&self) -> usize {
+        self.descriptors.load(Ordering::Relaxed)
     }
 
     /// Counts a newly opened file.
-    pub(super) fn descriptor(&self) -> Descriptor {
+    pub(crate) fn descriptor(&self) -> Descriptor {
         self.descriptors.fetch_add(1, Ordering::Relaxed);
         Descriptor(Arc::clone(&self.descriptors))
     }

@@ -13,8 +13,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use model::Millis;
 use parking_lot::RwLock;
 use platform::file::{IOV_MAX, read_cached_at};
-use platform::file_system::COPIES_KEEP_CREATION_TIME;
-use platform::{Errno, inode_marker, large_folios};
+use platform::{Errno, file_system, inode_marker, large_folios};
+use timebase::Monotonic;
 
 use super::file_cache::Descriptor;
 use super::map_cache::{FileMaps, MapCache};
@@ -23,6 +23,8 @@ use super::{File, FileCache, Fs, Open, Viewed, ZEROS};
 
 /// Enough space for roughly ten thousand metadata changes.
 const RESERVE_BYTES: u64 = 8 << 20;
+/// A sync of the whole file system also waits for unrelated files, so it replaces only this many syncs or more.
+const FILE_SYSTEM_SYNC_MIN: usize = 256;
 /// Distance between page cache probes. The kernel reads ahead and evicts in larger units than this.
 const PROBE_STEP_BYTES: usize = 64 << 10;
 /// Number of times an open is retried when descriptors are exhausted, `RETRY_DELAY` apart.
@@ -89,9 +91,9 @@ impl RealFs {
     fn with_descriptor<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
         let mut attempts = 0;
         loop {
-            let door = self.spare.read();
+            let spare = self.spare.read();
             let opened = open();
-            drop(door);
+            drop(spare);
             match opened {
                 Err(error) if is_out_of_descriptors(&error) && attempts < DESCRIPTOR_ATTEMPTS => {
                     attempts += 1;
@@ -166,7 +168,7 @@ impl Fs for RealFs {
 
     fn exchange(&self, one: &Path, other: &Path) -> io::Result<()> {
         refuse("exchange");
-        platform::file_system::exchange(one, other)
+        file_system::exchange(one, other)
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
@@ -218,7 +220,7 @@ impl Fs for RealFs {
         let metadata = fs::metadata(path).ok()?;
         // Inode numbers are the second choice: they are reused, and some file systems assign new ones at every mount.
         Some(match metadata.created().ok().and_then(|created| created.duration_since(UNIX_EPOCH).ok()) {
-            Some(created) if !created.is_zero() && !COPIES_KEEP_CREATION_TIME => {
+            Some(created) if !created.is_zero() && !file_system::COPIES_KEEP_CREATION_TIME => {
                 format!("created {}", created.as_nanos())
             }
             _ => format!("inode {}", metadata.ino()),
@@ -230,6 +232,10 @@ impl Fs for RealFs {
             Some(observer) => observer.observe(flush),
             None => flush(),
         }
+    }
+
+    fn now(&self) -> Monotonic {
+        Monotonic(platform::clock::monotonic_ms())
     }
 
     fn file_cache(&self) -> &FileCache {
@@ -295,6 +301,12 @@ impl RealFile {
                 Ok(0) => break,
                 Ok(read) => filled += read,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error)
+                    if error.kind() == io::ErrorKind::InvalidInput
+                        && self.is_direct.swap(false, Ordering::Relaxed) =>
+                {
+                    platform::file::disable_direct_io(&self.file)?;
+                }
                 Err(error) => return Err(error),
             }
         }
@@ -399,6 +411,19 @@ impl File for RealFile {
         let synced = if was_truncated { self.file.sync_all() } else { self.file.sync_data() };
         // Pages that failed to write stay readable but may be dropped at any time, so clear the marker.
         synced.inspect_err(|_| inode_marker::clear(&self.file))
+    }
+
+    fn file_system_sync_min(&self) -> Option<usize> {
+        (!self.is_ephemeral && file_system::can_sync(&self.file)).then_some(FILE_SYSTEM_SYNC_MIN)
+    }
+
+    fn sync_file_system(&self) -> io::Result<()> {
+        refuse("sync_file_system");
+        file_system::sync(&self.file)
+    }
+
+    fn file_system_id(&self) -> Option<u64> {
+        Some(self.file.metadata().ok()?.dev())
     }
 
     fn begin_write_back(&self, from: u64, to: u64) {

@@ -11,6 +11,8 @@
 
 use std::cell::Cell;
 use std::io;
+use std::num::NonZero;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
@@ -22,6 +24,8 @@ pub type HandOver = fn(&mut dyn FnMut());
 
 /// If a lock is held for longer than this, its holder is assumed to be blocked on disk I/O.
 const LOCK_WAIT_MAX: Duration = Duration::from_millis(1);
+/// Interval at which a waiting thread checks whether a disk has been found to hang.
+pub(crate) const HANG_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 thread_local! {
     /// Set on serving threads only.
@@ -122,6 +126,51 @@ fn lock_contended<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
         return mutex.lock();
     }
     mutex.try_lock_for(LOCK_WAIT_MAX).unwrap_or_else(|| run_blocking(|| mutex.lock()))
+}
+
+/// Like [`lock`], but gives up once `is_hung` says that the holder may never return.
+pub fn lock_unless<T>(mutex: &Mutex<T>, is_hung: impl Fn() -> bool) -> Option<MutexGuard<'_, T>> {
+    if let Some(guard) = mutex.try_lock().or_else(|| mutex.try_lock_for(LOCK_WAIT_MAX)) {
+        return Some(guard);
+    }
+    run_blocking(|| {
+        while !is_hung() {
+            if let Some(guard) = mutex.try_lock_for(HANG_POLL_INTERVAL) {
+                return Some(guard);
+            }
+        }
+        None
+    })
+}
+
+/// Keeps one serving thread out of writes. Even a write to the page cache waits if its disk hangs, and no other thread can take
+/// over from one that is already waiting.
+#[derive(Debug)]
+pub(super) struct InlineWrites {
+    running: AtomicUsize,
+    max: usize,
+}
+
+impl Default for InlineWrites {
+    fn default() -> Self {
+        let serving_threads = std::thread::available_parallelism().map_or(1, NonZero::get).max(2);
+        Self { running: AtomicUsize::new(0), max: serving_threads - 1 }
+    }
+}
+
+impl InlineWrites {
+    pub(super) fn run<T>(&self, write: impl FnOnce() -> T) -> T {
+        if !is_serving() {
+            return write();
+        }
+        let take_slot = |running| (running < self.max).then_some(running + 1);
+        if self.running.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_slot).is_err() {
+            return run_blocking(write);
+        }
+        let written = write();
+        self.running.fetch_sub(1, Ordering::Relaxed);
+        written
+    }
 }
 
 /// Asserts that this thread may block. A file system calls this before any operation that may block on disk

@@ -205,6 +205,7 @@ impl Log {
         parts: &[IoSlice<'_>],
         now: Millis,
     ) -> Result<(), StorageError> {
+        self.check_open()?;
         if self.failed {
             return Err(StorageError::Failed { partition: self.partition.clone() });
         }
@@ -445,6 +446,7 @@ impl Log {
 
     /// Seals the active segment and starts a new one at `base_offset`, without syncing.
     pub(super) fn roll(&mut self, base_offset: Offset, now: Millis) -> Result<(), StorageError> {
+        self.check_open()?;
         self.catch_up()?;
         self.store_snapshot(base_offset)?;
         let Some(stored) = &mut self.stored else { return Ok(()) };

@@ -85,12 +85,12 @@ impl Log {
     fn tail(&self, stored: &Stored, file: &Arc<dyn File>) -> Option<Tail> {
         let (segment, position) = stored.durable_position?;
         let active = stored.active();
-        let has_news = position < active.size && self.durable_end < self.log_end_offset;
+        let has_unflushed = position < active.size && self.durable_end < self.log_end_offset;
         // The previous round already flushed everything that this one was asked for.
         let is_done = position == active.size && self.durable_end == self.log_end_offset;
         // A gap can be checkpointed only after the log's own files are synced.
         let can_wait = stored.unsynced.can_wait() && self.gaps.is_none();
-        if segment != active.base_offset || !(has_news || is_done) || !can_wait {
+        if segment != active.base_offset || !(has_unflushed || is_done) || !can_wait {
             return None;
         }
         let len = usize::try_from(active.size - position).ok()?;
@@ -188,11 +188,18 @@ impl Log {
         sealed || stored.unflushed_bytes > UNFLUSHED_BYTES_MAX
     }
 
-    /// Returns whether this log keeps unsynced files open while descriptors are scarce. Call this after an
-    /// append.
-    #[must_use]
-    pub fn holds_scarce_files(&self) -> bool {
-        self.location.fs.file_cache().is_scarce() && self.recovery_point < self.log_end_offset
+    /// Returns whether the log keeps any file open until it is synced.
+    pub(crate) fn holds_files(&self) -> bool {
+        self.has_unsynced_files() || self.stored.as_ref().is_some_and(|stored| stored.held.is_some())
+    }
+
+    /// Returns whether periodic maintenance has nothing to do until the log changes.
+    pub(crate) fn is_at_rest(&self) -> bool {
+        let is_tidy =
+            |stored: &Stored| stored.padding.end == 0 && stored.segment_of(self.log_start_offset) == 0;
+        let is_synced =
+            self.recovery_point == self.log_end_offset && self.gaps.is_none() && !self.holds_files();
+        is_synced && !self.is_behind() && self.stored.as_deref().is_none_or(is_tidy)
     }
 
     /// Returns whether the log keeps files open until they are synced, other than its active segment.
@@ -206,6 +213,14 @@ impl Log {
     /// # Errors
     /// The log could not be closed cleanly.
     pub fn close_clean(&mut self) -> Result<(), StorageError> {
+        self.close_clean_unless(|_| false)
+    }
+
+    /// Like [`Self::close_clean`], but if the records are durable, leaves the sync to the caller where that `will_sync` the files.
+    pub(crate) fn close_clean_unless(
+        &mut self,
+        will_sync: impl Fn(&dyn File) -> bool,
+    ) -> Result<(), StorageError> {
         self.catch_up()?;
         self.store_epochs()?;
         self.store_snapshot(self.log_end_offset)?;
@@ -219,12 +234,14 @@ impl Log {
             file.set_len(active.size).map_err(|error| StorageError::io(&active.path(), error))?;
             stored.file_len = stored.active().size;
         }
-        files.push(file);
-        files.into_iter().for_each(|file| stored.unsynced.file(self.log_end_offset, file));
-        let failed = |error| StorageError::io(&self.location.dir, error);
-        stored.unsynced.files().try_for_each(|file| file.sync_data()).map_err(failed)?;
-        for dir in stored.unsynced.dirs(&self.location.dir) {
-            self.location.fs.sync_dir(&dir).map_err(failed)?;
+        if self.recovery_point < self.log_end_offset || !will_sync(&*file) {
+            files.push(file);
+            files.into_iter().for_each(|file| stored.unsynced.file(self.log_end_offset, file));
+            let failed = |error| StorageError::io(&self.location.dir, error);
+            stored.unsynced.files().try_for_each(|file| file.sync_data()).map_err(failed)?;
+            for dir in stored.unsynced.dirs(&self.location.dir) {
+                self.location.fs.sync_dir(&dir).map_err(failed)?;
+            }
         }
         (self.recovery_point, self.durable_end) = (self.log_end_offset, self.log_end_offset);
         stored.unsynced.flushed(Offset(i64::MAX));

@@ -16,7 +16,7 @@ use super::{Log, StorageError};
 use crate::journal::JournaledTail;
 
 impl Log {
-    /// Appends the missing batches and syncs the log. `tails` are in write order.
+    /// Appends the missing batches and makes the log durable without the journal. `tails` are in write order.
     /// `log_start_offset` is the checkpointed one. It is applied last, because it may lie within the journaled batches.
     ///
     /// # Errors
@@ -39,11 +39,14 @@ impl Log {
         if appended > 0 {
             tracing::info!(partition = %self.partition, appended, "recovered batches from the flush journal");
         }
+        let needs_sync =
+            self.recovery_point < self.log_end_offset || log_start_offset > self.log_start_offset;
         if log_start_offset > self.log_end_offset {
             self.truncate_fully_and_start_at(log_start_offset, now)?;
         }
         self.delete_records_before(log_start_offset)?;
-        self.sync()
+        // Most logs were synced after their last tail.
+        if needs_sync { self.sync() } else { Ok(()) }
     }
 
     /// Appends the tail's batches below `truncated_from` that the log lacks, and returns their number.

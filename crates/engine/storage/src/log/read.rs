@@ -1,5 +1,7 @@
 //! Reading: resolves an offset to a slice of a segment file, without touching record bytes.
 
+use std::ops::Range;
+
 use model::Offset;
 
 use super::stored::Stored;
@@ -14,7 +16,7 @@ impl Log {
     /// batches come from one segment, so more may follow at `next_offset`.
     ///
     /// # Errors
-    /// `OffsetOutOfRange` if `from` is outside the log; the log end offset is in range. `Corrupt`, `Io`.
+    /// `OffsetOutOfRange` if `from` is outside the log; the log end offset is in range. `Damaged`, `Corrupt`, `Io`.
     pub fn read(
         &self,
         from: Offset,
@@ -33,6 +35,10 @@ impl Log {
         let upper_bound = upper_bound.min(self.log_end_offset);
         let nothing = LogRead { slice: None, next_offset: from };
         let Some(stored) = self.stored.as_ref().filter(|_| from < upper_bound) else { return Ok(nothing) };
+        // Each slice keeps a file open, and one response can have thousands.
+        if !min_one_batch && self.location.fs.file_cache().is_exhausted() {
+            return Ok(nothing);
+        }
         for index in stored.segment_of(from)..stored.segments.len() {
             let (Some(segment), end) =
                 (stored.segments.get(index), stored.end_of(index, self.log_end_offset))
@@ -42,7 +48,24 @@ impl Log {
             if segment.base_offset >= upper_bound {
                 break;
             }
-            let reading = Reading { stored, segment, is_active: index + 1 == stored.segments.len(), end };
+            let mut reading = Reading {
+                stored,
+                segment,
+                is_active: index + 1 == stored.segments.len(),
+                end,
+                positions: 0..segment.size,
+            };
+            for damage in &segment.damage {
+                if damage.to <= from {
+                    reading.positions.start = damage.positions.end;
+                } else if damage.from <= from {
+                    let (partition, damage) = (self.partition.clone(), Box::new(damage.clone()));
+                    return Err(StorageError::Damaged { partition, damage });
+                } else {
+                    (reading.positions.end, reading.end) = (damage.positions.start, damage.from);
+                    break;
+                }
+            }
             // A compacted segment may have no batch at or after `from`.
             let Some((_, start)) = reading.start(from)? else { continue };
             return reading.read(start, Bounds { from, upper_bound, max_bytes, min_one_batch });
@@ -57,7 +80,7 @@ impl Log {
     /// `Io`.
     pub fn aborted_transactions(&self, from: Offset, to: Offset) -> Result<Vec<AbortedTxn>, StorageError> {
         let mut found = self.indexed_transactions(from, to)?;
-        // This list is short and usually empty; see `undone.rs`.
+        // This list is short and usually empty; see `catch_up.rs`.
         let unindexed = self.stored.iter().flat_map(|stored| &stored.unindexed);
         found.extend(unindexed.filter(|it| it.last_offset >= from && it.first_offset < to));
         found.sort_unstable_by_key(|aborted| aborted.first_offset);
@@ -91,7 +114,9 @@ struct Reading<'a> {
     stored: &'a Stored,
     segment: &'a Segment,
     is_active: bool,
-    /// End offset of the segment.
+    /// The intact part of the segment around the requested offset. Normally all of it.
+    positions: Range<u64>,
+    /// End offset of that part.
     end: Offset,
 }
 
@@ -103,11 +128,14 @@ impl Reading<'_> {
         {
             return Ok(Some(found));
         }
-        Ok(self.segment.find(offset)?.map(|found| (found.header.base_offset, found.position)))
+        Ok(self
+            .segment
+            .find_within(offset, self.positions.clone())?
+            .map(|found| (found.header.base_offset, found.position)))
     }
 
     fn read(&self, start: u64, bounds: Bounds) -> Result<LogRead, StorageError> {
-        let (mut end, mut next_offset) = (self.segment.size, self.end);
+        let (mut end, mut next_offset) = (self.positions.end, self.end);
         if bounds.upper_bound < self.end {
             // The batch that holds the bound is excluded.
             let behind = self.start(bounds.upper_bound)?;

@@ -13,9 +13,13 @@ use std::path::PathBuf;
 use model::{Millis, Offset};
 
 use super::{Log, StorageError};
+use crate::checkpoint::with_suffix;
 use crate::fs::remove_if_exists;
 use crate::location::{DELETED_SUFFIX, SNAPSHOT_SUFFIX, parse_file_name};
 use crate::segment::Segment;
+
+/// Most segments that one call expires or renames. Appends wait for the log's lock meanwhile.
+pub(crate) const SEGMENTS_PER_STEP: usize = 64;
 
 /// The number of segments that a retention check expired, by reason.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -76,7 +80,7 @@ fn is_older(segment: &mut Segment, now: Millis, limits: Limits) -> Result<bool, 
 }
 
 impl Log {
-    /// Advances the log start offset past the segments that exceed `retention.ms` or `retention.bytes`.
+    /// Advances the log start offset past the segments that exceed `retention.ms` or `retention.bytes`, or a few dozen of them.
     /// Nothing at or above `high_watermark` is deleted. `rename_old_segments` later removes the files.
     ///
     /// # Errors
@@ -133,7 +137,8 @@ impl Log {
         let (retention_ms, end) = (limits.ms, self.log_end_offset);
         let mut excess = self.excess_bytes(limits.bytes, high_watermark)?;
         let Some(stored) = &mut self.stored else { return Ok((expired, new_start)) };
-        for index in stored.segment_of(self.log_start_offset)..stored.segments.len() {
+        for index in (stored.segment_of(self.log_start_offset)..stored.segments.len()).take(SEGMENTS_PER_STEP)
+        {
             let segment_end = stored.end_of(index, end);
             let is_active = index + 1 == stored.segments.len();
             let Some(segment) = stored.segments.get_mut(index) else { break };
@@ -182,16 +187,23 @@ impl Log {
     /// # Errors
     /// `Io`. Some segments remain until the next call.
     pub fn remove_old_segments(&mut self, checkpointed: Offset) -> Result<u64, StorageError> {
-        let gone = self.rename_old_segments(checkpointed)?;
-        for path in &gone.files {
-            remove_if_exists(&*self.location.fs, path).map_err(|error| StorageError::io(path, error))?;
+        let mut removed = 0;
+        loop {
+            let gone = self.rename_old_segments(checkpointed)?;
+            for path in &gone.files {
+                remove_if_exists(&*self.location.fs, path).map_err(|error| StorageError::io(path, error))?;
+            }
+            removed += gone.segments;
+            if gone.segments < SEGMENTS_PER_STEP as u64 {
+                return Ok(removed);
+            }
         }
-        Ok(gone.segments)
     }
 
     /// Renames for deletion the files of segments that lie entirely below the log start offset, including
     /// their producer snapshots. `checkpointed` is the durably checkpointed log start offset. Segments that
-    /// it still covers are kept, or after a crash the log would appear to have lost its beginning.
+    /// it still covers are kept, or after a crash the log would appear to have lost its beginning. One call renames a few dozen
+    /// segments at most.
     ///
     /// # Errors
     /// `Io`. Some segments remain until the next call.
@@ -200,14 +212,21 @@ impl Log {
             PendingDeletion { delay_ms: self.config.file_delete_delay_ms, ..PendingDeletion::default() };
         let Some(stored) = &mut self.stored else { return Ok(gone) };
         let old = stored.segment_of(self.log_start_offset.min(checkpointed));
-        for _ in 0..old {
-            let Some(first) = stored.segments.first() else { break };
-            gone.files.extend(first.rename_for_deletion()?);
+        let renamed = stored.segments.iter().take(old.min(SEGMENTS_PER_STEP)).try_for_each(|segment| {
+            gone.files.extend(segment.rename_for_deletion()?);
             gone.segments += 1;
-            stored.segments.remove(0);
+            let snapshot = self.location.path(segment.base_offset, SNAPSHOT_SUFFIX);
+            let to = with_suffix(&snapshot, DELETED_SUFFIX);
+            // Failures are left to `rename_old_snapshots`.
+            gone.files.extend(self.location.fs.rename(&snapshot, &to).is_ok().then_some(to));
+            Ok::<_, StorageError>(())
+        });
+        if gone.segments > 0 {
+            stored.segments.drain(..gone.segments as usize);
             stored.unsynced.dir(self.log_end_offset);
         }
-        if old > 0 {
+        renamed?;
+        if (1..=SEGMENTS_PER_STEP).contains(&old) {
             self.rename_old_snapshots(&mut gone.files)?;
         }
         Ok(gone)

@@ -35,7 +35,7 @@ pub(crate) struct Stored {
     /// Time of the last addition to `recent`.
     pub(super) appended: Option<Millis>,
     pub(crate) unsynced: Unsynced,
-    /// A failed write left bytes after the active segment's last batch. See `undone.rs`.
+    /// A failed write left bytes after the active segment's last batch. See `catch_up.rs`.
     pub(super) has_torn_end: bool,
     /// Transactions aborted by markers in the active segment that could not be written to its transaction
     /// index yet.

@@ -239,7 +239,9 @@ impl Log {
             return Ok(None);
         };
         let newer_bytes = stored.segments.iter().skip(index + 1).map(|segment| segment.size).sum();
-        let Some(segment) = stored.segments.get_mut(index).filter(|_| end_offset <= bound) else {
+        let Some(segment) =
+            stored.segments.get_mut(index).filter(|it| end_offset <= bound && it.damage.is_empty())
+        else {
             return Ok(None);
         };
         // Verify the timestamp: remote retention has nothing else to determine the copy's age from.

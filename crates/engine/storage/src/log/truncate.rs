@@ -15,6 +15,7 @@ impl Log {
     /// # Errors
     /// `Io`. The log must be reopened.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Offset, StorageError> {
+        self.check_open()?;
         if self.is_tiered_before(offset) {
             return self.truncate_before_start(offset.max(self.earliest_offset()));
         }
@@ -125,6 +126,7 @@ impl Log {
     /// # Errors
     /// `Io`. The log must be reopened.
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset, now: Millis) -> Result<(), StorageError> {
+        self.check_open()?;
         let failed_before = std::mem::replace(&mut self.failed, true);
         let mut had_records = false;
         if let Some(mut stored) = self.stored.take() {

@@ -342,8 +342,8 @@ impl LogManager {
             tracing::warn!(%partition, %error, "failed to store the producer state of a moved log");
         }
         let high_watermark = current.high_watermark();
-        let log = ManagedLog::new(log, partition.clone(), Arc::clone(&future.dir), high_watermark);
-        let log = Arc::new(log);
+        let log = ManagedLog::new(log, Arc::clone(&future.dir), high_watermark, &self.active_logs);
+        log.activate();
         let new = Entry::new(Arc::clone(&future.dir), State::Open(Arc::clone(&log)));
         self.logs.lock().insert(partition.clone(), Arc::new(new));
         let (partition, topic_id) = (partition.clone(), current.topic_id());

@@ -5,6 +5,7 @@ mod checkpoints;
 mod lock;
 mod provenance;
 mod room;
+mod suspects;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -16,7 +17,7 @@ use model::{BrokerId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 
 use super::future_dir::finish_moves;
-use super::{LogManagerError, LogManagerOptions, Random, TakeOver, dir_name, parse_dir_name};
+use super::{LogManagerError, LogManagerOptions, Random, TakeOver, parse_dir_name};
 use crate::boot_marker::{self, BOOT_ID};
 use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, LOG_START_OFFSET_CHECKPOINT, Offsets, RECOVERY_POINT_CHECKPOINT,
@@ -24,8 +25,8 @@ use crate::checkpoint::{
 };
 use crate::error::StorageError;
 use crate::flush::Flusher;
-use crate::fs::{File, Fs};
-use crate::journal::{self, JournaledTail, RecoveredTails};
+use crate::fs::{Device, File, Fs, WatchedFs};
+use crate::journal::{self, JournaledTail, Location, RecoveredTails};
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
 use crate::recovery::Origin;
 use case_guard::CaseGuard;
@@ -37,6 +38,8 @@ pub(crate) use provenance::IDENTITY;
 use provenance::Provenance;
 pub use provenance::RESTORED;
 use room::Room;
+use suspects::Suspects;
+pub(crate) use suspects::Suspicion;
 
 /// Locked for as long as a process uses the directory.
 pub const LOCK_FILE: &str = ".lock";
@@ -50,6 +53,11 @@ pub struct LogDir {
     /// Zero if the directory was offline from the start.
     id: Uuid,
     flusher: Flusher,
+    device: Arc<Device>,
+    journal_location: Location,
+    suspects: Mutex<Suspects>,
+    /// Serializes calls to `LogManager::note_in_checkpoints`.
+    pub(super) noting: Mutex<()>,
     /// The broker epoch in the clean shutdown marker.
     clean: Option<i64>,
     /// The machine has not rebooted since the previous process ran, so all of its writes are present.
@@ -70,18 +78,27 @@ pub struct LogDir {
     _lock: Option<Arc<dyn File>>,
 }
 
-/// The cluster ID, the log directories, and the metadata log's directory, which may be one of them.
-pub(super) type Opened = (String, Vec<Arc<LogDir>>, Option<Arc<LogDir>>);
+/// The directories of a node.
+pub(super) struct Opened {
+    /// Reports its operations to the directories' devices.
+    pub(super) fs: Arc<dyn Fs>,
+    pub(super) cluster_id: String,
+    pub(super) dirs: Vec<Arc<LogDir>>,
+    /// May be one of `dirs`.
+    pub(super) metadata_dir: Option<Arc<LogDir>>,
+}
 
 /// Locks all directories, determines the cluster ID, formats the unformatted directories, and reads them all.
 pub(super) fn open_all(
-    fs: &Arc<dyn Fs>,
+    fs: Arc<dyn Fs>,
     options: LogManagerOptions<'_>,
+    journal_dir: Option<&Path>,
     take_over: &mut TakeOver<'_>,
 ) -> Result<Opened, LogManagerError> {
     let LogManagerOptions { log_dirs: paths, metadata_log_dir, node_id, cluster_id, random } = options;
     let of_metadata_only = metadata_log_dir.iter().filter(|dir| !paths.contains(dir));
     let all: Vec<&PathBuf> = paths.iter().chain(of_metadata_only).collect();
+    let fs = &WatchedFs::new(fs, &all);
     // Take the existing locks before anything is written to any directory.
     let held = all.iter().map(|path| lock_existing(&**fs, path)).collect::<Result<Vec<_>, _>>()?;
     refuse_foreign(&**fs, &all, node_id, cluster_id.as_deref())?;
@@ -117,7 +134,7 @@ pub(super) fn open_all(
             let path = dir.path.clone();
             identify(&**fs, &dir, node_id, &cluster_id, random)
                 .map_err(|error| (path, io::Error::other(error)))
-                .and_then(|id| LogDir::read(fs, dir, id))
+                .and_then(|id| LogDir::read(fs, dir, id, journal_dir))
         });
         dirs.push(match opened {
             Err((path, source)) if metadata_log_dir.as_ref() == Some(&path) => {
@@ -133,7 +150,7 @@ pub(super) fn open_all(
     if dirs.iter().all(|dir| dir.is_offline()) {
         return Err(LogManagerError::NoneOnline);
     }
-    Ok((cluster_id, dirs, metadata_dir))
+    Ok(Opened { fs: Arc::clone(fs) as _, cluster_id, dirs, metadata_dir })
 }
 
 /// Verifies that all readable directories belong to one cluster and to this node. Writes nothing.
@@ -214,28 +231,44 @@ fn new_id(random: &mut dyn Random) -> Uuid {
 impl LogDir {
     /// Reads and removes the clean shutdown marker, then reads the checkpoints and lists the directory. An
     /// unreadable checkpoint only makes recovery slower, so it is not an error.
-    fn read(fs: &Arc<dyn Fs>, dir: Locked, id: Uuid) -> Result<Self, (PathBuf, io::Error)> {
+    fn read(
+        watched: &Arc<WatchedFs>,
+        dir: Locked,
+        id: Uuid,
+        journal_dir: Option<&Path>,
+    ) -> Result<Self, (PathBuf, io::Error)> {
         let Locked { path, lock, .. } = dir;
-        let provenance = Provenance::detect(&**fs, &path);
-        let (provenance, room) = match provenance.and_then(|it| Ok((it, Room::of(fs, &path)?))) {
-            Ok(both) => both,
-            Err(error) => return Err((path, error)),
-        };
-        let read = || -> io::Result<(Option<i64>, Vec<String>, RecoveredTails)> {
-            let clean = take_marker(&**fs, &path)?;
-            let names = fs.read_dir(&path)?;
-            let mut journaled =
-                if clean.is_some() { RecoveredTails::new() } else { journal::load(&**fs, &path)? };
-            journaled.retain(|partition, _| names.contains(&dir_name(partition)));
-            if journaled.is_empty() {
-                journal::remove(&**fs, &path)?;
-            }
-            Ok((clean, names, journaled))
-        };
-        let (clean, names, journaled) = match read() {
-            Ok(read) => read,
-            Err(error) => return Err((path, error)),
-        };
+        let mut opened = Self::new(watched, path, id);
+        opened.flusher.use_file_system_of(&lock);
+        opened._lock = Some(lock);
+        let journal_dir = journal_dir.map(|dir| dir.join(id.to_string()));
+        journal_dir.iter().for_each(|dir| watched.extend(&opened.device, dir.clone()));
+        match opened.load(&(Arc::clone(watched) as _), journal_dir) {
+            Ok(()) => Ok(opened),
+            Err(error) => Err((opened.path.clone(), error)),
+        }
+    }
+
+    fn load(&mut self, fs: &Arc<dyn Fs>, journal_dir: Option<PathBuf>) -> io::Result<()> {
+        let path = &self.path;
+        self.provenance = Provenance::detect(&**fs, path)?;
+        self.room = Room::of(fs, path)?;
+        // Before the marker is consumed, so that a refusal changes nothing.
+        let state = (!fs.exists(&path.join(CLEAN_SHUTDOWN)), self.provenance.is_restored());
+        self.journal_location =
+            Location::load(&**fs, path, journal_dir.unwrap_or_else(|| path.clone()), state)?;
+        self.clean = take_marker(&**fs, path)?;
+        self.names = fs.read_dir(path)?;
+        let logs: BTreeSet<TopicPartition> =
+            self.names.iter().filter_map(|name| parse_dir_name(name)).collect();
+        if self.clean.is_none() {
+            let journaled = self.journaled.get_mut();
+            *journaled = journal::load(&**fs, &self.journal_location.previous)?;
+            journaled.retain(|partition, _| logs.contains(partition));
+        }
+        if self.journaled.get_mut().is_empty() {
+            self.begin_journal(self.fs())?;
+        }
         let load = |name| {
             load_offsets(&**fs, &path.join(name)).unwrap_or_else(|error| {
                 tracing::warn!(%error, "failed to read a checkpoint file; treating it as empty");
@@ -251,23 +284,34 @@ impl LogDir {
             version: 0,
             mark_undeleted: BTreeSet::new(),
         };
-        checkpoints.forget_all_but(&names.iter().filter_map(|name| parse_dir_name(name)).collect());
-        let is_same_boot = boot_marker::is_current(&**fs, &path);
-        let mut opened = Self::new(fs, path, id);
-        (opened.clean, opened.names, opened._lock) = (clean, names, Some(lock));
-        (opened.is_same_boot, opened.room, opened.provenance) = (is_same_boot, room, provenance);
-        opened.checkpoints = Mutex::new(checkpoints);
-        opened.case_guard = CaseGuard::of(&**fs, &opened.path);
-        if journaled.is_empty() {
-            opened.flusher.begin_journal();
-        }
-        opened.journaled = Mutex::new(journaled);
-        Ok(opened)
+        checkpoints.forget_all_but(&logs);
+        self.checkpoints = Mutex::new(checkpoints);
+        self.is_same_boot = boot_marker::is_current(&**fs, path);
+        self.case_guard = CaseGuard::of(&**fs, path);
+        Ok(())
     }
 
-    fn new(fs: &Arc<dyn Fs>, path: PathBuf, id: Uuid) -> Self {
+    /// Replaces the journal of the previous process, which must hold nothing that the logs lack.
+    fn begin_journal(&self, fs: &dyn Fs) -> io::Result<()> {
+        self.journal_location.switch(fs, &self.path)?;
+        self.flusher.begin_journal(self.journal_location.current.clone());
+        Ok(())
+    }
+
+    /// Removes the journal. Every log must be durable in its own files.
+    pub(super) fn remove_journal(&self, fs: &dyn Fs) -> io::Result<()> {
+        let Location { previous, current } = &self.journal_location;
+        journal::remove(fs, previous).and_then(|()| journal::remove(fs, current))
+    }
+
+    fn new(watched: &Arc<WatchedFs>, path: PathBuf, id: Uuid) -> Self {
+        let fs = &(Arc::clone(watched) as Arc<dyn Fs>);
         Self {
             flusher: Flusher::new(Arc::clone(fs), path.clone()),
+            device: watched.device_of(&path).unwrap_or_default(),
+            journal_location: Location::within(&path),
+            suspects: Mutex::default(),
+            noting: Mutex::default(),
             path,
             id,
             clean: None,
@@ -285,7 +329,7 @@ impl LogDir {
         }
     }
 
-    fn offline(fs: &Arc<dyn Fs>, path: PathBuf, error: &io::Error) -> Self {
+    fn offline(fs: &Arc<WatchedFs>, path: PathBuf, error: &io::Error) -> Self {
         let dir = Self::new(fs, path, Uuid::ZERO);
         dir.take_offline(error);
         dir
@@ -311,6 +355,17 @@ impl LogDir {
     #[must_use]
     pub fn is_offline(&self) -> bool {
         self.flusher.is_offline()
+    }
+
+    #[must_use]
+    pub fn device(&self) -> &Device {
+        &self.device
+    }
+
+    /// Returns whether the directory is neither offline nor hung.
+    #[must_use]
+    pub fn is_responsive(&self) -> bool {
+        !self.is_offline() && !self.device.is_hung()
     }
 
     pub fn take_offline(&self, error: &io::Error) {
@@ -418,9 +473,8 @@ impl LogDir {
         if journaled.remove(partition).is_none() || !journaled.is_empty() {
             return;
         }
-        match journal::remove(fs, &self.path) {
-            Ok(()) => self.flusher.begin_journal(),
-            Err(error) => self.failed(&StorageError::io(&self.path, error)),
+        if let Err(error) = self.begin_journal(fs) {
+            self.failed(&StorageError::io(&self.path, error));
         }
     }
 

@@ -3,6 +3,7 @@
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use log_config::LogConfig;
 use model::{Millis, TopicPartition, Uuid};
@@ -22,11 +23,11 @@ pub(super) const FILE_NAME_BYTES_MAX: usize = 255;
 const JOURNALED: &str = "journaled.log.stray";
 
 impl LogManager {
-    /// Returns the log if it has been opened since startup. Waits if it is being opened.
+    /// Returns the log if it has been opened since startup. Waits if it is being opened, unless its disk hangs.
     #[must_use]
     pub fn get(&self, partition: &TopicPartition) -> Option<Arc<ManagedLog>> {
         let entry = self.logs.lock().get(partition).cloned()?;
-        match &*serving::lock(&entry.state) {
+        match &*serving::lock_unless(&entry.state, || entry.dir.device().is_hung())? {
             State::Open(log) => Some(Arc::clone(log)),
             State::New | State::Closed | State::Gone => None,
         }
@@ -48,6 +49,7 @@ impl LogManager {
         now: Millis,
     ) -> Result<Arc<ManagedLog>, LogManagerError> {
         self.check_readable(partition, topic_id, now)?;
+        self.release_descriptors();
         let log = self.find_or_open(partition, topic_id, &config, now);
         self.note_opening(partition, topic_id, log, now)
     }
@@ -61,7 +63,10 @@ impl LogManager {
     ) -> Result<Arc<ManagedLog>, LogManagerError> {
         loop {
             let entry = self.entry(partition)?;
-            let mut state = entry.state.lock();
+            let is_hung = || entry.dir.device().is_hung();
+            let state = serving::lock_unless(&entry.state, is_hung).filter(|_| !is_hung());
+            let mut state =
+                state.ok_or_else(|| LogManagerError::Hung { dir: entry.dir.path().to_owned() })?;
             if matches!(*state, State::New) {
                 self.finish_deletions_of(std::slice::from_ref(partition), Some(&entry));
             }
@@ -93,7 +98,9 @@ impl LogManager {
         }
         let preferred_dirs = self.preferred_dirs.lock().remove(partition).filter(|dir| !dir.is_offline());
         let online = self.dirs.iter().filter(|dir| !dir.is_offline());
-        let emptiest = || online.min_by_key(|dir| (dir.is_cordoned(), dir.log_count())).cloned();
+        let emptiest = || {
+            online.min_by_key(|dir| (dir.device().is_stalled(), dir.is_cordoned(), dir.log_count())).cloned()
+        };
         let dir = preferred_dirs.or_else(emptiest).ok_or(LogManagerError::NoneOnline)?;
         dir.add_log(partition)?;
         let entry = Arc::new(Entry::new(dir, State::New));
@@ -112,6 +119,10 @@ impl LogManager {
         config: &LogConfig,
         now: Millis,
     ) -> Result<(Arc<ManagedLog>, RecoveryReport), LogManagerError> {
+        // Checked under the entry's lock, which `close` takes afterwards.
+        if self.is_closing.load(Ordering::SeqCst) {
+            return Err(LogManagerError::Closing);
+        }
         let dir = &entry.dir;
         let is_new = matches!(state, State::New);
         let nothing_older = if is_new { dir.forget_durably(&*self.fs, partition) } else { Ok(()) };

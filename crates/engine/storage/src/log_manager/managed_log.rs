@@ -2,20 +2,27 @@
 
 use std::fmt;
 use std::io;
+use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 
 use model::{Offset, TopicPartition, Uuid};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard, RwLock};
 use timebase::Monotonic;
 
-use super::log_dir::{CheckpointedLog, LogDir, LogOffsets};
+use super::active_logs::ActiveLogs;
+use super::log_dir::{CheckpointedLog, LogDir, LogOffsets, Suspicion};
 use crate::error::StorageError;
 use crate::flush::{FlushHandle, FlushTarget};
-use crate::fs::serving;
+use crate::fs::{File, serving};
+use crate::location::parse_file_name;
+use crate::log::retention::SEGMENTS_PER_STEP;
 use crate::log::{Log, PendingDeletion};
 use crate::wakeups;
+
+/// Number of reads in a row from one old offset that make it suspect.
+const REREADS_SUSPECT: u32 = 3;
 
 /// A log and its associated state. Nothing slow happens under its lock; flushes sync without holding it.
 pub struct ManagedLog {
@@ -38,6 +45,59 @@ pub struct ManagedLog {
     end_at_last_maintenance: AtomicI64,
     /// The first unflushed offset that `flush_if_overdue` saw, and when it first saw it.
     unflushed: Mutex<Option<(Offset, Monotonic)>>,
+    /// Held while a replacement for segments is written. Taken before `structure`.
+    pub(crate) rewriting: Mutex<()>,
+    /// The offset of the last read of old records, and how often in a row it was read.
+    last_old_read: (AtomicI64, AtomicU32),
+    this: Weak<Self>,
+    /// The set that lists this log while `is_active`, and its key there.
+    active_logs: (Arc<ActiveLogs<Self>>, u64),
+    is_active: AtomicBool,
+    /// The state in which the log came to rest. Also serializes changes of `is_active`.
+    at_rest: Mutex<Option<Fingerprint>>,
+}
+
+/// The state of a log whose change calls for maintenance.
+#[derive(Debug, PartialEq, Eq)]
+struct Fingerprint([Offset; 3], bool, i64);
+
+impl Fingerprint {
+    fn of(log: &Log) -> Self {
+        let offsets = [log.earliest_offset(), log.log_start_offset(), log.log_end_offset()];
+        Self(offsets, log.is_at_rest(), log.config().flush_ms)
+    }
+}
+
+/// A locked log. If it was at rest and has changed, unlocking makes it active again.
+#[derive(Debug)]
+pub struct LogGuard<'a> {
+    log: MappedMutexGuard<'a, Log>,
+    owner: &'a ManagedLog,
+}
+
+impl Deref for LogGuard<'_> {
+    type Target = Log;
+
+    fn deref(&self) -> &Log {
+        &self.log
+    }
+}
+
+impl DerefMut for LogGuard<'_> {
+    fn deref_mut(&mut self) -> &mut Log {
+        &mut self.log
+    }
+}
+
+impl Drop for LogGuard<'_> {
+    #[inline]
+    fn drop(&mut self) {
+        if !self.owner.is_active.load(Ordering::Relaxed)
+            && *self.owner.at_rest.lock() != Some(Fingerprint::of(&self.log))
+        {
+            self.owner.activate();
+        }
+    }
 }
 
 /// Callbacks to the owner of a log. Called on one of the flusher's threads, with no lock held.
@@ -58,10 +118,15 @@ pub(super) fn gone(gone: LogGone) -> StorageError {
 }
 
 impl ManagedLog {
-    pub(super) fn new(log: Log, partition: TopicPartition, dir: Arc<LogDir>, high_watermark: Offset) -> Self {
+    pub(super) fn new(
+        log: Log,
+        dir: Arc<LogDir>,
+        high_watermark: Offset,
+        active_logs: &Arc<ActiveLogs<Self>>,
+    ) -> Arc<Self> {
         let high_watermark = high_watermark.clamp(log.log_start_offset(), log.log_end_offset());
-        Self {
-            partition,
+        Arc::new_cyclic(|this| Self {
+            partition: log.partition().clone(),
             topic_id: log.topic_id(),
             checkpointed_start: AtomicI64::new(log.earliest_offset().0),
             dir,
@@ -72,6 +137,38 @@ impl ManagedLog {
             checkpointed: Mutex::new(None),
             end_at_last_maintenance: AtomicI64::new(-1),
             unflushed: Mutex::new(None),
+            rewriting: Mutex::new(()),
+            last_old_read: (AtomicI64::new(-1), AtomicU32::new(0)),
+            this: Weak::clone(this),
+            active_logs: (Arc::clone(active_logs), active_logs.new_key()),
+            // Not listed yet, so that no checkpoint counts a log that fails to open.
+            is_active: AtomicBool::new(true),
+            at_rest: Mutex::new(None),
+        })
+    }
+
+    /// Includes the log in periodic maintenance. A new log needs this once it is open.
+    pub(super) fn activate(&self) {
+        let _at_rest = self.at_rest.lock();
+        self.is_active.store(true, Ordering::SeqCst);
+        self.active_logs.0.insert(self.active_logs.1, Weak::clone(&self.this));
+    }
+
+    /// Excludes the log from periodic maintenance if that has nothing to do.
+    fn maybe_rest(&self) {
+        let Ok(log) = self.lock() else { return };
+        let written = self.checkpointed.lock().map(|(_, offsets)| offsets);
+        if !log.is_at_rest() {
+            return;
+        }
+        let mut at_rest = self.at_rest.lock();
+        *at_rest = Some(Fingerprint::of(&log));
+        self.is_active.store(false, Ordering::SeqCst);
+        self.active_logs.0.remove(self.active_logs.1);
+        drop(at_rest);
+        // Checked last: the high watermark changes without the log's lock.
+        if written != Some(self.offsets_of(&log)) {
+            self.activate();
         }
     }
 
@@ -94,8 +191,32 @@ impl ManagedLog {
     ///
     /// # Errors
     /// The log was deleted meanwhile.
-    pub fn lock(&self) -> Result<MappedMutexGuard<'_, Log>, LogGone> {
-        MutexGuard::try_map(serving::lock(&self.log), Option::as_mut).map_err(|_| LogGone)
+    pub fn lock(&self) -> Result<LogGuard<'_>, LogGone> {
+        let log = MutexGuard::try_map(serving::lock(&self.log), Option::as_mut).map_err(|_| LogGone)?;
+        Ok(LogGuard { log, owner: self })
+    }
+
+    /// Waits until the log is unlocked. Returns false as soon as its disk is found to hang, since the holder may never return.
+    #[inline]
+    #[must_use]
+    pub fn responds(&self) -> bool {
+        let is_hung = || self.dir.device().is_hung();
+        !is_hung() && (!self.log.is_locked() || serving::lock_unless(&self.log, is_hung).is_some())
+    }
+
+    /// Returns whether the log may keep files open until they are synced. Does not wait.
+    pub(super) fn may_hold_files(&self) -> bool {
+        self.log.try_lock().is_none_or(|log| log.as_ref().is_some_and(Log::holds_files))
+    }
+
+    /// Records a read of records that are not recent.
+    pub fn note_old_read(&self, offset: Offset) {
+        let (last, count) = &self.last_old_read;
+        if last.swap(offset.0, Ordering::Relaxed) != offset.0 {
+            count.store(1, Ordering::Relaxed);
+        } else if count.fetch_add(1, Ordering::Relaxed) == REREADS_SUSPECT - 1 {
+            self.dir.suspect(&self.partition, offset, Suspicion::Reread);
+        }
     }
 
     /// Takes the lock that keeps sealed segments unchanged. Do not use it on the request path: it is held
@@ -161,12 +282,15 @@ impl ManagedLog {
     /// Returns the high watermark. After startup it is the checkpointed one, clamped to the log's range.
     #[must_use]
     pub fn high_watermark(&self) -> Offset {
-        Offset(self.high_watermark.load(Ordering::Acquire))
+        Offset(self.high_watermark.load(Ordering::SeqCst))
     }
 
     /// Sets the high watermark for the next checkpoint.
     pub fn set_high_watermark(&self, high_watermark: Offset) {
-        self.high_watermark.store(high_watermark.0, Ordering::Release);
+        let has_changed = self.high_watermark.swap(high_watermark.0, Ordering::SeqCst) != high_watermark.0;
+        if has_changed && !self.is_active.load(Ordering::SeqCst) {
+            self.activate();
+        }
     }
 
     /// Returns the log start offset that would survive a power loss, given the log's current `earliest_offset`.
@@ -180,10 +304,14 @@ impl ManagedLog {
         self.high_watermark.fetch_min(end.0, Ordering::AcqRel);
     }
 
-    /// Takes the directory offline if `error`, returned by a method of the log, is a disk failure.
+    /// Acts on an error of one of the log's methods: a disk failure takes the directory offline, and a corrupt segment is examined.
     pub fn check_disk(&self, error: &StorageError) {
         if error.is_disk_failure() {
             self.dir.take_offline(&io::Error::other(error.to_string()));
+        } else if let StorageError::Corrupt { path, .. } = error
+            && let Some((base_offset, _)) = path.file_name().and_then(|name| parse_file_name(name.to_str()?))
+        {
+            self.dir.suspect(&self.partition, base_offset, Suspicion::ReadFailed);
         }
     }
 
@@ -191,24 +319,18 @@ impl ManagedLog {
     pub(super) fn maintain(self: &Arc<Self>) -> Option<PendingDeletion> {
         // If compaction is swapping in a segment, wait for the next call.
         let _structure = self.structure.try_lock()?;
+        let mut gone = self.rename_old_segments();
         let mut log = self.lock().ok()?;
         let (was_behind, has_due_gap) = (log.is_behind(), log.checkpoint_for_gaps().is_some());
         let caught_up = log.catch_up();
-        let gone = if log.segment_count() > 1 {
-            let checkpointed = self.dir.log_start_offset(&self.partition).unwrap_or(Offset(0));
-            log.rename_old_segments(checkpointed)
-        } else {
-            Ok(PendingDeletion::default())
-        };
         let end = log.log_end_offset();
         let is_idle = self.end_at_last_maintenance.swap(end.0, Ordering::Relaxed) == end.0;
         let cut = log.cut_unused_padding();
-        let tidied = gone.as_ref().and(caught_up.as_ref()).and(cut.as_ref());
-        if let Err(error) = tidied.and(log.maybe_store_snapshot().as_ref().map(drop)) {
+        if let Err(error) = caught_up.as_ref().and(cut.as_ref()).and(log.maybe_store_snapshot().as_ref()) {
             tracing::warn!(partition = %self.partition, %error, "failed to run log maintenance");
         }
         let wants_flush = log.wants_flush();
-        let is_unsynced = log.recovery_point() < end || log.has_unsynced_files();
+        let is_unsynced = log.recovery_point() < end || log.holds_files();
         let has_copied = log.has_copied_segments();
         drop(log);
         if has_due_gap || was_behind && caught_up.is_ok() {
@@ -219,11 +341,35 @@ impl ManagedLog {
         if wants_flush || is_idle && is_unsynced {
             self.dir.flusher().request_sync(Arc::clone(self) as Arc<dyn FlushTarget>);
         }
-        let mut gone = gone.unwrap_or_default();
         if has_copied {
             self.rename_tiered_segments(&mut gone);
         }
+        if is_idle {
+            self.maybe_rest();
+        }
         Some(gone).filter(|gone| gone.segments > 0)
+    }
+
+    /// Renames the segments below the checkpointed log start offset, in steps between which appends continue.
+    fn rename_old_segments(&self) -> PendingDeletion {
+        let checkpointed = self.dir.log_start_offset(&self.partition).unwrap_or(Offset(0));
+        let mut gone = PendingDeletion::default();
+        while let Ok(step) = self.lock().map(|mut log| log.rename_old_segments(checkpointed)) {
+            match step {
+                Ok(PendingDeletion { segments, files, delay_ms }) => {
+                    (gone.segments, gone.delay_ms) = (gone.segments + segments, delay_ms);
+                    gone.files.extend(files);
+                    if segments < SEGMENTS_PER_STEP as u64 {
+                        break;
+                    }
+                }
+                Err(error) => {
+                    tracing::warn!(partition = %self.partition, %error, "failed to delete old segments; will retry");
+                    break;
+                }
+            }
+        }
+        gone
     }
 
     /// Returns whether `flush.ms` is set.
@@ -271,12 +417,12 @@ impl ManagedLog {
     }
 
     pub(super) fn offsets(&self) -> Option<LogOffsets> {
-        let log = self.lock().ok()?;
-        Some(LogOffsets {
-            recovery_point: log.recovery_point(),
-            log_start_offset: log.earliest_offset(),
-            high_watermark: self.high_watermark(),
-        })
+        Some(self.offsets_of(&*self.lock().ok()?))
+    }
+
+    fn offsets_of(&self, log: &Log) -> LogOffsets {
+        let (recovery_point, log_start_offset) = (log.recovery_point(), log.earliest_offset());
+        LogOffsets { recovery_point, log_start_offset, high_watermark: self.high_watermark() }
     }
 
     /// Closes the log, after which `lock` fails.
@@ -290,9 +436,19 @@ impl ManagedLog {
         self.log.lock().take()
     }
 
-    pub(super) fn close_clean(&self) -> Result<(), StorageError> {
+    /// See `Log::close_clean_unless`.
+    pub(super) fn close_clean(&self, will_sync: impl Fn(&dyn File) -> bool) -> Result<(), StorageError> {
         let _structure = self.structure();
-        self.lock().map_or(Ok(()), |mut log| log.close_clean())
+        self.lock().map_or(Ok(()), |mut log| {
+            log.refuse_changes();
+            log.close_clean_unless(will_sync)
+        })
+    }
+}
+
+impl Drop for ManagedLog {
+    fn drop(&mut self) {
+        self.active_logs.0.remove(self.active_logs.1);
     }
 }
 

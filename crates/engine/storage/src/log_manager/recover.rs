@@ -15,7 +15,7 @@ use crate::log::RecoveryReport;
 
 type Unrecovered = Vec<(TopicPartition, Arc<Entry>)>;
 /// Looks up a partition's topic ID and configuration in the cluster metadata.
-pub(super) type Known<'a> = dyn Fn(&TopicPartition) -> Option<(Uuid, LogConfig)> + Sync + 'a;
+pub(crate) type Known<'a> = dyn Fn(&TopicPartition) -> Option<(Uuid, LogConfig)> + Sync + 'a;
 
 impl LogManager {
     /// Opens and thereby recovers every `known` log in the directories that were not shut down cleanly, with
@@ -56,10 +56,11 @@ impl LogManager {
     ) {
         while !self.is_closing.load(Ordering::Acquire) {
             let Some((partition, entry)) = logs.lock().pop() else { return };
+            self.release_descriptors();
             match self.recover_one(&partition, &entry, known, now) {
                 Ok(None) => {}
                 Ok(Some(report)) => reports.lock().push((partition, report)),
-                Err(LogManagerError::Unreadable { .. }) => {}
+                Err(LogManagerError::Unreadable { .. } | LogManagerError::Closing) => {}
                 Err(error) => {
                     let (topic, partition) = (&partition.topic, partition.partition);
                     tracing::error!(%topic, partition, %error, "failed to recover a log");
@@ -99,7 +100,7 @@ impl LogManager {
         }
     }
 
-    fn logs_in(&self, dir: &Arc<LogDir>) -> Vec<(TopicPartition, Arc<Entry>)> {
+    pub(super) fn logs_in(&self, dir: &Arc<LogDir>) -> Vec<(TopicPartition, Arc<Entry>)> {
         let logs = self.logs.lock();
         let of_dir = logs.iter().filter(|(_, entry)| Arc::ptr_eq(&entry.dir, dir));
         of_dir.map(|(id, entry)| (id.clone(), Arc::clone(entry))).collect()

@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use log_config::LogConfig;
 use model::{Millis, Offset, TopicPartition};
-use timebase::Monotonic;
 
 use super::managed_log::ManagedLog;
 use super::recover::Known;
@@ -19,6 +18,7 @@ use crate::flush::FlushTarget;
 use crate::fs::{Fs, Open, read_exact_at, remove_if_exists};
 use crate::location::{DELETED_SUFFIX, LOG_SUFFIX, TIME_INDEX_SUFFIX, parse_file_name};
 use crate::log::Expired;
+use crate::log::retention::SEGMENTS_PER_STEP;
 use crate::reserve::{User, with_share_of};
 
 /// Maximum number of closed logs scanned per pass, at 10 to 20 microseconds each.
@@ -66,12 +66,19 @@ impl LogManager {
                 State::New | State::Gone => continue,
             };
             drop(state);
-            if entry.dir.is_offline() {
+            if !entry.dir.is_responsive() {
                 continue;
             }
             let log = open.or_else(|| self.open_if_due(&partition, &entry, known, now, &mut pass));
-            if let Some(log) = log {
-                pass.expired.add(log.enforce_retention(now, self.fs.file_cache().is_scarce()));
+            let Some(log) = log else { continue };
+            while log.responds() {
+                // If all records have expired, the log rolls and keeps the old segment's files open until they are synced.
+                self.release_descriptors();
+                let expired = log.enforce_retention(now);
+                pass.expired.add(expired);
+                if expired.segments() < SEGMENTS_PER_STEP as u64 {
+                    break;
+                }
             }
         }
         if pass.expired.segments() > 0 || pass.opened > 0 {
@@ -129,21 +136,10 @@ impl LogManager {
             }
         }
     }
-
-    /// Requests a flush of the logs with records that have been unflushed for `flush.ms`. Call this about
-    /// once a second.
-    pub fn flush_overdue(&self, now: Monotonic) {
-        use std::sync::atomic::Ordering::Relaxed;
-        if self.has_flush_times.load(Relaxed) {
-            self.open_logs().iter().for_each(|log| log.flush_if_overdue(now));
-        }
-    }
 }
 
 impl ManagedLog {
-    /// If all records have expired, the log rolls and keeps the old segment's files open until they are synced. With `is_scarce`, this waits for
-    /// that sync, so that a pass over many logs cannot exhaust the file descriptors.
-    fn enforce_retention(self: &Arc<Self>, now: Millis, is_scarce: bool) -> Expired {
+    fn enforce_retention(self: &Arc<Self>, now: Millis) -> Expired {
         let high_watermark = self.high_watermark();
         let Ok(mut log) = self.lock() else { return Expired::default() };
         let segments = log.segment_count();
@@ -151,8 +147,7 @@ impl ManagedLog {
         let has_rolled = log.segment_count() > segments;
         drop(log);
         if has_rolled {
-            let (flusher, target) = (self.dir().flusher(), Arc::clone(self) as Arc<dyn FlushTarget>);
-            if is_scarce { flusher.sync_and_wait(&target) } else { flusher.request_sync(target) }
+            self.dir().flusher().request_sync(Arc::clone(self) as Arc<dyn FlushTarget>);
         }
         match expired {
             Ok(expired) => expired,

@@ -137,12 +137,13 @@ impl LogManager {
         {
             dir.lower_offsets_while(&*self.fs, partition, end, || Ok(())).map_err(failed)?;
         }
-        let log = ManagedLog::new(log, partition.clone(), Arc::clone(dir), dir.high_watermark(partition));
+        let log = ManagedLog::new(log, Arc::clone(dir), dir.high_watermark(partition), &self.active_logs);
         // Older versions left batches after gaps to the journal, so it is needed until the checkpoint covers the gaps.
         if log.checkpoint_gaps() && !journaled.is_empty() {
             dir.settle(&*self.fs, partition);
         }
-        Ok((Arc::new(log), report))
+        log.activate();
+        Ok((log, report))
     }
 
     fn report_missing(&self, partition: &TopicPartition, missing: MissingRecords) {

@@ -228,7 +228,8 @@ impl LogManagerError {
     /// Returns whether the error is transient: a retry may succeed without repairing the disk.
     #[must_use]
     pub fn is_transient(&self) -> bool {
-        io_error(self).is_some_and(|error| Fault::of(error).is_transient())
+        matches!(self, Self::Hung { .. } | Self::Closing)
+            || io_error(self).is_some_and(|error| Fault::of(error).is_transient())
     }
 }
 

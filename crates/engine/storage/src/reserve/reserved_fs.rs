@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use model::Millis;
+use timebase::Monotonic;
 
 use super::{Reserve, SHARE, User};
 use crate::fault::Fault;
@@ -104,6 +105,10 @@ impl Fs for ReservedFs {
         self.inner.observe_flush(flush)
     }
 
+    fn now(&self) -> Monotonic {
+        self.inner.now()
+    }
+
     fn journal_sizes(&self) -> JournalSizes {
         self.inner.journal_sizes()
     }
@@ -167,6 +172,10 @@ impl File for ReservedFile {
     /// Never retried: whatever the cause, the data of a failed sync is lost.
     fn sync_data(&self) -> io::Result<()> {
         self.file.sync_data()
+    }
+
+    fn file_system_id(&self) -> Option<u64> {
+        self.file.file_system_id()
     }
 
     fn begin_write_back(&self, from: u64, to: u64) {

@@ -28,6 +28,10 @@ pub(super) struct SimDisk {
     pub(super) time: Millis,
     pub(super) flushes_manually: bool,
     pub(super) journal_sizes: JournalSizes,
+    pub(super) descriptor_limit: Option<usize>,
+    pub(super) file_system_sync_min: Option<usize>,
+    /// A file's sync has failed. As on Linux, the next sync of the file system reports that too.
+    pub(super) has_unreported_error: bool,
     pub(super) is_cold: bool,
     /// Number of calls to `File::view`.
     pub(super) views: u64,
@@ -92,6 +96,9 @@ impl SimDisk {
             time: Millis(0),
             flushes_manually: false,
             journal_sizes: JournalSizes::TINY,
+            descriptor_limit: None,
+            file_system_sync_min: None,
+            has_unreported_error: false,
             is_cold: false,
             views: 0,
             has_large_pages: true,
@@ -325,7 +332,18 @@ impl SimDisk {
             }
         }
         let Self { time, flushes_manually, journal_sizes, fixed_below, reserve_bytes, .. } = *self;
-        Self { nodes, time, flushes_manually, journal_sizes, fixed_below, reserve_bytes, ..Self::new() }
+        let Self { descriptor_limit, file_system_sync_min, .. } = *self;
+        let limits = Self { descriptor_limit, file_system_sync_min, ..Self::new() };
+        Self { nodes, time, flushes_manually, journal_sizes, fixed_below, reserve_bytes, ..limits }
+    }
+
+    /// Loses the unsynced data of every file.
+    pub(super) fn fail_write_back(&mut self) {
+        for node in &mut self.nodes {
+            if let Node::File(file) = node {
+                file.fail_write_back();
+            }
+        }
     }
 }
 

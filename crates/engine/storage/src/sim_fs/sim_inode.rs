@@ -1,6 +1,9 @@
 //! One simulated file: its durable contents, its visible contents, and the changes between the two.
 
+use std::io;
+
 use model::Millis;
+use platform::Errno;
 
 /// The unit that a disk writes atomically. Longer writes can tear.
 const SECTOR_BYTES: u64 = 512;
@@ -15,6 +18,8 @@ pub(super) struct SimInode {
     /// A sync has failed. As on Linux, its data stays readable but is not written later, unless its page is
     /// modified again.
     has_lost: bool,
+    /// The data was lost in a write-back, and no sync of this file has reported it yet.
+    has_unreported_error: bool,
     pub(super) modified: Millis,
     /// See `File::set_inode_marker`.
     pub(super) has_inode_marker: bool,
@@ -60,6 +65,28 @@ impl SimInode {
     pub(super) fn sync(&mut self) {
         for change in self.unsynced.drain(..) {
             change.apply(&mut self.durable, |_| true);
+        }
+    }
+
+    /// Like `sync`, but reports a failed write-back, once.
+    pub(super) fn sync_or_report(&mut self) -> io::Result<()> {
+        if std::mem::take(&mut self.has_unreported_error) {
+            return Err(Errno::IO.into());
+        }
+        self.sync();
+        Ok(())
+    }
+
+    pub(super) fn fail_write_back(&mut self) {
+        if !self.unsynced.is_empty() {
+            self.fail_sync();
+            self.has_unreported_error = true;
+        }
+    }
+
+    pub(super) fn flip_bits(&mut self, at: usize, mask: u8) {
+        for byte in [&mut self.durable, &mut self.now].into_iter().filter_map(|bytes| bytes.get_mut(at)) {
+            *byte ^= mask;
         }
     }
 
@@ -120,6 +147,7 @@ impl SimInode {
             durable: bytes,
             unsynced: Vec::new(),
             has_lost: false,
+            has_unreported_error: false,
             modified: self.modified,
             has_inode_marker: false,
         }

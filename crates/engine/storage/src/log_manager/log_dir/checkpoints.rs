@@ -110,7 +110,7 @@ impl LogDir {
 
     /// Returns the offset up to which the log was flushed. Unlike [`Self::recovery_point`], it ignores the cleaner's checkpoint, in which
     /// Apache Kafka can leave offsets beyond the end of a log.
-    pub(in crate::log_manager) fn flushed_offset(&self, partition: &TopicPartition) -> Option<Offset> {
+    pub(crate) fn flushed_offset(&self, partition: &TopicPartition) -> Option<Offset> {
         self.checkpoints.lock().recovery_points.get(partition).copied()
     }
 
@@ -234,7 +234,7 @@ impl LogDir {
     }
 
     /// Returns the checkpointed log start offset. If it is `None`, the first segment determines it.
-    pub(in crate::log_manager) fn log_start_offset(&self, partition: &TopicPartition) -> Option<Offset> {
+    pub(crate) fn log_start_offset(&self, partition: &TopicPartition) -> Option<Offset> {
         self.checkpoints.lock().log_start_offsets.get(partition).copied()
     }
 
@@ -290,12 +290,12 @@ impl LogDir {
         }
         let checkpoints = self.checkpoints.lock();
         let changed = |known: &Offsets, of: fn(&LogOffsets) -> Offset| {
-            let news = logs.iter().map(|(log, offsets)| (log.partition(), of(offsets)));
-            let mut news =
-                news.filter(|(partition, offset)| known.get(*partition) != Some(offset)).peekable();
-            (is_stale || news.peek().is_some()).then(|| {
+            let entries = logs.iter().map(|(log, offsets)| (log.partition(), of(offsets)));
+            let mut entries =
+                entries.filter(|(partition, offset)| known.get(*partition) != Some(offset)).peekable();
+            (is_stale || entries.peek().is_some()).then(|| {
                 let mut changed = known.clone();
-                changed.extend(news.map(|(partition, offset)| (partition.clone(), offset)));
+                changed.extend(entries.map(|(partition, offset)| (partition.clone(), offset)));
                 changed
             })
         };

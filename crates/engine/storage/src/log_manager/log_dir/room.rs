@@ -50,7 +50,7 @@ impl LogDir {
     }
 
     /// Returns the file system for the directory's own files.
-    pub(in crate::log_manager) fn fs(&self) -> &dyn Fs {
+    pub(crate) fn fs(&self) -> &dyn Fs {
         &*self.room.metadata
     }
 

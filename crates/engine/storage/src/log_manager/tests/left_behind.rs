@@ -131,7 +131,8 @@ fn nothing_is_taken_over_before_locks_and_identities_are_certain() {
             taken.push(dir.to_owned());
             Ok(())
         };
-        let error = LogManager::open_and_take_over(Arc::new(fs.clone()), options, take_over).unwrap_err();
+        let error =
+            LogManager::open_and_take_over(Arc::new(fs.clone()), options, None, take_over).unwrap_err();
         (error, taken)
     };
     let fs = SimFs::new();

@@ -24,16 +24,16 @@ pub(crate) fn load(fs: &dyn Fs, dir: &Path) -> io::Result<RecoveredTails> {
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             opened => opened?,
         };
-        let mut bytes = vec![0; usize::try_from(file.len()?.min(fs.journal_sizes().file_max)).unwrap_or(0)];
+        let mut bytes = vec![0; file.len()?.min(fs.journal_sizes().file_max) as usize];
         read_exact_at(&*file, &mut bytes, 0)?;
         files.push(decode(bytes.into()));
     }
     files.sort_by_key(|(generation, _)| *generation);
-    let mut left = RecoveredTails::new();
+    let mut recovered = RecoveredTails::new();
     for tail in files.into_iter().flat_map(|(_, tails)| tails) {
-        left.entry(tail.partition.clone()).or_default().push(tail);
+        recovered.entry(tail.partition.clone()).or_default().push(tail);
     }
-    Ok(left)
+    Ok(recovered)
 }
 
 /// Removes both files durably.

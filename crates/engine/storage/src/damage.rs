@@ -1,0 +1,19 @@
+//! A range of a segment that does not hold the batches that were written to it.
+
+use std::ops::Range;
+
+use model::Offset;
+
+/// Damaged batches of one segment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Damage {
+    pub from: Offset,
+    /// Exclusive.
+    pub to: Offset,
+    pub reason: String,
+    /// A repair has found no intact copy, so readers should not retry.
+    pub has_no_copy: bool,
+    /// The base offset of the segment.
+    pub segment: Offset,
+    pub(crate) positions: Range<u64>,
+}

@@ -1,0 +1,229 @@
+//! A file system that reports the operations in each log directory to its [`Device`].
+
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::io::{self, IoSlice};
+use std::os::fd::BorrowedFd;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use model::Millis;
+use parking_lot::RwLock;
+use timebase::Monotonic;
+
+use super::device::Device;
+use super::serving::InlineWrites;
+use super::{File, FileCache, Fs, JournalSizes, Open, Viewed};
+
+/// A sync of more bytes than this may take long on a healthy disk, so it has no deadline. Nor has a removal.
+const WATCHED_SYNC_BYTES_MAX: u64 = 64 << 20;
+
+#[derive(Debug)]
+pub(crate) struct WatchedFs {
+    inner: Arc<dyn Fs>,
+    devices: RwLock<Vec<(PathBuf, Arc<Device>)>>,
+    /// `None` with a single directory: if that hangs, there is nothing else to serve.
+    inline_writes: Option<Arc<InlineWrites>>,
+}
+
+impl WatchedFs {
+    pub(crate) fn new(inner: Arc<dyn Fs>, dirs: &[&PathBuf]) -> Arc<Self> {
+        let devices = dirs.iter().map(|dir| ((*dir).clone(), Arc::default())).collect();
+        let inline_writes = (dirs.len() > 1).then(Arc::default);
+        Arc::new(Self { inner, devices: RwLock::new(devices), inline_writes })
+    }
+
+    /// Counts the operations in `dir` towards `device` too.
+    pub(crate) fn extend(&self, device: &Arc<Device>, dir: PathBuf) {
+        self.devices.write().push((dir, Arc::clone(device)));
+    }
+
+    pub(crate) fn device_of(&self, path: &Path) -> Option<Arc<Device>> {
+        // The metadata log's directory may be nested in another one.
+        let devices = self.devices.read();
+        let of_path = devices.iter().filter(|(dir, _)| path.starts_with(dir));
+        of_path.max_by_key(|(dir, _)| dir.as_os_str().len()).map(|(_, device)| Arc::clone(device))
+    }
+
+    fn watch<T>(&self, path: &Path, operation: impl FnOnce() -> T) -> T {
+        match self.device_of(path) {
+            Some(device) => device.watch(operation),
+            None => operation(),
+        }
+    }
+}
+
+impl Fs for WatchedFs {
+    fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>> {
+        let Some(device) = self.device_of(path) else { return self.inner.open(path, how) };
+        let file = device.watch(|| self.inner.open(path, how))?;
+        let key = BuildHasherDefault::<DefaultHasher>::default().hash_one(path);
+        if how == Open::CreateNew {
+            device.created(key);
+        }
+        let inline_writes = self.inline_writes.clone();
+        Ok(Arc::new(WatchedFile { file, device, key, unsynced_bytes: AtomicU64::new(0), inline_writes }))
+    }
+
+    fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
+        self.watch(path, || self.inner.read_dir(path))
+    }
+
+    fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.watch(path, || self.inner.create_dir_all(path))
+    }
+
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        self.inner.remove_file(path)
+    }
+
+    fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.inner.remove_dir_all(path)
+    }
+
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.watch(to, || self.inner.rename(from, to))
+    }
+
+    fn exchange(&self, one: &Path, other: &Path) -> io::Result<()> {
+        self.watch(one, || self.inner.exchange(one, other))
+    }
+
+    fn sync_dir(&self, path: &Path) -> io::Result<()> {
+        self.watch(path, || self.inner.sync_dir(path))
+    }
+
+    fn exists(&self, path: &Path) -> bool {
+        self.watch(path, || self.inner.exists(path))
+    }
+
+    fn file_len(&self, path: &Path) -> io::Result<u64> {
+        self.watch(path, || self.inner.file_len(path))
+    }
+
+    fn modified(&self, path: &Path) -> io::Result<Millis> {
+        self.watch(path, || self.inner.modified(path))
+    }
+
+    fn file_identity(&self, path: &Path) -> Option<String> {
+        self.inner.file_identity(path)
+    }
+
+    fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
+        self.inner.observe_flush(flush)
+    }
+
+    fn now(&self) -> Monotonic {
+        self.inner.now()
+    }
+
+    fn journal_sizes(&self) -> JournalSizes {
+        self.inner.journal_sizes()
+    }
+
+    fn flushes_manually(&self) -> bool {
+        self.inner.flushes_manually()
+    }
+
+    fn file_cache(&self) -> &FileCache {
+        self.inner.file_cache()
+    }
+
+    fn reserve_bytes(&self) -> u64 {
+        self.inner.reserve_bytes()
+    }
+}
+
+#[derive(Debug)]
+struct WatchedFile {
+    file: Arc<dyn File>,
+    device: Arc<Device>,
+    /// The hash of the path.
+    key: u64,
+    unsynced_bytes: AtomicU64,
+    inline_writes: Option<Arc<InlineWrites>>,
+}
+
+impl File for WatchedFile {
+    fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
+        self.unsynced_bytes.fetch_add(parts.iter().map(|part| part.len() as u64).sum(), Ordering::Relaxed);
+        let write = || self.device.watch(|| self.file.write_at(parts, at));
+        match &self.inline_writes {
+            Some(inline_writes) => inline_writes.run(write),
+            None => write(),
+        }
+    }
+
+    fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
+        self.device.watch(|| self.file.read_at(buffer, at))
+    }
+
+    fn len(&self) -> io::Result<u64> {
+        self.file.len()
+    }
+
+    fn set_len(&self, len: u64) -> io::Result<()> {
+        self.device.watch(|| self.file.set_len(len))
+    }
+
+    fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()> {
+        self.device.watch(|| self.file.allocate_zeroed(from, to))
+    }
+
+    fn allocate(&self, from: u64, to: u64) -> io::Result<()> {
+        self.device.watch(|| self.file.allocate(from, to))
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.device.sync(self.key, || {
+            if self.unsynced_bytes.swap(0, Ordering::Relaxed) > WATCHED_SYNC_BYTES_MAX {
+                return self.file.sync_data();
+            }
+            self.device.watch(|| self.file.sync_data())
+        })
+    }
+
+    fn file_system_sync_min(&self) -> Option<usize> {
+        self.file.file_system_sync_min()
+    }
+
+    fn sync_file_system(&self) -> io::Result<()> {
+        self.device.sync(self.key, || self.file.sync_file_system())
+    }
+
+    fn file_system_id(&self) -> Option<u64> {
+        self.file.file_system_id()
+    }
+
+    fn begin_write_back(&self, from: u64, to: u64) {
+        self.device.watch(|| self.file.begin_write_back(from, to));
+    }
+
+    fn bypass_page_cache(&self) {
+        self.file.bypass_page_cache();
+    }
+
+    fn large_page_bytes(&self) -> Option<u64> {
+        self.file.large_page_bytes()
+    }
+
+    fn set_inode_marker(&self) {
+        self.file.set_inode_marker();
+    }
+
+    fn has_inode_marker(&self) -> bool {
+        self.file.has_inode_marker()
+    }
+
+    fn as_fd(&self) -> Option<BorrowedFd<'_>> {
+        self.file.as_fd()
+    }
+
+    fn is_cached(&self, from: u64, to: u64) -> bool {
+        self.file.is_cached(from, to)
+    }
+
+    fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed {
+        self.file.view(at, len, visit)
+    }
+}

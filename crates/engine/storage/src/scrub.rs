@@ -1,0 +1,247 @@
+//! Finds batches that a disk has damaged, and repairs them.
+//!
+//! ```text
+//! a pass reads every segment, slowly ─┐                              ┌─▶ readers get an error for those offsets
+//! a read or compaction fails ─────────┼─▶ suspect ─▶ examined under ─┤
+//! readers keep returning to an offset ┘              the log's lock  └─▶ repair.rs: the segment is rewritten with a copy
+//! ```
+//!
+//! A pass works on the files alone, so it neither opens nor locks a log. It may therefore see a truncation in progress, and only
+//! raises suspicions. It reads past the page cache: it checks what the disk holds, and displaces nothing.
+
+mod progress;
+mod repair;
+mod verify;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, Weak};
+
+use model::{Millis, Offset, TopicPartition};
+use parking_lot::Mutex;
+
+use crate::cleaner::Pace;
+use crate::damage::Damage;
+use crate::error::StorageError;
+use crate::fs::Open;
+use crate::location::{LOG_SUFFIX, parse_file_name};
+use crate::log_manager::{Known, LogDir, LogManager, ManagedLog, Suspicion, dir_name};
+use progress::Progress;
+pub use repair::{Copies, RepairError, check_copy, repair};
+use verify::{Extent, verify};
+
+/// What opening a log's files counts as for the throttle, so that a pass over many small logs is slow too.
+const BYTES_PER_LOG: u64 = 256 << 10;
+/// Interval at which a pass stores its position.
+const STORE_INTERVAL_MS: i64 = 600_000;
+
+/// Scrubs one log directory.
+#[derive(Debug)]
+pub struct Scrubber {
+    logs: Arc<LogManager>,
+    dir: Arc<LogDir>,
+    progress: Mutex<Progress>,
+    /// Serializes writes of `progress`.
+    storing: Mutex<()>,
+    damaged: Mutex<BTreeMap<TopicPartition, Weak<ManagedLog>>>,
+}
+
+impl Scrubber {
+    /// Continues where the previous process stopped, and suspects the damage that it knew. Blocks on disk I/O.
+    #[must_use]
+    pub fn load(logs: Arc<LogManager>, dir: Arc<LogDir>) -> Self {
+        let progress = Progress::load(&dir);
+        for (partition, segment) in &progress.damaged {
+            dir.suspect(partition, *segment, Suspicion::Invalid);
+        }
+        Self {
+            logs,
+            dir,
+            progress: Mutex::new(progress),
+            storing: Mutex::default(),
+            damaged: Mutex::default(),
+        }
+    }
+
+    #[must_use]
+    pub fn dir(&self) -> &Arc<LogDir> {
+        &self.dir
+    }
+
+    /// Returns when the last complete pass ended.
+    #[must_use]
+    pub fn completed_at(&self) -> Option<Millis> {
+        self.progress.lock().completed_at
+    }
+
+    /// Verifies every log up to its recovery point. Returns early if `pace` stops it or the disk does not respond.
+    pub fn run_pass(&self, pace: &dyn Pace) {
+        let (resume_at, mut stored_at) = (self.progress.lock().next.clone(), pace.monotonic());
+        for partition in self.logs.partitions_in(&self.dir) {
+            let dir = self.dir.path().join(dir_name(&partition));
+            for extent in self.extents(&partition, &dir) {
+                let position = Some((partition.clone(), extent.base_offset));
+                if position < resume_at {
+                    continue;
+                }
+                self.progress.lock().next = position;
+                if pace.monotonic().ms_since(stored_at) >= STORE_INTERVAL_MS {
+                    self.store();
+                    stored_at = pace.monotonic();
+                }
+                let path = dir.join(format!("{:020}{LOG_SUFFIX}", extent.base_offset.0));
+                let is_intact = self.verify(&path, extent, pace).map(|found| found.is_empty());
+                if pace.is_stopping() || !self.dir.is_responsive() {
+                    return self.store();
+                }
+                // Retention or compaction may have removed the file.
+                if !is_intact.unwrap_or_else(|error| error.kind() == io::ErrorKind::NotFound) {
+                    self.dir.suspect(&partition, extent.base_offset, Suspicion::Invalid);
+                }
+            }
+            pace.did_io(BYTES_PER_LOG);
+        }
+        let mut progress = self.progress.lock();
+        (progress.completed_at, progress.next) = (Some(pace.now()), None);
+        drop(progress);
+        self.store();
+    }
+
+    /// Returns the durable part of each of the log's segments.
+    fn extents(&self, partition: &TopicPartition, dir: &Path) -> Vec<Extent> {
+        let names = self.dir.fs().read_dir(dir).unwrap_or_default();
+        let files = names.iter().filter_map(|name| parse_file_name(name));
+        let mut bases: Vec<Offset> =
+            files.filter(|(_, suffix)| *suffix == LOG_SUFFIX).map(|(base, _)| base).collect();
+        bases.sort_unstable();
+        let start = self.dir.log_start_offset(partition).unwrap_or(Offset(0));
+        let flushed = self.dir.flushed_offset(partition).unwrap_or(Offset(0));
+        let ends = bases.iter().skip(1).copied().chain([flushed]).map(|end| end.min(flushed));
+        let extents = bases.iter().zip(ends).filter(|(base, end)| *end > start.max(**base));
+        extents.map(|(base, end_offset)| Extent { base_offset: *base, end_offset, bytes: u64::MAX }).collect()
+    }
+
+    fn verify(&self, path: &Path, extent: Extent, pace: &dyn Pace) -> io::Result<Vec<Damage>> {
+        let file = self.dir.fs().open(path, Open::Read)?;
+        file.bypass_page_cache();
+        verify(
+            &*file,
+            if extent.bytes == u64::MAX { Extent { bytes: file.len()?, ..extent } } else { extent },
+            pace,
+        )
+    }
+
+    /// Examines the suspects of the directory, opening their logs if necessary. `pace` should not throttle: readers may be waiting.
+    pub fn examine_suspects(&self, known: &Known<'_>, pace: &dyn Pace) {
+        for ((partition, offset), suspicion) in self.dir.take_suspects() {
+            let Some((topic_id, config)) = known(&partition).filter(|_| self.logs.has_log(&partition)) else {
+                continue;
+            };
+            // A log that cannot be opened is reported as such.
+            let Ok(log) = self.logs.get_or_create(&partition, topic_id, config, pace.now()) else { continue };
+            if let Err(error) = self.examine(&log, offset, suspicion, pace) {
+                tracing::warn!(%partition, %error, "failed to check a segment for damage");
+            }
+        }
+        self.update_damaged();
+    }
+
+    fn examine(
+        &self,
+        log: &Arc<ManagedLog>,
+        offset: Offset,
+        suspicion: Suspicion,
+        pace: &dyn Pace,
+    ) -> Result<(), StorageError> {
+        if suspicion == Suspicion::Reread && is_readable(log, offset) {
+            return Ok(());
+        }
+        let structure = log.structure();
+        let Some(segment) = log.lock().ok().and_then(|log| log.segment_at(offset)) else { return Ok(()) };
+        let (base_offset, end_offset) = (segment.shape.base_offset, segment.shape.end_offset);
+        let extent = Extent { base_offset, end_offset, bytes: segment.shape.bytes };
+        let found = self
+            .verify(&segment.path, extent, pace)
+            .map_err(|error| StorageError::io(&segment.path, error))?;
+        let Some(mut locked) = log.lock().ok().filter(|_| !pace.is_stopping()) else { return Ok(()) };
+        let known = locked.damage();
+        let is_known = |new: &Damage| {
+            known.iter().any(|old| old.positions == new.positions && old.segment == new.segment)
+        };
+        for new in found.iter().filter(|new| new.to > locked.log_start_offset() && !is_known(new)) {
+            tracing::error!(
+                partition = %log.partition(), first_offset = %new.from, last_offset = new.to.0 - 1, path = %segment.path.display(),
+                position = new.positions.start, reason = new.reason, "found damaged records; looking for an intact copy"
+            );
+        }
+        let is_intact = found.is_empty();
+        locked.set_damage(base_offset, found);
+        drop((locked, structure));
+        if !is_intact {
+            self.damaged.lock().insert(log.partition().clone(), Arc::downgrade(log));
+        } else if suspicion == Suspicion::ReadFailed {
+            match repair(log, base_offset, &mut |_| Ok(None), pace) {
+                Ok(()) => {
+                    tracing::warn!(path = %segment.path.display(), "rebuilt the indexes of an intact segment that could not be read")
+                }
+                Err(RepairError::Storage(error)) => return Err(error),
+                // The next read that fails tries again.
+                Err(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the logs with known damage.
+    #[must_use]
+    pub fn damaged_logs(&self) -> Vec<(Arc<ManagedLog>, Vec<Damage>)> {
+        let logs: Vec<_> = self.damaged.lock().values().filter_map(Weak::upgrade).collect();
+        let with_damage = logs.into_iter().filter(|log| log.responds()).filter_map(|log| {
+            let damage = log.lock().ok()?.damage();
+            (!damage.is_empty()).then_some((log, damage))
+        });
+        with_damage.collect()
+    }
+
+    /// Stores which segments are damaged, so that a restart does not serve them again. Blocks on disk I/O.
+    pub fn update_damaged(&self) {
+        if !self.dir.is_responsive() {
+            return;
+        }
+        let logs = self.damaged_logs();
+        self.damaged.lock().retain(|partition, _| logs.iter().any(|(log, _)| log.partition() == partition));
+        let segments = logs
+            .iter()
+            .flat_map(|(log, damage)| damage.iter().map(|it| (log.partition().clone(), it.segment)));
+        let segments = segments.collect();
+        if std::mem::replace(&mut self.progress.lock().damaged, Clone::clone(&segments)) != segments {
+            self.store();
+        }
+    }
+
+    fn store(&self) {
+        let _storing = self.storing.lock();
+        let progress = self.progress.lock().clone();
+        if self.dir.is_responsive()
+            && let Err(error) = progress.store(&self.dir)
+        {
+            tracing::warn!(%error, "failed to store the progress of the scrub");
+        }
+    }
+}
+
+/// Returns whether the batch at `offset` is read correctly, or is known not to be.
+fn is_readable(log: &ManagedLog, offset: Offset) -> bool {
+    let Ok(read) = log.lock().map(|log| log.read(offset, log.log_end_offset(), 1, true)) else { return true };
+    match read {
+        Ok(read) => read.slice.is_none_or(|slice| {
+            let mut batch = Vec::new();
+            slice.read_unmapped_to(&mut batch).is_ok() && model::batch::check_crc(&batch).is_ok()
+        }),
+        Err(error) => !matches!(error, StorageError::Corrupt { .. }),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,186 @@
+//! Verifies the batches of a segment file, and finds where intact ones resume after damage.
+//!
+//! The checksum covers neither a batch's offset nor its leader epoch, so those are compared with its neighbours'.
+
+use std::io;
+
+use model::batch::{BATCH_HEADER_LEN, CRC_FROM};
+use model::{BatchHeader, LeaderEpoch, Offset};
+
+use crate::cleaner::Pace;
+use crate::damage::Damage;
+use crate::fault::Fault;
+use crate::fs::File;
+
+/// The alignment for direct I/O.
+const BLOCK_BYTES: usize = 4096;
+const WINDOW_BYTES_MAX: usize = 1 << 20;
+/// Stands for the bytes of a block that the disk cannot read.
+const UNREADABLE: u8 = 0xa5;
+
+/// The part of a segment to verify. It ends at `end_offset` or after `bytes`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Extent {
+    pub(super) base_offset: Offset,
+    pub(super) end_offset: Offset,
+    pub(super) bytes: u64,
+}
+
+/// Returns the damaged ranges. The result is incomplete if `pace` stops the scan.
+pub(super) fn verify(file: &dyn File, extent: Extent, pace: &dyn Pace) -> io::Result<Vec<Damage>> {
+    let window_bytes = extent.bytes.min(WINDOW_BYTES_MAX as u64) as usize;
+    let buffer = vec![0; window_bytes.next_multiple_of(BLOCK_BYTES) + 3 * BLOCK_BYTES];
+    let mut scan = Scan { file, extent, pace, buffer, window: 0..0 };
+    let (mut position, mut next, mut epoch, mut found) = (0, extent.base_offset, None, Vec::new());
+    while position < extent.bytes && next < extent.end_offset && !pace.is_stopping() {
+        match scan.check(position, next, epoch)? {
+            Ok(header) => {
+                (position, next) = (position + header.size() as u64, header.next_offset());
+                epoch = Some(header.partition_leader_epoch);
+            }
+            Err(reason) => {
+                let (end, to) = scan.resume_after(position, next)?;
+                let (segment, positions) = (extent.base_offset, position..end);
+                found.push(Damage { from: next, to, reason, has_no_copy: false, segment, positions });
+                (position, next, epoch) = (end, to, None);
+            }
+        }
+    }
+    Ok(found)
+}
+
+struct Scan<'a> {
+    file: &'a dyn File,
+    extent: Extent,
+    pace: &'a dyn Pace,
+    buffer: Vec<u8>,
+    /// The part of the file that the aligned part of `buffer` holds.
+    window: std::ops::Range<u64>,
+}
+
+impl Scan<'_> {
+    /// Returns the header of the batch at `position`, or what is wrong with it. The previous batch ended at `next`, in `epoch`.
+    fn check(
+        &mut self,
+        position: u64,
+        next: Offset,
+        epoch: Option<LeaderEpoch>,
+    ) -> io::Result<Result<BatchHeader, String>> {
+        let header = match self.header(position, next)? {
+            Ok(header) => header,
+            Err(reason) => return Ok(Err(reason)),
+        };
+        let end = position + header.size() as u64;
+        let (mut crc, mut at) = (0, position + CRC_FROM as u64);
+        while at < end {
+            let bytes = self.bytes(at, 1)?;
+            let bytes = &bytes[..(end - at).min(bytes.len() as u64) as usize];
+            if bytes.is_empty() {
+                return Ok(Err("the file ends within the batch".to_owned()));
+            }
+            (crc, at) = (crc32c::crc32c_append(crc, bytes), at + bytes.len() as u64);
+        }
+        if crc != header.crc {
+            return Ok(Err("wrong checksum".to_owned()));
+        }
+        let own_epoch = header.partition_leader_epoch;
+        if header.base_offset == next && epoch.is_none_or(|epoch| epoch == own_epoch) {
+            return Ok(Ok(header));
+        }
+        Ok(match self.header(end, next)? {
+            Ok(after) if header.base_offset > next && after.base_offset < header.next_offset() => Err(
+                format!("base offset {}, but the next batch has {}", header.base_offset, after.base_offset),
+            ),
+            Ok(after) if epoch == Some(after.partition_leader_epoch) && epoch != Some(own_epoch) => Err(
+                format!("leader epoch {own_epoch} between batches of epoch {}", after.partition_leader_epoch),
+            ),
+            _ => Ok(header),
+        })
+    }
+
+    /// Returns the header at `position` if it can belong to a batch from offset `next` on.
+    fn header(&mut self, position: u64, next: Offset) -> io::Result<Result<BatchHeader, String>> {
+        let Extent { end_offset, bytes, .. } = self.extent;
+        Ok(match BatchHeader::parse(self.bytes(position, BATCH_HEADER_LEN)?) {
+            Err(error) => Err(error.to_string()),
+            Ok(header) if position + header.size() as u64 > bytes => {
+                Err(format!("a batch of {} bytes extends past the end of the segment", header.size()))
+            }
+            Ok(header)
+                if header.base_offset < next
+                    || header.last_offset_delta < 0
+                    || header.next_offset() > end_offset =>
+            {
+                Err(format!(
+                    "offsets {} to {}, expected {next} to {}",
+                    header.base_offset,
+                    header.last_offset(),
+                    end_offset.0 - 1
+                ))
+            }
+            Ok(header) => Ok(header),
+        })
+    }
+
+    /// Returns the position and offset of the first intact batch after the damaged one at `position`, or the end of the extent.
+    fn resume_after(&mut self, position: u64, next: Offset) -> io::Result<(u64, Offset)> {
+        let (later, end) = (Offset(next.0 + 1), (self.extent.bytes, self.extent.end_offset));
+        // Records may contain batches themselves, so prefer the place that the header leads to, if the offsets agree.
+        if let Ok(header) = BatchHeader::parse(self.bytes(position, BATCH_HEADER_LEN)?) {
+            let claimed = (position + header.size() as u64, header.next_offset());
+            if claimed == end
+                || self.intact_at(claimed.0, later)?.is_some_and(|it| it.base_offset == claimed.1)
+            {
+                return Ok(claimed);
+            }
+        }
+        for candidate in position + BATCH_HEADER_LEN as u64..end.0 {
+            if let Some(header) = self.intact_at(candidate, later)? {
+                return Ok((candidate, header.base_offset));
+            }
+            if candidate.is_multiple_of(WINDOW_BYTES_MAX as u64) && self.pace.is_stopping() {
+                break;
+            }
+        }
+        Ok(end)
+    }
+
+    fn intact_at(&mut self, position: u64, next: Offset) -> io::Result<Option<BatchHeader>> {
+        let offsets = next..self.extent.end_offset;
+        let is_plausible = position < self.extent.bytes
+            && BatchHeader::parse(self.bytes(position, BATCH_HEADER_LEN)?)
+                .is_ok_and(|it| offsets.contains(&it.base_offset));
+        Ok(if is_plausible { self.check(position, next, None)?.ok() } else { None })
+    }
+
+    /// Returns the bytes from `position` on: at least `wanted`, unless the file ends first.
+    fn bytes(&mut self, position: u64, wanted: usize) -> io::Result<&[u8]> {
+        let address = self.buffer.as_ptr().addr();
+        let len = self.buffer.len() - BLOCK_BYTES;
+        let aligned = &mut self.buffer[address.next_multiple_of(BLOCK_BYTES) - address..][..len];
+        let wanted_end = (position + wanted as u64).min(self.extent.bytes);
+        if position < self.window.start || wanted_end > self.window.end {
+            let start = position - position % BLOCK_BYTES as u64;
+            let read = read_around_errors(self.file, aligned, start)?;
+            self.pace.did_io(read as u64);
+            self.window = start..start + read as u64;
+        }
+        let in_window = |at: u64| at.saturating_sub(self.window.start) as usize;
+        Ok(aligned.get(in_window(position)..in_window(self.window.end)).unwrap_or_default())
+    }
+}
+
+/// Reads like `File::read_at`. Blocks with a medium error are damage like any other, which a rewrite repairs.
+fn read_around_errors(file: &dyn File, buffer: &mut [u8], at: u64) -> io::Result<usize> {
+    match file.read_at(buffer, at) {
+        Err(error) if Fault::of(&error) == Fault::Broken && buffer.len() > BLOCK_BYTES => {
+            let blocks = buffer.chunks_mut(BLOCK_BYTES).zip((at..).step_by(BLOCK_BYTES));
+            blocks.map(|(block, at)| read_around_errors(file, block, at)).sum()
+        }
+        Err(error) if Fault::of(&error) == Fault::Broken => {
+            buffer.fill(UNREADABLE);
+            Ok(buffer.len())
+        }
+        read => read,
+    }
+}
