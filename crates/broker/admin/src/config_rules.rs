@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use config::{Config, DynamicBrokerConfigs, TlsConfig, TopicConfig, Value, broker_value, keys};
 use controller::{ConfigRules, TopicRules};
-use metadata::{ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
+use metadata::{BrokerImage, ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode};
 use network::tls::ServerTls;
 use node::topics::REMOTE_LOG_METADATA;
@@ -96,9 +96,27 @@ impl ConfigRules for KeyRules {
             unclean_leader_election: topic != REMOTE_LOG_METADATA
                 && !schemas_topic::is_protected(image, topic)
                 && config.value(keys::topic::UNCLEAN_LEADER_ELECTION_ENABLE) == Value::Boolean(true),
-            acks_are_durable: config.long(keys::topic::FLUSH_MESSAGES) == 1,
             file_delete_delay_ms: config.long(keys::topic::FILE_DELETE_DELAY_MS).max(tiered_delete_delay_ms),
         }
+    }
+
+    fn acks_are_durable(&self, image: &MetadataImage, topic: &str, broker: &BrokerImage) -> bool {
+        let key = keys::LOG_FLUSH_INTERVAL_MESSAGES;
+        let (id, static_value) = match broker.flush_messages {
+            Some(reported) => (broker.id, reported),
+            // Apache Kafka and older releases report nothing, and are assumed to be configured like this node.
+            None => (BrokerId(self.config.node_id()), self.config.get_long(key)),
+        };
+        let dynamic = image.dynamic_broker_configs(id);
+        let overrides = image.configs(&ConfigResource::topic(topic));
+        let layers = [
+            overrides.and_then(|overrides| overrides.get(keys::topic::FLUSH_MESSAGES)),
+            dynamic.broker.get(key),
+            dynamic.cluster_default.get(key),
+        ];
+        // Like the broker, skip a stored value that is out of bounds.
+        let parse = |text: &str| text.trim().parse::<i64>().ok().filter(|messages| *messages >= 1);
+        layers.into_iter().flatten().find_map(parse).unwrap_or(static_value) == 1
     }
 }
 
@@ -153,4 +171,55 @@ fn check_certificates(
         })?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use model::Offset;
+    use protocol::records::metadata::config_record::ConfigRecord;
+    use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
+    use protocol::records::metadata::topic_record::TopicRecord;
+
+    use super::*;
+
+    const TOPIC: i8 = 2;
+    const BROKER: i8 = 4;
+
+    /// Returns what controller 1, whose own static value is `own`, decides about topic `t` on broker 2.
+    fn is_durable(own: &str, reported: Option<i64>, dynamic: &[(i8, &str, &str)]) -> bool {
+        let broker_key = keys::LOG_FLUSH_INTERVAL_MESSAGES.name();
+        let mut registration = RegisterBrokerRecord { broker_id: 2, ..Default::default() };
+        metadata::write_flush_messages(&mut registration.unknown_tags, reported);
+        let topic = TopicRecord { name: "t".into(), topic_id: model::Uuid([7; 16]), ..Default::default() };
+        let mut records = vec![registration.into(), topic.into()];
+        for &(resource_type, resource, value) in dynamic {
+            let name = if resource_type == TOPIC { keys::topic::FLUSH_MESSAGES.name() } else { broker_key };
+            let (resource_name, name, value) = (resource.into(), name.into(), Some(value.into()));
+            records.push(
+                ConfigRecord { resource_type, resource_name, name, value, ..Default::default() }.into(),
+            );
+        }
+        let mut image = MetadataImage::default();
+        image.apply(&records, Offset(1)).unwrap();
+        let config = Arc::new(Config::from_pairs(&[("node.id", "1"), (broker_key, own)]).unwrap());
+        KeyRules { config }.acks_are_durable(&image, "t", image.broker(BrokerId(2)).unwrap())
+    }
+
+    #[test]
+    fn durability_follows_the_brokers_settings_and_not_the_controllers() {
+        assert!(!is_durable("1", Some(9), &[]));
+        assert!(is_durable("9", Some(1), &[]));
+        assert!(is_durable("1", Some(1), &[(BROKER, "1", "9")]));
+        assert!(!is_durable("1", Some(1), &[(BROKER, "", "9")]));
+        assert!(!is_durable("1", Some(1), &[(BROKER, "", "1"), (BROKER, "2", "9")]));
+        assert!(is_durable("9", Some(9), &[(BROKER, "2", "9"), (TOPIC, "t", "1")]));
+        assert!(!is_durable("1", Some(9), &[(TOPIC, "t", "0")]));
+    }
+
+    #[test]
+    fn durability_follows_the_controllers_settings_if_the_broker_reports_none() {
+        assert!(is_durable("1", None, &[]));
+        assert!(!is_durable("9", None, &[]));
+        assert!(!is_durable("1", None, &[(BROKER, "1", "9")]));
+    }
 }

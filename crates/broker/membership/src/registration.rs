@@ -139,7 +139,7 @@ fn request(cluster_id: &str, registration: &BrokerRegistration) -> BrokerRegistr
         max_supported_version: feature.max_supported_version,
         ..Feature::default()
     };
-    BrokerRegistrationRequest {
+    let mut request = BrokerRegistrationRequest {
         broker_id: registration.id.0,
         cluster_id: cluster_id.into(),
         incarnation_id: registration.incarnation_id,
@@ -149,5 +149,7 @@ fn request(cluster_id: &str, registration: &BrokerRegistration) -> BrokerRegistr
         log_dirs: registration.log_dirs.clone(),
         previous_broker_epoch: registration.previous_epoch.map_or(-1, |epoch| epoch.0),
         ..BrokerRegistrationRequest::default()
-    }
+    };
+    metadata::write_flush_messages(&mut request.unknown_tags, registration.flush_messages);
+    request
 }

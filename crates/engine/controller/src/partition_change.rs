@@ -102,6 +102,10 @@ impl<'a> PartitionChange<'a> {
         self.rules
     }
 
+    pub(crate) fn topic_id(&self) -> Uuid {
+        self.topic_id
+    }
+
     #[must_use]
     pub(crate) fn election(mut self, election: Election) -> Self {
         self.election = election;

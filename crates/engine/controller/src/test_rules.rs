@@ -1,6 +1,6 @@
 //! Rules for tests.
 
-use metadata::{ConfigResource, ConfigResourceKind, MetadataImage};
+use metadata::{BrokerImage, ConfigResource, ConfigResourceKind, MetadataImage};
 use model::{ApiError, ErrorCode};
 
 use crate::{ConfigRules, TopicRules};
@@ -31,8 +31,10 @@ impl ConfigRules for TestRules {
         TopicRules {
             min_insync_replicas: if topic.contains("min2") { 2 } else { 1 },
             unclean_leader_election: topic.contains("unclean"),
-            acks_are_durable: !topic.contains("cached"),
             file_delete_delay_ms: if topic.contains("kept") { 1000 } else { 0 },
         }
+    }
+    fn acks_are_durable(&self, _: &MetadataImage, topic: &str, broker: &BrokerImage) -> bool {
+        !topic.contains("cached") && broker.flush_messages.is_none_or(|messages| messages == 1)
     }
 }

@@ -7,9 +7,6 @@ pub struct TopicRules {
     pub min_insync_replicas: usize,
     /// `unclean.leader.election.enable`
     pub unclean_leader_election: bool,
-    /// Whether `flush.messages` is 1. Every ISR member has then fsynced all committed records and still has
-    /// them after a crash.
-    pub acks_are_durable: bool,
     /// How long the topic can be restored after deletion: at least `file.delete.delay.ms`.
     pub file_delete_delay_ms: i64,
 }

@@ -8,6 +8,7 @@ pub(crate) mod broker;
 pub(crate) mod client_quota;
 pub(crate) mod delegation_token;
 pub(crate) mod deleted_topic;
+pub(crate) mod flush_messages;
 pub(crate) mod full_log_dirs;
 mod isr_admission;
 pub(crate) mod move_terms;

@@ -86,6 +86,7 @@ fn registration(
         log_dirs: request.log_dirs,
         previous_epoch: previous_epoch.map(BrokerEpoch),
         is_fenced: true,
+        flush_messages: metadata::read_flush_messages(&request.unknown_tags),
     })
 }
 

@@ -89,5 +89,6 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
         previous_epoch: log_manager.previous_broker_epoch().map(BrokerEpoch),
         // The broker shares the controller's metadata, so it need not catch up first.
         is_fenced: false,
+        flush_messages: Some(config.get_long(keys::LOG_FLUSH_INTERVAL_MESSAGES)),
     }
 }

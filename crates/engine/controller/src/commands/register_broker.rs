@@ -7,13 +7,15 @@
 //!
 //! The partitions that it leads get a new leader epoch: what it wrote last in the old one may be lost, and followers and
 //! consumers find out by the epoch. If it did not stop cleanly, it leaves the ISRs in which acknowledged records may have been
-//! in its page cache alone (KIP-966); with `flush.messages=1` they were on its disk, and it is trusted if it still has it. A broker
-//! that was restored from a backup is not: see `restored_broker.rs`.
+//! in its page cache alone (KIP-966); with `flush.messages=1` they were on its disk, and it is trusted if it still has it. The
+//! setting that counts is that of the crashed process, which the previous registration holds. A broker that was restored from a
+//! backup is never trusted: see `restored_broker.rs`.
 
 use std::sync::Arc;
 
 use metadata::{
     BrokerImage, Endpoint, FeatureRange, MetadataImage, MetadataRecord, PartitionImage, node_state_record,
+    write_flush_messages,
 };
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Offset, Uuid};
 use protocol::records::metadata::register_broker_record::{
@@ -42,6 +44,8 @@ pub struct BrokerRegistration {
     pub previous_epoch: Option<BrokerEpoch>,
     /// Whether the broker has yet to show that it has caught up with the metadata.
     pub is_fenced: bool,
+    /// The broker's static `log.flush.interval.messages`, if it reports that.
+    pub flush_messages: Option<i64>,
 }
 
 /// The response is the broker epoch, which is the offset of the registration record.
@@ -74,12 +78,17 @@ pub(crate) fn decide(
         let was_last = is_outdated && partition.last_known_elr.contains(&id);
         is_open || was_last || partition.isr.contains(&id) || partition.elr.contains(&id)
     };
-    let stopped_cleanly = image.broker(id).is_none_or(|known| Some(known.epoch) == broker.previous_epoch);
+    let crashed = image.broker(id).filter(|known| Some(known.epoch) != broker.previous_epoch);
     records.extend(change_all(&after, rules, is_concerned, |change| {
         if is_outdated && !is_last_resort(image, change.before(), id) {
             return change.disqualify(id);
         }
-        hand_over(change, broker, stopped_cleanly)
+        let is_trusted = crashed.is_none_or(|crashed| {
+            let topic = image.topic_by_id(change.topic_id());
+            let has_fsynced = topic.is_some_and(|topic| rules.acks_are_durable(image, &topic.name, crashed));
+            has_acknowledged_records(change.before(), broker, has_fsynced)
+        });
+        hand_over(change, broker, is_trusted)
     }));
     Decision { records, answer: Ok(BrokerEpoch(next_offset.0)) }
 }
@@ -107,10 +116,9 @@ fn pin_to_replaced_disk(image: &MetadataImage, broker: &BrokerRegistration) -> V
 fn hand_over<'a>(
     change: PartitionChange<'a>,
     broker: &BrokerRegistration,
-    stopped_cleanly: bool,
+    is_trusted: bool,
 ) -> PartitionChange<'a> {
     let id = broker.id;
-    let is_trusted = stopped_cleanly || has_acknowledged_records(&change, broker);
     let change = if is_trusted { change } else { change.distrust(id) };
     if broker.is_fenced {
         change.without(id)
@@ -165,13 +173,16 @@ fn is_second_process(registered: &BrokerImage, broker: &BrokerRegistration) -> b
 
 /// Returns whether the broker still has everything it acknowledged despite an unclean shutdown. A sole
 /// replica is always trusted.
-fn has_acknowledged_records(change: &PartitionChange<'_>, broker: &BrokerRegistration) -> bool {
-    let partition = change.before();
+fn has_acknowledged_records(
+    partition: &PartitionImage,
+    broker: &BrokerRegistration,
+    has_fsynced: bool,
+) -> bool {
     let directory = partition.directory(broker.id).filter(|directory| !directory.is_reserved());
     // A replica of a restored topic leads only if it finds its files.
     let has_its_log = directory.is_some_and(|directory| broker.log_dirs.contains(&directory))
         || is_locating_log(partition, broker.id);
-    partition.replicas.len() == 1 || change.rules().acks_are_durable && has_its_log
+    partition.replicas.len() == 1 || has_fsynced && has_its_log
 }
 
 fn registration(broker: &BrokerRegistration, next_offset: Offset) -> MetadataRecord {
@@ -188,7 +199,7 @@ fn registration(broker: &BrokerRegistration, next_offset: Offset) -> MetadataRec
         max_supported_version: feature.max_supported_version,
         ..BrokerFeature::default()
     };
-    let record = RegisterBrokerRecord {
+    let mut record = RegisterBrokerRecord {
         broker_id: broker.id.0,
         incarnation_id: broker.incarnation_id,
         broker_epoch: next_offset.0,
@@ -199,5 +210,6 @@ fn registration(broker: &BrokerRegistration, next_offset: Offset) -> MetadataRec
         log_dirs: broker.log_dirs.clone(),
         ..RegisterBrokerRecord::default()
     };
+    write_flush_messages(&mut record.unknown_tags, broker.flush_messages);
     record.into()
 }

@@ -91,6 +91,7 @@ fn broker(id: u8, incarnation: u8, rack: Option<&str>) -> BrokerRegistration {
         log_dirs: vec![Uuid([id; 16])],
         previous_epoch: None,
         is_fenced: false,
+        flush_messages: Some(1),
     }
 }
 

@@ -56,6 +56,7 @@ async fn start_with(
         log_dirs: vec![Uuid([4; 16])],
         previous_epoch: None,
         is_fenced: false,
+        flush_messages: Some(1),
     };
     let epoch = controller.register_broker(broker).await.unwrap();
     (controller, seen, epoch)

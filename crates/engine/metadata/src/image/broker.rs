@@ -6,6 +6,7 @@ use model::{BrokerEpoch, BrokerId, Uuid};
 use protocol::records::metadata::broker_registration_change_record::BrokerRegistrationChangeRecord;
 use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
 
+use super::flush_messages::read_flush_messages;
 use super::full_log_dirs::read_full_log_dirs;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +27,8 @@ pub struct BrokerImage {
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
     /// Directories whose disk is full or read-only. A broker that is alone in its cluster does not report them.
     pub full_log_dirs: Vec<Uuid>,
+    /// The static `log.flush.interval.messages` of the registered process. `None` for Apache Kafka and older releases.
+    pub flush_messages: Option<i64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,6 +100,7 @@ impl BrokerImage {
             log_dirs: record.log_dirs.clone(),
             cordoned_log_dirs: record.cordoned_log_dirs.clone(),
             full_log_dirs: read_full_log_dirs(&record.unknown_tags).unwrap_or_default(),
+            flush_messages: read_flush_messages(&record.unknown_tags),
         }
     }
 

@@ -94,6 +94,7 @@ fn broker_record(broker: &BrokerImage) -> MetadataRecord {
         log_dirs,
         cordoned_log_dirs,
         full_log_dirs,
+        flush_messages,
     } = broker;
     let endpoint = |endpoint: &super::broker::Endpoint| BrokerEndpoint {
         name: (&*endpoint.listener_name).into(),
@@ -125,6 +126,7 @@ fn broker_record(broker: &BrokerImage) -> MetadataRecord {
     if !full_log_dirs.is_empty() {
         super::full_log_dirs::write_full_log_dirs(&mut record.unknown_tags, full_log_dirs);
     }
+    super::flush_messages::write_flush_messages(&mut record.unknown_tags, *flush_messages);
     record.into()
 }
 

@@ -188,6 +188,22 @@ fn restart_before_fencing_moves_leadership_immediately() {
 }
 
 #[test]
+fn a_crash_is_judged_by_the_flush_setting_of_the_crashed_process() {
+    for (crashed, restarted, expected) in [
+        (Some(i64::MAX), Some(1), "2/2 isr 2 elr  last "),
+        (Some(1), Some(i64::MAX), "1/2 isr 1,2 elr  last "),
+        (None, Some(i64::MAX), "1/2 isr 1,2 elr  last "),
+    ] {
+        let mut world = World::of("t", &[1, 2]);
+        let previous_epoch = Some(world.epoch(1));
+        let first = BrokerRegistration { previous_epoch, flush_messages: crashed, ..broker(1, 50, None) };
+        world.register(&first).unwrap();
+        world.register(&BrokerRegistration { flush_messages: restarted, ..broker(1, 51, None) }).unwrap();
+        assert_eq!(world.state(), expected, "{crashed:?}, then {restarted:?}");
+    }
+}
+
+#[test]
 fn combined_node_keeps_leadership_with_a_new_epoch() {
     let mut world = World::of("t", &[1, 2]);
     world.register(&broker(1, 50, None)).unwrap();

@@ -273,6 +273,7 @@ pub(super) fn broker(id: i32) -> BrokerRegistration {
         log_dirs: vec![Uuid([4; 16])],
         previous_epoch: None,
         is_fenced: false,
+        flush_messages: Some(1),
     }
 }
 

@@ -89,7 +89,7 @@ fn broker() -> impl Strategy<Value = Vec<MetadataRecord>> {
                 ..Default::default()
             };
             let feature = BrokerFeature { name: "f".into(), max_supported_version: 3, ..Default::default() };
-            let register = RegisterBrokerRecord {
+            let mut register = RegisterBrokerRecord {
                 broker_id,
                 broker_epoch,
                 incarnation_id: id(7),
@@ -101,6 +101,7 @@ fn broker() -> impl Strategy<Value = Vec<MetadataRecord>> {
                 log_dirs,
                 ..Default::default()
             };
+            crate::write_flush_messages(&mut register.unknown_tags, (broker_epoch % 2 == 0).then_some(1));
             let change = BrokerRegistrationChangeRecord {
                 broker_id,
                 broker_epoch,
