@@ -27,6 +27,8 @@ use super::memory::{Account, MemoryBudget};
 const REAP_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval at which a listener that waits for a slot checks for unauthenticated connections to close.
 const ADMISSION_RETRY: Duration = Duration::from_millis(100);
+/// Minimum interval between warnings about the same limit.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// A connection is closed if a partly received frame makes no progress for this long.
 const FRAME_STALL: Duration = Duration::from_secs(30);
 /// A connection is closed if the peer reads nothing of a response for this long.
@@ -69,6 +71,8 @@ pub struct ConnectionRegistry {
     evictions: AtomicU64,
     /// The unauthenticated connections of each listener.
     unauthenticated: Mutex<HashMap<Arc<str>, ListenerQueue>>,
+    /// Time of the last warning about each limit.
+    warned_at: Mutex<HashMap<Limit, Instant>>,
 }
 
 type ListenerQueue = (Share, Arc<EvictionQueue>);
@@ -137,12 +141,30 @@ pub struct Gate {
 
 enum Admission {
     Open(ConnectionSlot),
-    /// A limit that all listeners share is reached.
-    Full,
-    /// The limit of the listener is reached.
-    ListenerFull,
+    /// A limit is reached, at this number of connections.
+    Full(Limit, usize),
     /// The limit for the client's address is reached.
     Refused,
+}
+
+/// A limit at which new connections wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Limit {
+    Broker,
+    Listener,
+    Descriptors,
+}
+
+impl Limit {
+    fn remedy(self) -> &'static str {
+        match self {
+            Self::Broker => "raise max.connections",
+            Self::Listener => "raise listener.name.<listener>.max.connections",
+            Self::Descriptors => {
+                "raise the open file limit (ulimit -Hn, LimitNOFILE in systemd, --ulimit nofile in Docker)"
+            }
+        }
+    }
 }
 
 impl ConnectionRegistry {
@@ -156,6 +178,7 @@ impl ConnectionRegistry {
             budget,
             evictions: AtomicU64::new(0),
             unauthenticated: Mutex::default(),
+            warned_at: Mutex::default(),
         })
     }
 
@@ -225,12 +248,33 @@ impl Gate {
                 match self.enter(ip.to_canonical()) {
                     Admission::Open(slot) => return Some(slot),
                     Admission::Refused => return None,
-                    Admission::Full => self.evict_unauthenticated(),
-                    Admission::ListenerFull => _ = self.evict_own_flood(),
+                    Admission::Full(limit, connections) => {
+                        self.warn_of(limit, connections);
+                        match limit {
+                            Limit::Listener => _ = self.evict_own_flood(),
+                            Limit::Broker | Limit::Descriptors => self.evict_unauthenticated(),
+                        }
+                    }
                 }
             }
             _ = tokio::time::timeout(ADMISSION_RETRY, freed).await;
         }
+    }
+
+    /// Logs that a client waits at `limit`, unless that was logged recently.
+    fn warn_of(&self, limit: Limit, connections: usize) {
+        let mut warned_at = self.registry.warned_at.lock();
+        if warned_at.get(&limit).is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
+            return;
+        }
+        warned_at.insert(limit, Instant::now());
+        drop(warned_at);
+        tracing::warn!(
+            listener = self.listener(),
+            limit = connections,
+            "connection limit reached: new clients wait until a connection closes; {}",
+            limit.remedy()
+        );
     }
 
     pub(super) fn listener(&self) -> &str {
@@ -248,19 +292,20 @@ impl Gate {
         let listener_max = limits.per_listener_max.get(&*self.listener).copied().unwrap_or(usize::MAX);
         let ip_max = limits.per_ip_overrides.get(&ip).copied().unwrap_or(limits.connections_per_ip_max);
         let mut inner = self.registry.inner.lock();
-        let is_full = match self.share {
-            Share::Common => {
-                inner.counted >= limits.connections_max || inner.entries.len() >= limits.sockets_max
-            }
+        let lacks_descriptors = match self.share {
+            Share::Common => inner.entries.len() >= limits.sockets_max,
             Share::Protected | Share::Uncounted => {
                 inner.active_count() >= limits.sockets_max && inner.common == 0
             }
         };
         if inner.per_listener.get(&self.listener).is_some_and(|used| *used >= listener_max) {
-            return Admission::ListenerFull;
+            return Admission::Full(Limit::Listener, listener_max);
         }
-        if is_full {
-            return Admission::Full;
+        if self.share == Share::Common && inner.counted >= limits.connections_max {
+            return Admission::Full(Limit::Broker, limits.connections_max);
+        }
+        if lacks_descriptors {
+            return Admission::Full(Limit::Descriptors, limits.sockets_max);
         }
         if inner.per_ip.get(&ip).copied().unwrap_or(0) >= ip_max {
             return Admission::Refused;
@@ -439,6 +484,24 @@ mod tests {
 
     fn is_asked_to_close(slot: &ConnectionSlot) -> bool {
         slot.entry().closed(|| 0).now_or_never().is_some()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_waiting_client_causes_one_warning_a_minute_about_its_limit() {
+        for (listener, connections_max, slots, limit) in
+            [("A", 2, 2, Limit::Broker), ("FEW", 9, 1, Limit::Listener), ("A", 9, 4, Limit::Descriptors)]
+        {
+            let registry = registry(connections_max, 9);
+            let gate = gate(&registry, listener, Share::Common);
+            let _slots: Vec<_> = (0..slots).map(|_| now(&gate).unwrap()).collect();
+            assert!(registry.warned_at.lock().is_empty(), "no client waits yet");
+            assert!(matches!(gate.enter(LOCAL), Admission::Full(_, connections) if connections == slots));
+            let first = Instant::now();
+            tokio::time::timeout(WARNING_INTERVAL / 2, gate.admit(LOCAL)).await.unwrap_err();
+            assert_eq!(*registry.warned_at.lock(), HashMap::from([(limit, first)]));
+            tokio::time::timeout(WARNING_INTERVAL, gate.admit(LOCAL)).await.unwrap_err();
+            assert!(registry.warned_at.lock()[&limit] >= first + WARNING_INTERVAL);
+        }
     }
 
     #[tokio::test]
