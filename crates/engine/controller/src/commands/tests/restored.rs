@@ -101,12 +101,18 @@ fn a_replica_that_reopens_its_log_under_another_leader_is_no_eligible_leader() {
     assert_eq!(state(&world), (Some(2), vec![2]));
 }
 
-#[test]
-fn a_broker_that_was_restored_while_a_topic_was_deleted_does_not_lead_it() {
+/// Returns a cluster in which broker 1 was restored while topic `kept`, on brokers 1 and 2, was deleted, and that topic's id.
+fn restored_while_deleted() -> (World, Uuid) {
     let mut world = World::of("kept", &[1, 2]);
     let topic_id = world.image.topic("kept").unwrap().id;
     world.run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id])).remove(0).unwrap();
     world.register(&restored(1)).unwrap();
+    (world, topic_id)
+}
+
+#[test]
+fn a_broker_that_was_restored_while_a_topic_was_deleted_does_not_lead_it() {
+    let (mut world, topic_id) = restored_while_deleted();
     world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
     for id in [1, 2] {
         let assignment = DirectoryAssignment { topic_id, partition: 0, directory: Uuid([id; 16]) };
@@ -119,10 +125,7 @@ fn a_broker_that_was_restored_while_a_topic_was_deleted_does_not_lead_it() {
 
 #[test]
 fn an_undeleted_topic_waits_for_a_fenced_replica_instead_of_a_backup() {
-    let mut world = World::of("kept", &[1, 2]);
-    let topic_id = world.image.topic("kept").unwrap().id;
-    world.run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id])).remove(0).unwrap();
-    world.register(&restored(1)).unwrap();
+    let (mut world, topic_id) = restored_while_deleted();
     world.restarts(2, None);
     assert!(!world.image.broker(BrokerId(2)).unwrap().is_active());
     world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();

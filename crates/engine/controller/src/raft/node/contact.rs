@@ -36,7 +36,7 @@ impl RaftNode {
     /// [`Self::is_isolated`], this counts the time in which the process was paused.
     pub(crate) fn may_be_replaced(&self) -> bool {
         let silence = self.activity().quorum_acked.map(|at| openraft::Instant::elapsed(&at));
-        !self.is_only_voter() && silence > Some(self.fetch_timeout() * 3 / 2)
+        !self.is_only_voter() && silence > Some(self.contact_timeout())
     }
 
     /// Waits until this node has lost contact with the quorum.
@@ -48,8 +48,7 @@ impl RaftNode {
 
     /// Runs until the node stops.
     pub(in crate::raft) async fn monitor_contact(self) {
-        let fetch_timeout = self.fetch_timeout();
-        let (tick, timeout) = ((fetch_timeout / 10).min(TICK_MAX), fetch_timeout * 3 / 2);
+        let (tick, timeout) = ((self.fetch_timeout() / 10).min(TICK_MAX), self.contact_timeout());
         let expired = &self.network.contact.expired;
         let mut changes = self.raft.server_metrics();
         let (mut last, mut silence, mut has_resigned) = (self.activity(), Duration::ZERO, false);
@@ -82,6 +81,11 @@ impl RaftNode {
                 }
             }
         }
+    }
+
+    /// Returns the silence after which contact with the quorum counts as lost.
+    fn contact_timeout(&self) -> Duration {
+        self.fetch_timeout() * 3 / 2
     }
 
     fn fetch_timeout(&self) -> Duration {
