@@ -1,11 +1,7 @@
 //! The group coordinator: one shard for each partition of `__consumer_offsets` that this broker leads.
-//!
-//! It follows the metadata image. A shard is loaded in the background when the broker becomes leader, and
-//! dropped when it loses leadership. A partition that has no file yet is ready at once.
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI32, Ordering};
 
 use arc_swap::ArcSwap;
 use config::{Config, keys};
@@ -17,26 +13,21 @@ use coordinator::group::{
 use coordinator::runtime::{Runtime, Submitted};
 use metadata::{MetadataDelta, MetadataImage, TopicImage};
 use model::{ApiError, Compression, ErrorCode, Offset, ProducerEpoch, ProducerId, Uuid};
-use node::clock;
 use node::controller_channel::ControllerChannel;
-use node::shards::placement::partition_of;
-use node::shards::{self, ShardLoader};
+use node::shards::{self, Shards, StateTopic};
 use node::topics::{self, CONSUMER_OFFSETS};
+use node::{Node, clock};
 use parking_lot::Mutex;
 
 use crate::group_cluster as cluster;
 
 #[derive(Debug)]
 pub struct GroupCoordinator {
-    shard_loader: ShardLoader,
-    runtime: Arc<Runtime<GroupShard>>,
+    pub(crate) shards: Arc<Shards<GroupShard>>,
     config: Arc<Config>,
-    shard_config: GroupConfig,
     /// The cluster view last sent to the shards.
     cluster: Arc<ArcSwap<Cluster>>,
     topic: OffsetsTopicConfig,
-    /// Partition count of the topic, or the configured count before it exists.
-    partition_count: AtomicI32,
     commit_timeout_ms: u64,
     deleted_while_loading: DeletedTopics,
     rebalances: Arc<Rebalances>,
@@ -59,7 +50,8 @@ struct OffsetsTopicConfig {
 
 impl GroupCoordinator {
     #[must_use]
-    pub fn new(config: &Arc<Config>, shard_loader: ShardLoader) -> Self {
+    pub fn new(node: &Node) -> Self {
+        let config = &node.config;
         let topic = OffsetsTopicConfig {
             partitions: config.get_int(keys::OFFSETS_TOPIC_NUM_PARTITIONS),
             replication_factor: i16::try_from(config.get_int(keys::OFFSETS_TOPIC_REPLICATION_FACTOR))
@@ -69,24 +61,45 @@ impl GroupCoordinator {
         // Configuration validation guarantees a known codec.
         let codec = u8::try_from(config.get_int(keys::OFFSETS_TOPIC_COMPRESSION_CODEC)).ok();
         let codec = codec.and_then(Compression::from_id).unwrap_or_default();
+        let state_topic =
+            StateTopic { name: CONSUMER_OFFSETS, partitions: topic.partitions, compression: codec };
+        let cluster = Arc::<ArcSwap<Cluster>>::default();
+        let rebalances = Arc::<Rebalances>::default();
+        let deleted_while_loading = DeletedTopics::default();
+        let new_shard = {
+            let (config, cluster, rebalances) =
+                (shard_config(config), Arc::clone(&cluster), Arc::clone(&rebalances));
+            move |_| {
+                let shard = GroupShard::new(config.clone(), rand::random).with_clock_steps(clock::steps());
+                shard.within(Cluster::clone(&cluster.load())).counting(Arc::clone(&rebalances))
+            }
+        };
+        let after_load = {
+            let (cluster, deleted) = (Arc::clone(&cluster), Arc::clone(&deleted_while_loading));
+            move |runtime: &Runtime<GroupShard>, partition| {
+                // The cluster may have changed while the shard was loading.
+                let changed = GroupRequest::ClusterChanged(Cluster::clone(&cluster.load()));
+                drop(runtime.submit(partition, clock::read(), changed));
+                if let Some(topics) = deleted.lock().remove(&partition) {
+                    drop(runtime.submit(partition, clock::read(), GroupRequest::TopicsDeleted { topics }));
+                }
+            }
+        };
         Self {
-            shard_loader,
-            runtime: Arc::new(Runtime::new(CONSUMER_OFFSETS, codec)),
+            shards: Shards::new(node, state_topic, new_shard, after_load),
             config: Arc::clone(config),
-            shard_config: shard_config(config),
-            cluster: Arc::default(),
+            cluster,
             topic,
-            partition_count: AtomicI32::new(topic.partitions),
             commit_timeout_ms: commit_timeout_ms(config),
-            deleted_while_loading: DeletedTopics::default(),
-            rebalances: Arc::default(),
+            deleted_while_loading,
+            rebalances,
         }
     }
 
     /// Submits a request to the group's shard.
     #[must_use]
     pub fn submit(&self, group_id: &str, request: GroupRequest) -> Submitted<GroupResponse> {
-        self.runtime.submit(self.partition_for(group_id), clock::read(), request)
+        self.shards.submit(self.partition_for(group_id), request)
     }
 
     /// Ends a transaction in a partition of `__consumer_offsets`: its offset commits take effect or are
@@ -101,15 +114,13 @@ impl GroupCoordinator {
         is_commit: bool,
         append: impl FnOnce() -> Result<Offset, ErrorCode>,
     ) -> Result<Offset, ErrorCode> {
-        self.runtime.end_transaction((partition, clock::read()), producer, is_commit, append)
+        self.shards.runtime.end_transaction((partition, clock::read()), producer, is_commit, append)
     }
 
     /// Submits a request to every shard on this broker, including those that are still loading.
     #[must_use]
     pub fn submit_to_all(&self, request: &GroupRequest) -> Vec<Submitted<GroupResponse>> {
-        let now = clock::read();
-        let partitions = self.runtime.partitions().into_iter();
-        partitions.map(|partition| self.runtime.submit(partition, now, request.clone())).collect()
+        self.shards.submit_to_all(request)
     }
 
     /// Returns a snapshot of this broker's groups for metrics, skipping shards that are still loading. Each
@@ -118,8 +129,8 @@ impl GroupCoordinator {
     #[must_use]
     pub fn snapshot(&self, entries_max: usize) -> Vec<GroupSnapshot> {
         let (mut groups, mut entries) = (Vec::new(), 0);
-        for partition in self.runtime.partitions() {
-            let ask = |request| self.runtime.submit(partition, clock::read(), request);
+        for partition in self.shards.runtime.partitions() {
+            let ask = |request| self.shards.submit(partition, request);
             let Submitted::Done(Ok(GroupResponse::GroupIds(mut left))) = ask(GroupRequest::GroupIds) else {
                 continue;
             };
@@ -150,7 +161,7 @@ impl GroupCoordinator {
     /// Returns the group's partition of `__consumer_offsets`.
     #[must_use]
     pub fn partition_for(&self, group_id: &str) -> i32 {
-        partition_of(group_id, self.partition_count.load(Ordering::Relaxed))
+        self.shards.partition_for(group_id)
     }
 
     /// Returns `offsets.commit.timeout.ms`, the time for which a write waits for replication.
@@ -186,14 +197,12 @@ impl GroupCoordinator {
     /// Takes over the shards that this broker leads in `image`.
     pub fn elect(&self, image: &Arc<MetadataImage>) {
         self.cluster_changed(image);
-        if let Some(topic) = image.topic(CONSUMER_OFFSETS) {
-            self.follow(topic);
-        }
+        self.shards.elect(image);
     }
 
     /// Retries shard loads that failed, for example on a full disk. Call this periodically.
     pub fn retry_loads(&self, image: &Arc<MetadataImage>) {
-        if self.runtime.has_failed_loads() {
+        if self.shards.runtime.has_failed_loads() {
             self.elect(image);
         }
     }
@@ -203,52 +212,14 @@ impl GroupCoordinator {
         if cluster::concerns_groups(delta, &self.cluster.load().image) {
             self.cluster_changed(image);
         }
-        let (is_deleted, changed) = shards::change_of(delta, CONSUMER_OFFSETS);
-        if is_deleted {
-            self.runtime.unload_all();
-            self.partition_count.store(self.topic.partitions, Ordering::Relaxed);
-        }
-        if let Some(topic) = changed {
-            self.follow(topic);
-        }
+        self.shards.apply(delta);
         self.forget_topics(&delta.topics_gone);
-    }
-
-    /// Runs the shards' timers. Never returns.
-    pub async fn run_timers(self: Arc<Self>) {
-        self.runtime.run_timers(clock::read).await;
-    }
-
-    /// Unloads all shards at shutdown. Waiting requests are redirected to the next coordinator.
-    pub fn stop(&self) {
-        self.runtime.unload_all();
-    }
-
-    fn follow(&self, topic: &TopicImage) {
-        let count = topic.partition_count();
-        self.partition_count.store(count, Ordering::Relaxed);
-        let within = Cluster::clone(&self.cluster.load());
-        let shard = |_| {
-            let shard =
-                GroupShard::new(self.shard_config.clone(), rand::random).with_clock_steps(clock::steps());
-            shard.within(within.clone()).counting(Arc::clone(&self.rebalances))
-        };
-        let (runtime, deleted) = (Arc::clone(&self.runtime), Arc::clone(&self.deleted_while_loading));
-        let cluster = Arc::clone(&self.cluster);
-        self.shard_loader.follow(topic, &self.runtime, shard, move |partition| {
-            // The cluster may have changed while the shard was loading.
-            let changed = GroupRequest::ClusterChanged(Cluster::clone(&cluster.load()));
-            drop(runtime.submit(partition, clock::read(), changed));
-            if let Some(topics) = deleted.lock().remove(&partition) {
-                drop(runtime.submit(partition, clock::read(), GroupRequest::TopicsDeleted { topics }));
-            }
-        });
     }
 
     fn cluster_changed(&self, image: &Arc<MetadataImage>) {
         let cluster = cluster::cluster(&self.config, image);
         self.cluster.store(Arc::new(cluster.clone()));
-        self.submit_to_all(&GroupRequest::ClusterChanged(cluster)).into_iter().for_each(drop);
+        self.shards.submit_to_all(&GroupRequest::ClusterChanged(cluster));
     }
 
     /// Deletes the committed offsets of topics that can no longer be undeleted. Does not wait for the result.
@@ -259,9 +230,9 @@ impl GroupCoordinator {
             return;
         }
         let mut deleted = self.deleted_while_loading.lock();
-        for partition in self.runtime.partitions() {
+        for partition in self.shards.runtime.partitions() {
             let request = GroupRequest::TopicsDeleted { topics: topics.clone() };
-            let submitted = self.runtime.submit(partition, clock::read(), request);
+            let submitted = self.shards.submit(partition, request);
             if matches!(submitted, Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress))) {
                 deleted.entry(partition).or_default().extend(topics.iter().cloned());
             }

@@ -22,7 +22,7 @@ use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
-use node::shards::{self, ShardLoader};
+use node::shards::{self, Shards};
 use supervisor::spawn_restarting;
 
 use collector::GroupCollector;
@@ -45,7 +45,7 @@ pub struct Groups {
 impl Groups {
     #[must_use]
     pub fn new(node: &Arc<Node>) -> Arc<Self> {
-        let coordinator = Arc::new(GroupCoordinator::new(&node.config, ShardLoader::of(node)));
+        let coordinator = Arc::new(GroupCoordinator::new(node));
         Arc::new(Self {
             node: Arc::clone(node),
             coordinator,
@@ -75,7 +75,7 @@ impl Service for Groups {
     }
 
     fn run(self: Arc<Self>, _: &Tasks) {
-        spawn_restarting("group-timers", Arc::clone(&self.coordinator), GroupCoordinator::run_timers);
+        spawn_restarting("group-timers", Arc::clone(&self.coordinator.shards), Shards::run_timers);
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
@@ -90,7 +90,7 @@ impl Service for Groups {
     }
 
     fn stop(&self) {
-        self.coordinator.stop();
+        self.coordinator.shards.stop();
     }
 
     fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {

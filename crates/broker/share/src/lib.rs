@@ -28,7 +28,7 @@ use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
-use node::shards::{self, ShardLoader};
+use node::shards::{self, Shards};
 use supervisor::spawn_restarting;
 
 use collector::ShareCollector;
@@ -55,7 +55,7 @@ impl Share {
     #[must_use]
     pub fn new(node: &Arc<Node>, groups: &Groups) -> Arc<Self> {
         let Node { config, live, replicas, controller_channel: channel, .. } = &**node;
-        let coordinator = Arc::new(ShareCoordinator::new(config, ShardLoader::of(node), Arc::clone(live)));
+        let coordinator = Arc::new(ShareCoordinator::new(node));
         let states =
             ShareStates::new(config, Arc::clone(&coordinator), Arc::clone(live), Arc::clone(channel));
         let dead_letters = DeadLetters::new(Arc::clone(live), Arc::clone(replicas), Arc::clone(channel));
@@ -79,7 +79,7 @@ impl Service for Share {
     }
 
     fn load(&self, image: &Arc<MetadataImage>) {
-        self.coordinator.elect(image);
+        self.coordinator.shards.elect(image);
     }
 
     fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
@@ -88,7 +88,7 @@ impl Service for Share {
     }
 
     fn run(self: Arc<Self>, _: &Tasks) {
-        spawn_restarting("share-state-timers", Arc::clone(&self.coordinator), ShareCoordinator::run_timers);
+        spawn_restarting("share-state-timers", Arc::clone(&self.coordinator.shards), Shards::run_timers);
         spawn_restarting("share-state-pruning", Arc::clone(&self.coordinator), ShareCoordinator::run_pruning);
         spawn_restarting("share-partition-timers", Arc::clone(&self.partitions), SharePartitions::run_timers);
     }
@@ -96,7 +96,7 @@ impl Service for Share {
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             if tick.every(shards::RETRY_TICKS) {
-                self.coordinator.retry_loads(&self.node.image());
+                self.coordinator.shards.retry_loads(&self.node.image());
             }
         })
     }
@@ -107,7 +107,7 @@ impl Service for Share {
 
     /// The coordinator stops last, so that acknowledgements are written until the members have disconnected.
     fn close(&self) {
-        self.coordinator.stop();
+        self.coordinator.shards.stop();
     }
 
     fn findings(&self) -> Vec<Finding> {

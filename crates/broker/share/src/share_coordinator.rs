@@ -1,39 +1,32 @@
 //! The share coordinator: one shard for each partition of `__share_group_state` that this broker leads.
 //!
-//! It follows the metadata image like the other coordinators. Callers go through `share_states.rs`, which
-//! finds the broker that coordinates a share partition.
+//! Callers go through `share_states.rs`, which finds the broker that coordinates a share partition.
 
 mod pruning;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
 use config::{Config, keys};
 use controller::NewTopic;
-use coordinator::runtime::{Runtime, Submitted};
+use coordinator::runtime::Submitted;
 use coordinator::share::{
     ShareConfig, ShareHost, SharePartitionKey, ShareRequest, ShareResponse, ShareShard,
 };
 use metadata::{MetadataDelta, MetadataImage, TopicImage};
 use model::{ApiError, BrokerId, Compression, Uuid};
-use node::clock;
+use node::Node;
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
-use node::shards::placement::partition_of;
-use node::shards::{self, ShardLoader};
+use node::shards::{self, Shards, StateTopic};
 use node::topics::{self, SHARE_GROUP_STATE};
 use tokio::sync::Semaphore;
 
 #[derive(Debug)]
 pub struct ShareCoordinator {
-    shard_loader: ShardLoader,
-    runtime: Arc<Runtime<ShareShard>>,
-    shard_config: ShareConfig,
+    pub(crate) shards: Arc<Shards<ShareShard>>,
     live: Arc<LiveConfigs>,
     topic: StateTopicConfig,
-    /// Partition count of the topic, or the configured count before it exists.
-    partition_count: AtomicI32,
     write_timeout_ms: u64,
     prune_interval: Duration,
     /// Held while the topic is created, because a new group initializes many partitions at once.
@@ -57,13 +50,14 @@ impl ShareHost for Topics {
     fn partitions(&self, topic_id: &Uuid) -> Option<i32> {
         let image = self.0.image();
         let deleted = || image.deleted_topic(*topic_id).map(|deleted| &deleted.topic);
-        image.topic_by_id(*topic_id).or_else(deleted).map(|topic| count(topic))
+        image.topic_by_id(*topic_id).or_else(deleted).map(|topic| topic.partition_count())
     }
 }
 
 impl ShareCoordinator {
     #[must_use]
-    pub fn new(config: &Config, shard_loader: ShardLoader, live: Arc<LiveConfigs>) -> Self {
+    pub fn new(node: &Node) -> Self {
+        let config = &node.config;
         let replication_factor = config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR);
         let topic = StateTopicConfig {
             partitions: config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS),
@@ -75,13 +69,14 @@ impl ShareCoordinator {
         let codec = u8::try_from(config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC)).ok();
         let codec = codec.and_then(Compression::from_id).unwrap_or_default();
         let ms = |key| u64::try_from(config.get_int(key)).unwrap_or(0);
+        let state_topic =
+            StateTopic { name: SHARE_GROUP_STATE, partitions: topic.partitions, compression: codec };
+        let (shard_config, live) = (shard_config(config), Arc::clone(&node.live));
+        let new_shard = move |_| ShareShard::new(shard_config.clone(), Box::new(Topics(Arc::clone(&live))));
         Self {
-            shard_loader,
-            runtime: Arc::new(Runtime::new(SHARE_GROUP_STATE, codec)),
-            shard_config: shard_config(config),
-            live,
+            shards: Shards::new(node, state_topic, new_shard, |_, _| ()),
+            live: Arc::clone(&node.live),
             topic,
-            partition_count: AtomicI32::new(topic.partitions),
             write_timeout_ms: ms(keys::SHARE_COORDINATOR_WRITE_TIMEOUT_MS),
             prune_interval: Duration::from_millis(ms(keys::SHARE_COORDINATOR_STATE_TOPIC_PRUNE_INTERVAL_MS)),
             creating: Semaphore::new(1),
@@ -91,13 +86,13 @@ impl ShareCoordinator {
     /// Submits a request about the share partition `key` to its shard.
     #[must_use]
     pub fn submit(&self, key: &SharePartitionKey, request: ShareRequest) -> Submitted<ShareResponse> {
-        self.runtime.submit(self.partition_for(key), clock::read(), request)
+        self.shards.submit(self.partition_for(key), request)
     }
 
     /// Returns the share partition's partition of `__share_group_state`.
     #[must_use]
     pub fn partition_for(&self, key: &SharePartitionKey) -> i32 {
-        partition_of(&key.to_string(), self.partition_count.load(Ordering::Relaxed))
+        self.shards.partition_for(&key.to_string())
     }
 
     /// Returns the broker that coordinates a share partition, or `None` if there currently is none.
@@ -146,47 +141,10 @@ impl ShareCoordinator {
         }
     }
 
-    /// Takes over the shards that this broker leads in `image`.
-    pub fn elect(&self, image: &MetadataImage) {
-        if let Some(topic) = image.topic(SHARE_GROUP_STATE) {
-            self.follow(topic);
-        }
-    }
-
-    /// Retries shard loads that failed, for example on a full disk. Call this periodically.
-    pub fn retry_loads(&self, image: &MetadataImage) {
-        if self.runtime.has_failed_loads() {
-            self.elect(image);
-        }
-    }
-
     /// Applies a metadata change. The replica manager has already applied it.
     pub fn apply(&self, delta: &MetadataDelta) {
-        let (is_deleted, changed) = shards::change_of(delta, SHARE_GROUP_STATE);
-        if is_deleted {
-            self.runtime.unload_all();
-            self.partition_count.store(self.topic.partitions, Ordering::Relaxed);
-        }
-        if let Some(topic) = changed {
-            self.follow(topic);
-        }
+        self.shards.apply(delta);
         self.forget_topics(&delta.topics_gone);
-    }
-
-    /// Runs the shards' timers. Never returns.
-    pub async fn run_timers(self: Arc<Self>) {
-        self.runtime.run_timers(clock::read).await;
-    }
-
-    /// Unloads all shards at shutdown. Waiting requests are redirected to the next coordinator.
-    pub fn stop(&self) {
-        self.runtime.unload_all();
-    }
-
-    fn follow(&self, topic: &TopicImage) {
-        self.partition_count.store(count(topic), Ordering::Relaxed);
-        let shard = |_| ShareShard::new(self.shard_config.clone(), Box::new(Topics(Arc::clone(&self.live))));
-        self.shard_loader.follow(topic, &self.runtime, shard, |_| ());
     }
 
     /// Deletes the share state of topics that can no longer be undeleted. Does not wait for the result. A
@@ -196,15 +154,11 @@ impl ShareCoordinator {
         if topic_ids.is_empty() {
             return;
         }
-        for partition in self.runtime.partitions() {
+        for partition in self.shards.runtime.partitions() {
             let request = ShareRequest::TopicsDeleted(topic_ids.clone());
-            drop(self.runtime.submit(partition, clock::read(), request));
+            drop(self.shards.submit(partition, request));
         }
     }
-}
-
-fn count(topic: &TopicImage) -> i32 {
-    topic.partition_count()
 }
 
 fn shard_config(config: &Config) -> ShareConfig {

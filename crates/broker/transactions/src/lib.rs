@@ -20,7 +20,7 @@ use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
-use node::shards::{self, ShardLoader};
+use node::shards::{self, Shards};
 use supervisor::spawn_restarting;
 use tokio::sync::Semaphore;
 
@@ -49,7 +49,7 @@ impl Transactions {
         Arc::new(Self {
             node: Arc::clone(node),
             groups: Arc::clone(&groups.coordinator),
-            coordinator: Arc::new(TransactionCoordinator::new(&node.config, ShardLoader::of(node), host)),
+            coordinator: Arc::new(TransactionCoordinator::new(node, host)),
             producer_ids,
             refilling: Semaphore::new(1),
         })
@@ -62,26 +62,22 @@ impl Service for Transactions {
     }
 
     fn load(&self, image: &Arc<MetadataImage>) {
-        self.coordinator.elect(image);
+        self.coordinator.shards.elect(image);
     }
 
     fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
-        self.coordinator.apply(delta);
+        self.coordinator.shards.apply(delta);
     }
 
     fn run(self: Arc<Self>, _: &Tasks) {
-        spawn_restarting(
-            "transaction-timers",
-            Arc::clone(&self.coordinator),
-            TransactionCoordinator::run_timers,
-        );
+        spawn_restarting("transaction-timers", Arc::clone(&self.coordinator.shards), Shards::run_timers);
         spawn_restarting("transaction-markers", self, |this| Arc::clone(&this.coordinator).run_markers(this));
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             if tick.every(shards::RETRY_TICKS) {
-                self.coordinator.retry_loads(&self.node.image());
+                self.coordinator.shards.retry_loads(&self.node.image());
             }
             if self.producer_ids.take_wanted() && self.refill_producer_ids().await.is_err() {
                 // The next caller that needs an id triggers another attempt.
@@ -91,7 +87,7 @@ impl Service for Transactions {
     }
 
     fn stop(&self) {
-        self.coordinator.stop();
+        self.coordinator.shards.stop();
     }
 
     fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {

@@ -1,7 +1,6 @@
 //! The transaction coordinator: one shard for each partition of `__transaction_state` that this broker leads.
 //!
-//! It follows the metadata image like the group coordinator. For each loaded shard, one task collects decided
-//! transactions and writes their markers (`markers.rs`).
+//! For each loaded shard, one task collects decided transactions and writes their markers (`markers.rs`).
 
 mod markers;
 mod remote;
@@ -9,22 +8,20 @@ mod routing;
 mod verify;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI32, Ordering};
 
 use config::{Config, keys};
 use controller::NewTopic;
-use coordinator::runtime::{LoadTimes, Runtime, Submitted};
+use coordinator::runtime::{LoadTimes, Submitted};
 use coordinator::txn::{
     TransactionVersion, TxnConfig, TxnHost, TxnRequest, TxnResponse, TxnShard, TxnSummary,
 };
-use metadata::{MetadataDelta, MetadataImage, TRANSACTION_VERSION, TopicImage};
-use model::{ApiError, Compression, ProducerId, Uuid};
-use node::clock;
+use metadata::{MetadataImage, TRANSACTION_VERSION};
+use model::{ApiError, Compression, LeaderEpoch, ProducerId, Uuid};
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
-use node::shards::placement::partition_of;
-use node::shards::{self, ShardLoader};
+use node::shards::{self, Shards, StateTopic};
 use node::topics::{self, TRANSACTION_STATE};
+use node::{Node, clock};
 
 use crate::producer_ids::ProducerIds;
 use markers::LoadedPartitions;
@@ -32,13 +29,8 @@ use remote::Remote;
 
 #[derive(Debug)]
 pub struct TransactionCoordinator {
-    shard_loader: ShardLoader,
-    runtime: Arc<Runtime<TxnShard>>,
-    shard_config: TxnConfig,
-    host: ShardHost,
+    pub(crate) shards: Arc<Shards<TxnShard>>,
     topic: StateTopicConfig,
-    /// Partition count of the topic, or the configured count before it exists.
-    partition_count: AtomicI32,
     commit_timeout_ms: u64,
     loaded: Arc<LoadedPartitions>,
     remote: Remote,
@@ -76,7 +68,8 @@ impl TxnHost for ShardHost {
 
 impl TransactionCoordinator {
     #[must_use]
-    pub fn new(config: &Config, shard_loader: ShardLoader, host: ShardHost) -> Self {
+    pub fn new(node: &Node, host: ShardHost) -> Self {
+        let config = &node.config;
         let replication_factor = config.get_int(keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR);
         let topic = StateTopicConfig {
             partitions: config.get_int(keys::TRANSACTION_STATE_LOG_NUM_PARTITIONS),
@@ -85,15 +78,23 @@ impl TransactionCoordinator {
             segment_bytes: config.get_int(keys::TRANSACTION_STATE_LOG_SEGMENT_BYTES),
         };
         let remote = Remote::new(&host.live);
+        let state_topic = StateTopic {
+            name: TRANSACTION_STATE,
+            partitions: topic.partitions,
+            compression: Compression::None,
+        };
+        let shard_config = shard_config(config);
+        let new_shard = move |leader_epoch: LeaderEpoch| {
+            TxnShard::new(shard_config.clone(), leader_epoch.0, Box::new(host.clone()))
+                .with_clock_steps(clock::steps())
+        };
+        let loaded = Arc::<LoadedPartitions>::default();
+        let to_notify = Arc::clone(&loaded);
         Self {
-            shard_loader,
-            runtime: Arc::new(Runtime::new(TRANSACTION_STATE, Compression::None)),
-            shard_config: shard_config(config),
-            host,
+            shards: Shards::new(node, state_topic, new_shard, move |_, partition| to_notify.add(partition)),
             topic,
-            partition_count: AtomicI32::new(topic.partitions),
             commit_timeout_ms: u64::try_from(config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0),
-            loaded: Arc::default(),
+            loaded,
             remote,
         }
     }
@@ -101,20 +102,18 @@ impl TransactionCoordinator {
     /// Submits a request to the transactional id's shard.
     #[must_use]
     pub fn submit(&self, transactional_id: &str, request: TxnRequest) -> Submitted<TxnResponse> {
-        self.runtime.submit(self.partition_for(transactional_id), clock::read(), request)
+        self.shards.submit(self.partition_for(transactional_id), request)
     }
 
     /// Submits a request to every shard on this broker, including those that are still loading.
     #[must_use]
     pub fn submit_to_all(&self, request: &TxnRequest) -> Vec<Submitted<TxnResponse>> {
-        let now = clock::read();
-        let partitions = self.runtime.partitions().into_iter();
-        partitions.map(|partition| self.runtime.submit(partition, now, request.clone())).collect()
+        self.shards.submit_to_all(request)
     }
 
     #[must_use]
     pub fn load_times(&self) -> &LoadTimes {
-        &self.runtime.load_times
+        &self.shards.runtime.load_times
     }
 
     /// Returns a summary of this broker's transactions for metrics, skipping shards that are still loading.
@@ -133,7 +132,7 @@ impl TransactionCoordinator {
     /// Returns the transactional id's partition of `__transaction_state`.
     #[must_use]
     pub fn partition_for(&self, transactional_id: &str) -> i32 {
-        partition_of(transactional_id, self.partition_count.load(Ordering::Relaxed))
+        self.shards.partition_for(transactional_id)
     }
 
     /// Returns the time for which a write waits for replication.
@@ -168,57 +167,6 @@ impl TransactionCoordinator {
             ..NewTopic::with_defaults(TRANSACTION_STATE.into())
         };
         shards::create(controller, topic).await
-    }
-
-    /// Takes over the shards that this broker leads in `image`.
-    pub fn elect(&self, image: &MetadataImage) {
-        if let Some(topic) = image.topic(TRANSACTION_STATE) {
-            self.follow(topic);
-        }
-    }
-
-    /// Retries shard loads that failed, for example on a full disk. Call this periodically.
-    pub fn retry_loads(&self, image: &MetadataImage) {
-        if self.runtime.has_failed_loads() {
-            self.elect(image);
-        }
-    }
-
-    /// Applies a metadata change. The replica manager has already applied it.
-    pub fn apply(&self, delta: &MetadataDelta) {
-        let (is_deleted, changed) = shards::change_of(delta, TRANSACTION_STATE);
-        if is_deleted {
-            self.runtime.unload_all();
-            self.partition_count.store(self.topic.partitions, Ordering::Relaxed);
-        }
-        if let Some(topic) = changed {
-            self.follow(topic);
-        }
-    }
-
-    /// Runs the shards' timers. Never returns.
-    pub async fn run_timers(self: Arc<Self>) {
-        self.runtime.run_timers(clock::read).await;
-    }
-
-    /// Unloads all shards at shutdown. Waiting requests are redirected to the next coordinator.
-    pub fn stop(&self) {
-        self.runtime.unload_all();
-    }
-
-    fn follow(&self, topic: &TopicImage) {
-        let count = topic.partition_count();
-        self.partition_count.store(count, Ordering::Relaxed);
-        let loaded = Arc::clone(&self.loaded);
-        self.shard_loader.follow(
-            topic,
-            &self.runtime,
-            |leader_epoch| {
-                TxnShard::new(self.shard_config.clone(), leader_epoch.0, Box::new(self.host.clone()))
-                    .with_clock_steps(clock::steps())
-            },
-            move |partition| loaded.add(partition),
-        );
     }
 }
 

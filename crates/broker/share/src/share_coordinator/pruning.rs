@@ -19,8 +19,8 @@ impl ShareCoordinator {
         let mut pruned: HashMap<i32, Offset> = HashMap::new();
         loop {
             sleep(self.prune_interval).await;
-            for partition in self.runtime.partitions() {
-                let requested = self.runtime.submit(partition, clock::read(), ShareRequest::RedundantOffset);
+            for partition in self.shards.runtime.partitions() {
+                let requested = self.shards.submit(partition, ShareRequest::RedundantOffset);
                 let Ok(ShareResponse::RedundantOffset(Some(offset))) =
                     requested.outcome(self.write_timeout_ms).await
                 else {
@@ -40,7 +40,7 @@ impl ShareCoordinator {
     }
 
     async fn prune(&self, partition: i32, before: Offset) -> Result<(), ErrorCode> {
-        let topic = self.shard_loader.replicas.topic(SHARE_GROUP_STATE);
+        let topic = self.shards.replicas.topic(SHARE_GROUP_STATE);
         let local = topic.and_then(|topic| topic.partition(partition));
         let local = local.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let deleted = file_work::run(move || local.delete_records(Some(before), clock::now())).await;

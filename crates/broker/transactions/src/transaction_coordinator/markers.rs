@@ -14,7 +14,6 @@ use coordinator::txn::{Markers, TxnRequest, TxnResponse};
 use futures_util::future::{join, join_all};
 use metadata::MetadataImage;
 use model::{BrokerId, EndTxnMarker, ErrorCode, TopicPartition, TransactionMarker, Uuid};
-use node::clock;
 use parking_lot::Mutex;
 use supervisor::spawn_restarting;
 use tokio::sync::Notify;
@@ -68,8 +67,7 @@ impl TransactionCoordinator {
     /// Collects one shard's decided transactions until leadership is lost.
     async fn run_partition(writer: MarkerWriter) {
         loop {
-            let requested =
-                writer.coordinator.runtime.submit(writer.partition, clock::read(), TxnRequest::NextMarkers);
+            let requested = writer.coordinator.shards.submit(writer.partition, TxnRequest::NextMarkers);
             // Only the shard itself can say that it is gone; a new load is heard of by itself. An error that comes later may be one
             // of a write, and the shard goes on.
             let is_gone = |error: &ErrorCode| {
@@ -163,7 +161,7 @@ impl MarkerWriter {
         let deferred = deferrals.into_list();
         loop {
             let written = TxnRequest::MarkersDeferred(markers.id.clone(), deferred.clone());
-            let submitted = self.coordinator.runtime.submit(self.partition, clock::read(), written);
+            let submitted = self.coordinator.shards.submit(self.partition, written);
             match submitted {
                 // No need to wait for the commit: if the record is lost, the markers are written again.
                 Submitted::Done(Ok(_)) | Submitted::Later(_) => return,

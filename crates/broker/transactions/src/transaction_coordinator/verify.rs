@@ -28,7 +28,7 @@ impl TransactionCoordinator {
             return vec![ErrorCode::CoordinatorNotAvailable; count];
         };
         let transactional_id = transactional_id.clone();
-        if coordinator != self.shard_loader.node_id {
+        if coordinator != self.shards.node_id {
             let verify_request = VerifyRequest { transactional_id, producer, partitions };
             return self.remote.ask(image, coordinator, adds, verify_request).await;
         }
