@@ -3,6 +3,7 @@
 use std::future::Future;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll, Waker};
 
 use network::api_id::ApiId;
 use network::compute::{Job, JobOptions, Lane, Tenant};
@@ -139,6 +140,15 @@ pub struct Scheduler {
 }
 
 impl Scheduler {
+    /// Runs the first stage on this thread for as long as it does not yield, and the rest in the compute pool.
+    pub fn run_or_defer(&self, lane: Lane, mut stage: ReplyFuture) -> Reply {
+        // No wake-up is lost: the pool polls the stage again with a waker of its own.
+        match stage.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Ready(reply) => reply,
+            Poll::Pending => self.defer(lane, stage),
+        }
+    }
+
     /// Continues the first stage in the compute pool.
     pub fn defer(&self, lane: Lane, stage: ReplyFuture) -> Reply {
         let job = self.resources.offload(self.job_options(lane), self.timed(stage));

@@ -17,7 +17,9 @@ use replication::{Partition, PartitionError};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use storage::log::{AppendError, CopiedBatches};
 
-use super::{Appended, failed, not_appended};
+use super::ACKS_ALL;
+use super::append::Appended;
+use super::errors::{failed, not_appended};
 
 /// An int64: the source log's start offset in the request, and this log's end offset in the response. A
 /// broker without this extension omits it from the response.
@@ -28,14 +30,14 @@ pub(super) fn are_in(request: &ProduceRequest) -> bool {
     partitions(request).any(|data| data.unknown_tags.get(COPIES_TAG).is_some())
 }
 
-/// Returns the error if a request with copies is rejected as a whole.
-pub(super) fn refuse_all(context: &RequestContext, request: &ProduceRequest) -> Option<ErrorCode> {
+/// Checks that the client may import, and that the request contains nothing but copies.
+pub(super) fn check_import(context: &RequestContext, request: &ProduceRequest) -> Result<(), ErrorCode> {
     if !context.may_also(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME) {
-        return Some(ErrorCode::ClusterAuthorizationFailed);
+        return Err(ErrorCode::ClusterAuthorizationFailed);
     }
     let are_all_copies = partitions(request).all(|data| log_start_offset(data).is_some());
-    let is_sound = are_all_copies && request.acks == -1 && request.transactional_id.is_none();
-    (!is_sound).then_some(ErrorCode::InvalidRequest)
+    let is_sound = are_all_copies && request.acks == ACKS_ALL && request.transactional_id.is_none();
+    if is_sound { Ok(()) } else { Err(ErrorCode::InvalidRequest) }
 }
 
 fn partitions(request: &ProduceRequest) -> impl Iterator<Item = &PartitionProduceData> {
@@ -79,8 +81,7 @@ pub(super) fn append(
         log_start_offset: info.log_start_offset.0,
         ..PartitionProduceResponse::default()
     };
-    let wait = (!partition.is_committed(end)).then(|| (Arc::clone(partition), (info.leader_epoch, end)));
-    Ok((with_end(response, end), wait))
+    Ok(Appended { response: with_end(response, end), leader_epoch: info.leader_epoch, end })
 }
 
 fn with_end(mut response: PartitionProduceResponse, log_end_offset: Offset) -> PartitionProduceResponse {

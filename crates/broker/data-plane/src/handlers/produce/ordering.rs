@@ -9,16 +9,17 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use model::{BatchHeader, ErrorCode, LeaderEpoch, Offset, Uuid};
 use node::clock;
 use protocol::Records;
-use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse};
+use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse, TopicProduceData};
 use replication::Partition;
 
-use super::{Appender, failed, not_appended};
+use super::append::Appender;
+use super::errors::{failed, not_appended};
 
 /// Every client retries this error, and knows that nothing was written.
 const RETRY_IN_ORDER: (ErrorCode, &str) =
     (ErrorCode::NotEnoughReplicas, "An earlier batch of the producer has to be retried first.");
 
-/// Returns a hash of a topic's name and id, of which a request has only one.
+/// Returns a hash of a topic's name and id, of which a request has only one. It is needed only after an error.
 pub(super) fn topic_key(name: &str, id: Uuid) -> u64 {
     let mut hasher = DefaultHasher::new();
     (name, id).hash(&mut hasher);
@@ -34,7 +35,7 @@ pub(super) fn refusal(
     if !batch.has_producer_id() || batch.base_sequence <= 0 {
         return None;
     }
-    let (service, index) = (appender.service, partition.id().partition);
+    let (service, index) = (&appender.context.service, partition.id().partition);
     let follows_postponed = follows_postponed(appender, index, batch);
     // The counter spares all other batches the partition's lock.
     if !follows_postponed && partition.counters.messages_in.get() > 0 {
@@ -78,18 +79,25 @@ pub(super) fn explain_gap(
 }
 
 fn follows_postponed(appender: &Appender<'_>, index: i32, batch: &BatchHeader) -> bool {
-    let postponed = &appender.service.postponed;
-    postponed.has_any() && postponed.has_earlier((appender.topic_key, index), batch)
+    let postponed = &appender.context.service.postponed;
+    let topic = appender.requested;
+    postponed.has_any() && postponed.has_earlier((topic_key(&topic.name, topic.topic_id), index), batch)
 }
 
 /// Records the response to a batch, so that [`refusal`] can hold back later ones.
-pub(super) fn record(service: &crate::Records, topic_key: u64, data: &PartitionProduceData, error_code: i16) {
+pub(super) fn record(
+    service: &crate::Records,
+    topic: &TopicProduceData,
+    data: &PartitionProduceData,
+    error_code: i16,
+) {
     if error_code == 0 && !service.postponed.has_any() {
         return;
     }
     if let Some(batch) = sequenced(data) {
         let error = ErrorCode::from_code(error_code);
-        service.postponed.record((topic_key, data.index), &batch, error, clock::monotonic());
+        let key = (topic_key(&topic.name, topic.topic_id), data.index);
+        service.postponed.record(key, &batch, error, clock::monotonic());
     }
 }
 

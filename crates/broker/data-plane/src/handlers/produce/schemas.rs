@@ -12,21 +12,24 @@ use storage::log::SchemaValidation;
 use storage::producer_state::Verdict;
 use storage::validate::ValidBatch;
 
-use super::{Appender, Progress, failed, not_appended, validation};
+use super::append::{Appender, Progress};
+use super::errors::{failed, not_appended, not_valid};
+use super::validation;
 
 const UNAVAILABLE: &str = "The topic validates schemas, and the schema registry is loading or its topic _schemas has no leader. Retry.";
 
 pub(super) async fn validate(
     appender: &Appender<'_>,
     settings: SchemaValidation,
-    (partition, index): (&Partition, i32),
+    partition: &Partition,
     records: &Bytes,
     progress: &mut Progress,
 ) -> Result<ValidBatch, PartitionProduceResponse> {
-    let Appender { context, service, topic, rules, .. } = appender;
-    let mut screen = Arc::clone(&service.validator).screen(topic, settings);
+    let Appender { context, topic, rules, .. } = appender;
+    let index = partition.id().partition;
+    let mut screen = Arc::clone(&context.service.validator).screen(topic, settings);
     let validated = validation::validate(context, records, rules, &mut progress.allowance, &mut screen).await;
-    let batch = validated.map_err(|invalid| appender.refused(partition, index, &invalid, clock::now()))?;
+    let batch = validated.map_err(|invalid| not_valid(context, partition, &invalid))?;
     let is_duplicate = || {
         is_duplicate(partition, &batch.header)
             .map_err(|error| not_appended(partition, index, &error, clock::now()))
@@ -45,7 +48,7 @@ pub(super) async fn validate(
     }
     match rejection {
         Some(Rejection::Unavailable) => Err(retry_later(index)),
-        Some(Rejection::Invalid(invalid)) => Err(appender.refused(partition, index, &invalid, clock::now())),
+        Some(Rejection::Invalid(invalid)) => Err(not_valid(context, partition, &invalid)),
         None => Ok(batch),
     }
 }

@@ -47,18 +47,18 @@ pub(super) fn transactional_batch(records: &Records) -> Option<BatchHeader> {
     }
 }
 
-/// Returns the error if no batch of the request may be appended.
-pub(super) fn refuse_all(context: &RequestContext, request: &ProduceRequest) -> Option<ErrorCode> {
+/// Checks that the client may use the transactional id, and that all transactional batches come from one producer.
+pub(super) fn check_transaction(context: &RequestContext, request: &ProduceRequest) -> Result<(), ErrorCode> {
     let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
     let mut batches = partitions.filter_map(|partition| transactional_batch(&partition.records));
-    let first = batches.next()?;
+    let Some(first) = batches.next() else { return Ok(()) };
     // The batches, not the request's fields, determine whether the request is transactional.
     let is_allowed = |id: &Str| context.may(ResourceType::TransactionalId, id);
     if !request.transactional_id.as_ref().is_some_and(is_allowed) {
-        return Some(ErrorCode::TransactionalIdAuthorizationFailed);
+        return Err(ErrorCode::TransactionalIdAuthorizationFailed);
     }
     let is_other = |batch: BatchHeader| producer(&batch) != producer(&first);
-    batches.any(is_other).then_some(ErrorCode::InvalidProducerIdMapping)
+    if batches.any(is_other) { Err(ErrorCode::InvalidProducerIdMapping) } else { Ok(()) }
 }
 
 fn producer(batch: &BatchHeader) -> (ProducerId, ProducerEpoch) {

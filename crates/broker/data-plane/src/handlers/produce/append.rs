@@ -1,0 +1,211 @@
+//! Stage 1 of a produce request: validates each partition's batch and appends it.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use model::{ErrorCode, LeaderEpoch, Offset};
+use node::clock;
+use node::schema_validation::CatchUp;
+use protocol::messages::produce::{
+    PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
+    TopicProduceResponse,
+};
+use protocol::{Records, UnknownTags};
+use replication::{Partition, Topic};
+use storage::log::SchemaValidation;
+use storage::validate::{Allowance, ValidBatch, ValidationRules};
+
+use super::commit::{Pending, Uncommitted};
+use super::errors::{failed, not_appended, not_valid, not_verified};
+use super::verification::Refused;
+use super::{ACKS_ALL, Refusals, copies, find_topic, ordering, schemas, validation};
+use crate::Context;
+
+/// The first version in which zstd may be used (KIP-110).
+const ZSTD_SINCE: i16 = 7;
+
+/// The state that a request carries from one batch to the next.
+pub(super) struct Progress {
+    pub(super) allowance: Allowance,
+    pub(super) catch_up: CatchUp,
+}
+
+/// A batch that is in the log.
+pub(super) struct Appended {
+    pub(super) response: PartitionProduceResponse,
+    pub(super) leader_epoch: LeaderEpoch,
+    /// The offset after its last record.
+    pub(super) end: Offset,
+}
+
+/// The result of stage 1 for one partition.
+struct Outcome {
+    response: PartitionProduceResponse,
+    /// The records that must be committed before `response` is final.
+    uncommitted: Option<Uncommitted>,
+}
+
+impl Outcome {
+    fn done(response: PartitionProduceResponse) -> Self {
+        Self { response, uncommitted: None }
+    }
+
+    /// Counts and reports a batch that reached no partition.
+    fn without_partition(context: &Context, index: i32, error: ErrorCode) -> Self {
+        context.node.metrics.unknown_partitions.produce.add(1);
+        Self::done(failed(index, error))
+    }
+}
+
+/// Appends all acceptable batches. The response is final except for the pending partitions.
+pub(super) async fn append_all(
+    context: &Context,
+    request: ProduceRequest,
+    refusals: &Refusals,
+) -> (ProduceResponse, Vec<Pending>) {
+    let is_awaited = request.acks == ACKS_ALL;
+    let mut progress = Progress { allowance: validation::TURN, catch_up: CatchUp::default() };
+    let mut responses = Vec::with_capacity(request.topic_data.len());
+    let mut pending = Vec::new();
+    // Like Kafka, omit topics without partitions from the response.
+    for requested in request.topic_data.into_iter().filter(|topic| !topic.partition_data.is_empty()) {
+        let topic = match refusals.request {
+            Some(error) => Err(error),
+            None => find_topic(context, &requested.name, requested.topic_id),
+        };
+        let appender = topic.as_ref().map(|topic| Appender::new(context, topic, &requested, is_awaited));
+        let mut partition_responses = Vec::with_capacity(requested.partition_data.len());
+        for (partition_position, data) in requested.partition_data.iter().enumerate() {
+            let Outcome { response, uncommitted } = match &appender {
+                Ok(appender) => appender.handle(data, &refusals.partitions, &mut progress).await,
+                Err(error) => Outcome::without_partition(context, data.index, **error),
+            };
+            ordering::record(&context.service, &requested, data, response.error_code);
+            if let Some(records) = uncommitted {
+                pending.reserve(requested.partition_data.len() - partition_position);
+                pending.push(Pending { topic_position: responses.len(), partition_position, records });
+            }
+            partition_responses.push(response);
+        }
+        responses.push(TopicProduceResponse {
+            name: requested.name,
+            topic_id: requested.topic_id,
+            partition_responses,
+            unknown_tags: UnknownTags::default(),
+        });
+    }
+    (ProduceResponse { responses, ..ProduceResponse::default() }, pending)
+}
+
+/// Appends to the partitions of one topic.
+pub(super) struct Appender<'a> {
+    pub(super) context: &'a Context,
+    pub(super) topic: &'a Topic,
+    /// The topic's part of the request.
+    pub(super) requested: &'a TopicProduceData,
+    pub(super) rules: ValidationRules,
+    schema_validation: Option<SchemaValidation>,
+    /// Whether the response waits until the records are committed.
+    is_awaited: bool,
+}
+
+impl<'a> Appender<'a> {
+    fn new(
+        context: &'a Context,
+        topic: &'a Topic,
+        requested: &'a TopicProduceData,
+        is_awaited: bool,
+    ) -> Self {
+        let config = topic.config();
+        let rules = ValidationRules::of(&config, context.api_version >= ZSTD_SINCE);
+        Self { context, topic, requested, rules, schema_validation: config.schema_validation, is_awaited }
+    }
+
+    /// Handles one partition of the request, and updates its request counters.
+    async fn handle(
+        &self,
+        data: &PartitionProduceData,
+        unverified: &Refused,
+        progress: &mut Progress,
+    ) -> Outcome {
+        if !unverified.is_empty()
+            && let Some(refusal) =
+                unverified.get(&(self.requested.name.clone(), self.requested.topic_id, data.index))
+        {
+            return Outcome::done(not_verified(data.index, refusal));
+        }
+        let Some(partition) = self.topic.partition(data.index) else {
+            return Outcome::without_partition(self.context, data.index, ErrorCode::UnknownTopicOrPartition);
+        };
+        let appended = self.append(&partition, data, progress).await;
+        partition.counters.produce_requests.add(1);
+        match appended {
+            Ok(Appended { response, leader_epoch, end })
+                if self.is_awaited && !partition.is_committed(end) =>
+            {
+                let batch = ordering::sequenced(data);
+                Outcome { response, uncommitted: Some(Uncommitted { partition, leader_epoch, end, batch }) }
+            }
+            Ok(Appended { response, .. }) => {
+                partition.counters.time_produce(self.context.stamp.received.elapsed());
+                Outcome::done(response)
+            }
+            Err(response) => {
+                partition.counters.failed_produce_requests.add(1);
+                Outcome::done(response)
+            }
+        }
+    }
+
+    async fn append(
+        &self,
+        partition: &Arc<Partition>,
+        data: &PartitionProduceData,
+        progress: &mut Progress,
+    ) -> Result<Appended, PartitionProduceResponse> {
+        let no_records = Bytes::new();
+        let records = match &data.records {
+            Records::Bytes(bytes) => bytes,
+            Records::Null | Records::Elsewhere(_) => &no_records,
+        };
+        if let Some(log_start_offset) = copies::log_start_offset(data) {
+            return copies::append(partition, data.index, records.clone(), log_start_offset);
+        }
+        let batch = self.validate(partition, records, progress).await?;
+        if let Some(refusal) = ordering::refusal(self, partition, &batch.header) {
+            return Err(refusal);
+        }
+        let now = clock::now();
+        let info = partition
+            .append_as_leader(&batch, self.is_awaited, now)
+            .map_err(|error| not_appended(partition, data.index, &error, now))
+            .map_err(|response| ordering::explain_gap(self, &batch.header, response))?;
+        if !info.is_duplicate {
+            partition.counters.messages_in.add(u64::try_from(batch.header.records_count).unwrap_or(0));
+            partition.counters.bytes_in.add(records.len() as u64);
+        }
+        let response = PartitionProduceResponse {
+            index: data.index,
+            base_offset: info.base_offset.0,
+            log_append_time_ms: info.log_append_time.map_or(-1, |time| time.0),
+            log_start_offset: info.log_start_offset.0,
+            ..PartitionProduceResponse::default()
+        };
+        Ok(Appended { response, leader_epoch: info.leader_epoch, end: Offset(info.last_offset.0 + 1) })
+    }
+
+    async fn validate(
+        &self,
+        partition: &Partition,
+        records: &Bytes,
+        progress: &mut Progress,
+    ) -> Result<ValidBatch, PartitionProduceResponse> {
+        if let Some(settings) = self.schema_validation {
+            // Boxed, so that the future of every produce request is not as large as this one.
+            return Box::pin(schemas::validate(self, settings, partition, records, progress)).await;
+        }
+        validation::validate(self.context, records, &self.rules, &mut progress.allowance, &mut ())
+            .await
+            .map_err(|invalid| not_valid(self.context, partition, &invalid))
+    }
+}

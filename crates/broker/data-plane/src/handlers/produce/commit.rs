@@ -1,0 +1,59 @@
+//! Stage 2 of a produce request with `acks=all`: waits until the appended records are committed.
+
+use std::sync::Arc;
+
+use model::{BatchHeader, ErrorCode, LeaderEpoch, Offset};
+use network::response::Response;
+use node::clock;
+use node::counters::waiting::Operation;
+use protocol::messages::produce::ProduceResponse;
+use replication::Partition;
+use tokio::time::Instant;
+
+use super::errors::{failed, fill_endpoints};
+use super::ordering::topic_key;
+use crate::Context;
+
+/// Appended records that the high watermark has not passed yet.
+pub(super) struct Uncommitted {
+    pub(super) partition: Arc<Partition>,
+    /// The epoch in which they were appended.
+    pub(super) leader_epoch: LeaderEpoch,
+    /// The offset after them.
+    pub(super) end: Offset,
+    /// `None` unless the producer is idempotent.
+    pub(super) batch: Option<BatchHeader>,
+}
+
+/// Uncommitted records, and the position of their result in the response.
+pub(super) struct Pending {
+    pub(super) topic_position: usize,
+    pub(super) partition_position: usize,
+    pub(super) records: Uncommitted,
+}
+
+/// Waits for all pending records, and responds. A partition whose records are not committed by `deadline` gets an error.
+pub(super) async fn wait(
+    context: Context,
+    mut response: ProduceResponse,
+    pending: Vec<Pending>,
+    deadline: Instant,
+) -> Option<Response> {
+    let _wait = context.node.metrics.waiting.begin(Operation::Produce);
+    for Pending { topic_position, partition_position, records } in pending {
+        let Uncommitted { partition, leader_epoch, end, batch } = records;
+        let waited = partition.wait_while_leading((leader_epoch, end), deadline).await;
+        partition.counters.time_produce(context.stamp.received.elapsed());
+        let Err(error) = waited.map_err(|error| error.error_code()) else { continue };
+        let Some(topic) = response.responses.get_mut(topic_position) else { continue };
+        let Some(result) = topic.partition_responses.get_mut(partition_position) else { continue };
+        *result = failed(result.index, error);
+        // This broker may truncate the batch and lead again before the producer's next one arrives.
+        if let (ErrorCode::NotLeaderOrFollower, Some(batch)) = (error, batch) {
+            let key = (topic_key(&topic.name, topic.topic_id), result.index);
+            context.service.postponed.record(key, &batch, error, clock::monotonic());
+        }
+    }
+    fill_endpoints(&context, &mut response);
+    context.encode(&response, Vec::new())
+}
