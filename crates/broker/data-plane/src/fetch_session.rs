@@ -109,11 +109,20 @@ pub(crate) struct FetchContext {
     pub is_full: bool,
     /// The session id that the response carries; 0 for none.
     pub session_id: i32,
+    /// Whether the session had any partition once the request was merged. Like `due_len`, this spares the handler a lock.
+    pub has_partitions: bool,
+    /// Number of partitions that were due for a check at that time.
+    pub due_len: usize,
 }
 
 impl FetchContext {
     fn without_session(session: FetchSession) -> Self {
-        Self { session: Arc::new(Mutex::new(session)), is_full: true, session_id: INVALID_SESSION_ID }
+        Self::full(session, INVALID_SESSION_ID)
+    }
+
+    fn full(session: FetchSession, session_id: i32) -> Self {
+        let (has_partitions, due_len) = (!session.partitions.is_empty(), session.partitions.due_len());
+        Self { session: Arc::new(Mutex::new(session)), is_full: true, session_id, has_partitions, due_len }
     }
 }
 
@@ -169,6 +178,7 @@ impl FetchSessionCache {
         let mut locked = lock(&session);
         let is_empty = locked.merge(request, partition_params, forgotten, now)?;
         let fits = self.reserve(&mut locked, request, now);
+        let due_len = locked.partitions.due_len();
         drop(locked);
         if !fits {
             self.close(request.session_id);
@@ -177,9 +187,9 @@ impl FetchSessionCache {
         if is_empty {
             // An empty session is useless, so close it. The reader starts over with a full fetch.
             self.close(request.session_id);
-            return Ok(FetchContext { session, is_full: true, session_id: INVALID_SESSION_ID });
         }
-        Ok(FetchContext { session, is_full: false, session_id: request.session_id })
+        let session_id = if is_empty { INVALID_SESSION_ID } else { request.session_id };
+        Ok(FetchContext { session, is_full: is_empty, session_id, has_partitions: !is_empty, due_len })
     }
 
     /// Reserves the memory that `session` has grown by, evicting stale or less valuable sessions if necessary. Returns whether it fits.
@@ -230,13 +240,13 @@ impl FetchSessionCache {
                 break id;
             }
         };
-        let session = Arc::new(Mutex::new(session));
-        sessions.insert(session_id, session.clone());
+        let opened = FetchContext::full(session, session_id);
+        sessions.insert(session_id, Arc::clone(&opened.session));
         drop(sessions);
         self.evictions.fetch_add(u64::from(evicted.is_some()), Ordering::Relaxed);
         // Drop it outside the lock: it unregisters from each of its partitions.
         drop(evicted);
-        FetchContext { session, is_full: true, session_id }
+        opened
     }
 
     pub(crate) fn close(&self, session_id: i32) {

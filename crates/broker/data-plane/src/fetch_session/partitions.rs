@@ -93,6 +93,8 @@ pub(crate) struct SessionPartitions {
     by_key: HashMap<FetchKey, u32, foldhash::fast::RandomState>,
     free: Vec<u32>,
     due: Vec<u32>,
+    /// An empty list that becomes `due` at the next check, so that checks allocate nothing.
+    spare: Vec<u32>,
     servings: u64,
     /// Number of partitions that do not exist.
     unknown: usize,
@@ -195,7 +197,7 @@ impl SessionPartitions {
     /// Takes the due partitions, in the order in which they may fill the response. Report each result with
     /// [`Self::note`].
     pub(crate) fn take_due(&mut self) -> Vec<u32> {
-        let mut due = std::mem::take(&mut self.due);
+        let mut due = std::mem::replace(&mut self.due, std::mem::take(&mut self.spare));
         // The list may contain a reused slot twice, or an empty slot.
         due.retain(|slot| self.get_mut(*slot).is_some_and(|it| std::mem::take(&mut it.is_due)));
         if due.len() > 1 {
@@ -203,6 +205,17 @@ impl SessionPartitions {
             due.sort_unstable_by_key(|slot| (served(*slot), *slot));
         }
         due
+    }
+
+    /// Takes back the list from [`Self::take_due`] for reuse.
+    pub(crate) fn recycle(&mut self, mut due: Vec<u32>) {
+        due.clear();
+        self.spare = due;
+    }
+
+    #[must_use]
+    pub(crate) fn is_due(&self, slot: u32) -> bool {
+        self.slots.get(slot as usize).and_then(Option::as_ref).is_some_and(|partition| partition.is_due)
     }
 
     /// Returns whether at least one partition exists, according to the checks so far.

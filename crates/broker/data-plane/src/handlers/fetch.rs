@@ -80,7 +80,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
             return Ok(context.reply(&FetchResponse { error_code: error.code(), ..FetchResponse::default() }));
         }
     };
-    let is_expensive = session.session.lock().partitions.due_len() > INLINE_PARTITIONS_MAX;
+    let is_expensive = session.due_len > INLINE_PARTITIONS_MAX;
     let fetch = Fetch::new(context, &request, session);
     let wait = clamp::timeout(request.max_wait_ms);
     if is_expensive && !fetch.context.resources.is_offloaded() {
@@ -116,7 +116,7 @@ fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
     let mut responses = Vec::new();
     let topics = if version < TOPIC_IDS_SINCE { request.topics.as_slice() } else { &[] };
     for topic in topics {
-        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
+        let name = key_name(&topic.topic);
         for requested in &topic.partitions {
             let key = FetchKey {
                 topic_id: topic.topic_id,
@@ -131,9 +131,14 @@ fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
     FetchResponse { error_code, session_id: request.session_id, responses, ..FetchResponse::default() }
 }
 
+/// Returns a topic's name for a [`FetchKey`]. With topic ids it is empty, and needs no allocation.
+fn key_name(name: &str) -> Arc<str> {
+    if name.is_empty() { Arc::default() } else { Arc::from(truncate_topic_name(name)) }
+}
+
 fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchContext, ErrorCode> {
     let partition_params = request.topics.iter().flat_map(|topic| {
-        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
+        let name = key_name(&topic.topic);
         topic.partitions.iter().map(move |requested| {
             let params = FetchParams {
                 fetch_offset: Offset(requested.fetch_offset),
@@ -152,7 +157,7 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
         })
     });
     let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
-        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
+        let name = key_name(&topic.topic);
         let key = move |partition: &i32| FetchKey {
             topic_id: topic.topic_id,
             topic: Arc::clone(&name),
@@ -239,7 +244,7 @@ impl Fetch {
         };
         let max_bytes = requested.min(context.node.settings.fetch_max_bytes).min(quota_max);
         let min_bytes = clamp::limit(request.min_bytes).min(max_bytes);
-        let may_wait = request.max_wait_ms > 0 && !session.session.lock().partitions.is_empty();
+        let may_wait = request.max_wait_ms > 0 && session.has_partitions;
         let may_follow = isolation != FetchIsolation::LogEnd && context.api_version >= FOLLOWERS_SINCE;
         let limits = Limits { max_bytes, isolation, replica, may_follow };
         let is_sent = may_follow && context.node.settings.rack_aware && !request.rack_id.is_empty();
@@ -382,7 +387,7 @@ impl Fetch {
             return self.respond_without_records(wait);
         }
         self.count();
-        let (mut slices, mut responses, now) = (Vec::new(), Vec::new(), clock::now());
+        let (mut slices, mut responses, mut now) = (Vec::new(), Vec::new(), None);
         let mut session = self.session.session.lock();
         for partition_result in self.round.take(self.session.is_full) {
             let Some(partition) = session.partitions.get_mut(partition_result.slot) else { continue };
@@ -390,7 +395,7 @@ impl Fetch {
             if has_changed || self.session.is_full {
                 let (data, slice) =
                     partition_result.found.into_data(partition.key.partition, self.limits.isolation);
-                slices.extend(slice.map(|slice| slice.seen_at(now)));
+                slices.extend(slice.map(|slice| slice.seen_at(*now.get_or_insert_with(clock::now))));
                 push(&mut responses, &partition.key, data);
             }
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use model::ErrorCode;
 use node::clock;
 use replication::throttle::Throttle;
-use replication::{Partition, PartitionRead, ReplicaManager, Throttled, Watching};
+use replication::{Partition, PartitionRead, ReplicaManager, Throttled, Topic, Watching};
 use security::acl::{CLUSTER_NAME, ResourceType};
 use storage::fs::serving::{lock, try_nonblocking};
 use storage::log::LogSlice;
@@ -14,7 +14,7 @@ use timebase::Now;
 
 use super::Fetch;
 use super::read::{ReadOutcome, read_one};
-use crate::fetch_session::{FetchKey, SessionPartition, Urgency};
+use crate::fetch_session::{FetchKey, SessionPartition, SessionPartitions, Urgency};
 
 /// The results collected so far.
 #[derive(Default)]
@@ -41,18 +41,14 @@ pub(super) struct PartitionResult {
 impl ScanResults {
     /// Discards the results of the partitions that are checked again. That always includes those with records
     /// or an error. `throttle` gets back what it charged for the records.
-    fn begin(&mut self, due: &[u32], throttle: &Throttle) {
+    fn begin(&mut self, partitions: &SessionPartitions, throttle: &Throttle) {
         for read in self.reads() {
             if let (Some(Throttled::Charged(rate)), Some(slice)) = (read.throttled, &read.slice) {
                 throttle.refund(rate, slice.len());
             }
         }
-        if !self.partition_results.is_empty() {
-            let mut due = due.to_vec();
-            due.sort_unstable();
-            self.partition_results
-                .retain(|partition_result| due.binary_search(&partition_result.slot).is_err());
-        }
+        self.partition_results.retain(|partition_result| !partitions.is_due(partition_result.slot));
+        self.partition_results.reserve(partitions.due_len());
         // Keep the flag when resuming an interrupted check, because a session reports an error as urgent only
         // once.
         self.is_urgent &= self.is_cut_short;
@@ -130,16 +126,17 @@ impl Fetch {
             session.scanned_at = monotonic;
             partitions.mark_all();
         }
+        self.round.begin(partitions, &self.context.node.replicas.host().throttles.leader);
         let due = partitions.take_due();
-        self.round.begin(&due, &self.context.node.replicas.host().throttles.leader);
-        let mut is_one_missing = false;
-        for slot in due {
+        let (mut is_one_missing, mut last_topic) = (false, None);
+        for &slot in &due {
             if self.round.is_cut_short {
                 partitions.mark(slot);
                 continue;
             }
             let Some(requested) = partitions.get_mut(slot) else { continue };
-            let partition = find(&self.context.node.replicas, &requested.key, self.uses_topic_ids());
+            let partition =
+                find(&self.context.node.replicas, &requested.key, self.uses_topic_ids(), &mut last_topic);
             let partition = self.authorized(&requested.key, partition);
             let found = match &partition {
                 Ok(partition) => {
@@ -183,22 +180,27 @@ impl Fetch {
                 matches!(&found, ReadOutcome::Read(read) if read.is_remote && read.slice.is_some());
             self.round.add(PartitionResult { slot, partition: partition.ok(), found });
         }
+        partitions.recycle(due);
         // A follower has its own backoff for partitions that its leader does not know yet.
         self.round.is_urgent |= is_one_missing && (self.limits.replica.is_some() || !partitions.has_known());
     }
 }
 
+/// Looks up a partition. `last_topic` caches the previous call's topic, because consecutive partitions usually share theirs.
 fn find(
     replicas: &ReplicaManager,
     key: &FetchKey,
     uses_topic_ids: bool,
+    last_topic: &mut Option<Arc<Topic>>,
 ) -> Result<Arc<Partition>, ErrorCode> {
-    let (topic, unknown) = if uses_topic_ids {
-        (replicas.topic_by_id(key.topic_id), ErrorCode::UnknownTopicId)
-    } else {
-        (replicas.topic(&key.topic), ErrorCode::UnknownTopicOrPartition)
-    };
-    topic.ok_or(unknown)?.partition(key.partition).ok_or(ErrorCode::UnknownTopicOrPartition)
+    let is_requested =
+        |topic: &Arc<Topic>| if uses_topic_ids { topic.id == key.topic_id } else { topic.name == key.topic };
+    if !last_topic.as_ref().is_some_and(is_requested) {
+        *last_topic =
+            if uses_topic_ids { replicas.topic_by_id(key.topic_id) } else { replicas.topic(&key.topic) };
+    }
+    let unknown = if uses_topic_ids { ErrorCode::UnknownTopicId } else { ErrorCode::UnknownTopicOrPartition };
+    last_topic.as_ref().ok_or(unknown)?.partition(key.partition).ok_or(ErrorCode::UnknownTopicOrPartition)
 }
 
 /// Returns the error for a partition that was not found. As in Kafka, a reader whose topic is deleted while
