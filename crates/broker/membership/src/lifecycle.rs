@@ -232,14 +232,16 @@ impl Lifecycle {
         }
     }
 
-    /// Returns the full log directories to report. A broker that is alone reports none: nobody could take over, and the metadata
+    /// Returns the log directories that take no writes, because they are full or stalled. A broker that is alone reports none: nobody could take over, and the metadata
     /// record would use up reserved space.
     pub fn full_log_dirs(&self) -> Vec<Uuid> {
         if self.node.image().brokers().all(|broker| broker.id == self.node.node_id) {
             return Vec::new();
         }
         let dirs = self.node.log_manager.dirs().iter();
-        dirs.filter(|dir| dir.refuses_records() && !dir.is_offline()).map(|dir| dir.id()).collect()
+        dirs.filter(|dir| (dir.refuses_records() || dir.device().is_stalled()) && !dir.is_offline())
+            .map(|dir| dir.id())
+            .collect()
     }
 
     /// Returns when this broker may lead partitions, or is decommissioned.

@@ -12,6 +12,8 @@
 //! waits for the fsync, so that its offset is durable and one round trip acknowledges it. Under heavy load,
 //! fetching continues during the fsync.
 
+mod disk_work;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,9 +21,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use model::{LeaderEpoch, Millis, Offset, Uuid};
 use parking_lot::Mutex;
-use storage::fs::serving::allow_blocking;
-use storage::wakeups::together;
-use supervisor::Task;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -29,6 +28,7 @@ use crate::counters::Counter;
 use crate::follower::FetchPosition;
 use crate::partition::{LeaderOffsets, Partition, PartitionError};
 use crate::throttle::Rate;
+use disk_work::{Append, Stuck, wait_until_durable};
 
 /// Backoff after the first error. It doubles with each further error, up to `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
@@ -160,6 +160,7 @@ struct Followed {
     leader_high_watermark: Option<Offset>,
     /// The rate at which the requested records are charged to the follower throttle.
     rate: Option<Rate>,
+    stuck: Option<Stuck>,
 }
 
 impl Followed {
@@ -257,6 +258,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                         failures: 0,
                         leader_high_watermark: None,
                         rate: None,
+                        stuck: None,
                     };
                     self.partitions.insert(key, followed);
                     self.dirty.push(key);
@@ -295,6 +297,11 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         for key in std::mem::take(&mut self.dirty) {
             let Some(followed) = self.partitions.get_mut(&key) else { continue };
             if followed.delayed_until.is_some() || !seen.insert(key) {
+                continue;
+            }
+            followed.stuck.take_if(|stuck| stuck.is_finished());
+            if followed.stuck.is_some() {
+                refused.push((key, PartitionError::Hung));
                 continue;
             }
             let position = match followed.partition.fetch_position(followed.leader_epoch, (self.clock)()) {
@@ -422,22 +429,32 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     }
 
     /// Appends the records in the responses and returns their size in bytes.
-    fn append(&mut self, fetched: &[Fetched]) -> usize {
-        let (mut received, now) = (0, (self.clock)());
+    async fn append(&mut self, fetched: &[Fetched]) -> usize {
+        let (mut received, mut appends) = (0, Vec::with_capacity(fetched.len()));
         for Fetched { key, answer } in fetched {
             let (Answer::Records { records, offsets }, Some(followed)) =
                 (answer, self.partitions.get_mut(key))
             else {
                 continue;
             };
-            let partition = Arc::clone(&followed.partition);
             received += records.len();
-            partition.record_fetched_bytes(records.len(), followed.rate);
+            followed.partition.record_fetched_bytes(records.len(), followed.rate);
             followed.leader_high_watermark = Some(offsets.high_watermark);
-            let appended =
-                partition.append_as_follower(followed.leader_epoch, records.clone(), *offsets, now);
-            let done =
-                appended.map(|end| self.unflushed.ends.extend(end.map(|end| (*key, (partition, end)))));
+            let (partition, leader_epoch) = (Arc::clone(&followed.partition), followed.leader_epoch);
+            appends.push(Append { partition, leader_epoch, records: records.clone(), offsets: *offsets });
+        }
+        let (results, mut stuck) = disk_work::append(appends, (self.clock)()).await;
+        let mut results = results.into_iter();
+        for Fetched { key, answer } in fetched {
+            let (Answer::Records { .. }, Some(followed)) = (answer, self.partitions.get_mut(key)) else {
+                continue;
+            };
+            let appended = results.next().unwrap_or_else(|| {
+                followed.stuck = stuck.take();
+                Err(PartitionError::Hung)
+            });
+            let unflushed = |end| (*key, (Arc::clone(&followed.partition), end));
+            let done = appended.map(|end| self.unflushed.ends.extend(end.map(unflushed)));
             self.note(*key, done);
         }
         received
@@ -463,16 +480,18 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             is_advanced.then(|| (*key, Arc::clone(&followed.partition)))
         };
         let (keys, partitions): (Vec<_>, Vec<_>) = fetched.iter().filter_map(advanced).unzip();
-        if !keys.is_empty()
-            && run_on_blocking_pool(move || Partition::store_log_starts(&partitions)).await.is_err()
-        {
+        let Some(logs) = partitions.first().map(|first| Arc::clone(first.log_manager())) else { return };
+        if !matches!(
+            disk_work::run(&logs, move || Partition::store_log_starts(&partitions)).await,
+            Ok(Ok(()))
+        ) {
             // The log directory has logged the error. The leader repeats its offsets when a partition rejoins the session.
             keys.into_iter().for_each(|key| self.delay(key));
         }
     }
 
     async fn take(&mut self, fetched: Vec<Fetched>) {
-        let received = together(|| self.append(&fetched));
+        let received = self.append(&fetched).await;
         self.store_log_starts(&fetched).await;
         for Fetched { key, answer } in fetched {
             let Some(followed) = self.partitions.get(&key) else { continue };
@@ -483,15 +502,11 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 Answer::Diverging { epoch: shared, end_offset } => {
                     let now = clock();
                     let cut = move || partition.truncate_as_follower(epoch, (shared, end_offset), now);
-                    self.note_correction(key, run_on_blocking_pool(cut).await);
+                    self.correct(key, cut).await;
                 }
                 Answer::OutOfRange { log_start_offset } => {
                     let now = clock();
-                    self.note_correction(
-                        key,
-                        run_on_blocking_pool(move || partition.restart_at(epoch, log_start_offset, now))
-                            .await,
-                    );
+                    self.correct(key, move || partition.restart_at(epoch, log_start_offset, now)).await;
                 }
                 Answer::MovedToTieredStorage => {
                     partition.restart_from_remote();
@@ -514,9 +529,18 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         }
     }
 
-    /// Records the result of a truncation or restart. The leader answers a position that it rejects at once, so a correction
+    /// Truncates or restarts a log. The leader answers a position that it rejects at once, so a correction
     /// that does not help would repeat in a tight loop.
-    fn note_correction(&mut self, key: PartitionKey, done: Result<(), PartitionError>) {
+    async fn correct(
+        &mut self,
+        key: PartitionKey,
+        work: impl FnOnce() -> Result<(), PartitionError> + Send + 'static,
+    ) {
+        let Some(followed) = self.partitions.get_mut(&key) else { return };
+        let done = disk_work::run(followed.partition.log_manager(), work).await.unwrap_or_else(|stuck| {
+            followed.stuck = Some(stuck);
+            Err(PartitionError::Hung)
+        });
         self.dirty.push(key);
         match (done, self.partitions.get_mut(&key)) {
             (Err(error), _) => self.refused(key, &error),
@@ -540,26 +564,6 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         self.delayed.push(key);
         if followed.requested.take().is_some() {
             self.forgotten.insert(key, Arc::clone(&followed.partition.id().topic));
-        }
-    }
-}
-
-/// Runs `work` on the blocking pool, for disk I/O that takes longer than a write.
-async fn run_on_blocking_pool(
-    work: impl FnOnce() -> Result<(), PartitionError> + Send + 'static,
-) -> Result<(), PartitionError> {
-    Task::critical("replica-fetcher")
-        .spawn_blocking(allow_blocking(work))
-        .await
-        .unwrap_or(Err(PartitionError::Offline))
-}
-
-async fn wait_until_durable(unflushed: impl IntoIterator<Item = (Arc<Partition>, Offset)>) {
-    let signal = Arc::new(Notify::new());
-    for (partition, end) in unflushed {
-        // If the partition is gone, its next use reports that.
-        while let Ok(false) = partition.is_durable_or_register(end, &signal) {
-            signal.notified().await;
         }
     }
 }

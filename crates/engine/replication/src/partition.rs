@@ -16,6 +16,7 @@ mod moving;
 mod open;
 mod read;
 mod replicas;
+mod stand_in;
 mod status;
 mod tiered;
 mod transactions;
@@ -30,7 +31,6 @@ use std::sync::{Arc, OnceLock, Weak};
 use metadata::PartitionImage;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 use parking_lot::{Mutex, MutexGuard};
-use storage::fs::serving;
 use storage::log::{AppendError, AppendInfo, Log, LogConfig, StorageError, TimestampOffset};
 use storage::log_manager::{LogListener, LogManager, ManagedLog};
 use storage::validate::ValidBatch;
@@ -48,6 +48,7 @@ use open::{OpenPartition, Role};
 use read::offsets;
 pub use read::{FetchIsolation, PartitionOffsets, PartitionRead, ReadRequest};
 pub use replicas::{IsrProposal, IsrResponse, ReplicaState};
+use stand_in::{Settings, StandIn};
 pub use status::{LogSize, PartitionStatus};
 pub use tiered::{RemoteBatches, RemoteReadRequest, RemoteRecords};
 use unflushed_partitions::UnflushedPartitions;
@@ -102,6 +103,7 @@ pub struct Partition {
     host: Arc<Host>,
     this: Weak<Self>,
     state: Mutex<State>,
+    stand_in: StandIn,
     pub counters: PartitionCounters,
 }
 
@@ -127,6 +129,29 @@ struct State {
 }
 
 impl State {
+    fn new(Settings { image, config, throttles }: Settings) -> Self {
+        Self {
+            image,
+            config,
+            open: None,
+            waiters: Waiters::default(),
+            closed: None,
+            throttles,
+            is_queued_for_flush: false,
+            is_queued_for_contacts: false,
+            early_acknowledged_end: Offset(0),
+        }
+    }
+
+    fn check_open(&self) -> Result<(), PartitionError> {
+        match self.closed {
+            None => Ok(()),
+            Some(Closed::Deleted) => Err(PartitionError::Deleted),
+            Some(Closed::Offline) => Err(PartitionError::Offline),
+            Some(Closed::Hung) => Err(PartitionError::Hung),
+        }
+    }
+
     /// Returns the leader epoch, or 0 if the partition has never had a leader.
     fn leader_epoch(&self) -> LeaderEpoch {
         self.image.leader_epoch.max(LeaderEpoch(0))
@@ -150,6 +175,8 @@ impl State {
 enum Closed {
     Deleted,
     Offline,
+    /// Only in a stand-in state.
+    Hung,
 }
 
 impl Partition {
@@ -161,30 +188,16 @@ impl Partition {
         image: Arc<PartitionImage>,
         config: Arc<LogConfig>,
     ) -> Arc<Self> {
-        let throttles = Arc::new(host.configs.throttles(&id.topic));
-        let state = State {
-            image,
-            config,
-            open: None,
-            waiters: Waiters::default(),
-            closed: None,
-            throttles,
-            is_queued_for_flush: false,
-            is_queued_for_contacts: false,
-            early_acknowledged_end: Offset(0),
-        };
+        let settings = Settings { image, config, throttles: Arc::new(host.configs.throttles(&id.topic)) };
         Arc::new_cyclic(|this| Self {
             id,
             topic_id,
             host,
             this: this.clone(),
-            state: Mutex::new(state),
+            state: Mutex::new(State::new(settings.clone())),
+            stand_in: StandIn::new(settings),
             counters: PartitionCounters::default(),
         })
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        serving::lock(&self.state)
     }
 
     #[must_use]
@@ -253,6 +266,7 @@ impl Partition {
         now: Millis,
         append: impl FnOnce(&mut Log, LeaderEpoch) -> Result<(AppendInfo, u64), AppendError>,
     ) -> Result<(AppendInfo, u64), PartitionError> {
+        self.host.log_manager.release_descriptors();
         let mut state = self.leading(LeaderEpoch::NONE, now)?;
         let leader_epoch = state.leader_epoch();
         // A consumer that has caught up with the high watermark waits for these records too.
@@ -271,11 +285,8 @@ impl Partition {
         let appended = append(&mut log, leader_epoch);
         let (mut info, bytes) = appended.map_err(|error| self.append_failed(&open.log, error))?;
         info.log_start_offset = log.earliest_offset();
-        let (log_end_offset, holds_scarce_files) = (log.log_end_offset(), log.holds_scarce_files());
+        let log_end_offset = log.log_end_offset();
         drop(log);
-        if holds_scarce_files {
-            open.log.request_flush();
-        }
         let effects = open.step(Event::Appended { log_end_offset, bytes, is_awaited: is_commit_awaited });
         if !is_awaited {
             state.early_acknowledged_end = log_end_offset;
@@ -345,7 +356,11 @@ impl Partition {
 
     /// Applies a changed configuration.
     pub fn update_config(&self, config: &Arc<LogConfig>) {
-        let mut state = self.lock();
+        self.stand_in.settings.lock().config = Arc::clone(config);
+        self.apply_config(&mut self.lock(), config);
+    }
+
+    fn apply_config(&self, state: &mut State, config: &Arc<LogConfig>) {
         state.config = Arc::clone(config);
         let Some(open) = &mut state.open else { return };
         if let Ok(mut log) = open.log.lock() {
@@ -354,11 +369,12 @@ impl Partition {
         if let Role::Follower { flush_messages, .. } = &mut open.role {
             *flush_messages = config.flush_messages;
         }
-        self.update_leader_config(&mut state);
+        self.update_leader_config(state);
     }
 
     /// Applies changed throttles of the topic.
     pub fn update_throttles(&self, throttles: &Arc<TopicThrottles>) {
+        self.stand_in.settings.lock().throttles = Arc::clone(throttles);
         self.lock().throttles = Arc::clone(throttles);
     }
 
@@ -407,7 +423,7 @@ impl Partition {
     }
 
     fn shut(state: &mut State, why: Closed) {
-        state.closed.get_or_insert(why);
+        state.closed = state.closed.filter(|before| *before != Closed::Hung).or(Some(why));
         state.open = None;
         state.waiters.wake_all();
     }
@@ -435,15 +451,11 @@ impl Partition {
     }
 
     fn check_leading(&self, state: &State) -> Result<(), PartitionError> {
-        match state.closed {
-            Some(Closed::Deleted) => Err(PartitionError::Deleted),
-            Some(Closed::Offline) => Err(PartitionError::Offline),
-            None if state.image.leader == Some(self.host.node_id) => Ok(()),
-            None => {
-                let (leader_id, leader_epoch) = (state.image.leader, state.leader_epoch());
-                Err(PartitionError::NotLeader { leader_id, leader_epoch })
-            }
+        if state.image.leader == Some(self.host.node_id) || !matches!(state.closed, None | Some(Closed::Hung))
+        {
+            return state.check_open();
         }
+        Err(PartitionError::NotLeader { leader_id: state.image.leader, leader_epoch: state.leader_epoch() })
     }
 
     fn open_mut<'a>(&self, state: &'a mut State) -> Result<&'a mut OpenPartition, PartitionError> {
@@ -472,8 +484,8 @@ impl Partition {
         if let AppendError::Storage(error) = &error {
             log.check_disk(error);
             let (topic, partition) = (&self.id.topic, self.id.partition);
-            if log.dir().refuses_records() {
-                // The condition is logged once, for the whole directory.
+            if log.dir().refuses_records() || matches!(error, StorageError::Closed { .. }) {
+                // The condition is logged once, for the whole directory or node.
                 tracing::debug!(%topic, partition, %error, "append refused");
             } else {
                 tracing::error!(%topic, partition, %error, "append failed");
@@ -481,18 +493,22 @@ impl Partition {
         }
         PartitionError::Append(error)
     }
+
+    /// Rereads the durable end: the log may have been truncated since its flush began.
+    fn note_flushed(&self, state: &mut State) {
+        let Some(open) = &mut state.open else { return };
+        let Ok(durable_end) = open.log.lock().map(|log| log.durable_end()) else {
+            return state.waiters.wake_all();
+        };
+        let effects = open.step(Event::Flushed { durable_end });
+        self.apply_effects(state, effects);
+        state.waiters.wake_durable(durable_end);
+    }
 }
 
 impl LogListener for Partition {
-    fn flushed(&self, up_to: Offset) {
-        let mut state = self.lock();
-        let Some(open) = &mut state.open else { return };
-        // Reread the durable end: the log may have been truncated since the flush began, so `up_to` may cover
-        // different records now.
-        let durable_end = open.log.lock().map_or(up_to, |log| log.durable_end());
-        let effects = open.step(Event::Flushed { durable_end });
-        self.apply_effects(&mut state, effects);
-        state.waiters.wake_durable(durable_end);
+    fn flushed(&self, _: Offset) {
+        self.note_flushed(&mut self.lock());
     }
 
     fn failed(&self, _: &io::Error) {

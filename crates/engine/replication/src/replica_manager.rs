@@ -271,6 +271,11 @@ impl ReplicaManager {
         }
     }
 
+    /// Applies what partitions have missed while a disk hung. Call this when it responds again.
+    pub fn resume(&self) {
+        self.topics().iter().flat_map(|topic| topic.partitions()).for_each(|partition| partition.resume());
+    }
+
     /// Checks for followers that are fenced or cannot reach this broker. Call this several times per follower timeout.
     pub fn check_contacts(&self, now: Monotonic) {
         let all = || {

@@ -50,12 +50,16 @@ pub struct JournalSizes {
     pub(crate) step: u64,
     /// The alignment for direct I/O: an upper bound on the disk block size, whatever the page size. See [`File::bypass_page_cache`].
     pub(crate) block: usize,
+    /// From this size on, a direct sync of a tail writes little more than the tail.
+    pub(crate) large_tail: usize,
 }
 
 impl JournalSizes {
-    pub const FULL: Self = Self { file_max: 64 << 20, frame_max: 8 << 20, step: 128 << 10, block: 4096 };
+    pub const FULL: Self =
+        Self { file_max: 64 << 20, frame_max: 8 << 20, step: 128 << 10, block: 4096, large_tail: 8 << 10 };
     /// Makes a few records fill a file.
-    pub const TINY: Self = Self { file_max: 16 << 10, frame_max: 8 << 10, step: 1024, block: 1024 };
+    pub const TINY: Self =
+        Self { file_max: 16 << 10, frame_max: 8 << 10, step: 1024, block: 1024, large_tail: 128 };
 }
 
 /// A buffer of zeros, aligned so that it can be written with direct I/O.

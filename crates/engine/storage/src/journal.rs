@@ -57,8 +57,6 @@ const TAIL_OF_MEDIUM_BATCHES_MAX: usize = 128 << 10;
 /// next round longer still.
 const TAIL_OF_SMALL_BATCHES_MAX: usize = 512 << 10;
 const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
-/// A tail is large if it fills so many blocks that a direct sync writes little more than the tail.
-const LARGE_TAIL_BYTES_MIN: usize = 8 << 10;
 
 impl Tail {
     /// Returns whether copying the tail into the journal is cheaper than syncing its log.
@@ -71,11 +69,6 @@ impl Tail {
             TAIL_BYTES_MAX
         };
         self.len <= max
-    }
-
-    /// Returns whether some disks are faster if the tail's log is synced directly.
-    fn is_large(&self) -> bool {
-        self.len >= LARGE_TAIL_BYTES_MIN && self.last_batch_len > SMALL_BATCH_BYTES_MAX
     }
 }
 
@@ -154,7 +147,12 @@ impl Journal {
 
     /// Returns whether the journal takes this tail if it has room.
     pub(crate) fn wants(&self, tail: &Tail) -> bool {
-        tail.is_worth_journaling() && (self.policy.journals_large() || !tail.is_large())
+        tail.is_worth_journaling() && (self.policy.journals_large() || !self.is_large(tail))
+    }
+
+    /// Returns whether some disks are faster if the tail's log is synced directly. Many small batches are the backlog of a stall.
+    fn is_large(&self, tail: &Tail) -> bool {
+        tail.len >= self.sizes.large_tail && tail.last_batch_len > self.sizes.large_tail / 2
     }
 
     /// Records how long a round with these tails took.
@@ -162,7 +160,7 @@ impl Journal {
         let mut round = Round { duration, ..Round::default() };
         for tail in tails {
             round.bytes += tail.len;
-            round.large_bytes += if tail.is_large() { tail.len } else { 0 };
+            round.large_bytes += if self.is_large(tail) { tail.len } else { 0 };
         }
         let journaled_large = self.policy.journals_large();
         self.policy.observe(round);

@@ -15,7 +15,7 @@ mod verify;
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
 use model::{Millis, Offset, TopicPartition};
@@ -26,6 +26,7 @@ use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::fs::Open;
 use crate::location::{LOG_SUFFIX, parse_file_name};
+use crate::log::SegmentToCopy;
 use crate::log_manager::{Known, LogDir, LogManager, ManagedLog, Suspicion, dir_name};
 use progress::Progress;
 pub use repair::{Copies, RepairError, check_copy, repair};
@@ -128,7 +129,7 @@ impl Scrubber {
         verify(
             &*file,
             if extent.bytes == u64::MAX { Extent { bytes: file.len()?, ..extent } } else { extent },
-            pace,
+            Some(pace),
         )
     }
 
@@ -183,7 +184,7 @@ impl Scrubber {
         } else if suspicion == Suspicion::ReadFailed {
             match repair(log, base_offset, &mut |_| Ok(None), pace) {
                 Ok(()) => {
-                    tracing::warn!(path = %segment.path.display(), "rebuilt the indexes of an intact segment that could not be read")
+                    tracing::warn!(path = %segment.path.display(), "rebuilt the indexes of an intact segment that could not be read");
                 }
                 Err(RepairError::Storage(error)) => return Err(error),
                 // The next read that fails tries again.
@@ -228,6 +229,22 @@ impl Scrubber {
         {
             tracing::warn!(%error, "failed to store the progress of the scrub");
         }
+    }
+}
+
+/// Verifies a segment before it is uploaded. Afterwards every replica may delete its own, intact copy. Slow.
+///
+/// # Errors
+/// `Corrupt`, which the caller must pass to [`ManagedLog::check_disk`]; `Io`.
+pub fn check_before_upload(segment: &SegmentToCopy) -> Result<(), StorageError> {
+    let SegmentToCopy { base_offset, end_offset, size_bytes: bytes, .. } = *segment;
+    let path = PathBuf::from(format!("{:020}{LOG_SUFFIX}", base_offset.0));
+    let found = verify(&*segment.file, Extent { base_offset, end_offset, bytes }, None);
+    match found.map_err(|error| StorageError::io(&path, error))?.pop() {
+        Some(Damage { positions, reason, .. }) => {
+            Err(StorageError::Corrupt { path, position: positions.start, reason })
+        }
+        None => Ok(()),
     }
 }
 

@@ -11,7 +11,9 @@ use model::{Offset, Uuid};
 use network::file_work;
 use node::clock;
 use remote_store::{RemoteEvent, RemoteSegment, SegmentFiles, SegmentState, epochs_between};
-use storage::log::SegmentToCopy;
+use replication::PartitionOffsets;
+use storage::log::{Log, SegmentToCopy};
+use storage::scrub::check_before_upload;
 
 use super::{Failure, LeaderPass, random_id};
 use crate::key_of;
@@ -31,9 +33,15 @@ impl LeaderPass<'_> {
             let (partition, epoch) = (Arc::clone(self.partition), self.epoch);
             let find = move || {
                 let now = clock::now();
-                partition.with_log(epoch, now, |log, offsets| {
+                let next = |log: &mut Log, offsets: PartitionOffsets| {
                     log.next_to_copy(from, offsets.last_stable_offset, now)
-                })
+                };
+                let segment = partition.with_log(epoch, now, next)?;
+                match segment.as_ref().map(check_before_upload) {
+                    // The log has the damage examined.
+                    Some(Err(error)) => partition.with_log(epoch, now, |_, _| Err(error)),
+                    Some(Ok(())) | None => Ok(segment),
+                }
             };
             let Some(segment) = file_work::run(find).await? else { return Ok(()) };
             self.copy(segment).await?;

@@ -8,6 +8,7 @@
 //! Until the low watermark has caught up, a follower that becomes leader would bring the records back. So would a power
 //! loss, which is why each replica counts and reports only its checkpointed log start offset.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Partition, PartitionError, State, failed, offsets};
-use crate::leader::{Event, Leader};
+use crate::leader::Event;
 
 /// Polling interval while waiting for the low watermark. A dead broker's replica stops counting, but no event
 /// signals that here.
@@ -115,8 +116,8 @@ impl Partition {
         }
     }
 
-    /// Returns the low watermark: the smallest durable log start offset among the replicas that are live or can be elected.
-    /// It is −1 until all of them have reported theirs.
+    /// Returns the low watermark: the smallest durable log start offset among the replicas that are live or can be elected,
+    /// and no higher than that of `min.insync.replicas` replicas, so that a deletion is as safe as a record. It is −1 until all of them have reported theirs.
     #[must_use]
     pub fn low_watermark(&self) -> Option<Offset> {
         self.low_watermark_of(&self.lock())
@@ -125,11 +126,16 @@ impl Partition {
     fn low_watermark_of(&self, state: &State) -> Option<Offset> {
         let open = state.open.as_ref()?;
         let own = open.log.durable_start(open.log.lock().ok()?.earliest_offset());
-        let followers = open.leader().map(Leader::isr)?.followers().iter();
+        let leader = open.leader()?;
+        let followers = leader.isr().followers();
         let may_lead = |id| state.image.isr.contains(&id) || state.image.elr.contains(&id);
-        let awaited =
-            followers.filter(|it| may_lead(it.id) || self.host.brokers.is_eligible(it.id, BrokerEpoch(-1)));
-        Some(awaited.map(|follower| follower.log_start_offset).fold(own, Offset::min))
+        let awaited = followers
+            .iter()
+            .filter(|it| may_lead(it.id) || self.host.brokers.is_eligible(it.id, BrokerEpoch(-1)));
+        let mut starts: Vec<Offset> = followers.iter().map(|follower| follower.log_start_offset).collect();
+        starts.sort_unstable_by_key(|start| Reverse(*start));
+        starts.truncate(leader.min_isr().saturating_sub(1));
+        Some(awaited.map(|follower| follower.log_start_offset).chain(starts).fold(own, Offset::min))
     }
 }
 
@@ -170,6 +176,14 @@ mod tests {
     fn deletion_waits_for_a_fenced_replica_only_if_that_can_be_elected() {
         assert_eq!(trimmed(FENCED, Vec::new()).low_watermark(), Some(Offset(1)));
         assert_eq!(trimmed(FENCED, vec![FENCED]).low_watermark(), Some(Offset::NONE));
+    }
+
+    /// The first leader of a restored partition has no eligible replicas, and its disk may be lost.
+    #[test]
+    fn deletion_waits_for_the_minimum_number_of_replicas() {
+        let partition = trimmed(FENCED, Vec::new());
+        partition.update_config(&Arc::new(LogConfig { min_insync_replicas: 2, ..LogConfig::default() }));
+        assert_eq!(partition.low_watermark(), Some(Offset::NONE));
     }
 
     #[test]

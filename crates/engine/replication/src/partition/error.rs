@@ -38,6 +38,8 @@ pub enum PartitionError {
     Deleted,
     #[error("the log directory is offline")]
     Offline,
+    #[error("the disk of the log directory does not respond")]
+    Hung,
     #[error("the wait timed out")]
     TimedOut,
     #[error(transparent)]
@@ -55,13 +57,13 @@ impl From<LogGone> for PartitionError {
 }
 
 impl PartitionError {
-    /// Returns whether a retry may succeed without a metadata change: the disk is full, the process is out of
+    /// Returns whether a retry may succeed without a metadata change: the disk is full or hung, the process is out of
     /// descriptors, or a log awaits repair of its files.
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Storage(error) => error.fault().is_transient(),
-            Self::LogManager(LogManagerError::Unreadable { .. }) => true,
+            Self::Hung | Self::LogManager(LogManagerError::Unreadable { .. }) => true,
             Self::LogManager(error) => error.is_transient(),
             _ => false,
         }
@@ -92,7 +94,9 @@ impl PartitionError {
             // Not reported as storage errors, which consumers retry silently and indefinitely.
             Self::DamagedInRemoteStorage => ErrorCode::CorruptMessage,
             Self::MissingInRemoteStorage => ErrorCode::UnknownServerError,
-            Self::Offline | Self::NoRemoteStorage | Self::LogManager(_) => ErrorCode::KafkaStorageError,
+            Self::Offline | Self::Hung | Self::NoRemoteStorage | Self::LogManager(_) => {
+                ErrorCode::KafkaStorageError
+            }
         }
     }
 }

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use model::{BrokerId, LeaderEpoch, Millis, Offset};
 use parking_lot::MutexGuard;
 use storage::log::Log;
+use storage::log_manager::LogManager;
 use tokio::sync::Notify;
 
 use super::open::{OpenPartition, Role};
@@ -46,7 +47,7 @@ impl Partition {
         let state = self.lock();
         let leader = state.image.leader?;
         let follows = leader != self.host.node_id
-            && state.closed.is_none()
+            && matches!(state.closed, None | Some(Closed::Hung))
             && state.image.replicas.contains(&self.host.node_id);
         follows.then_some((leader, state.leader_epoch()))
     }
@@ -84,6 +85,7 @@ impl Partition {
         leader: LeaderOffsets,
         now: Millis,
     ) -> Result<Option<Offset>, PartitionError> {
+        self.host.log_manager.release_descriptors();
         let mut state = self.following(leader_epoch, now)?;
         let open = self.open_mut(&mut state)?;
         let mut log = open.log.lock()?;
@@ -109,13 +111,13 @@ impl Partition {
             let start = leader.log_start_offset.min(end);
             log.delete_records_before(start).map_err(|error| failed(&open.log, error))?;
         }
-        let holds_scarce_files = log.holds_scarce_files();
         drop(log);
-        if holds_scarce_files {
-            open.log.request_flush();
-        }
         let to_flush = self.advance(&mut state, leader.high_watermark, end);
         Ok(to_flush)
+    }
+
+    pub(crate) fn log_manager(&self) -> &Arc<LogManager> {
+        &self.host.log_manager
     }
 
     /// Returns the rate at which this replica may fetch, if it is throttled and not in sync.
@@ -263,11 +265,7 @@ impl Partition {
         if state.open.as_ref().is_some_and(|open| open.log.dir().is_offline()) {
             Self::shut(&mut state, Closed::Offline);
         }
-        match state.closed {
-            Some(Closed::Deleted) => return Err(PartitionError::Deleted),
-            Some(Closed::Offline) => return Err(PartitionError::Offline),
-            None => {}
-        }
+        state.check_open()?;
         let current = state.leader_epoch();
         if current != leader_epoch {
             return Err(PartitionError::FencedLeaderEpoch { requested: leader_epoch, current });

@@ -104,6 +104,7 @@ impl Partition {
         match state.closed {
             Some(Closed::Deleted) => return Err(PartitionError::Deleted),
             Some(Closed::Offline) => return Err(PartitionError::Offline),
+            Some(Closed::Hung) => return Err(PartitionError::Hung),
             None if !state.image.replicas.contains(&self.host.node_id) => {
                 return Err(PartitionError::NotReplica(self.host.node_id));
             }

@@ -59,16 +59,23 @@ impl OpenPartition {
 impl Partition {
     /// Applies the partition's metadata: its leader, replicas and ISR. Stale metadata is ignored.
     pub fn follow(&self, image: &Arc<PartitionImage>) {
-        let mut state = self.lock();
-        let now = (self.host.monotonic_clock)();
-        let known = &state.image;
-        if image.partition_epoch <= known.partition_epoch && image.leader_epoch <= known.leader_epoch {
+        let mut settings = self.stand_in.settings.lock();
+        if is_newer(image, &settings.image) {
+            settings.image = Arc::clone(image);
+            drop(settings);
+            self.apply_image(&mut self.lock(), image);
+        }
+    }
+
+    pub(super) fn apply_image(&self, state: &mut State, image: &Arc<PartitionImage>) {
+        let (known, now) = (&state.image, (self.host.monotonic_clock)());
+        if !is_newer(image, known) {
             return;
         }
         let goes_on = (image.leader, image.leader_epoch) == (known.leader, known.leader_epoch);
         state.image = Arc::clone(image);
         if goes_on {
-            self.replicas_changed(&mut state, now);
+            self.replicas_changed(state, now);
             return;
         }
         let host = &self.host;
@@ -76,7 +83,7 @@ impl Partition {
             state.early_acknowledged_end = Offset(0);
         }
         if let Some(mut open) = state.open.take() {
-            let known = (open.high_watermark(), self.leader_config(&state));
+            let known = (open.high_watermark(), self.leader_config(state));
             // If the log was deleted meanwhile, its next use reports that.
             if let Ok(role) = role(host.node_id, image, &open.log, known, now) {
                 open.role = role;
@@ -87,7 +94,7 @@ impl Partition {
         state.waiters.wake_all();
         // Request a flush, so that earlier unsynced records can be committed.
         let effects = state.open.as_mut().map(|open| open.step(Event::CommitAwaited)).unwrap_or_default();
-        self.apply_effects(&mut state, effects);
+        self.apply_effects(state, effects);
     }
 
     /// Applies a change of the ISR or the replicas while this broker remains the leader.
@@ -167,6 +174,10 @@ impl Partition {
         drop(state);
         run_blocking(|| self.host.log_manager.note_in_checkpoints(&log)).map_err(PartitionError::Storage)
     }
+}
+
+fn is_newer(image: &PartitionImage, known: &PartitionImage) -> bool {
+    image.partition_epoch > known.partition_epoch || image.leader_epoch > known.leader_epoch
 }
 
 /// Returns this broker's new role for the partition. A leader's epoch starts at its log end offset.

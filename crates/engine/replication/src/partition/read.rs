@@ -234,6 +234,9 @@ impl Partition {
             if found.slice.is_some() {
                 read.offset_count = u64::try_from(found.next_offset.0 - request.offset.0).unwrap_or(0);
             }
+            if found.slice.as_ref().is_some_and(|slice| !slice.is_recent()) {
+                open.log.note_old_read(request.offset);
+            }
             read.slice = found.slice;
         } else if request.isolation != FetchIsolation::LogEnd {
             drop(log);

@@ -149,6 +149,12 @@ impl Watchers {
         self.0.push(watcher);
     }
 
+    /// Adds the watchers of `other`, and rearms all, since their readers may have tried to do so there.
+    pub(super) fn take_over(&mut self, other: &mut Self) {
+        self.0.append(&mut other.0);
+        self.0.iter_mut().for_each(|watcher| watcher.notified_state = Notified::Nothing);
+    }
+
     fn find(&mut self, watch: &Arc<Watch>, token: u32) -> Option<&mut Watcher> {
         self.0.iter_mut().find(|watcher| watcher.token == token && Arc::ptr_eq(&watcher.watch, watch))
     }

@@ -5,6 +5,7 @@ mod failing;
 mod gaps;
 mod journal;
 mod left_behind;
+mod many_logs;
 mod missing_hints;
 mod moving;
 mod opening;

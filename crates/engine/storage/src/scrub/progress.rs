@@ -36,7 +36,7 @@ impl Progress {
                 ["completed", at] => progress.completed_at = at.parse().ok().map(Millis),
                 ["next", topic, partition, offset] => progress.next = segment(topic, partition, offset),
                 ["damaged", topic, partition, offset] => {
-                    progress.damaged.extend(segment(topic, partition, offset))
+                    progress.damaged.extend(segment(topic, partition, offset));
                 }
                 _ => {}
             }

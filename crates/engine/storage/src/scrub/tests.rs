@@ -1,1 +1,214 @@
 //! Damage of every kind, and its repair.
+
+use std::path::PathBuf;
+
+use bytes::Bytes;
+use model::batch::Batches;
+use model::{BatchBuilder, BrokerId, LeaderEpoch, Uuid};
+use timebase::Monotonic;
+
+use super::*;
+use crate::fs::Fs;
+use crate::log::LogConfig;
+use crate::log_manager::{LogManagerOptions, Random};
+use crate::sim_fs::SimFs;
+
+const BATCHES: i64 = 12;
+const NOW: Millis = Millis(1_000);
+
+#[derive(Debug)]
+struct Fixed;
+
+impl Random for Fixed {
+    fn next_u128(&mut self) -> u128 {
+        1 << 100
+    }
+}
+
+impl Pace for Fixed {
+    fn now(&self) -> Millis {
+        NOW
+    }
+    fn monotonic(&self) -> Monotonic {
+        Monotonic(0)
+    }
+    fn did_io(&self, _: u64) {}
+    fn is_stopping(&self) -> bool {
+        false
+    }
+}
+
+/// Returns the batch of two records that holds `offset`.
+fn batch(offset: i64, epoch: i32) -> Bytes {
+    let mut batch =
+        BatchBuilder::new().with_base_offset(Offset(offset / 2 * 2)).with_leader_epoch(LeaderEpoch(epoch));
+    (0..2).for_each(|_| batch.push(NOW.0, None, Some(b"some bytes"), &[]));
+    batch.build()
+}
+
+fn batch_len() -> usize {
+    batch(0, 3).len()
+}
+
+fn known(_: &TopicPartition) -> Option<(Uuid, LogConfig)> {
+    let segment_bytes = 6 * batch_len() as i32;
+    Some((Uuid::from_u128(7), LogConfig { segment_bytes, index_interval_bytes: 200, ..LogConfig::default() }))
+}
+
+fn intact_copy(_: &Damage) -> Result<Option<Copies<'static>>, RepairError> {
+    Ok(Some(Box::new(|offset| Some(batch(offset.0, 3)))))
+}
+
+struct Replica {
+    fs: SimFs,
+    scrubber: Scrubber,
+    log: Arc<ManagedLog>,
+}
+
+impl Replica {
+    /// Creates a log of two segments with six batches each.
+    fn new() -> Self {
+        let replica = Self::open(SimFs::new());
+        replica.scrubber.logs.write_checkpoints();
+        let mut log = replica.log.lock().unwrap();
+        (0..BATCHES).for_each(|index| _ = log.append_as_follower(batch(2 * index, 3), NOW).unwrap());
+        log.sync().unwrap();
+        drop(log);
+        replica.scrubber.logs.write_checkpoints();
+        replica
+    }
+
+    fn open(fs: SimFs) -> Self {
+        fs.set_flushes_manually(true);
+        let (log_dirs, node_id) = (vec!["/a".into()], BrokerId(1));
+        let options = LogManagerOptions {
+            log_dirs,
+            metadata_log_dir: None,
+            node_id,
+            cluster_id: None,
+            random: &mut Fixed,
+        };
+        let logs = Arc::new(LogManager::open(Arc::new(fs.clone()), options).unwrap());
+        let partition = TopicPartition::new("t", 0);
+        let (id, config) = known(&partition).unwrap();
+        let log = logs.get_or_create(&partition, id, config, NOW).unwrap();
+        Self { fs, scrubber: Scrubber::load(logs, Arc::clone(log.dir())), log }
+    }
+
+    fn flip(&self, index: usize, at: usize, mask: u8) {
+        let path = PathBuf::from(format!("/a/t-0/{:020}.log", index / 6 * 12));
+        self.fs.flip_bits(&path, index % 6 * batch_len() + at, mask).unwrap();
+    }
+
+    fn examine(&self) -> Vec<(i64, i64)> {
+        self.scrubber.examine_suspects(&known, &Fixed);
+        self.scrubber
+            .damaged_logs()
+            .into_iter()
+            .flat_map(|(_, damage)| damage)
+            .map(|it| (it.from.0, it.to.0))
+            .collect()
+    }
+
+    fn scrub(&self) -> Vec<(i64, i64)> {
+        self.scrubber.run_pass(&Fixed);
+        self.examine()
+    }
+
+    fn read(&self, from: i64) -> Result<Vec<u8>, StorageError> {
+        let (mut bytes, mut next) = (Vec::new(), Offset(from));
+        while next < Offset(2 * BATCHES) {
+            let read = self.log.lock().unwrap().read(next, Offset(i64::MAX), 3 * batch_len(), true)?;
+            read.slice.unwrap().read_to(&mut bytes).unwrap();
+            next = read.next_offset;
+        }
+        Ok(bytes)
+    }
+}
+
+fn batches_from(offset: i64) -> Vec<u8> {
+    (offset / 2..BATCHES).flat_map(|index| batch(2 * index, 3)).collect()
+}
+
+#[test]
+fn a_flipped_bit_anywhere_in_a_batch_is_located_exactly_and_repaired() {
+    for (index, at) in [2, 8].into_iter().flat_map(|index| (0..batch_len()).map(move |at| (index, at))) {
+        let (replica, first) = (Replica::new(), 2 * index as i64);
+        replica.flip(index, at, 1 << (at % 8));
+        assert_eq!(replica.scrub(), [(first, first + 2)], "byte {at}");
+        assert!(
+            matches!(replica.read(0), Err(StorageError::Damaged { damage, .. }) if damage.from.0 == first)
+        );
+        assert_eq!(replica.read(first + 2).unwrap(), batches_from(first + 2));
+        repair(&replica.log, Offset(first / 12 * 12), &mut intact_copy, &Fixed).unwrap();
+        assert_eq!((replica.scrub(), replica.read(0).unwrap()), (vec![], batches_from(0)));
+    }
+}
+
+#[test]
+fn reads_reveal_damage_and_a_restart_remembers_it() {
+    let replica = Replica::new();
+    replica.flip(1, 8, 0x10);
+    replica.log.check_disk(&replica.read(2).unwrap_err());
+    replica.flip(9, batch_len() - 3, 1);
+    (0..3).for_each(|_| replica.log.note_old_read(Offset(18)));
+    assert_eq!(replica.examine(), [(2, 4), (18, 20)]);
+    assert_eq!(Replica::open(replica.fs.crash_of_process()).examine(), [(2, 4), (18, 20)]);
+}
+
+#[test]
+fn a_damaged_index_is_rebuilt() {
+    let replica = Replica::new();
+    replica.fs.flip_bits(Path::new("/a/t-0/00000000000000000000.index"), 7, 4).unwrap();
+    replica.log.check_disk(&replica.read(10).unwrap_err());
+    assert_eq!((replica.examine(), replica.read(10).unwrap()), (vec![], batches_from(10)));
+}
+
+#[test]
+fn a_copy_that_is_damaged_incomplete_or_of_another_history_is_refused() {
+    let replica = Replica::new();
+    (2..4).for_each(|index| replica.flip(index, 70, 1));
+    assert_eq!(replica.scrub(), [(4, 8)]);
+    let damage = replica.log.lock().unwrap().damage().remove(0);
+    let check = |copies: fn(Offset) -> Option<Bytes>| {
+        check_copy(&replica.log, &damage, &mut (Box::new(copies) as Copies<'_>)).unwrap_err().to_string()
+    };
+    assert!(check(|at| Some(batch(at.0, 4))).contains("another history at offset 4"));
+    assert!(check(|at| (at.0 < 6).then(|| batch(at.0, 3))).contains("no intact copy of offset 6"));
+    assert!(
+        check(|at| Some([&batch(at.0, 3)[..batch_len() - 1], &[9]].concat().into()))
+            .contains("no intact copy")
+    );
+    assert!(check(|at| Some(batch(at.0.max(6), 3))).contains("compacted differently"));
+}
+
+#[test]
+fn skipping_gives_up_only_the_damaged_records_at_every_power_cut() {
+    for index in [5, 11] {
+        let replica = Replica::new();
+        replica.flip(index, 70, 1);
+        replica.scrub();
+        let images = Arc::new(Mutex::new(Vec::new()));
+        let seen = Arc::clone(&images);
+        replica.fs.observe(move |fs| seen.lock().extend((0..3).map(|seed| fs.crash(seed))));
+        repair(&replica.log, Offset(index as i64 / 6 * 12), &mut |_| Ok(None), &Fixed).unwrap();
+        assert_eq!(replica.scrub(), []);
+        for image in std::mem::take(&mut *images.lock()) {
+            let restarted = Replica::open(image);
+            if !restarted.scrub().is_empty() {
+                repair(&restarted.log, Offset(index as i64 / 6 * 12), &mut |_| Ok(None), &Fixed).unwrap();
+            }
+            let bytes = restarted.read(0).unwrap();
+            let counts: Vec<i32> = Batches::new(&bytes).map(|batch| batch.unwrap().0.records_count).collect();
+            assert_eq!(counts, (0..12).map(|at| if at == index { 0 } else { 2 }).collect::<Vec<_>>());
+        }
+    }
+}
+
+#[test]
+fn a_pass_is_recorded() {
+    let replica = Replica::new();
+    assert_eq!((replica.scrubber.completed_at(), replica.scrub()), (None, vec![]));
+    assert!(replica.fs.exists(Path::new("/a/.scrub")));
+    assert_eq!(Replica::open(replica.fs.only_synced()).scrubber.completed_at(), Some(NOW));
+}

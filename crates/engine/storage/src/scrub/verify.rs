@@ -27,12 +27,12 @@ pub(super) struct Extent {
 }
 
 /// Returns the damaged ranges. The result is incomplete if `pace` stops the scan.
-pub(super) fn verify(file: &dyn File, extent: Extent, pace: &dyn Pace) -> io::Result<Vec<Damage>> {
+pub(super) fn verify(file: &dyn File, extent: Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
     let window_bytes = extent.bytes.min(WINDOW_BYTES_MAX as u64) as usize;
     let buffer = vec![0; window_bytes.next_multiple_of(BLOCK_BYTES) + 3 * BLOCK_BYTES];
     let mut scan = Scan { file, extent, pace, buffer, window: 0..0 };
     let (mut position, mut next, mut epoch, mut found) = (0, extent.base_offset, None, Vec::new());
-    while position < extent.bytes && next < extent.end_offset && !pace.is_stopping() {
+    while position < extent.bytes && next < extent.end_offset && !pace.is_some_and(Pace::is_stopping) {
         match scan.check(position, next, epoch)? {
             Ok(header) => {
                 (position, next) = (position + header.size() as u64, header.next_offset());
@@ -52,7 +52,7 @@ pub(super) fn verify(file: &dyn File, extent: Extent, pace: &dyn Pace) -> io::Re
 struct Scan<'a> {
     file: &'a dyn File,
     extent: Extent,
-    pace: &'a dyn Pace,
+    pace: Option<&'a dyn Pace>,
     buffer: Vec<u8>,
     /// The part of the file that the aligned part of `buffer` holds.
     window: std::ops::Range<u64>,
@@ -138,7 +138,7 @@ impl Scan<'_> {
             if let Some(header) = self.intact_at(candidate, later)? {
                 return Ok((candidate, header.base_offset));
             }
-            if candidate.is_multiple_of(WINDOW_BYTES_MAX as u64) && self.pace.is_stopping() {
+            if candidate.is_multiple_of(WINDOW_BYTES_MAX as u64) && self.pace.is_some_and(Pace::is_stopping) {
                 break;
             }
         }
@@ -162,7 +162,7 @@ impl Scan<'_> {
         if position < self.window.start || wanted_end > self.window.end {
             let start = position - position % BLOCK_BYTES as u64;
             let read = read_around_errors(self.file, aligned, start)?;
-            self.pace.did_io(read as u64);
+            self.pace.inspect(|pace| pace.did_io(read as u64));
             self.window = start..start + read as u64;
         }
         let in_window = |at: u64| at.saturating_sub(self.window.start) as usize;

@@ -4,8 +4,8 @@ use model::LeaderEpoch;
 use platform::Errno;
 
 use super::*;
-use crate::log::AppendError;
 use crate::log::tests::batches::BatchOf;
+use crate::log::{AppendError, StorageError};
 
 fn append(log: &crate::log_manager::ManagedLog) -> Result<(), AppendError> {
     let batch = BatchOf::default().valid();
@@ -85,4 +85,70 @@ fn a_failing_directory_of_the_metadata_stops_the_start_and_belongs_to_the_node_l
     fs.open(Path::new("/b"), Open::CreateNew).unwrap();
     assert!(with_metadata_in("/m", 1).unwrap().dirs()[1].is_offline());
     assert!(matches!(with_metadata_in("/b", 1), Err(LogManagerError::Io { .. })));
+}
+
+/// The kernel reports a failed write-back to one caller only. The others would count the lost records as durable.
+#[test]
+fn no_sync_of_a_file_succeeds_after_one_has_failed() {
+    let fs = SimFs::new();
+    let log = create(&open(&fs, &["/a"]), &partition("orders", 0), 7);
+    append(&log).unwrap();
+    log.lock().unwrap().sync().unwrap();
+    append(&log).unwrap();
+    let file = log.lock().unwrap().flush_handle().files.pop().unwrap();
+    fs.fail_sync(0, Errno::IO);
+    file.sync_data().unwrap_err();
+    assert!(log.lock().unwrap().sync().unwrap_err().is_disk_failure());
+    assert_eq!(log.lock().unwrap().recovery_point(), model::Offset(1));
+}
+
+/// Recovery trusts every byte after a clean shutdown, and would count unsynced ones as durable.
+#[test]
+fn nothing_is_written_after_a_clean_shutdown() {
+    let logs = open(&SimFs::new(), &["/a"]);
+    let log = create(&logs, &partition("orders", 0), 7);
+    append(&log).unwrap();
+    logs.close(3);
+    assert!(matches!(append(&log), Err(AppendError::Storage(StorageError::Closed { .. }))));
+    assert!(!log.dir().is_offline());
+    let late = logs.get_or_create(&partition("orders", 1), id(7), LogConfig::default(), NOW);
+    assert!(matches!(late, Err(LogManagerError::Closing)));
+}
+
+#[test]
+fn a_journal_on_another_disk_is_replayed_and_cannot_go_missing_silently() {
+    let open_with = |fs: &SimFs, journal_dir: Option<&str>| {
+        let (log_dirs, random) = (vec![PathBuf::from("/a")], &mut Counting(1 << 90));
+        let options = LogManagerOptions {
+            log_dirs,
+            metadata_log_dir: None,
+            node_id: BrokerId(1),
+            cluster_id: None,
+            random,
+        };
+        LogManager::open_and_take_over(Arc::new(fs.clone()), options, journal_dir.map(Path::new), &mut |_| {
+            Ok(())
+        })
+    };
+    let end = |logs: &LogManager| create(logs, &partition("orders", 0), 7).lock().unwrap().log_end_offset().0;
+    let fs = SimFs::new();
+    fs.set_flushes_manually(true);
+    let logs = open_with(&fs, Some("/fast")).unwrap();
+    let log = create(&logs, &partition("orders", 0), 7);
+    for _ in 0..3 {
+        append(&log).unwrap();
+        log.request_flush();
+        let mut round = log.dir().flusher().begin_round().unwrap();
+        round.sync();
+        round.end();
+    }
+    assert_eq!((log.lock().unwrap().recovery_point().0, names_like(&fs, "/a", "journal.").len()), (1, 0));
+    for journal_dir in [Some("/fast"), Some("/other"), None] {
+        let image = fs.only_synced();
+        assert_eq!(end(&open_with(&image, journal_dir).unwrap()), 3);
+        assert_eq!(end(&open_with(&image.only_synced(), None).unwrap()), 3);
+    }
+    let unmounted = fs.only_synced();
+    unmounted.remove_dir_all(Path::new("/fast")).unwrap();
+    assert!(matches!(open_with(&unmounted, Some("/fast")), Err(LogManagerError::NoneOnline)));
 }

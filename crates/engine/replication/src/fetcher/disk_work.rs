@@ -1,0 +1,87 @@
+//! The fetcher's waits for the disk. They end when a disk hangs, so that the partitions in other log directories keep replicating.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use model::{LeaderEpoch, Millis, Offset};
+use parking_lot::Mutex;
+use storage::fs::CHECK_INTERVAL;
+use storage::fs::serving::allow_blocking;
+use storage::log_manager::LogManager;
+use storage::wakeups::together;
+use supervisor::Task;
+use tokio::sync::Notify;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use crate::partition::{LeaderOffsets, Partition, PartitionError};
+
+/// Work that is stuck in a partition. The partition must not be fetched until it has ended.
+pub(super) type Stuck = JoinHandle<Result<(), PartitionError>>;
+
+/// The end offset whose fsync the leader waits for, if any.
+pub(super) type Appended = Result<Option<Offset>, PartitionError>;
+
+/// The records of one partition in a response.
+pub(super) struct Append {
+    pub(super) partition: Arc<Partition>,
+    pub(super) leader_epoch: LeaderEpoch,
+    pub(super) records: Bytes,
+    pub(super) offsets: LeaderOffsets,
+}
+
+impl Append {
+    fn run(self, now: Millis) -> Appended {
+        self.partition.append_as_follower(self.leader_epoch, self.records, self.offsets, now)
+    }
+}
+
+/// Runs `work` on the blocking pool, for disk I/O that takes longer than a write.
+pub(super) async fn run(
+    logs: &LogManager,
+    work: impl FnOnce() -> Result<(), PartitionError> + Send + 'static,
+) -> Result<Result<(), PartitionError>, Stuck> {
+    let mut job = Task::critical("replica-fetcher").spawn_blocking(allow_blocking(work));
+    loop {
+        match timeout(CHECK_INTERVAL, &mut job).await {
+            Ok(done) => return Ok(done.unwrap_or(Err(PartitionError::Offline))),
+            Err(_) if logs.has_hung_dir() => return Err(job),
+            Err(_) => {}
+        }
+    }
+}
+
+/// Appends in order. If one append is stuck, there are results only for those before it, and no later one is made.
+pub(super) async fn append(appends: Vec<Append>, now: Millis) -> (Vec<Appended>, Option<Stuck>) {
+    let logs = appends.first().map(|first| first.partition.log_manager());
+    let Some(logs) = logs.filter(|logs| logs.dirs().len() > 1).cloned() else {
+        return (together(|| appends.into_iter().map(|append| append.run(now)).collect()), None);
+    };
+    let progress = Arc::new(Mutex::new((VecDeque::from(appends), Vec::new())));
+    let shared = Arc::clone(&progress);
+    let work = move || {
+        let appends = std::iter::from_fn(|| shared.lock().0.pop_front());
+        together(|| appends.map(|append| append.run(now)).for_each(|result| shared.lock().1.push(result)));
+        Ok(())
+    };
+    let stuck = run(&logs, work).await.err();
+    let (_, results) = std::mem::take(&mut *progress.lock());
+    (results, stuck)
+}
+
+pub(super) async fn wait_until_durable(unflushed: impl IntoIterator<Item = (Arc<Partition>, Offset)>) {
+    let signal = Arc::new(Notify::new());
+    for (partition, end) in unflushed {
+        // If the partition is gone or its disk hangs, its next use reports that.
+        while let Ok(false) = partition.is_durable_or_register(end, &signal) {
+            if partition.log_manager().dirs().len() == 1 {
+                signal.notified().await;
+                continue;
+            }
+            while timeout(CHECK_INTERVAL, signal.notified()).await.is_err()
+                && !partition.log_manager().has_hung_dir()
+            {}
+        }
+    }
+}

@@ -1,0 +1,55 @@
+use std::sync::mpsc::channel;
+use std::thread;
+
+use model::{BatchBuilder, BrokerId, LeaderEpoch, TopicPartition};
+use storage::sim_fs::SimFs;
+use storage::validate::{ValidationRules, validate};
+
+use super::*;
+use crate::partition::PartitionError;
+use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+
+#[test]
+fn an_append_that_hangs_blocks_nobody_and_the_partition_catches_up_afterwards() {
+    let (fs, config, me) = (SimFs::new(), LogConfig::default(), BrokerId(1));
+    fs.set_flushes_manually(true);
+    let replicas = vec![me, BrokerId(2)];
+    let image = PartitionImage { isr: replicas.clone(), replicas, leader: Some(me), ..Default::default() };
+    let mut batch = BatchBuilder::new();
+    batch.push(NOW.0, None, Some(b"x"), &[]);
+    let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
+    let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&fs), &config));
+    let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image.clone()), Arc::new(config.clone()));
+    let append = || partition.append_as_leader(&batch, false, NOW);
+    append().unwrap();
+
+    let ((entered, is_stuck), (release, released)) = (channel(), channel::<()>());
+    let released = Mutex::new(released);
+    fs.observe(move |_| {
+        entered.send(()).unwrap_or_default();
+        released.lock().recv().unwrap_or_default();
+    });
+    let logs = partition.log_manager();
+    thread::scope(|scope| {
+        let stuck = scope.spawn(append);
+        is_stuck.recv().unwrap();
+        let waiting = scope.spawn(append);
+        while !logs.has_hung_dir() {
+            logs.check_devices();
+        }
+        assert!(matches!(waiting.join().unwrap(), Err(PartitionError::Hung)));
+        let (leader, leader_epoch) = (Some(BrokerId(2)), LeaderEpoch(1));
+        partition.follow(&Arc::new(PartitionImage { leader, leader_epoch, partition_epoch: 1, ..image }));
+        partition.update_config(&Arc::new(LogConfig { retention_ms: 7, ..config }));
+        assert!(matches!(append(), Err(PartitionError::NotLeader { .. })));
+        assert_eq!(partition.followed_leader(), Some((BrokerId(2), leader_epoch)));
+        drop(release);
+        stuck.join().unwrap().unwrap();
+    });
+    logs.check_devices();
+    assert_eq!(partition.fetch_position(LeaderEpoch(1), NOW).unwrap().offset.0, 2);
+    let state = partition.lock();
+    let open = state.open.as_ref().unwrap();
+    assert!(open.leader().is_none());
+    assert_eq!(open.log.lock().unwrap().config().retention_ms, 7);
+}

@@ -1,0 +1,82 @@
+//! The cost of many logs and segments: descriptors, syncs, and work while idle.
+
+use model::{LeaderEpoch, Offset};
+
+use super::*;
+use crate::ManagedLog;
+use crate::log::tests::batches::BatchOf;
+
+const LOGS: i32 = 300;
+
+fn append(log: &ManagedLog) {
+    log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW).unwrap();
+}
+
+#[test]
+fn logs_are_written_recovered_and_closed_within_few_descriptors_and_syncs() {
+    let fs = SimFs::with_descriptor_limit(256);
+    fs.set_file_system_sync_min(16);
+    let write_all = |fs: &SimFs, logs: &LogManager, end| {
+        for number in 0..LOGS {
+            let log = create(logs, &partition("orders", number), 7);
+            append(&log);
+            assert_eq!(log.lock().unwrap().log_end_offset(), Offset(end));
+            assert!(!fs.file_cache().is_exhausted(), "{} descriptors", fs.file_cache().descriptors());
+        }
+    };
+    let logs = open(&fs, &["/a"]);
+    write_all(&fs, &logs, 1);
+    logs.sync_active(&logs.dirs()[0], u32::MAX);
+    let fs = fs.only_synced();
+    let logs = open(&fs, &["/a"]);
+    write_all(&fs, &logs, 2);
+    logs.close(1);
+    assert!(fs.counts().syncs < LOGS as u64 / 2, "{:?}", fs.counts());
+    let fs = fs.only_synced();
+    let logs = open(&fs, &["/a"]);
+    assert!(logs.dirs()[0].was_clean());
+    write_all(&fs, &logs, 3);
+}
+
+#[test]
+fn an_idle_log_is_not_visited_until_it_changes() {
+    let fs = SimFs::new();
+    let logs = open(&fs, &["/a"]);
+    let (dir, log) = (&logs.dirs()[0], create(&logs, &partition("orders", 0), 7));
+    let changes: [&dyn Fn(); 3] = [&|| append(&log), &|| log.set_high_watermark(Offset(1)), &|| {
+        log.lock().unwrap().delete_records_before(Offset(1)).unwrap();
+    }];
+    for change in changes {
+        change();
+        assert_eq!(logs.active_in(dir).len(), 1);
+        for _ in 0..3 {
+            logs.write_checkpoints();
+            logs.sync_active(dir, u32::MAX);
+        }
+        assert_eq!(log.lock().unwrap().log_end_offset(), Offset(1));
+        assert!(logs.active_in(dir).is_empty(), "not even a read wakes it");
+    }
+    let stored = (dir.flushed_offset(log.partition()), dir.log_start_offset(log.partition()));
+    assert_eq!(
+        (stored, dir.high_watermark(log.partition())),
+        ((Some(Offset(1)), Some(Offset(1))), Offset(1))
+    );
+}
+
+#[test]
+fn many_segments_are_deleted_in_one_pass_and_in_short_steps() {
+    let fs = SimFs::new();
+    let logs = open(&fs, &["/a"]);
+    let segment_bytes = BatchOf::default().valid().bytes.len() as i32;
+    let config = LogConfig { segment_bytes, retention_bytes: 0, ..LogConfig::default() };
+    let log = logs.get_or_create(&partition("orders", 0), id(7), config, NOW).unwrap();
+    logs.write_checkpoints();
+    (0..300).for_each(|_| append(&log));
+    log.set_high_watermark(Offset(300));
+    let step = log.lock().unwrap().enforce_retention(Offset(300), NOW).unwrap().segments();
+    assert_eq!((step, logs.enforce_retention(&|_| None, NOW).expired.segments()), (64, 236));
+    assert_eq!(
+        (log.lock().unwrap().segment_count(), names_like(&fs, "/a/orders-0", ".log.deleted").len()),
+        (1, 300)
+    );
+}
