@@ -34,6 +34,8 @@ use fetch::{Fetch, FetchPosition, Response, batches_of};
 pub use outage::Unavailable;
 pub use ranges::RangeReader;
 pub use raw::RawBatches;
+
+const DAMAGE_HINT: &str = "the broker's records are damaged; run `ottla doctor`";
 pub use seek::Seek;
 
 /// Backoff before retrying a failed fetch.
@@ -345,6 +347,7 @@ impl Reader {
                 tokio::time::sleep(PAUSE).await;
                 Ok(())
             }
+            ErrorCode::CorruptMessage => refused(Some(DAMAGE_HINT.to_owned())),
             _ => refused(None),
         }
     }

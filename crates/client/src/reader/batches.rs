@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use model::batch::check_crc;
 use model::compression::DECOMPRESSED_BYTES_MAX;
 use model::{BATCH_HEADER_LEN, BatchHeader, Batches, Compression, Records, TimestampType, decompress};
 use protocol::messages::fetch::AbortedTransaction;
@@ -32,7 +33,12 @@ impl Fetched<'_> {
         let mut next = self.wanted.start;
         let bytes = self.bytes.clone();
         for batch in Batches::new(&bytes) {
-            let (header, whole) = batch.map_err(|error| error.to_string())?;
+            let (header, whole) = match batch.map_err(|error| error.to_string()).and_then(verified) {
+                Ok(batch) => batch,
+                // Deliver the intact records first. The next fetch starts at the damage.
+                Err(_) if next > self.wanted.start => break,
+                Err(error) => return Err(error),
+            };
             let is_skipped = aborted.skips(&header, whole);
             if header.next_offset().0 <= self.wanted.start {
                 continue;
@@ -85,6 +91,13 @@ impl Fetched<'_> {
         }
         Ok(())
     }
+}
+
+fn verified((header, batch): (BatchHeader, &[u8])) -> Result<(BatchHeader, &[u8]), String> {
+    let (first, last) = (header.base_offset, header.last_offset());
+    check_crc(batch)
+        .map_err(|error| format!("the batch with offsets {first} to {last} is damaged: {error}"))?;
+    Ok((header, batch))
 }
 
 /// Returns the timestamp of the first record in `wanted`, and the offset after the batches that were read. Decodes no batch
@@ -156,6 +169,17 @@ mod tests {
             let cut = Bytes::from(bytes).slice(..bytes_of_first(codec) + 20);
             assert_eq!(read(cut, 2..9, &[]), (vec!["2 c".into()], 3));
         }
+    }
+
+    #[test]
+    fn a_damaged_batch_is_reported_after_the_intact_ones() {
+        let none = Compression::None;
+        let mut bytes = [batch(0, None, none, &["a"]), batch(1, None, none, &["b", "c"])].concat();
+        *bytes.last_mut().unwrap() ^= 1;
+        assert_eq!(read(bytes.clone().into(), 0..9, &[]), (vec!["0 a".into()], 1));
+        let topic = &Arc::from("t");
+        let fetched = Fetched { topic, partition: 0, bytes: bytes.into(), wanted: 1..9, aborted: Vec::new() };
+        assert!(fetched.decode(&mut Vec::new()).unwrap_err().contains("offsets 1 to 2 is damaged"));
     }
 
     fn bytes_of_first(codec: Compression) -> usize {

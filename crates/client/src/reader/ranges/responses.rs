@@ -92,7 +92,9 @@ impl RangeReader {
                     }
                     return Ok(());
                 }
-                ClientError::check(data.error_code, None, || "a fetch".to_owned())?;
+                let hint = (data.error_code == ErrorCode::CorruptMessage.code())
+                    .then_some(crate::reader::DAMAGE_HINT);
+                ClientError::check(data.error_code, hint, || "a fetch".to_owned())?;
                 if let Some(offsets) = cursor.lost_offsets(&data) {
                     let offset = offsets.start;
                     if !offsets.is_empty() {

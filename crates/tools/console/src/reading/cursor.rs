@@ -106,6 +106,9 @@ impl Cursor {
         let Some(first) = Batches::new(&batches).next() else { return Ok(()) };
         let (header, batch) = first.map_err(|error| self.unreadable(self.offsets.start, &error))?;
         self.batches = batches.slice(batch.len()..);
+        if let Err(error) = model::batch::check_crc(batch) {
+            return Err(self.skip_batch(&header, &format!("the batch is damaged: {error}")));
+        }
         if self.aborted.skips(&header, batch) || header.next_offset().0 <= self.offsets.start {
             self.advance(header.next_offset().0);
         } else if header.base_offset.0 >= self.offsets.end {
@@ -278,9 +281,14 @@ mod tests {
         let (mut old_format, mut not_gzip) = (batch(1, -1, &["b"]), batch(1, -1, &["b", "c"]));
         old_format[16] = 1;
         not_gzip[22] = Compression::Gzip.id();
+        let crc = model::batch::crc(&not_gzip[21..]);
+        not_gzip[17..21].copy_from_slice(&crc.to_be_bytes());
+        let mut flipped = batch(1, -1, &["b", "c"]);
+        *flipped.iter_mut().rfind(|byte| **byte == b'c').unwrap() ^= 1;
         let around = |middle| data(&[batch(0, -1, &["a"]), middle, batch(3, -1, &["d"])]);
         assert_eq!(read(around(old_format), 0..9).await, (vec!["0:a".into(), "t-0, offset 1".into()], 1));
         let expected = vec!["0:a".into(), "t-0, offsets 1 to 2".into(), "3:d".into()];
+        assert_eq!(read(around(flipped), 0..9).await, (Vec::clone(&expected), 4));
         assert_eq!(read(around(not_gzip), 0..9).await, (expected, 4));
         assert_eq!(read(PartitionData::default(), 5..9).await, (Vec::new(), 5));
     }
