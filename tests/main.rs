@@ -54,6 +54,7 @@ mod security {
 mod storage {
     mod adoption;
     mod backup;
+    mod damage;
     mod durability;
     mod export_to_kafka;
     mod formats;

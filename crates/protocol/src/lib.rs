@@ -6,6 +6,7 @@
 
 pub mod api_key;
 pub mod balancing;
+pub mod damaged_records;
 pub mod deleted_topics;
 pub mod diagnostics;
 pub mod every;

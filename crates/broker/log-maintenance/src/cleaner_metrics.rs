@@ -1,4 +1,4 @@
-//! Log compaction metrics.
+//! Metrics of log compaction and scrubbing.
 
 use std::sync::Arc;
 
@@ -15,7 +15,8 @@ pub(crate) struct CleanerCollector(pub(crate) Arc<LogMaintenance>);
 
 impl Collector for CleanerCollector {
     fn collect(&mut self, Now { wall: now, .. }: Now, families: &mut Families) {
-        let LogMaintenance { node, log_cleaning, .. } = &*self.0;
+        let LogMaintenance { node, log_cleaning, scrubbing, .. } = &*self.0;
+        scrubbing.collect(now, families);
         let report = log_cleaning.report();
         let cleaner_stats = log_cleaning.cleaner_stats();
         let percent = |share: f64| (share * 100.0).round();

@@ -1,4 +1,4 @@
-//! Keeps a broker's logs in order: recovery, checkpoints, retention, compaction and log directories.
+//! Keeps a broker's logs in order: recovery, checkpoints, retention, compaction, scrubbing and log directories.
 
 mod cleaner_metrics;
 mod handlers;
@@ -9,6 +9,7 @@ mod node_report;
 mod recovery;
 mod replica_mover;
 mod retention;
+mod scrubbing;
 mod throttle;
 
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use parking_lot::Mutex;
 use log_cleaner::LogCleaning;
 use log_dirs::{LogDirMonitor, LogDirWatch};
 use replica_mover::ReplicaMover;
+use scrubbing::Scrubbing;
 
 type Context = ServiceContext<LogMaintenance>;
 
@@ -29,6 +31,7 @@ pub struct LogMaintenance {
     node: Arc<Node>,
     log_cleaning: Arc<LogCleaning>,
     mover: Arc<ReplicaMover>,
+    scrubbing: Arc<Scrubbing>,
     log_dirs: LogDirMonitor,
     log_dir_watch: Mutex<LogDirWatch>,
     /// DescribeLogDirs carries the findings of all services.

@@ -23,6 +23,7 @@ use crate::log_dirs::LogDirMonitor;
 use crate::recovery::recover_in_background;
 use crate::replica_mover::ReplicaMover;
 use crate::retention::Retention;
+use crate::scrubbing::Scrubbing;
 use crate::{LogMaintenance, handlers};
 
 const CHECKPOINT_TICKS: u32 = 5;
@@ -35,6 +36,7 @@ impl LogMaintenance {
             node: Arc::clone(node),
             log_cleaning: LogCleaning::new(config, live, replicas, log_manager, shutdown.clone()),
             mover: Arc::new(ReplicaMover::new(node)),
+            scrubbing: Scrubbing::new(node),
             log_dirs: LogDirMonitor { node: Arc::clone(node), lifecycle: Arc::clone(&membership.lifecycle) },
             log_dir_watch: Mutex::default(),
             services: Arc::clone(services),
@@ -92,6 +94,7 @@ impl Service for LogMaintenance {
         spawn_restarting("log-cleaner-pool", Arc::clone(&self.log_cleaning), LogCleaning::supervise_threads);
         spawn_restarting("retention", Arc::clone(&retention), Retention::enforce_retention);
         spawn_restarting("log-files", retention, Retention::maintain_files);
+        self.node.spawn_until_shutdown("scrubbing", Arc::clone(&self.scrubbing), Scrubbing::schedule);
         // A restart would forget the moves that are running, and start them a second time.
         Task::critical("replica-mover").spawn(Arc::clone(&self.mover).move_replicas());
     }

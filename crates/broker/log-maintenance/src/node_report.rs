@@ -11,6 +11,7 @@ impl LogMaintenance {
     /// Runs the local checks. Reads `/proc`, so it must not run on a thread that serves connections.
     pub(crate) fn node_report(&self) -> NodeReport {
         let mut findings = self.log_dir_findings();
+        findings.extend(self.scrubbing.findings());
         findings.extend(self.missing_records_finding());
         findings.extend(self.controller_findings());
         findings.extend(self.descriptor_finding());

@@ -165,7 +165,7 @@ fn measure(node: &Node) -> Bytes {
         };
         replicas.push((partition.topic_id(), partition.id().partition, size));
     }
-    let usable = node.log_manager.dirs().iter().filter(|dir| !dir.is_offline() && !dir.is_cordoned());
+    let usable = node.log_manager.dirs().iter().filter(|dir| dir.is_responsive() && !dir.is_cordoned());
     let free = free_bytes_by_device(usable.map(|dir| dir.path())).into_values();
     let capacity = free.chain(replicas.iter().map(|(_, _, size)| *size)).fold(0, u64::saturating_add);
     encode(capacity, &replicas)

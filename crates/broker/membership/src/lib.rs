@@ -12,6 +12,7 @@ pub mod observer;
 mod own_address;
 pub mod quorum;
 pub mod registration;
+mod successor;
 mod voter_registration;
 
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use node::Node;
 use disk_usage::DiskUsage;
 pub use failure_detector::FailureDetector;
 pub use lifecycle::Lifecycle;
+pub use successor::hand_over;
 
 #[derive(Debug)]
 pub struct Membership {

@@ -146,6 +146,13 @@ checks! {
             "0m",
             "{{ $labels.instance }} serves {{ $value }} logs that have lost records"
         );
+    RECORDS_DAMAGED = "KafkaRecordsDamaged", Degraded, Partitions,
+        "`ottla doctor` names the offsets and what prevents their repair. If no intact copy exists, `ottla partition skip-damaged TOPIC` gives the records up.",
+        alert(
+            "ottla_log_dir_damaged_ranges > 0",
+            "5m",
+            "{{ $labels.log_dir }} of {{ $labels.instance }} has {{ $value }} ranges of damaged records"
+        );
     ISR_FLAPPING = "KafkaInSyncReplicasFlap", Warning, Partitions,
         "Check the network, disks and load of the followers that the leader's log names.",
         alert(
@@ -173,6 +180,13 @@ checks! {
             "ottla_log_dir_refuses_records > 0",
             "0m",
             "{{ $labels.log_dir }} of {{ $labels.instance }} is full or read-only"
+        );
+    DISK_STALLED = "KafkaDiskStalled", Critical, Disks,
+        "Check the device and the kernel's log. In-sync replicas on other brokers take over, and the directory returns without a restart once its disk responds.",
+        alert(
+            "ottla_log_dir_stalled > 0",
+            "1m",
+            "The disk of {{ $labels.log_dir }} of {{ $labels.instance }} hangs or is very slow"
         );
     DISK_SPACE_LOW = "KafkaDiskFillsUp", Warning, Disks,
         "Enlarge the volume, or limit large topics with `ottla config set topic:TOPIC retention.bytes=BYTES`.",

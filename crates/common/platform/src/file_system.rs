@@ -61,3 +61,9 @@ pub fn exchange(one: &Path, other: &Path) -> io::Result<()> {
 pub fn mount_points() -> Vec<PathBuf> {
     Selected::mount_points()
 }
+
+/// Returns the source, such as `/dev/sdb1`, of the mount that holds `path`. The portable implementation returns `None`.
+#[must_use]
+pub fn mount_source(path: &Path) -> Option<String> {
+    Selected::mount_source(path)
+}

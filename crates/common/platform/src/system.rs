@@ -52,6 +52,7 @@ pub(crate) trait System {
     fn sync_file_system(file: &File) -> io::Result<()>;
     fn exchange(one: &Path, other: &Path) -> io::Result<()>;
     fn mount_points() -> Vec<PathBuf>;
+    fn mount_source(path: &Path) -> Option<String>;
 
     fn send(socket: BorrowedFd<'_>, bytes: &[u8], has_more: bool) -> io::Result<usize>;
     fn send_file(socket: BorrowedFd<'_>, file: BorrowedFd<'_>, at: u64, len: usize) -> io::Result<usize>;

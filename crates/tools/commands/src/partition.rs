@@ -4,6 +4,7 @@ mod kafka_throttle;
 mod mover;
 pub(crate) mod placement;
 mod plan;
+mod skip_damaged;
 mod unclean;
 
 use std::collections::HashSet;
@@ -45,6 +46,10 @@ pub(crate) enum PartitionVerb {
     /// Elect the preferred replicas as leaders
     #[command(after_help = "Examples:\n  ottla partition elect\n  ottla partition elect orders")]
     Elect(ElectArgs),
+    /// Give up damaged records that have no intact copy, so that consumers can continue
+    #[command(after_help = "Examples:\n  ottla partition skip-damaged orders --dry-run\n  \
+                            ottla partition skip-damaged orders:3")]
+    SkipDamaged(SkipDamagedArgs),
 }
 
 #[derive(Args, Debug)]
@@ -107,6 +112,14 @@ pub(crate) struct ElectArgs {
     common: Common,
 }
 
+#[derive(Args, Debug)]
+pub(crate) struct SkipDamagedArgs {
+    #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
+    topic: (String, Option<Vec<i32>>),
+    #[command(flatten)]
+    common: Common,
+}
+
 pub(crate) fn run(verb: PartitionVerb) -> ExitCode {
     match verb {
         PartitionVerb::List(args) => {
@@ -122,6 +135,8 @@ pub(crate) fn run(verb: PartitionVerb) -> ExitCode {
         PartitionVerb::Elect(args) => {
             args.common.clone().run("partition elect", async |s| elect(s, &args).await)
         }
+        PartitionVerb::SkipDamaged(SkipDamagedArgs { topic: (name, requested), common }) => common
+            .run("partition skip-damaged", async |s| skip_damaged::run(s, &name, requested.as_deref()).await),
     }
 }
 

@@ -122,6 +122,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} serves {{ $value }} logs that have lost records"
           action: "The broker's log names the lost offsets. Resend those records, and check committed offsets with `ottla group describe`. A restart clears this finding."
+      - alert: KafkaRecordsDamaged
+        expr: "ottla_log_dir_damaged_ranges > 0"
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.log_dir }} of {{ $labels.instance }} has {{ $value }} ranges of damaged records"
+          action: "`ottla doctor` names the offsets and what prevents their repair. If no intact copy exists, `ottla partition skip-damaged TOPIC` gives the records up."
       - alert: KafkaInSyncReplicasFlap
         expr: "changes(kafka_server_replicamanager_isrshrinks_total[30m]) > 10"
         for: 0m
@@ -145,6 +152,13 @@ groups:
         annotations:
           summary: "{{ $labels.log_dir }} of {{ $labels.instance }} is full or read-only"
           action: "Enlarge the volume, or free space with `ottla topic trim TOPIC --before '7d ago'`. Writes resume without a restart."
+      - alert: KafkaDiskStalled
+        expr: "ottla_log_dir_stalled > 0"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.log_dir }} of {{ $labels.instance }} hangs or is very slow"
+          action: "Check the device and the kernel's log. In-sync replicas on other brokers take over, and the directory returns without a restart once its disk responds."
       - alert: KafkaDiskFillsUp
         expr: "ottla_log_dir_free_bytes / ottla_log_dir_size_bytes < 0.1 or (ottla_log_dir_free_bytes / ottla_log_dir_size_bytes < 0.4 and predict_linear(ottla_log_dir_free_bytes[6h], 24 * 3600) < 0)"
         for: 30m

@@ -24,6 +24,7 @@
 //!
 //! A consumer that has exceeded its quota gets a throttle time and no records (KIP-219).
 
+mod copy;
 mod memory_permit;
 mod read;
 mod scan;
@@ -71,6 +72,9 @@ const INLINE_PARTITIONS_MAX: usize = 1000;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: FetchRequest = context.decode(input)?;
+    if request.unknown_tags.get(protocol::damaged_records::COPY_TAG).is_some() {
+        return Ok(copy::handle(context, &request));
+    }
     if !is_isolation_level(request.isolation_level) {
         return Ok(context.reply(&refused_all(context.api_version, &request)));
     }

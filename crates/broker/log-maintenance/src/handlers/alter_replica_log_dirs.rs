@@ -1,6 +1,8 @@
 //! AlterReplicaLogDirs, versions 1 and 2 (KIP-113): moves replicas between this broker's log directories.
 //!
 //! The answer says that a move has begun; DescribeLogDirs shows how far it is. A cordoned directory is refused as a target.
+//!
+//! With a private tagged field, the request also gives up damaged records that have no intact copy.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -9,11 +11,12 @@ use std::sync::Arc;
 
 use model::ErrorCode;
 use node::responses::entries::truncate_topic_name;
-use protocol::Str;
+use protocol::damaged_records::{DamagedRanges, RANGES_MAX, SKIP_TAG};
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
     AlterReplicaLogDirsResponse,
 };
+use protocol::{Bytes, Message as _, Str};
 use storage::log_manager::LogDir;
 
 use crate::Context;
@@ -42,7 +45,18 @@ pub(super) fn handle(context: &Context, request: AlterReplicaLogDirsRequest) -> 
         partitions,
         ..AlterReplicaLogDirTopicResult::default()
     });
-    AlterReplicaLogDirsResponse { results: results.collect(), ..AlterReplicaLogDirsResponse::default() }
+    let mut response = AlterReplicaLogDirsResponse { results: results.collect(), ..Default::default() };
+    if let Some(ranges) = request.unknown_tags.get(SKIP_TAG) {
+        response.unknown_tags.push(SKIP_TAG, skip_damaged(context, ranges.clone()).unwrap_or_default());
+    }
+    response
+}
+
+/// Returns the ranges with their new states, or `None` if the request is invalid.
+fn skip_damaged(context: &Context, ranges: Bytes) -> Option<Bytes> {
+    let mut named = DamagedRanges::from_bytes(ranges, 0).ok().filter(|it| it.ranges.len() <= RANGES_MAX)?;
+    context.service.scrubbing.skip(&mut named.ranges);
+    named.to_bytes(0).ok()
 }
 
 fn find<'a>(context: &'a Context, path: &str) -> Result<&'a Arc<LogDir>, ErrorCode> {

@@ -3,7 +3,7 @@
 //! Version 3 added a top-level error, 4 (KIP-827) total and usable bytes of the volume, 5 (KIP-1066) whether the
 //! directory is cordoned. The copy of a log that moves is marked, with how far it is behind. A directory that failed is reported with KAFKA_STORAGE_ERROR.
 //!
-//! A private tagged field asks for the broker's own health findings as well.
+//! A private tagged field asks for the broker's own health findings as well, and another for a topic's damaged records.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
@@ -13,6 +13,8 @@ use findings::NODE_REPORT_TAG;
 use indexmap::IndexSet;
 use model::{ErrorCode, Millis, Offset};
 use node::clock;
+use protocol::Message as _;
+use protocol::damaged_records::{DamagedRanges, LIST_TAG, RANGES_MAX};
 use protocol::messages::describe_log_dirs::{
     DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
     DescribeLogDirsTopic,
@@ -45,6 +47,12 @@ pub(super) fn handle(context: &Context, request: DescribeLogDirsRequest) -> Desc
     if request.unknown_tags.get(NODE_REPORT_TAG).is_some() {
         response.unknown_tags.push(NODE_REPORT_TAG, context.service.node_report().encode());
     }
+    if let Some(topic) = request.unknown_tags.get(LIST_TAG) {
+        let all = context.service.scrubbing.damaged_ranges().into_iter();
+        let ranges = all.filter(|range| range.topic.as_bytes() == &topic[..]).take(RANGES_MAX).collect();
+        let ranges = DamagedRanges { ranges, ..DamagedRanges::default() };
+        response.unknown_tags.push(LIST_TAG, ranges.to_bytes(0).unwrap_or_default());
+    }
     response
 }
 
@@ -67,6 +75,9 @@ fn wanted(requested: Option<&Requested<'_>>, topic: &Topic) -> Vec<std::sync::Ar
 }
 
 fn add_replica(context: &Context, partition: &Partition, now: Millis, placed: &mut ReplicasByDir) {
+    if context.node.log_manager.get(partition.id()).is_some_and(|log| !log.responds()) {
+        return;
+    }
     // This opens the log, which determines its directory.
     let partition_size = i64::try_from(partition.size_bytes(now)).unwrap_or(i64::MAX);
     let id = partition.id();
@@ -110,7 +121,8 @@ fn describe(dir: &LogDir, topics: BTreeMap<String, Vec<DescribeLogDirsPartition>
         partitions,
         ..DescribeLogDirsTopic::default()
     });
-    let (total_bytes, usable_bytes) = volume(dir.path()).unwrap_or((-1, -1));
+    let space = if dir.device().is_hung() { None } else { volume(dir.path()) };
+    let (total_bytes, usable_bytes) = space.unwrap_or((-1, -1));
     DescribeLogDirsResult {
         log_dir,
         topics: topics.collect(),

@@ -5,6 +5,7 @@
 //! - Version 3 (KIP-903): broker epochs, which keep a broker that has since restarted out of the ISR.
 //!
 //! With a private tagged field, a leader that its followers cannot reach offers to hand over (docs/formats.md).
+//! With another, a leader with damaged records names its successor.
 
 use std::ops::RangeInclusive;
 
@@ -20,6 +21,7 @@ use protocol::messages::alter_partition::{
 };
 
 use crate::isr_updates::HAND_OVER_TAG;
+use crate::successor::SUCCESSOR_TAG;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 2..=3;
 
@@ -58,6 +60,7 @@ fn changes(topic: &RequestTopicData) -> Vec<IsrChange> {
         let with_epochs =
             with_epochs.map(|state| (BrokerId(state.broker_id), BrokerEpoch(state.broker_epoch)));
         let without = requested.new_isr.iter().map(|id| (BrokerId(*id), BrokerEpoch(-1)));
+        let successor = requested.unknown_tags.get(SUCCESSOR_TAG).and_then(|bytes| bytes.first_chunk());
         IsrChange {
             topic_id: topic.topic_id,
             partition: requested.partition_index,
@@ -70,6 +73,7 @@ fn changes(topic: &RequestTopicData) -> Vec<IsrChange> {
                 LeaderRecoveryState::Recovered
             },
             may_hand_over: requested.unknown_tags.get(HAND_OVER_TAG).is_some(),
+            successor: successor.map(|id| BrokerId(i32::from_be_bytes(*id))),
         }
     };
     topic.partitions.iter().map(change).collect()

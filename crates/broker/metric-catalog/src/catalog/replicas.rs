@@ -83,6 +83,16 @@ metrics! {
     LOG_DIR_OFFLINE = Gauge "kafka_log_logmanager_logdirectoryoffline" ["logDirectory"];
     /// 1 if the log directory rejects writes because its disk is full or read-only.
     LOG_DIR_REFUSES = Gauge "ottla_log_dir_refuses_records" ["log_dir"];
+    /// 1 if the disk of the log directory hangs or is very slow, or recently was.
+    LOG_DIR_STALLED = Gauge "ottla_log_dir_stalled" ["log_dir"];
+    /// Seconds since the last complete scrub of the log directory ended. Absent until the first one has.
+    SCRUB_AGE = Gauge "ottla_log_dir_scrub_age_seconds" ["log_dir"];
+    /// Ranges of damaged records that are not repaired yet.
+    DAMAGED_RANGES = Gauge "ottla_log_dir_damaged_ranges" ["log_dir"];
+    /// Ranges of damaged records that were replaced with an intact copy.
+    REPAIRED_RANGES = Counter "ottla_log_dir_repaired_ranges_total" ["log_dir"];
+    /// Ranges of damaged records that an operator gave up.
+    SKIPPED_RANGES = Counter "ottla_log_dir_skipped_ranges_total" ["log_dir"];
     /// Size of the file system of a log directory.
     LOG_DIR_BYTES = Gauge "ottla_log_dir_size_bytes" ["log_dir"];
     /// Free space available to the broker's user on a log directory's file system.

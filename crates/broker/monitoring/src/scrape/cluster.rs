@@ -185,7 +185,9 @@ fn collect_log_dirs(node: &Node, families: &mut Families) {
         families.set(catalog::LOG_DIR_OFFLINE, &[&path], dir.is_offline());
         families.set(catalog::LOG_DIR_REFUSES, &[&path], dir.refuses_records());
         families.set(catalog::FILES_SYNCED, &[&path], dir.flusher().files_synced());
-        if let Ok(space) = platform::file_system::space(dir.path()) {
+        if !dir.device().is_hung()
+            && let Ok(space) = platform::file_system::space(dir.path())
+        {
             families.set(catalog::LOG_DIR_BYTES, &[&path], space.total_bytes);
             families.set(catalog::LOG_DIR_FREE_BYTES, &[&path], space.available_bytes);
         }

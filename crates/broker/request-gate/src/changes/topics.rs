@@ -1,7 +1,9 @@
 //! Describes changes to topics, their records and their replicas.
 
 use node::context::RequestContext;
+use protocol::Message as _;
 use protocol::Str;
+use protocol::damaged_records::{DamagedRange, DamagedRanges, RANGES_MAX, SKIP_TAG, state};
 use protocol::deleted_topics::{DELETED_ID_TAG, LIST_TAG};
 use protocol::messages::{
     alter_partition_reassignments::*, alter_replica_log_dirs::*, create_partitions::*, create_topics::*,
@@ -147,6 +149,20 @@ impl Audited for AlterReplicaLogDirsRequest {
                 let heading = format!("move replicas of topic {} to {path}", Text(&topic.name));
                 report.add_list(&Target::cluster(Operation::Alter), &heading, partitions);
             }
+        }
+        // Without a response, any of the requested ranges may have been skipped.
+        let tags = if report.has_response { &response.unknown_tags } else { &self.unknown_tags };
+        let named = tags.get(SKIP_TAG).and_then(|bytes| DamagedRanges::from_bytes(bytes.clone(), 0).ok());
+        for range in named.iter().flat_map(|named| &named.ranges).take(RANGES_MAX) {
+            let DamagedRange { topic, partition, first_offset, last_offset, .. } = range;
+            report.add(
+                Target::cluster(Operation::Alter),
+                if range.state == state::SKIPPED { Outcome::Applied } else { Outcome::Rejected },
+                format_args!(
+                    "skip damaged records of topic {}: partition {partition}, offsets {first_offset} to {last_offset}",
+                    Text(topic)
+                ),
+            );
         }
     }
 }

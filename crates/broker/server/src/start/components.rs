@@ -169,7 +169,9 @@ fn open_logs(
         },
         random: &mut ThreadRandom,
     };
-    LogManager::open_and_take_over(Arc::clone(fs), options, None, &mut take_over(config, fs))
+    let journal_dir = config.get_optional_str(keys::OTTLA_FLUSH_JOURNAL_DIR).filter(|dir| !dir.is_empty());
+    let journal_dir = journal_dir.as_deref().map(std::path::Path::new);
+    LogManager::open_and_take_over(Arc::clone(fs), options, journal_dir, &mut take_over(config, fs))
 }
 
 /// Lower bound on the time for which a follower may be silent. A follower that is busy makes contact about once a second.

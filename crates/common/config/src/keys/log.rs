@@ -58,6 +58,13 @@ config_keys! {
     /// least once per second.
     LOG_FLUSH_SCHEDULER_INTERVAL_MS = "log.flush.scheduler.interval.ms",
         long().default("9223372036854775807").high();
+    /// Directory for the flush journals, on a device of its own. If unset, each log directory holds its own journal.
+    OTTLA_FLUSH_JOURNAL_DIR = "ottla.flush.journal.dir", string().medium();
+    /// Rate at which the scrub reads each log directory to find damaged records. 0 turns the scrub off; damage
+    /// that a read meets is still repaired.
+    OTTLA_SCRUB_BYTES_PER_SECOND = "ottla.scrub.bytes.per.second", long().default("8388608").at_least(0).medium();
+    /// Time from the end of one scrub of a log directory to the start of the next.
+    OTTLA_SCRUB_INTERVAL_MS = "ottla.scrub.interval.ms", long().default("604800000").at_least(1).medium();
     /// Maximum time that a record stays unflushed. Unset: log.flush.scheduler.interval.ms.
     LOG_FLUSH_INTERVAL_MS = "log.flush.interval.ms", long().cluster_wide().high();
     /// How often recovery points are checkpointed.

@@ -118,6 +118,17 @@ impl System for Linux {
         Ok(rustix::fs::renameat_with(CWD, one, CWD, other, RenameFlags::EXCHANGE)?)
     }
 
+    fn mount_source(path: &Path) -> Option<String> {
+        let (path, mounts) = (fs::canonicalize(path).ok()?, fs::read_to_string("/proc/self/mounts").ok()?);
+        // The fields are: SOURCE MOUNT_POINT …. Of several mounts at one point, the last is visible.
+        let mounts = mounts.lines().filter_map(|mount| {
+            let mut fields = mount.split(' ').map(|field| field.replace("\\040", " "));
+            Some((fields.next()?, fields.next()?))
+        });
+        let holding = mounts.filter(|(_, point)| path.starts_with(point));
+        holding.max_by_key(|(_, point)| point.len()).map(|(source, _)| source)
+    }
+
     fn mount_points() -> Vec<PathBuf> {
         let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
         // The fields are: ID PARENT MAJOR:MINOR ROOT MOUNT_POINT …

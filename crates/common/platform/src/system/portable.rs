@@ -99,6 +99,10 @@ impl System for Portable {
         variant::exchange(one, other)
     }
 
+    fn mount_source(_: &Path) -> Option<String> {
+        None
+    }
+
     fn mount_points() -> Vec<PathBuf> {
         Vec::new()
     }

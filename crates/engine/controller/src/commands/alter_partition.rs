@@ -30,6 +30,8 @@ pub struct IsrChange {
     pub recovery: LeaderRecoveryState,
     /// The removed members cannot reach the leader, and one of them may lead instead.
     pub may_hand_over: bool,
+    /// The in-sync replica that should lead instead. If it cannot, the leader stays.
+    pub successor: Option<BrokerId>,
 }
 
 /// The partition's state after the change.
@@ -110,6 +112,10 @@ fn alter(
             Handover::Elected(record) => return Ok(Some(*record)),
         }
     }
+    if let Some(id) = change.successor {
+        let record = PartitionChange::of(image, topic_rules, key, partition).successor(id).build();
+        return Ok(record.filter(|it| matches!(it, MetadataRecord::PartitionChange(it) if it.leader == id.0)));
+    }
     let started = PartitionChange::of(image, topic_rules, key, partition);
     let isr = change.isr.iter().map(|(id, _)| *id).collect();
     Ok(started.isr(isr).recovery(change.recovery).build())
@@ -177,7 +183,9 @@ fn check_directories(
     let min_isr = || rules.topic_rules(image, &topic.name).min_insync_replicas;
     match joining.find(|id| image.directory_bars_from_isr(partition, *id, min_isr())) {
         Some(id) => {
-            let message = format!("The log directory of broker {id} is full or has not been reported yet.");
+            let message = format!(
+                "The log directory of broker {id} is full, is stalled, or has not been reported yet."
+            );
             Err(ApiError::new(ErrorCode::IneligibleReplica, message))
         }
         None => Ok(()),
@@ -239,6 +247,7 @@ mod tests {
             isr: isr.iter().map(|id| (BrokerId(*id), BrokerEpoch(i64::from(*id) * 100))).collect(),
             recovery: LeaderRecoveryState::Recovered,
             may_hand_over: false,
+            successor: None,
         }
     }
 
@@ -292,6 +301,16 @@ mod tests {
                     .unwrap()
                     .remove(0);
             assert_eq!(answer.map(drop).map_err(|error| error.code), expected);
+        }
+    }
+
+    #[test]
+    fn only_an_in_sync_successor_is_elected() {
+        let naming = |id| ask(&IsrChange { successor: Some(BrokerId(id)), ..change(&[1, 2]) });
+        assert_eq!(naming(2), (1, Err(ErrorCode::NewLeaderElected)));
+        for id in [1, 3, 4, 7, -1] {
+            let (records, answer) = naming(id);
+            assert_eq!((records, answer.unwrap().leader), (0, Some(BrokerId(1))), "{id}");
         }
     }
 

@@ -122,7 +122,7 @@ impl Controller {
             let partitions =
                 self.urgent_command(|image| full_log_dirs::decide(image, rules, (id, epoch), full)).await?;
             if partitions > 0 {
-                tracing::warn!(broker = %id, partitions, "removed a broker from ISRs because its disk is full");
+                tracing::warn!(broker = %id, partitions, "removed a broker from ISRs because its disk is stalled or refuses writes");
             }
         }
         match transition {

@@ -91,7 +91,8 @@ const GROUPS: &str = "group describe|group lag|group seek|group delete|group del
                       share describe|share seek|share delete|streams describe";
 const SEEKS: &str = "group seek|share seek";
 /// Commands whose last operand is `TOPIC[:PARTITIONS]`.
-const ON_PARTITIONS: &str = "consume|topic trim|partition move|partition elect|txn producers|txn abort";
+const ON_PARTITIONS: &str =
+    "consume|topic trim|partition move|partition elect|partition skip-damaged|txn producers|txn abort";
 const ON_TOPICS: &str = "topic list|topic describe|topic create|topic delete|topic undelete|topic add-partitions|produce|\
                          partition list|bench produce|bench consume|group delete-offsets|share seek";
 

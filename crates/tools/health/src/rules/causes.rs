@@ -15,12 +15,13 @@ use crate::snapshot::Snapshot;
 use crate::{Check, Finding, Severity};
 
 /// The checks that mean that a broker cannot serve or replicate some of its partitions.
-const BROKER_FAILURES: [&Check; 5] = [
+const BROKER_FAILURES: [&Check; 6] = [
     checks::BROKER_DOWN,
     checks::BROKER_UNREACHABLE,
     checks::WRONG_ADDRESS,
     checks::LOG_DIR_OFFLINE,
     checks::DISK_FULL,
+    checks::DISK_STALLED,
 ];
 /// The checks that fail while an internal topic is unavailable, with that topic.
 const NEEDED_TOPICS: [(&Check, &str); 4] = [

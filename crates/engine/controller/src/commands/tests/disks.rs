@@ -49,6 +49,7 @@ impl World {
             isr: isr.iter().map(|id| (BrokerId(*id), BrokerEpoch(-1))).collect(),
             recovery: LeaderRecoveryState::Recovered,
             may_hand_over: false,
+            successor: None,
         };
         let leader = partition.leader.unwrap();
         let leader = (leader, self.epoch(leader.0));

@@ -34,6 +34,7 @@ fn propose(world: &mut World, isr: &[i32], candidates: Option<(&[i32], &[i32])>)
         isr: isr.iter().map(|id| (BrokerId(*id), BrokerEpoch(-1))).collect(),
         recovery: LeaderRecoveryState::Recovered,
         may_hand_over: candidates.is_some(),
+        successor: None,
     };
     let (alive, barred) = candidates.unwrap_or((ALL, &[]));
     let candidates = Candidates { alive: ids(alive), barred: ids(barred) };

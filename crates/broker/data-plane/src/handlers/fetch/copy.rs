@@ -1,0 +1,65 @@
+//! Serves a broker that repairs damaged records. Any replica responds, in any role, with records below its high watermark.
+//!
+//! CORRUPT_MESSAGE and OFFSET_OUT_OF_RANGE mean that this replica has no copy. After any other error it may have one.
+
+use bytes::Bytes;
+use model::{ErrorCode, Offset, clamp};
+use network::connection::Reply;
+use network::file_work;
+use node::clock;
+use protocol::Records;
+use protocol::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
+use replication::{FetchIsolation, Partition, PartitionError, ReadRequest};
+use security::acl::{CLUSTER_NAME, ResourceType};
+use storage::log::StorageError;
+
+use crate::Context;
+
+/// Limit on a response, unless its first batch is larger. A broker sends one request at a time per log directory.
+const BYTES_MAX: usize = 1 << 20;
+
+pub(super) fn handle(context: Context, request: &FetchRequest) -> Reply {
+    let refused = |code: ErrorCode| FetchResponse { error_code: code.code(), ..FetchResponse::default() };
+    if !context.may(ResourceType::Cluster, CLUSTER_NAME) {
+        return context.reply(&refused(ErrorCode::ClusterAuthorizationFailed));
+    }
+    let Some((topic, wanted)) =
+        request.topics.first().and_then(|topic| Some((topic, topic.partitions.first()?)))
+    else {
+        return context.reply(&refused(ErrorCode::InvalidRequest));
+    };
+    let (topic_id, partition_index, offset) = (topic.topic_id, wanted.partition, Offset(wanted.fetch_offset));
+    let max_bytes = clamp::limit(wanted.partition_max_bytes).min(BYTES_MAX);
+    let found =
+        context.node.replicas.topic_by_id(topic_id).and_then(|topic| topic.partition(partition_index));
+    let Some(partition) = found else { return context.reply(&refused(ErrorCode::UnknownTopicId)) };
+    context.reply_later(async move {
+        let read = file_work::run(move || read(&partition, offset, max_bytes)).await;
+        let data = PartitionData {
+            partition_index,
+            error_code: read.as_ref().err().map_or(0, |code| code.code()),
+            records: Records::Bytes(read.unwrap_or_default()),
+            ..PartitionData::default()
+        };
+        let topic = FetchableTopicResponse { topic_id, partitions: vec![data], ..Default::default() };
+        FetchResponse { responses: vec![topic], ..FetchResponse::default() }
+    })
+}
+
+fn read(partition: &Partition, offset: Offset, max_bytes: usize) -> Result<Bytes, ErrorCode> {
+    let request =
+        ReadRequest { isolation: FetchIsolation::HighWatermark, ..ReadRequest::by_leader(offset, max_bytes) };
+    let read = partition.read_replica(request, clock::now()).map_err(|error| match error {
+        PartitionError::Storage(StorageError::Damaged { .. } | StorageError::Corrupt { .. }) => {
+            ErrorCode::CorruptMessage
+        }
+        error => error.error_code(),
+    })?;
+    let Some(slice) = read.slice else {
+        let is_uncommitted = (read.high_watermark..read.log_end_offset).contains(&offset);
+        return Err(if is_uncommitted { ErrorCode::OffsetNotAvailable } else { ErrorCode::OffsetOutOfRange });
+    };
+    let mut batches = Vec::new();
+    slice.read_unmapped_to(&mut batches).map_err(|_| ErrorCode::KafkaStorageError)?;
+    Ok(batches.into())
+}

@@ -1,0 +1,211 @@
+//! Repairs the damaged segments of one log directory, and retries those without a usable copy.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use model::{BrokerId, Offset, Uuid};
+use node::{Node, clock};
+use parking_lot::Mutex;
+use protocol::damaged_records::{DamagedRange, state};
+use storage::scrub::{RepairError, Scrubber, repair};
+use storage::{Damage, ManagedLog};
+use timebase::Monotonic;
+
+use super::copies::{CopyFinder, Source, wait_for};
+use super::{ScrubPace, report};
+
+const BACKOFF_MS_MIN: i64 = 1_000;
+const BACKOFF_MS_MAX: i64 = 60_000;
+/// Time for which readers retry while a replica that may have a copy does not respond. They get an error afterwards.
+const UNREACHABLE_MS_MAX: i64 = 300_000;
+
+/// The result of a directory's last repairs.
+#[derive(Debug, Default)]
+pub(super) struct Status {
+    pub(super) ranges: Vec<DamagedRange>,
+    pub(super) retry_at: Option<Monotonic>,
+    /// Numbers of ranges since startup.
+    pub(super) repaired: u64,
+    pub(super) skipped: u64,
+}
+
+/// The attempts to repair one segment.
+#[derive(Debug)]
+struct Attempts {
+    damage: Vec<(Offset, Offset)>,
+    /// The state of each damaged range after the last attempt.
+    states: Vec<i8>,
+    first_at: Monotonic,
+    retry_at: Monotonic,
+    backoff_ms: i64,
+}
+
+/// A topic id, a partition index and a segment's base offset.
+type SegmentId = (Uuid, i32, Offset);
+
+#[derive(Debug)]
+pub(super) struct Repairer {
+    node: Arc<Node>,
+    finder: CopyFinder,
+    segments: BTreeMap<SegmentId, Attempts>,
+}
+
+impl Repairer {
+    pub(super) fn new(node: &Arc<Node>) -> Self {
+        Self { node: Arc::clone(node), finder: CopyFinder::new(node), segments: BTreeMap::new() }
+    }
+
+    /// Tries to repair the segments that are due or, if `to_skip` is not empty, those that it names. Sets the states of its ranges.
+    pub(super) fn run(&mut self, scrubber: &Scrubber, status: &Mutex<Status>, to_skip: &mut [DamagedRange]) {
+        let (logs, mut previous) = (scrubber.damaged_logs(), std::mem::take(&mut self.segments));
+        let segments = || {
+            let logs = logs.iter();
+            logs.flat_map(|(log, all)| all.chunk_by(|a, b| a.segment == b.segment).map(move |it| (log, it)))
+        };
+        let mut ranges = Vec::new();
+        for (log, damage) in segments() {
+            let Some(first) = damage.first() else { continue };
+            let id = (log.topic_id(), log.partition().partition, first.segment);
+            let offsets: Vec<_> = damage.iter().map(|it| (it.from, it.to)).collect();
+            let known = previous.remove(&id).filter(|known| known.damage == offsets);
+            let mut attempts = known.unwrap_or_else(|| {
+                status.lock().ranges.extend(damage.iter().map(|it| range(log, it, state::REPAIRING)));
+                Attempts::new(offsets)
+            });
+            let is_named = |it: &Damage| to_skip.iter().any(|named| named.is_same(&range(log, it, 0)));
+            let may_skip: Vec<bool> = damage.iter().map(is_named).collect();
+            let is_due = to_skip.is_empty() && clock::monotonic() >= attempts.retry_at;
+            if (is_due || may_skip.contains(&true)) && !self.node.shutdown.is_cancelled() {
+                let states = self.repair_segment(log, damage, &may_skip);
+                attempts.record(log, damage, states);
+            }
+            let current = damage.iter().zip(&attempts.states).map(|(it, state)| range(log, it, *state));
+            let mut remains = false;
+            for current in current {
+                let named = to_skip.iter_mut().filter(|named| named.is_same(&current));
+                named.for_each(|named| named.state = current.state);
+                match current.state {
+                    state::GONE => status.lock().repaired += 1,
+                    state::SKIPPED => status.lock().skipped += 1,
+                    _ => {
+                        ranges.push(current);
+                        remains = true;
+                    }
+                }
+            }
+            if remains {
+                self.segments.insert(id, attempts);
+            }
+        }
+        scrubber.update_damaged();
+        let mut status = status.lock();
+        // A hung disk hides its damaged logs.
+        if scrubber.dir().is_responsive() {
+            (status.ranges, status.retry_at) = (ranges, self.segments.values().map(|it| it.retry_at).min());
+        } else {
+            status.retry_at = Some(clock::monotonic());
+        }
+    }
+
+    /// Rewrites a segment if each damaged range has a copy or may be skipped. Returns the new state of each.
+    fn repair_segment(&self, log: &ManagedLog, damage: &[Damage], may_skip: &[bool]) -> Vec<i8> {
+        let found: Vec<Result<Source, i8>> = damage.iter().map(|it| self.finder.find(log, it)).collect();
+        let states = |with_copy: i8, without: Option<i8>| {
+            found.iter().map(|it| it.map_or_else(|state| without.unwrap_or(state), |_| with_copy)).collect()
+        };
+        let is_resolved = |(found, may_skip): (&Result<Source, i8>, &bool)| {
+            found.is_ok() || *may_skip && *found == Err(state::NO_COPY)
+        };
+        let Some(first) = damage.first().filter(|_| found.iter().zip(may_skip).all(is_resolved)) else {
+            return states(state::REPAIRING, None);
+        };
+        if let Some(&Ok(Source::Replica(id))) = found.first()
+            && found.iter().all(|it| *it == Ok(Source::Replica(id)))
+        {
+            self.hand_over(log, id);
+        }
+        let mut choose = |wanted: &Damage| {
+            // Damage that was found meanwhile must not be given up.
+            let mut chosen = damage.iter().zip(&found);
+            let chosen = chosen.find(|(it, _)| (it.from, it.to) == (wanted.from, wanted.to));
+            let (_, source) = chosen.ok_or(RepairError::Interrupted)?;
+            Ok(source.ok().map(|source| self.finder.copies(log, source)))
+        };
+        match repair(log, first.segment, &mut choose, &ScrubPace::unthrottled(&self.node)) {
+            Ok(()) => {
+                damage.iter().zip(&found).for_each(|(it, source)| log_rewrite(log, it, source.ok()));
+                states(state::GONE, Some(state::SKIPPED))
+            }
+            Err(RepairError::Storage(error)) => {
+                tracing::warn!(partition = %log.partition(), %error, "failed to rewrite a damaged segment");
+                log.check_disk(&error);
+                states(state::FAILED, Some(state::FAILED))
+            }
+            Err(_) => states(state::REPAIRING, Some(state::REPAIRING)),
+        }
+    }
+
+    /// Lets `successor` serve the readers during the repair, if this broker leads. The repair does not depend on it.
+    fn hand_over(&self, log: &ManagedLog, successor: BrokerId) {
+        let partition = (log.topic_id(), log.partition().partition);
+        if wait_for(&self.node, membership::hand_over(&self.node, partition, successor)) == Some(true) {
+            tracing::info!(partition = %log.partition(), %successor, "handed over leadership to a replica with intact records");
+        }
+    }
+}
+
+impl Attempts {
+    fn new(damage: Vec<(Offset, Offset)>) -> Self {
+        let (states, now) = (vec![state::REPAIRING; damage.len()], clock::monotonic());
+        Self { damage, states, first_at: now, retry_at: now, backoff_ms: BACKOFF_MS_MIN }
+    }
+
+    /// Schedules the next attempt, logs each new obstacle, and stops readers from retrying in vain.
+    fn record(&mut self, log: &ManagedLog, damage: &[Damage], states: Vec<i8>) {
+        let now = clock::monotonic();
+        for ((damage, old), new) in damage.iter().zip(&self.states).zip(&states) {
+            let is_overdue = *new == state::UNREACHABLE && now.ms_since(self.first_at) >= UNREACHABLE_MS_MAX;
+            if (*new == state::NO_COPY || is_overdue)
+                && let Ok(mut locked) = log.lock()
+            {
+                locked.mark_without_copy(damage);
+            }
+            if new != old
+                && matches!(*new, state::NO_COPY | state::UNREACHABLE | state::COMPACTED_DIFFERENTLY)
+            {
+                let range = range(log, damage, *new);
+                tracing::error!(
+                    partition = %log.partition(), first_offset = range.first_offset, last_offset = range.last_offset,
+                    "failed to repair damaged records: {}. {}", report::cause(*new), report::remedy(&range)
+                );
+            }
+        }
+        (self.states, self.retry_at) = (states, Monotonic(now.0 + self.backoff_ms));
+        self.backoff_ms = (self.backoff_ms * 2).min(BACKOFF_MS_MAX);
+    }
+}
+
+fn log_rewrite(log: &ManagedLog, damage: &Damage, source: Option<Source>) {
+    let (partition, first_offset, last_offset) = (log.partition(), damage.from.0, damage.to.0 - 1);
+    let source = match source {
+        Some(Source::Replica(id)) => format!("broker {id}"),
+        Some(Source::RemoteStorage) => "remote storage".to_owned(),
+        None => {
+            tracing::warn!(%partition, first_offset, last_offset, "skipped damaged records on request; they are lost");
+            return;
+        }
+    };
+    tracing::warn!(%partition, first_offset, last_offset, source, "repaired damaged records; check the disk");
+}
+
+fn range(log: &ManagedLog, damage: &Damage, state: i8) -> DamagedRange {
+    DamagedRange {
+        topic: (&*log.partition().topic).into(),
+        topic_id: log.topic_id(),
+        partition: log.partition().partition,
+        first_offset: damage.from.0,
+        last_offset: damage.to.0 - 1,
+        state,
+        ..DamagedRange::default()
+    }
+}

@@ -1,0 +1,139 @@
+//! `ottla partition skip-damaged`: gives up damaged records that have no intact copy, so that consumers can continue.
+
+use std::collections::BTreeSet;
+
+use client::ClientError;
+use model::BrokerId;
+use protocol::damaged_records::{DamagedRange, DamagedRanges, LIST_TAG, SKIP_TAG, state};
+use protocol::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
+use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
+use protocol::{Bytes, Message as _};
+use serde_json::{Value, json};
+
+use crate::common::Session;
+use crate::topic;
+use crate::ui::{Failure, Outcome, escape, print_stderr};
+use crate::words::plural;
+
+pub(super) async fn run(
+    session: &Session,
+    name: &str,
+    requested: Option<&[i32]>,
+) -> Result<Outcome, Failure> {
+    let wanted = topic::partitions(session, name, requested).await?;
+    let wanted: BTreeSet<i32> = wanted.into_iter().map(|(_, index)| index).collect();
+    let (topics, _) = topic::find(session, &[name.to_owned()]).await?;
+    let partitions =
+        topics.iter().flat_map(|topic| &topic.partitions).filter(|it| wanted.contains(&it.index));
+    let brokers: BTreeSet<BrokerId> = partitions.flat_map(|it| it.replicas.iter().copied()).collect();
+    let (mut outcome, mut plan, mut is_intact) = (Outcome::default(), Vec::new(), true);
+    for broker in brokers {
+        let listed = list(session, broker, name).await;
+        is_intact &= listed.is_ok();
+        let mut ranges = listed.map_err(|failure| outcome.fail(failure)).unwrap_or_default();
+        ranges.retain(|range| wanted.contains(&range.partition));
+        is_intact &= ranges.is_empty();
+        let (lost, others): (Vec<_>, Vec<_>) = ranges.into_iter().partition(|it| it.state == state::NO_COPY);
+        others.iter().for_each(|range| report(&mut outcome, broker, range));
+        plan.extend((!lost.is_empty()).then_some((broker, lost)));
+    }
+    if is_intact {
+        outcome.done(&format!("no damaged records are known in {name}"), json!({ "skipped": false }));
+    }
+    let all = || plan.iter().flat_map(|(broker, ranges)| ranges.iter().map(move |range| (*broker, range)));
+    if session.common.dry_run || plan.is_empty() {
+        for (broker, range) in all() {
+            outcome.done(&format!("would skip {}", describe(broker, range)), item(broker, range));
+        }
+        return Ok(outcome);
+    }
+    all().for_each(|(broker, range)| {
+        print_stderr(&escape(&format!("no intact copy: {}", describe(broker, range))));
+    });
+    session.confirm_destructive(&format!(
+        "Give up the records in {} for good?",
+        plural(all().count(), "range")
+    ))?;
+    for (broker, ranges) in plan {
+        match skip(session, broker, ranges).await {
+            Ok(ranges) => ranges.iter().for_each(|range| report(&mut outcome, broker, range)),
+            Err(failure) => outcome.fail(failure),
+        }
+    }
+    Ok(outcome)
+}
+
+async fn list(session: &Session, broker: BrokerId, topic: &str) -> Result<Vec<DamagedRange>, Failure> {
+    let mut request =
+        DescribeLogDirsRequest { topics: Some(Vec::new()), ..DescribeLogDirsRequest::default() };
+    request.unknown_tags.push(LIST_TAG, Bytes::copy_from_slice(topic.as_bytes()));
+    let response = session.cluster.send_to(broker, &request).await?;
+    ClientError::check(response.error_code, None, || format!("damaged records of broker {broker}"))?;
+    let Some(listed) = response.unknown_tags.get(LIST_TAG) else {
+        let message =
+            format!("broker {broker} cannot skip damaged records: it is Apache Kafka or an older Ottla");
+        return Err(Failure::new("UNSUPPORTED_VERSION", message));
+    };
+    Ok(DamagedRanges::from_bytes(listed.clone(), 0).map_err(invalid)?.ranges)
+}
+
+async fn skip(
+    session: &Session,
+    broker: BrokerId,
+    ranges: Vec<DamagedRange>,
+) -> Result<Vec<DamagedRange>, Failure> {
+    let mut request = AlterReplicaLogDirsRequest::default();
+    let ranges = DamagedRanges { ranges, ..DamagedRanges::default() };
+    request.unknown_tags.push(SKIP_TAG, ranges.to_bytes(0).map_err(invalid)?);
+    let response = session.cluster.send_to(broker, &request).await?;
+    // The response has no error code of its own, and this broker has just shown that it knows the tag.
+    let Some(results) = response.unknown_tags.get(SKIP_TAG) else {
+        let message = format!(
+            "broker {broker} refused to skip records: that needs the Alter permission on the cluster"
+        );
+        return Err(Failure::new("CLUSTER_AUTHORIZATION_FAILED", message));
+    };
+    Ok(DamagedRanges::from_bytes(results.clone(), 0).map_err(invalid)?.ranges)
+}
+
+fn invalid(error: impl std::fmt::Display) -> ClientError {
+    ClientError::Invalid(format!("invalid list of damaged records: {error}"))
+}
+
+fn report(outcome: &mut Outcome, broker: BrokerId, range: &DamagedRange) {
+    let records = describe(broker, range);
+    let cause = match range.state {
+        state::SKIPPED => return outcome.done(&format!("skipped {records}"), item(broker, range)),
+        state::GONE => {
+            return outcome
+                .done(&format!("kept {records}: that damage no longer exists"), item(broker, range));
+        }
+        state::REPAIRING => {
+            return outcome.done(&format!("kept {records}: a repair is pending"), item(broker, range));
+        }
+        state::NO_COPY => "other damage in the segment is unresolved; run the command again",
+        state::UNREACHABLE => {
+            "a replica or the object store may have a copy; start it, or remove the replica"
+        }
+        state::COMPACTED_DIFFERENTLY => {
+            "another replica is intact; replace this one with `ottla partition move`"
+        }
+        _ => "the segment cannot be rewritten; the broker's log gives the cause",
+    };
+    outcome.fail(Failure::new("NOT_SKIPPED", format!("failed to skip {records}: {cause}")));
+}
+
+fn describe(broker: BrokerId, range: &DamagedRange) -> String {
+    let DamagedRange { topic, partition, first_offset, last_offset, .. } = range;
+    format!("offsets {first_offset} to {last_offset} of {topic}-{partition} on broker {broker}")
+}
+
+fn item(broker: BrokerId, range: &DamagedRange) -> Value {
+    json!({
+        "partition": format!("{}-{}", range.topic, range.partition),
+        "broker": broker.0,
+        "first_offset": range.first_offset,
+        "last_offset": range.last_offset,
+        "skipped": range.state == state::SKIPPED,
+    })
+}
