@@ -34,6 +34,8 @@ pub struct LogMaintenance {
     scrubbing: Arc<Scrubbing>,
     log_dirs: LogDirMonitor,
     log_dir_watch: Mutex<LogDirWatch>,
+    /// By the id of the log directory.
+    checkpoint_jobs: Mutex<std::collections::BTreeMap<model::Uuid, tokio::task::JoinHandle<()>>>,
     /// DescribeLogDirs carries the findings of all services.
     services: Arc<ServiceRegistry>,
 }

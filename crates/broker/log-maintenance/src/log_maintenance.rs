@@ -39,6 +39,7 @@ impl LogMaintenance {
             scrubbing: Scrubbing::new(node),
             log_dirs: LogDirMonitor { node: Arc::clone(node), lifecycle: Arc::clone(&membership.lifecycle) },
             log_dir_watch: Mutex::default(),
+            checkpoint_jobs: Mutex::default(),
             services: Arc::clone(services),
         })
     }
@@ -53,12 +54,7 @@ impl LogMaintenance {
             drop(file_work::begin(Task::restarted("make-room"), move || log_manager.make_room()).await);
         }
         if tick.every(CHECKPOINT_TICKS) {
-            let log_manager = Arc::clone(&node.log_manager);
-            // A failure takes the directory offline, which the callee logs.
-            drop(
-                file_work::begin(Task::restarted("checkpoints"), move || log_manager.write_checkpoints())
-                    .await,
-            );
+            self.begin_checkpoints();
         }
         // Ticks never overlap, so no other task misses the state meanwhile.
         let mut watch = std::mem::take(&mut *self.log_dir_watch.lock());
@@ -67,6 +63,18 @@ impl LogMaintenance {
         let check_interval_ms = node.config.get_int(keys::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS);
         if tick.every(check_interval_ms.unsigned_abs().div_ceil(1000).max(1)) {
             self.expire_producers().await;
+        }
+    }
+
+    /// Starts a job for each directory whose last one has ended, so that a slow disk delays nothing else.
+    fn begin_checkpoints(&self) {
+        let mut jobs = self.checkpoint_jobs.lock();
+        jobs.retain(|_, job| !job.is_finished());
+        for dir in self.node.log_manager.dirs() {
+            let (log_manager, owned) = (Arc::clone(&self.node.log_manager), Arc::clone(dir));
+            // A failure takes the directory offline, which the callee logs.
+            let write = move || log_manager.write_checkpoints_of(&owned);
+            jobs.entry(dir.id()).or_insert_with(|| file_work::begin(Task::restarted("checkpoints"), write));
         }
     }
 

@@ -2,6 +2,7 @@
 //! with the APIs that nodes send to the controller for them.
 
 pub mod disk_usage;
+mod disk_watch;
 mod failure_detector;
 mod handlers;
 mod isr_updates;

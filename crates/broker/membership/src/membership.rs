@@ -85,6 +85,10 @@ impl Service for Membership {
             spawn_restarting("heartbeats", Arc::clone(&self.lifecycle), |lifecycle| async move {
                 lifecycle.send_heartbeats().await;
             });
+            let watched = (Arc::clone(node), Arc::clone(&self.lifecycle));
+            spawn_restarting("disk-watch", watched, |(node, lifecycle)| async move {
+                crate::disk_watch::watch_disks(&node, &lifecycle).await;
+            });
         } else {
             node.spawn_until_shutdown(
                 "broker-probes",

@@ -13,6 +13,19 @@ use rustix::io::{pread, pwritev};
 use crate::Errno;
 use crate::system::{Selected, System as _};
 
+/// Opens a file so that reads do not update its access time, if this user owns it. That update makes even a read from the page
+/// cache wait for the file system's journal.
+pub fn open_without_access_times(
+    options: &std::fs::OpenOptions,
+    path: &std::path::Path,
+) -> std::io::Result<std::fs::File> {
+    use std::os::unix::fs::OpenOptionsExt as _;
+    match options.clone().custom_flags(Selected::NO_ACCESS_TIME).open(path) {
+        Err(error) if Errno::from_io_error(&error) == Some(Errno::PERM) => options.open(path),
+        opened => opened,
+    }
+}
+
 /// Maximum number of buffers in one vectored write, on Linux, macOS and the BSDs alike.
 pub const IOV_MAX: usize = 1024;
 

@@ -48,6 +48,8 @@ pub(crate) trait System {
     fn memory_file() -> Option<String>;
 
     fn sync_tree(path: &Path) -> io::Result<()>;
+    /// The flag of `open` with which reads leave the access time alone, or 0.
+    const NO_ACCESS_TIME: i32;
     fn can_sync_file_system(file: &File) -> bool;
     fn sync_file_system(file: &File) -> io::Result<()>;
     fn exchange(one: &Path, other: &Path) -> io::Result<()>;

@@ -31,6 +31,7 @@ pub(crate) struct Linux;
 
 impl System for Linux {
     const BOOT_ID_PATH: &str = "/proc/sys/kernel/random/boot_id";
+    const NO_ACCESS_TIME: i32 = libc::O_NOATIME;
     const DESCRIPTORS_PATH: &str = "/proc/self/fd";
     // The block layer reports a medium error as ENODATA and a protection error as EILSEQ; file systems report a bad checksum as EBADMSG.
     const DEVICE_ERRORS: &[Errno] =
@@ -56,7 +57,9 @@ impl System for Linux {
     }
 
     fn set_direct_io(file: BorrowedFd<'_>, is_direct: bool) -> Result<(), Errno> {
-        rustix::fs::fcntl_setfl(file, if is_direct { OFlags::DIRECT } else { OFlags::empty() })
+        let mut flags = rustix::fs::fcntl_getfl(file)?;
+        flags.set(OFlags::DIRECT, is_direct);
+        rustix::fs::fcntl_setfl(file, flags)
     }
 
     fn begin_write_back(file: BorrowedFd<'_>, from: u64, to: u64) {

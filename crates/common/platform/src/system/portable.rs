@@ -32,6 +32,7 @@ pub(crate) struct Portable;
 
 impl System for Portable {
     const BOOT_ID_PATH: &str = "/nonexistent/boot_id";
+    const NO_ACCESS_TIME: i32 = 0;
     const DESCRIPTORS_PATH: &str = "/dev/fd";
     const DEVICE_ERRORS: &[Errno] = variant::DEVICE_ERRORS;
 

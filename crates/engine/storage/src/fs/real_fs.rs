@@ -124,7 +124,7 @@ impl Fs for RealFs {
             Open::Write => options.write(true),
             Open::CreateNew => options.write(true).create_new(true),
         };
-        let file = self.with_descriptor(|| options.open(path))?;
+        let file = self.with_descriptor(|| platform::file::open_without_access_times(&options, path))?;
         let descriptor = self.cache.descriptor();
         let has_large_pages = how != Open::Read && large_folios::are_used_for(&file);
         let (was_truncated, is_direct, maps) = Default::default();
