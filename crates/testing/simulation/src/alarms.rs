@@ -30,9 +30,13 @@ pub(crate) fn expect_damage() {
     HAS_BAD_DISK.store(true, Ordering::Relaxed);
 }
 
+pub(crate) fn is_damage_expected() -> bool {
+    HAS_BAD_DISK.load(Ordering::Relaxed)
+}
+
 pub(crate) fn check(level: Level, line: &str) {
     let has = |parts: &[&str]| level <= Level::WARN && parts.iter().any(|part| line.contains(part));
     let is_damage = level == Level::ERROR && !has(&[UNCERTAIN]) && !has(&HARMLESS) || has(&DAMAGE);
-    let is_explained = !is_damage || HAS_BAD_DISK.load(Ordering::Relaxed);
+    let is_explained = !is_damage || is_damage_expected();
     assert!(is_explained && !has(&NEVER), "no fault explains: {line}");
 }

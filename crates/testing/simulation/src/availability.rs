@@ -16,6 +16,7 @@ use virtual_os::elapsed;
 
 use crate::clients::{PRODUCE_VERSION, connect, produce, produce_request, push};
 use crate::convergence;
+use crate::faults::DiskFault::Hung;
 use crate::faults::Fault;
 use crate::faults::NetworkFault::{
     BrokenLink, Firewall, Isolation, OneWayLoss, SilentConnections, SlowLinks,
@@ -32,7 +33,8 @@ const OUTAGE_MAX: Duration = Duration::from_secs(17);
 const FAULT_TIME: Duration = Duration::from_secs(20);
 /// Below the session timeout, for faults that need not wait for it.
 const SHORT_OUTAGE_MAX: Duration = Duration::from_secs(6);
-const FAULTS: [Fault; 13] = [
+const FAULTS: [Fault; 14] = [
+    Fault::Disk(Hung),
     Fault::Process(Kill),
     Fault::Process(Stop),
     Fault::Process(PowerCut),

@@ -136,8 +136,11 @@ pub(crate) async fn fetch(
     };
     let Records::Bytes(bytes) = &data.records else { return Ok(fetched) };
     for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
-        model::batch::check_crc(batch)
-            .unwrap_or_else(|error| panic!("{topic}-{partition} on {broker}: {error}"));
+        if let Err(error) = model::batch::check_crc(batch) {
+            // The final check of every replica fails unless the damage is repaired by then.
+            assert!(crate::alarms::is_damage_expected(), "{topic}-{partition} on {broker}: {error}");
+            return Err(ClientError::Invalid(error.to_string()));
+        }
         let is_visible = !aborted.skips(&header, batch);
         fetched.offsets.end = fetched.offsets.end.max(header.next_offset().0);
         let records =

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::io::{self, IoSlice};
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::thread::sleep;
 use std::time::Duration;
@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use platform::host::BOOT_ID_PATH;
 use storage::fs::{File, FileCache, Fs, JournalSizes, Open, Viewed};
 use storage::sim_fs::SimFs;
+use timebase::Monotonic;
 use tokio::sync::oneshot;
 
 use crate::random::one_in;
@@ -39,14 +40,19 @@ pub(crate) struct Disk {
 
 struct Timing {
     sync_time: Duration,
-    is_hung: bool,
+    /// Operations below this path do not return.
+    hung_below: Option<&'static str>,
     /// Reports when an operation has been made so many more times.
     trigger: Option<(Operation, u32, oneshot::Sender<()>)>,
 }
 
 impl Disk {
     pub(crate) fn new() -> Self {
-        let fs = SimFs::new();
+        let fs = if one_in(4) { SimFs::with_descriptor_limit(128) } else { SimFs::new() };
+        // Rare, because it would hide a missing sync.
+        if one_in(6) {
+            fs.set_file_system_sync_min(8);
+        }
         fs.set_journal_sizes(if one_in(4) { JournalSizes::FULL } else { JournalSizes::TINY });
         fs.set_reserve(256 << 10);
         Self::over(fs, rand::random()).with_new_boot_id()
@@ -57,7 +63,7 @@ impl Disk {
         Self {
             fs,
             identity,
-            timing: Arc::new(Mutex::new(Timing { sync_time, is_hung: false, trigger: None })),
+            timing: Arc::new(Mutex::new(Timing { sync_time, hung_below: None, trigger: None })),
         }
     }
 
@@ -89,8 +95,14 @@ impl Disk {
         self.timing.lock().sync_time = time;
     }
 
-    pub(crate) fn set_hung(&self, is_hung: bool) {
-        self.timing.lock().is_hung = is_hung;
+    pub(crate) fn set_hung(&self, below: Option<&'static str>) {
+        self.timing.lock().hung_below = below;
+    }
+
+    fn wait_while_hung(&self, path: &Path) {
+        while self.timing.lock().hung_below.is_some_and(|dir| path.starts_with(dir)) {
+            sleep(Duration::from_millis(200));
+        }
     }
 
     /// Resolves just after the `count`th such operation from now, while the thread that made it still waits.
@@ -101,10 +113,8 @@ impl Disk {
     }
 
     /// The operation takes effect halfway through its time.
-    fn timed<T>(&self, operation: Operation, work: impl FnOnce() -> T) -> T {
-        while self.timing.lock().is_hung {
-            sleep(Duration::from_millis(200));
-        }
+    fn timed<T>(&self, operation: Operation, path: &Path, work: impl FnOnce() -> T) -> T {
+        self.wait_while_hung(path);
         let is_sync = matches!(operation, Operation::SyncDir | Operation::SyncFile);
         let half = self.timing.lock().sync_time.mul_f64(rand::random::<f64>()) / if is_sync { 1 } else { 20 };
         sleep(half);
@@ -132,29 +142,34 @@ impl fmt::Debug for Disk {
 impl Fs for Disk {
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>> {
         let open = || self.fs.open(path, how);
-        let file = if how == Open::CreateNew { self.timed(Operation::Create, open) } else { open() }?;
-        Ok(Arc::new(DiskFile { disk: self.clone(), file, descriptor: OnceLock::new() }))
+        let file = if how == Open::CreateNew { self.timed(Operation::Create, path, open) } else { open() }?;
+        Ok(Arc::new(DiskFile {
+            disk: self.clone(),
+            path: path.to_owned(),
+            file,
+            descriptor: OnceLock::new(),
+        }))
     }
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
         self.fs.read_dir(path).map(crate::random::shuffled)
     }
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.timed(Operation::Create, || self.fs.create_dir_all(path))
+        self.timed(Operation::Create, path, || self.fs.create_dir_all(path))
     }
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        self.timed(Operation::Remove, || self.fs.remove_file(path))
+        self.timed(Operation::Remove, path, || self.fs.remove_file(path))
     }
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.timed(Operation::Remove, || self.fs.remove_dir_all(path))
+        self.timed(Operation::Remove, path, || self.fs.remove_dir_all(path))
     }
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.timed(Operation::Rename, || self.fs.rename(from, to))
+        self.timed(Operation::Rename, from, || self.fs.rename(from, to))
     }
     fn exchange(&self, one: &Path, other: &Path) -> io::Result<()> {
-        self.timed(Operation::Rename, || self.fs.exchange(one, other))
+        self.timed(Operation::Rename, one, || self.fs.exchange(one, other))
     }
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.timed(Operation::SyncDir, || self.fs.sync_dir(path))
+        self.timed(Operation::SyncDir, path, || self.fs.sync_dir(path))
     }
     fn exists(&self, path: &Path) -> bool {
         self.fs.exists(path)
@@ -167,6 +182,9 @@ impl Fs for Disk {
     }
     fn file_identity(&self, path: &Path) -> Option<String> {
         self.fs.exists(path).then(|| self.identity.to_string())
+    }
+    fn now(&self) -> Monotonic {
+        Monotonic(platform::clock::monotonic_ms())
     }
     fn journal_sizes(&self) -> JournalSizes {
         self.fs.journal_sizes()
@@ -182,12 +200,14 @@ impl Fs for Disk {
 #[derive(Debug)]
 struct DiskFile {
     disk: Disk,
+    path: PathBuf,
     file: Arc<dyn File>,
     descriptor: OnceLock<OwnedFd>,
 }
 
 impl File for DiskFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
+        self.disk.wait_while_hung(&self.path);
         self.file.write_at(parts, at)
     }
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
@@ -197,13 +217,22 @@ impl File for DiskFile {
         self.file.len()
     }
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.disk.timed(Operation::Resize, || self.file.set_len(len))
+        self.disk.timed(Operation::Resize, &self.path, || self.file.set_len(len))
     }
     fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()> {
         self.file.allocate_zeroed(from, to)
     }
     fn sync_data(&self) -> io::Result<()> {
-        self.disk.timed(Operation::SyncFile, || self.file.sync_data())
+        self.disk.timed(Operation::SyncFile, &self.path, || self.file.sync_data())
+    }
+    fn file_system_sync_min(&self) -> Option<usize> {
+        self.file.file_system_sync_min()
+    }
+    fn sync_file_system(&self) -> io::Result<()> {
+        self.disk.timed(Operation::SyncFile, &self.path, || self.file.sync_file_system())
+    }
+    fn file_system_id(&self) -> Option<u64> {
+        self.file.file_system_id()
     }
     fn large_page_bytes(&self) -> Option<u64> {
         self.file.large_page_bytes()

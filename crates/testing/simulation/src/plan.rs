@@ -61,7 +61,11 @@ impl Plan {
             ("share.coordinator.snapshot.update.records.per.snapshot", pick(&["5", "500"])),
             ("offsets.topic.segment.bytes", pick(&["1048576", "104857600"])),
             ("ottla.balance.enable", pick(&["false", "false", "true"])),
+            ("ottla.scrub.interval.ms", pick(&["5000", "20000"])),
         ];
+        if one_in(4) {
+            tuning.push(("ottla.flush.journal.dir", "/disk/journal"));
+        }
         if !checks_availability {
             tuning.push(("replica.lag.time.max.ms", pick(&["2000", "30000"])));
             tuning.push(("broker.session.timeout.ms", pick(&["2000", "2000", "5000"])));

@@ -1,16 +1,22 @@
 //! Faults of one node's disk.
 
+use std::path::Path;
 use std::time::Duration;
 
+use model::BatchHeader;
+use model::batch::BATCH_HEADER_LEN;
 use platform::Errno;
+use storage::checkpoint::{RECOVERY_POINT_CHECKPOINT, REPLICATION_OFFSET_CHECKPOINT, load_offsets};
+use storage::fs::{Fs as _, Open};
 use tokio::time::sleep;
 use tracing::info;
 
 use crate::alarms;
 use crate::disk::Disk;
+use crate::ledger::Policy;
 use crate::nodes::Node;
 use crate::plan::Quorum;
-use crate::random::{millis, one_in};
+use crate::random::{millis, one_in, pick, shuffled};
 use crate::world::World;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +25,8 @@ pub(crate) enum DiskFault {
     Hung,
     Full,
     Failing,
+    /// A bit of a committed batch flips.
+    Decay,
     Replaced,
     RestoredBackup,
 }
@@ -26,7 +34,7 @@ pub(crate) enum DiskFault {
 use DiskFault::*;
 
 impl DiskFault {
-    pub(super) const ALL: [Self; 6] = [Slow, Hung, Full, Failing, Replaced, RestoredBackup];
+    pub(super) const ALL: [Self; 7] = [Slow, Hung, Full, Failing, Decay, Replaced, RestoredBackup];
 
     pub(super) async fn strike(self, world: &World, node: &Node, duration: Duration) {
         let (disk, mut loss) = (node.disk.borrow().clone(), None);
@@ -35,7 +43,8 @@ impl DiskFault {
         }
         match self {
             Slow => disk.set_sync_time(millis(50..=1_000)),
-            Hung => disk.set_hung(true),
+            Hung => disk.set_hung(Some(if one_in(3) { "/" } else { pick(&world.plan.log_dirs) })),
+            Decay => flip_bit(world, &disk).unwrap_or_default(),
             Full => disk.fs.set_capacity(Some(disk.fs.used_bytes() + rand::random_range(0..20_000))),
             Failing if one_in(2) => disk.fs.fail_sync(rand::random_range(0..20), Errno::IO),
             Failing => disk.fs.fail_operation(rand::random_range(0..100), Errno::IO),
@@ -43,11 +52,13 @@ impl DiskFault {
         }
         disk.fs.set_cold(self == Slow);
         node.may_fail.set(matches!(self, Full | Failing));
-        sleep(duration).await;
+        // Long enough for the node to notice, at times.
+        let is_long = self == Hung && !world.plan.checks_availability && one_in(2);
+        sleep(duration + Duration::from_secs(if is_long { 10 } else { 0 })).await;
         // The node may have exited, which leaves it with another view of the disk.
         let disk = node.disk.borrow().clone();
         disk.set_sync_time(millis(1..=5));
-        disk.set_hung(false);
+        disk.set_hung(None);
         disk.fs.set_cold(false);
         disk.fs.set_capacity(None);
         disk.fs.heal();
@@ -57,11 +68,38 @@ impl DiskFault {
             Failing => node.kill(),
             // Time for a node that is about to exit.
             Full => sleep(Duration::from_secs(3)).await,
-            Slow | Hung => {}
+            Slow | Hung | Decay => {}
         }
         node.reap();
         node.may_fail.set(self == Full && node.process().is_some());
     }
+}
+
+/// Damages the first batch of a segment. It counts as the loss of the one disk that the cluster must survive.
+fn flip_bit(world: &World, disk: &Disk) -> Option<()> {
+    let dir = Path::new(pick(&world.plan.log_dirs));
+    let [committed, flushed] = [REPLICATION_OFFSET_CHECKPOINT, RECOVERY_POINT_CHECKPOINT]
+        .map(|name| load_offsets(&disk.fs, &dir.join(name)).unwrap_or_default());
+    // Replicas compact differently, and a restored topic's files are out of the scrubber's reach for a while.
+    let is_eligible =
+        |topic: &str| world.ledgers.borrow().get(topic).is_some_and(|it| it.policy != Policy::Compaction);
+    let logs = committed.iter().filter(|(id, _)| is_eligible(&id.topic) && !world.restores_topics.get());
+    let (id, committed) = shuffled(logs.collect()).pop()?;
+    let log_dir = dir.join(id.to_string());
+    let name = shuffled(disk.fs.read_dir(&log_dir).ok()?).into_iter().find(|name| name.ends_with(".log"))?;
+    let (path, mut header) = (log_dir.join(name), [0; BATCH_HEADER_LEN]);
+    disk.fs.open(&path, Open::Read).ok()?.read_at(&mut header, 0).ok()?;
+    let header = BatchHeader::parse(&header).ok()?;
+    if header.next_offset() > *committed.min(flushed.get(id)?)
+        || world.plan.replicas() < 3
+        || world.has_lost_disk.replace(true)
+    {
+        return None;
+    }
+    alarms::expect_damage();
+    let at = if one_in(3) { 8 } else { rand::random_range(BATCH_HEADER_LEN..header.size()) };
+    info!(at, "a bit flips in {}", path.display());
+    disk.fs.flip_bits(&path, at, 1 << rand::random_range(0..7)).ok()
 }
 
 /// The disk that will replace a node's own: an empty one, or a backup.

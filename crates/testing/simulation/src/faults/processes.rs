@@ -83,10 +83,7 @@ impl ProcessFault {
             Rotation => {
                 let loss =
                     (nodes.len() > 1 && one_in(2)).then(|| Loss::prepare(world, last, !one_in(3))).flatten();
-                node.cut_power();
-                sleep(duration).await;
-                world.await_writes(10).await;
-                cut_at_rare_moment(world, &nodes[nodes.len().min(2) - 1..], 3).await;
+                cut_first_then_others(world, nodes, duration).await;
                 loss.into_iter().for_each(|loss| loss.apply(last));
             }
             CopiedDisks
@@ -94,10 +91,7 @@ impl ProcessFault {
                     && !world.restores_topics.get()
                     && !world.has_lost_disk.replace(true) =>
             {
-                node.cut_power();
-                sleep(duration).await;
-                world.await_writes(10).await;
-                cut_at_rare_moment(world, &nodes[nodes.len().min(2) - 1..], 3).await;
+                cut_first_then_others(world, nodes, duration).await;
                 alarms::expect_damage();
                 let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
                 for (index, node) in nodes.iter().enumerate() {
@@ -123,6 +117,14 @@ impl ProcessFault {
         sleep(if nodes.len() == world.nodes.len() { duration / 4 } else { duration }).await;
         node.process().into_iter().for_each(Process::resume);
     }
+}
+
+/// Cuts the power of the first node, and that of the others once they have moved ahead of it.
+async fn cut_first_then_others(world: &World, nodes: &[&Node], duration: Duration) {
+    nodes[0].cut_power();
+    sleep(duration).await;
+    world.await_writes(10).await;
+    cut_at_rare_moment(world, &nodes[nodes.len().min(2) - 1..], 3).await;
 }
 
 /// Once every broker serves, makes unclean elections. Succeeds if none was needed.
