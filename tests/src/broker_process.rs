@@ -57,10 +57,8 @@ impl BrokerProcess {
     #[must_use]
     pub fn start_with_limit(limit: &str, overrides: &[&str]) -> Self {
         let dir = tempfile::Builder::new().prefix("ottla-test-").tempdir().expect("a temporary directory");
-        let mut limited = Command::new("prlimit");
-        limited.arg(limit).arg(binary());
         let overrides = overrides.iter().map(ToString::to_string).collect();
-        Self::launch_by(limited, DataDir::Owned(dir), overrides, free_ports(1))
+        Self::launch_by(limited(limit), DataDir::Owned(dir), overrides, free_ports(1))
     }
 
     /// Like [`Self::start`], with variables added to the environment. A restart does not have them.
@@ -219,6 +217,14 @@ impl BrokerProcess {
         self.relaunch()
     }
 
+    /// Like [`Self::restart`], limited to `count` file descriptors.
+    #[must_use]
+    pub fn restart_with_descriptors(mut self, count: u32) -> Self {
+        let data = std::mem::replace(&mut self.data, DataDir::Given(PathBuf::new()));
+        let limited = limited(&format!("--nofile={count}"));
+        Self::launch_by(limited, data, std::mem::take(&mut self.overrides), self.address.port())
+    }
+
     /// Sends SIGKILL and restarts on the same directory and port.
     #[must_use]
     pub fn kill_and_restart(mut self) -> Self {
@@ -253,6 +259,12 @@ impl BrokerProcess {
         let data = std::mem::replace(&mut self.data, DataDir::Given(PathBuf::new()));
         Self::launch(data, std::mem::take(&mut self.overrides), self.address.port())
     }
+}
+
+fn limited(limit: &str) -> Command {
+    let mut limited = Command::new("prlimit");
+    limited.arg(limit).arg(binary());
+    limited
 }
 
 impl Drop for BrokerProcess {

@@ -389,3 +389,9 @@ fn set(broker: &BrokerProcess, name: &str, value: &str) -> ErrorCode {
     let request = requests::set_configs(ConfigResource::Broker, "1", &[(name, value)]);
     ErrorCode::from_code(broker.connect().answer(&request, 1).responses[0].error_code)
 }
+
+#[test]
+#[ignore = "tier 2: needs root, python"]
+fn a_hung_disk_hands_over_its_partitions_while_the_other_one_serves() {
+    tests::tool::Tool::faults("hung_disk").succeeds();
+}

@@ -87,3 +87,26 @@ fn connections_cannot_exhaust_file_descriptors() {
     assert!(broker.is_running());
     broker.stop();
 }
+
+#[test]
+fn partitions_are_written_and_recovered_whatever_the_descriptor_limit() {
+    let (mut broker, partitions) = (BrokerProcess::start_with_descriptors(256, &[]), 400);
+    let request = requests::create_topics([topic("many", partitions, 1)]);
+    assert_eq!(broker.connect().answer(&request, CREATE_TOPICS_VERSION).topics[0].error_code, 0);
+    let write_all = |broker: &BrokerProcess| {
+        let mut connection = broker.connect();
+        (0..partitions).for_each(|index| {
+            assert_eq!(produce(&mut connection, "many", index, "a"), 0, "partition {index}")
+        });
+    };
+    write_all(&broker);
+    write_all(&broker);
+    broker.kill();
+    // As after a power cut.
+    fs::remove_file(broker.data_dir().join(".boot_id")).unwrap();
+    let mut broker = broker.restart_with_descriptors(256);
+    write_all(&broker);
+    let records = broker.ottla(&["consume", "many"]).stdout();
+    assert_eq!(records.lines().count(), 3 * 400);
+    broker.stop();
+}

@@ -1,0 +1,116 @@
+"""Hangs one of a broker's two disks, and checks that writes resume and that the broker recovers with its disk. Needs root.
+
+The disk's image lies on a file system that is frozen, so its device completes no write, like a stalled cloud volume.
+"""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+import traceback
+from collections.abc import Iterator
+from pathlib import Path
+
+from confluent_kafka import KafkaError, Producer
+
+from .disk import Disk, enter_private_mount_namespace
+from .nodes import OTTLA, Cluster, until
+
+NODE, PARTITIONS = 2, 4
+FREEZE_SECONDS_MAX = 150
+
+
+class TwoDisks(Cluster):
+    """Three nodes, of which the last has a second log directory."""
+
+    @property
+    def second_dir(self) -> Path:
+        return self.dir / "device" / "disk" / "log"
+
+    def properties(self, node: int) -> dict[str, object]:
+        dirs = {"log.dirs": f"{self.log_dir(node)},{self.second_dir}"} if node == NODE else {}
+        return super().properties(node) | dirs
+
+
+@contextlib.contextmanager
+def frozen(path: Path) -> Iterator[None]:
+    thaw = ["fsfreeze", "--unfreeze", str(path)]
+    # Thaws even if this program is killed: a process that waits for a frozen disk cannot be ended.
+    guard = subprocess.Popen(["sh", "-c", f'sleep {FREEZE_SECONDS_MAX}; exec "$@"', "guard", *thaw], start_new_session=True)
+    subprocess.run(["fsfreeze", "--freeze", path], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(thaw, check=False)
+        os.killpg(guard.pid, signal.SIGKILL)
+
+
+def write_until(stop: threading.Event, bootstrap: str, target: tuple[str, int], written_at: dict[tuple[str, int], float]) -> None:
+    """Each record has a new producer, which asks for the leader again."""
+    while not stop.wait(0.2):
+        began = time.monotonic()
+
+        def note(error: KafkaError | None, _: object, began: float = began) -> None:
+            if error is None:
+                written_at[target] = began
+
+        producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "message.timeout.ms": 2000, "log_level": 0})
+        producer.produce(target[0], b"record", partition=target[1], on_delivery=note)
+        producer.flush()
+
+
+def check(cluster: TwoDisks, device: Disk, stop: threading.Event) -> None:
+    cluster.start()
+    cluster.create_topic("led", [[NODE, 0, 1]] * PARTITIONS)
+    cluster.create_topic("followed", [[0, NODE, 1]] * PARTITIONS)
+    targets = [(topic, index) for topic in ("led", "followed") for index in range(PARTITIONS)]
+    written_at: dict[tuple[str, int], float] = {}
+    for target in targets:
+        threading.Thread(target=write_until, args=(stop, cluster.bootstrap, target, written_at), daemon=True).start()
+    until(lambda: len(written_at) == len(targets) and cluster.is_in_sync(), 60, "every partition takes writes")
+    is_healthy = {(topic, index): (cluster.log_dir(NODE) / f"{topic}-{index}").exists() for topic, index in targets}
+    assert 0 < sum(is_healthy.values()) < len(targets), is_healthy
+
+    def is_in_isr() -> dict[tuple[str, int], bool]:
+        return {(topic, index): NODE in cluster.partitions(topic)[index].isr for topic, index in targets}
+
+    with frozen(device.path):
+        hung_at = time.monotonic()
+        until(lambda: is_in_isr() == is_healthy, 60, "only the replicas on the hung disk have left their ISR")
+        moved_at = time.monotonic()
+        print(f"the leaderships moved after {moved_at - hung_at:.1f} s")
+        until(lambda: min(written_at.values()) > moved_at, 30, "every partition takes writes again")
+        assert is_in_isr() == is_healthy, "the other directory must keep replicating"
+        doctor = subprocess.run([OTTLA, "doctor", "--bootstrap-server", cluster.bootstrap], capture_output=True, text=True, check=False)
+        assert str(cluster.second_dir) in doctor.stdout and "/dev/loop" in doctor.stdout, doctor.stdout + doctor.stderr
+    until(cluster.is_in_sync, 120, "the replicas have rejoined")
+
+
+def main() -> None:
+    enter_private_mount_namespace()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    cluster, stop = TwoDisks(3), threading.Event()
+    cluster.keep = True
+    try:
+        with contextlib.ExitStack() as undo:
+            undo.callback(cluster.close)
+            device = Disk(cluster.dir / "device", "ext4")
+            undo.callback(device.unmount)
+            undo.callback(Disk(device.path / "disk", "ext4").unmount)
+            undo.callback(cluster.kill)
+            undo.callback(stop.set)
+            check(cluster, device, stop)
+            cluster.keep = False
+    except BaseException:  # noqa: BLE001
+        traceback.print_exc()
+        cluster.keep = True
+    sys.stdout.flush()
+    # Clients whose brokers are gone would delay an ordinary exit.
+    os._exit(int(cluster.keep))
+
+
+if __name__ == "__main__":
+    main()
