@@ -176,15 +176,16 @@ impl Scrubber {
                 position = new.positions.start, reason = new.reason, "found damaged records; looking for an intact copy"
             );
         }
-        let is_intact = found.is_empty();
+        let needs_copy = found.iter().any(|damage| damage.to > locked.log_start_offset());
+        let needs_rewrite = !found.is_empty() || suspicion == Suspicion::ReadFailed;
         locked.set_damage(base_offset, found);
         drop((locked, structure));
-        if !is_intact {
+        if needs_copy {
             self.damaged.lock().insert(log.partition().clone(), Arc::downgrade(log));
-        } else if suspicion == Suspicion::ReadFailed {
-            match repair(log, base_offset, &mut |_| Ok(None), pace) {
+        } else if needs_rewrite {
+            match repair(log, base_offset, &mut |_| Err(RepairError::Interrupted), pace) {
                 Ok(()) => {
-                    tracing::warn!(path = %segment.path.display(), "rebuilt the indexes of an intact segment that could not be read");
+                    tracing::warn!(path = %segment.path.display(), "rewrote a segment whose index or deleted records were damaged; check the disk");
                 }
                 Err(RepairError::Storage(error)) => return Err(error),
                 // The next read that fails tries again.

@@ -232,9 +232,10 @@ impl Segment {
         }
     }
 
-    /// Returns the largest timestamp of the first batch, or `None` if there is no batch.
+    /// Returns the largest timestamp of the first batch, or `None` if there is none or it is damaged.
     pub(crate) fn first_timestamp(&mut self) -> Result<Option<i64>, StorageError> {
-        if self.first_timestamp.is_none() && self.size > 0 {
+        let is_readable = self.size > 0 && self.damage.first().is_none_or(|first| first.positions.start > 0);
+        if self.first_timestamp.is_none() && is_readable {
             let found = self.scan(&*self.file()?, &self.path(), 0, self.size).next()?;
             self.first_timestamp = found.map(|(_, header)| header.max_timestamp);
         }

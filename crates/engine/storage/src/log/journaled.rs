@@ -34,6 +34,10 @@ impl Log {
             truncated_from = truncated_from.min(tail.from);
         }
         for (tail, truncated_from) in bounded.into_iter().rev() {
+            // The files end early, but lack only deleted records.
+            if self.log_end_offset < tail.from && tail.from <= log_start_offset.min(truncated_from) {
+                self.truncate_fully_and_start_at(tail.from, now)?;
+            }
             appended += self.append_tail(tail, truncated_from, now)?;
         }
         if appended > 0 {

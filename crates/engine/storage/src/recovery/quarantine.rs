@@ -87,9 +87,19 @@ fn free_name(location: &LogLocation, offset: Offset) -> PathBuf {
 pub(super) fn has_batch(
     file: &dyn File,
     path: &Path,
-    (from, to): (u64, u64),
+    range: (u64, u64),
     from_offset: Offset,
 ) -> Result<bool, StorageError> {
+    Ok(first_batch(file, path, range, from_offset)?.is_some())
+}
+
+/// Like [`has_batch`], but returns the base offset of the first such batch.
+pub(super) fn first_batch(
+    file: &dyn File,
+    path: &Path,
+    (from, to): (u64, u64),
+    from_offset: Offset,
+) -> Result<Option<Offset>, StorageError> {
     let failed = |error| StorageError::io(path, error);
     let mut window = Vec::new();
     let mut at = from;
@@ -110,10 +120,10 @@ pub(super) fn has_batch(
             let mut batch = vec![0; header.size()];
             read_exact_at(file, &mut batch, position).map_err(failed)?;
             if check_crc(&batch).is_ok() {
-                return Ok(true);
+                return Ok(Some(header.base_offset));
             }
         }
         at += (window.len() + 1 - BATCH_HEADER_LEN) as u64;
     }
-    Ok(false)
+    Ok(None)
 }

@@ -5,7 +5,7 @@ use model::{LeaderEpoch, Offset};
 use super::check::{Check, Window};
 use super::epochs::note_epoch;
 use super::files::Files;
-use super::quarantine::{has_batch, quarantine, quarantine_tail};
+use super::quarantine::{first_batch, has_batch, quarantine, quarantine_tail};
 use super::{MissingRecords, Origin, Recovery, Trust};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
@@ -168,6 +168,14 @@ impl Recovery {
         reason: Option<String>,
     ) -> Result<(), StorageError> {
         let path = segment.path();
+        // Deleted records may be missing. But if durable ones follow them, the disk has damaged them, and a cut would lose the rest.
+        if end < self.recovery_point
+            && first_batch(file, &path, (segment.size, file_len), end)?
+                .is_some_and(|next| next <= self.recovery_point)
+        {
+            let reason = reason.unwrap_or_else(|| "found zeros instead of a batch".to_owned());
+            return Err(StorageError::Corrupt { path, position: segment.size, reason });
+        }
         // Skip reading a tail that is known to be preallocated space.
         if self.location.is_future || reason.is_none() && self.hint.recovery_point.is_some() {
             return Ok(());

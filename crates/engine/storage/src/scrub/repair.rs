@@ -11,7 +11,7 @@ use model::batch::{Attributes, Batches, MAGIC, check_crc};
 use model::{BatchHeader, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 use crate::cleaner::batch_reader::{BatchReader, Window};
-use crate::cleaner::output::Output;
+use crate::cleaner::output::{Output, discard};
 use crate::cleaner::swap::swap;
 use crate::cleaner::{CleanError, Pace, empty_batch};
 use crate::damage::Damage;
@@ -93,7 +93,10 @@ pub fn repair(
         }
         return Err(error);
     }
-    let replaced = swap(log, &[shape], &output.finish(&aborted)?, Offset(0), pace)?;
+    let new = output.finish(&aborted)?;
+    // Damaged records before the log start offset were left out, so that offset must not go back.
+    log.store_offsets().inspect_err(|_| discard(&new))?;
+    let replaced = swap(log, &[shape], &new, Offset(0), pace)?;
     // The next startup removes what is left.
     replaced.iter().for_each(|path| drop(remove_if_exists(&*location.fs, path)));
     Ok(())

@@ -59,6 +59,14 @@ fn intact_copy(_: &Damage) -> Result<Option<Copies<'static>>, RepairError> {
     Ok(Some(Box::new(|offset| Some(batch(offset.0, 3)))))
 }
 
+fn manager(fs: &SimFs) -> LogManager {
+    fs.set_flushes_manually(true);
+    let (log_dirs, node_id) = (vec!["/a".into()], BrokerId(1));
+    let options =
+        LogManagerOptions { log_dirs, metadata_log_dir: None, node_id, cluster_id: None, random: &mut Fixed };
+    LogManager::open(Arc::new(fs.clone()), options).unwrap()
+}
+
 struct Replica {
     fs: SimFs,
     scrubber: Scrubber,
@@ -79,16 +87,7 @@ impl Replica {
     }
 
     fn open(fs: SimFs) -> Self {
-        fs.set_flushes_manually(true);
-        let (log_dirs, node_id) = (vec!["/a".into()], BrokerId(1));
-        let options = LogManagerOptions {
-            log_dirs,
-            metadata_log_dir: None,
-            node_id,
-            cluster_id: None,
-            random: &mut Fixed,
-        };
-        let logs = Arc::new(LogManager::open(Arc::new(fs.clone()), options).unwrap());
+        let logs = Arc::new(manager(&fs));
         let partition = TopicPartition::new("t", 0);
         let (id, config) = known(&partition).unwrap();
         let log = logs.get_or_create(&partition, id, config, NOW).unwrap();
@@ -211,4 +210,44 @@ fn a_pass_is_recorded() {
     assert_eq!((replica.scrubber.completed_at(), replica.scrub()), (None, vec![]));
     assert!(replica.fs.exists(Path::new("/a/.scrub")));
     assert_eq!(Replica::open(replica.fs.only_synced()).scrubber.completed_at(), Some(NOW));
+}
+
+#[test]
+fn damage_to_deleted_records_needs_no_copy() {
+    let replica = Replica::new();
+    replica.log.lock().unwrap().delete_records_before(Offset(14)).unwrap();
+    replica.log.store_offsets().unwrap();
+    let replica = Replica::open(replica.fs.only_synced());
+    replica.flip(6, 8, 0x10);
+    replica.log.check_disk(&replica.read(14).unwrap_err());
+    assert_eq!((replica.examine(), replica.read(14).unwrap()), (vec![], batches_from(14)));
+}
+
+/// Recovery expects nothing of deleted records, but must not end the log at them.
+#[test]
+fn damage_to_deleted_records_loses_no_later_ones_in_a_power_cut() {
+    for is_journaled in [false, true] {
+        let replica = Replica::open(SimFs::new());
+        let append = |offset| replica.log.lock().unwrap().append_as_follower(batch(offset, 3), NOW).unwrap();
+        append(0);
+        replica.log.lock().unwrap().sync().unwrap();
+        append(2);
+        replica.log.request_flush();
+        let mut round = replica.log.dir().flusher().begin_round().unwrap();
+        round.sync();
+        round.end();
+        replica.log.lock().unwrap().delete_records_before(Offset(2)).unwrap();
+        replica.log.store_offsets().unwrap();
+        if !is_journaled {
+            replica.log.lock().unwrap().sync().unwrap();
+        }
+        replica.flip(0, 8, 0x10);
+        let (id, config) = known(replica.log.partition()).unwrap();
+        match manager(&replica.fs.only_synced()).get_or_create(replica.log.partition(), id, config, NOW) {
+            Ok(log) => assert_eq!((is_journaled, log.lock().unwrap().log_end_offset()), (true, Offset(4))),
+            Err(error) => {
+                assert!(!is_journaled && error.to_string().contains("corrupt at position 0"), "{error}");
+            }
+        }
+    }
 }
