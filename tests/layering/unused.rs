@@ -53,5 +53,7 @@ fn every_dependency_is_used() {
             }
         }
     }
+    // Listed only for its features; see the manifest.
+    unused.retain(|unused| unused != "tests: num-traits");
     assert!(unused.is_empty(), "remove these unused dependencies:\n{}", unused.join("\n"));
 }

@@ -96,7 +96,7 @@ fn partitions_are_written_and_recovered_whatever_the_descriptor_limit() {
     let write_all = |broker: &BrokerProcess| {
         let mut connection = broker.connect();
         (0..partitions).for_each(|index| {
-            assert_eq!(produce(&mut connection, "many", index, "a"), 0, "partition {index}")
+            assert_eq!(produce(&mut connection, "many", index, "a"), 0, "partition {index}");
         });
     };
     write_all(&broker);

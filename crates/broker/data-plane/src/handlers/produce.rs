@@ -18,6 +18,7 @@
 //! (`copies.rs`).
 
 mod append;
+mod appender;
 mod commit;
 mod copies;
 mod errors;

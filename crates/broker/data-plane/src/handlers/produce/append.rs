@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::{ErrorCode, LeaderEpoch, Offset};
+use model::{ErrorCode, Offset};
 use node::clock;
 use node::schema_validation::CatchUp;
 use protocol::messages::produce::{
@@ -12,9 +12,9 @@ use protocol::messages::produce::{
 };
 use protocol::{Records, UnknownTags};
 use replication::{Partition, Topic};
-use storage::log::SchemaValidation;
-use storage::validate::{Allowance, ValidBatch, ValidationRules};
+use storage::validate::{ValidBatch, ValidationRules};
 
+use super::appender::{Appended, Appender, Progress};
 use super::commit::{Pending, Uncommitted};
 use super::errors::{failed, not_appended, not_valid, not_verified};
 use super::verification::Refused;
@@ -23,20 +23,6 @@ use crate::Context;
 
 /// The first version in which zstd may be used (KIP-110).
 const ZSTD_SINCE: i16 = 7;
-
-/// The state that a request carries from one batch to the next.
-pub(super) struct Progress {
-    pub(super) allowance: Allowance,
-    pub(super) catch_up: CatchUp,
-}
-
-/// A batch that is in the log.
-pub(super) struct Appended {
-    pub(super) response: PartitionProduceResponse,
-    pub(super) leader_epoch: LeaderEpoch,
-    /// The offset after its last record.
-    pub(super) end: Offset,
-}
 
 /// The result of stage 1 for one partition.
 struct Outcome {
@@ -95,18 +81,6 @@ pub(super) async fn append_all(
         });
     }
     (ProduceResponse { responses, ..ProduceResponse::default() }, pending)
-}
-
-/// Appends to the partitions of one topic.
-pub(super) struct Appender<'a> {
-    pub(super) context: &'a Context,
-    pub(super) topic: &'a Topic,
-    /// The topic's part of the request.
-    pub(super) requested: &'a TopicProduceData,
-    pub(super) rules: ValidationRules,
-    schema_validation: Option<SchemaValidation>,
-    /// Whether the response waits until the records are committed.
-    is_awaited: bool,
 }
 
 impl<'a> Appender<'a> {

@@ -12,7 +12,7 @@ use protocol::Records;
 use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse, TopicProduceData};
 use replication::Partition;
 
-use super::append::Appender;
+use super::appender::Appender;
 use super::errors::{failed, not_appended};
 
 /// Every client retries this error, and knows that nothing was written.

@@ -12,7 +12,7 @@ use storage::log::SchemaValidation;
 use storage::producer_state::Verdict;
 use storage::validate::ValidBatch;
 
-use super::append::{Appender, Progress};
+use super::appender::{Appender, Progress};
 use super::errors::{failed, not_appended, not_valid};
 use super::validation;
 

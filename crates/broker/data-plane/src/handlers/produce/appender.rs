@@ -1,0 +1,36 @@
+//! The types that the steps of stage 1 share.
+
+use model::{LeaderEpoch, Offset};
+use node::schema_validation::CatchUp;
+use protocol::messages::produce::{PartitionProduceResponse, TopicProduceData};
+use replication::Topic;
+use storage::log::SchemaValidation;
+use storage::validate::{Allowance, ValidationRules};
+
+use crate::Context;
+
+/// Appends to the partitions of one topic.
+pub(super) struct Appender<'a> {
+    pub(super) context: &'a Context,
+    pub(super) topic: &'a Topic,
+    /// The topic's part of the request.
+    pub(super) requested: &'a TopicProduceData,
+    pub(super) rules: ValidationRules,
+    pub(super) schema_validation: Option<SchemaValidation>,
+    /// Whether the response waits until the records are committed.
+    pub(super) is_awaited: bool,
+}
+
+/// The state that a request carries from one batch to the next.
+pub(super) struct Progress {
+    pub(super) allowance: Allowance,
+    pub(super) catch_up: CatchUp,
+}
+
+/// A batch that is in the log.
+pub(super) struct Appended {
+    pub(super) response: PartitionProduceResponse,
+    pub(super) leader_epoch: LeaderEpoch,
+    /// The offset after its last record.
+    pub(super) end: Offset,
+}
