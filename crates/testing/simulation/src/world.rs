@@ -31,6 +31,8 @@ pub(crate) struct World {
     /// How far the wall clock is behind the latest time that it has shown.
     pub(crate) clock_lag_ms: Cell<i64>,
     pub(crate) has_lost_disk: Cell<bool>,
+    /// A workload has lowered a partition's replication factor.
+    pub(crate) has_two_replicas: Cell<bool>,
     /// A workload restores deleted topics, whose files a full disk would remove.
     pub(crate) restores_topics: Cell<bool>,
     next_id: Cell<u64>,
@@ -55,6 +57,7 @@ impl World {
             phase: Cell::new(Phase::Setup),
             clock_lag_ms: Cell::new(0),
             has_lost_disk: Cell::new(false),
+            has_two_replicas: Cell::new(false),
             restores_topics: Cell::new(false),
             next_id: Cell::new(0),
         }
@@ -62,6 +65,11 @@ impl World {
 
     pub(crate) fn client(&self) -> Client {
         Client::new(&self.plan.brokers)
+    }
+
+    /// Returns `true` at most once in a run, and only while every partition has three replicas.
+    pub(crate) fn claim_disk_loss(&self) -> bool {
+        self.plan.replicas() == 3 && !self.has_two_replicas.get() && !self.has_lost_disk.replace(true)
     }
 
     /// Returns whether workloads begin new operations.

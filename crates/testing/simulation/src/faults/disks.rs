@@ -90,10 +90,7 @@ fn flip_bit(world: &World, disk: &Disk) -> Option<()> {
     let (path, mut header) = (log_dir.join(name), [0; BATCH_HEADER_LEN]);
     disk.fs.open(&path, Open::Read).ok()?.read_at(&mut header, 0).ok()?;
     let header = BatchHeader::parse(&header).ok()?;
-    if header.next_offset() > *committed.min(flushed.get(id)?)
-        || world.plan.replicas() < 3
-        || world.has_lost_disk.replace(true)
-    {
+    if header.next_offset() > *committed.min(flushed.get(id)?) || !world.claim_disk_loss() {
         return None;
     }
     alarms::expect_damage();
@@ -110,9 +107,8 @@ impl Loss {
     pub(super) fn prepare(world: &World, node: &Node, has_backup: bool) -> Option<Self> {
         let plan = &world.plan;
         // A quorum that is being changed may have only two voters.
-        let is_redundant =
-            plan.replicas() == 3 && plan.controllers != [node.id] && plan.quorum != Quorum::Changing;
-        let is_allowed = is_redundant && !world.has_lost_disk.replace(true);
+        let is_allowed =
+            plan.controllers != [node.id] && plan.quorum != Quorum::Changing && world.claim_disk_loss();
         is_allowed.then(|| Self(if has_backup { node.disk.borrow().copy() } else { Disk::new() }))
     }
 

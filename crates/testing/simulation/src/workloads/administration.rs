@@ -98,7 +98,7 @@ async fn move_something(world: &World, cluster: &Cluster) -> Result<(), ClientEr
             drop(topics::add_partitions(cluster, &[(name, 3, Vec::new())], false).await?);
         }
         0 | 1 => {
-            let replicas = shuffled(world.plan.brokers.clone())[..world.plan.replicas()].to_vec();
+            let replicas = shuffled(world.plan.brokers.clone())[..replication_factor(world)].to_vec();
             info!("{name}-{} moves to {replicas:?}", partition.index);
             partitions::reassign(cluster, &[(name, partition.index, Some(replicas))]).await?;
         }
@@ -133,4 +133,16 @@ async fn move_something(world: &World, cluster: &Cluster) -> Result<(), ClientEr
         }
     }
     Ok(())
+}
+
+/// Mostly the usual one. Two replicas leave no margin, so they rule out the loss of a disk for the rest of the run.
+fn replication_factor(world: &World) -> usize {
+    match rand::random_range(0..6) {
+        0 if world.plan.replicas() == 3 && !world.has_lost_disk.get() => {
+            world.has_two_replicas.set(true);
+            2
+        }
+        1 => world.plan.brokers.len(),
+        _ => world.plan.replicas(),
+    }
 }

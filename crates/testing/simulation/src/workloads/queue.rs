@@ -7,7 +7,7 @@ use std::rc::Rc;
 use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::share::Acknowledgement::{self, Accept, Reject, Release};
-use client::{ClientError, Reader, ReaderOptions, ShareConsumer};
+use client::{ClientError, Reader, ReaderOptions, Record, ShareConsumer};
 use futures_util::future::join_all;
 use tracing::debug;
 
@@ -24,11 +24,14 @@ use crate::world::{World, eventually};
 const GROUP: &str = "workers";
 const DEAD_LETTERS: &str = "dlq.jobs";
 
+/// A job's partition and offset.
+type Position = (i64, i64);
+
 #[derive(Default)]
 struct Progress {
     received: Received,
-    /// The acknowledgements that the broker has confirmed.
-    completed: RefCell<BTreeMap<u64, Acknowledgement>>,
+    /// The acknowledgements that the broker has confirmed, by job.
+    completed: RefCell<BTreeMap<u64, (Acknowledgement, Position)>>,
 }
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
@@ -83,13 +86,13 @@ async fn work(member: &mut ShareConsumer, ledger: &Ledger, progress: &Progress) 
         );
         progress.received.borrow_mut().insert(id);
         member.acknowledge(&record.topic, record.partition, record.offset, kind);
-        acknowledged.push((id, kind));
+        acknowledged.push((id, kind, (record.partition.into(), record.offset)));
     }
     pause(50..=400).await;
     member.commit().await?;
     debug!("a worker has acknowledged {acknowledged:?}");
-    for (id, kind) in acknowledged.into_iter().filter(|(_, kind)| *kind != Release) {
-        let earlier = progress.completed.borrow_mut().insert(id, kind);
+    for (id, kind, position) in acknowledged.into_iter().filter(|(_, kind, _)| *kind != Release) {
+        let earlier = progress.completed.borrow_mut().insert(id, (kind, position));
         assert!(earlier.is_none(), "job {id} was completed with {earlier:?}, and again with {kind:?}");
     }
     Ok(())
@@ -106,23 +109,31 @@ async fn check_letters(world: &World, progress: &Progress) -> Result<(), String>
         let (mut reader, mut letters) = (Reader::new(cluster, ReaderOptions::default()), BTreeSet::new());
         reader.add(DEAD_LETTERS, 0, 0, Some(end));
         while !reader.is_done() {
-            // A job's key is its id.
-            letters
-                .extend(reader.next().await?.iter().filter_map(|letter| letter.key.as_deref().map(number)));
+            for letter in reader.next().await? {
+                let position = (header(&letter, "partition"), header(&letter, "offset"));
+                // A job's key is its id.
+                letters.insert((position, letter.key.as_deref().map(number)));
+            }
         }
         Ok::<_, ClientError>(letters)
     };
     let letters = read.await.map_err(|error| error.to_string())?;
     // Letters are dropped if their topic is unavailable for long, and have no key if the record cannot be read.
-    let warnings = ["failed to write dead letters", "failed to copy records to a dead-letter queue"];
-    let may_lack = warnings.into_iter().any(history::contains);
-    match progress
-        .completed
-        .borrow()
-        .iter()
-        .find(|(id, kind)| **kind == Reject && !letters.contains(id) && !may_lack)
-    {
-        Some((id, _)) => Err(format!("job {id} was rejected, and has no letter")),
-        None => Ok(()),
+    let may_be_dropped = history::contains("failed to write dead letters");
+    let may_lack_key = history::contains("failed to copy records to a dead-letter queue");
+    for (id, (kind, position)) in progress.completed.borrow().iter() {
+        let has_letter =
+            letters.contains(&(*position, Some(*id))) || may_lack_key && letters.contains(&(*position, None));
+        if *kind == Reject && !has_letter && !may_be_dropped {
+            return Err(format!("job {id} at {position:?} was rejected, and has no letter"));
+        }
     }
+    Ok(())
+}
+
+fn header(letter: &Record, field: &str) -> i64 {
+    let name = format!("__dlq.errors.{field}");
+    let value = letter.headers.iter().find(|(key, _)| *key == name).and_then(|(_, value)| value.as_deref());
+    let number = value.and_then(|value| str::from_utf8(value).ok()?.parse().ok());
+    number.unwrap_or_else(|| panic!("a dead letter has {value:?} for {name}"))
 }
