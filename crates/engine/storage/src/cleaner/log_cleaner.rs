@@ -266,6 +266,10 @@ impl LogCleaner {
     fn failed(&self, log: &Arc<ManagedLog>, candidate: &Candidate, error: &CleanError, now: Monotonic) {
         let CleanError::Storage(storage) = error else { return };
         log.check_disk(storage);
+        // The deletion took the run's files away.
+        if log.lock().is_err() {
+            return;
+        }
         let (is_full, is_corrupt) = (storage.is_full_disk(), matches!(storage, StorageError::Corrupt { .. }));
         let (topic, partition) = (&log.partition().topic, log.partition().partition);
         if is_full {

@@ -2,13 +2,16 @@
 
 use std::io::IoSlice;
 use std::path::Path;
+use std::sync::atomic::{AtomicI64, Ordering};
 
-use model::Compression;
+use model::{Compression, Millis};
 use platform::Errno;
+use timebase::Monotonic;
 
-use super::world::{DIR, World, compacted};
-use crate::cleaner::CleanerOptions;
+use super::world::{DIR, World, compacted, partition};
+use crate::cleaner::{CleanerOptions, Pace};
 use crate::fs::{Fs, Open};
+use crate::log_manager::LogManager;
 use crate::sim_fs::SimFs;
 
 fn dirty() -> World {
@@ -88,4 +91,43 @@ fn corrupt_segment_marks_only_its_log_uncleanable() {
     assert!(world.clean().is_none(), "until the next start");
     let before = world.log.lock().unwrap().segment_count();
     assert!(before > 1, "the log is as it was");
+}
+
+/// Deletes the log after a number of the cleaner's reads and writes.
+struct Deleting<'a> {
+    logs: &'a LogManager,
+    now: Millis,
+    operations_left: AtomicI64,
+}
+
+impl Pace for Deleting<'_> {
+    fn now(&self) -> Millis {
+        self.now
+    }
+    fn monotonic(&self) -> Monotonic {
+        Monotonic(0)
+    }
+    fn did_io(&self, _: u64) {
+        if self.operations_left.fetch_sub(1, Ordering::Relaxed) == 0 {
+            self.logs.delete_later(&partition());
+            self.logs.finish_deletions();
+        }
+    }
+    fn is_stopping(&self) -> bool {
+        false
+    }
+}
+
+/// The mark would outlast the log, and stop compaction if the replica returned to this broker.
+#[test]
+fn a_log_that_is_deleted_during_a_run_is_not_marked_uncleanable() {
+    for operations in 0.. {
+        let world = dirty();
+        let pace = Deleting { logs: &world.manager, now: world.now(), operations_left: operations.into() };
+        world.cleaner.clean_filthiest(&pace);
+        assert_eq!(world.cleaner.uncleanable(Path::new("/data")).partitions, 0, "after {operations}");
+        if pace.operations_left.into_inner() >= 0 {
+            return assert!(operations > 2);
+        }
+    }
 }
