@@ -18,6 +18,7 @@ use node::Node;
 use node::cordons;
 use parking_lot::Mutex;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use storage::log_manager::LogDir;
 use tokio::sync::{Notify, watch};
 
 use crate::disk_usage::{DiskUsage, USAGE_WANTED_TAG};
@@ -238,8 +239,14 @@ impl Lifecycle {
         if self.node.image().brokers().all(|broker| broker.id == self.node.node_id) {
             return Vec::new();
         }
-        let dirs = self.node.log_manager.dirs().iter();
-        dirs.filter(|dir| (dir.refuses_records() || dir.device().is_stalled()) && !dir.is_offline())
+        let logs = &self.node.log_manager;
+        // Without its metadata log, the broker cannot learn which partitions it leads.
+        let lacks_metadata = logs.metadata_dir().is_some_and(|dir| dir.device().is_hung());
+        let takes_no_writes =
+            |dir: &LogDir| lacks_metadata || dir.refuses_records() || dir.device().is_stalled();
+        logs.dirs()
+            .iter()
+            .filter(|dir| takes_no_writes(dir) && !dir.is_offline())
             .map(|dir| dir.id())
             .collect()
     }

@@ -5,6 +5,8 @@
 
 use std::io;
 use std::num::NonZero;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use network::watchdog;
@@ -52,6 +54,7 @@ fn builder() -> Builder {
     builder.enable_all().on_thread_start(move || {
         supervisor.adopt_thread();
         serving::begin(hand_over);
+        serving::share_tasks_with(vacate_lifo_slot);
     });
     builder
 }
@@ -63,4 +66,39 @@ fn builder() -> Builder {
 )]
 fn hand_over(work: &mut dyn FnMut()) {
     tokio::task::block_in_place(work);
+}
+
+/// A tokio worker keeps the task that it woke last in a slot from which no other worker steals. If a write traps the worker, that
+/// task is trapped too, and it may be a listener. An empty task pushes it into the queue.
+fn vacate_lifo_slot() {
+    thread_local! {
+        /// Saves further empty tasks, each of which would wake another worker, while one request writes to many logs.
+        static IS_QUEUED: Arc<AtomicBool> = Arc::default();
+    }
+    IS_QUEUED.with(|is_queued| {
+        if !is_queued.swap(true, Ordering::Relaxed) {
+            let is_queued = Arc::clone(is_queued);
+            Task::isolated("vacate").spawn(async move { is_queued.store(false, Ordering::Relaxed) });
+        }
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+
+    use super::*;
+
+    #[test]
+    fn the_task_woken_last_runs_while_its_worker_is_trapped() {
+        let runtime = builder().worker_threads(2).build().unwrap();
+        let (report, reported) = mpsc::channel();
+        Task::isolated("trapped").spawn_on(runtime.handle(), async move {
+            let (ran, has_run) = mpsc::channel();
+            Task::isolated("listener").spawn(async move { ran.send(()).unwrap_or_default() });
+            vacate_lifo_slot();
+            report.send(has_run.recv_timeout(Duration::from_secs(60))).unwrap();
+        });
+        assert_eq!(reported.recv().unwrap(), Ok(()));
+    }
 }

@@ -30,6 +30,7 @@ pub(crate) const HANG_POLL_INTERVAL: Duration = Duration::from_millis(250);
 thread_local! {
     /// Set on serving threads only.
     static HAND_OVER: Cell<Option<HandOver>> = const { Cell::new(None) };
+    static SHARE_TASKS: Cell<fn()> = const { Cell::new(|| {}) };
     static ATTEMPT: Cell<Attempt> = const { Cell::new(Attempt::None) };
 }
 
@@ -45,6 +46,11 @@ enum Attempt {
 /// Marks this thread as serving connections.
 pub fn begin(hand_over: HandOver) {
     HAND_OVER.set(Some(hand_over));
+}
+
+/// Sets how this thread lets other threads run all the tasks that are queued for it, before a write that may trap it.
+pub fn share_tasks_with(share: fn()) {
+    SHARE_TASKS.set(share);
 }
 
 /// Returns whether this thread serves connections and so must not block.
@@ -167,6 +173,7 @@ impl InlineWrites {
         if self.running.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_slot).is_err() {
             return run_blocking(write);
         }
+        SHARE_TASKS.get()();
         let written = write();
         self.running.fetch_sub(1, Ordering::Relaxed);
         written
