@@ -12,6 +12,9 @@ use tests::cluster::Cluster;
 use tests::tiered::RemoteStore;
 use tests::wait::until;
 
+use crate::operations::metrics::http::get;
+use crate::operations::metrics::samples::Samples;
+
 const SETTINGS: [&str; 2] = ["log.retention.ms=-1", "ottla.scrub.interval.ms=100"];
 const SEGMENT_BYTES: (&str, &str) = ("segment.bytes", "1048576");
 const BATCHES: usize = 12;
@@ -106,6 +109,15 @@ fn records_without_a_copy_are_reported_and_skipped_on_request() {
     assert!(!is_reported(&broker));
     until("the change is audited", || {
         broker.has_logged("skip damaged records of topic t: partition 0, offsets 6 to 7")
+    });
+}
+
+#[test]
+fn the_age_of_the_last_scrub_is_a_metric() {
+    let broker = BrokerProcess::start(&SETTINGS);
+    until("a scrub has completed", || {
+        let samples = Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics").body);
+        samples.any("ottla_log_dir_scrub_age_seconds", &["log_dir"])
     });
 }
 

@@ -24,6 +24,7 @@ pub(crate) const UNCERTAIN: &str = "its files are no longer on this broker";
 const HARMLESS: [&str; 2] = ["already undergoing a configuration change", "to-Raft tx send error"];
 
 static HAS_BAD_DISK: AtomicBool = AtomicBool::new(false);
+static HAS_STALLED_DISK: AtomicBool = AtomicBool::new(false);
 
 /// Notes that a disk is full, fails, or is replaced or copied.
 pub(crate) fn expect_damage() {
@@ -37,6 +38,8 @@ pub(crate) fn is_damage_expected() -> bool {
 pub(crate) fn check(level: Level, line: &str) {
     let has = |parts: &[&str]| level <= Level::WARN && parts.iter().any(|part| line.contains(part));
     let is_damage = level == Level::ERROR && !has(&[UNCERTAIN]) && !has(&HARMLESS) || has(&DAMAGE);
-    let is_explained = !is_damage || is_damage_expected();
+    // A stalled disk explains refused operations, but no damage.
+    let has_stalled = HAS_STALLED_DISK.fetch_or(has(&["the disk hangs or is very slow"]), Ordering::Relaxed);
+    let is_explained = !is_damage || is_damage_expected() || has_stalled && has(&["KAFKA_STORAGE_ERROR"]);
     assert!(is_explained && !has(&NEVER), "no fault explains: {line}");
 }
