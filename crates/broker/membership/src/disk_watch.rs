@@ -6,6 +6,7 @@ use node::Node;
 use storage::fs::CHECK_INTERVAL;
 use storage::fs::serving::allow_blocking;
 use supervisor::Task;
+use tokio::task::JoinHandle;
 
 use crate::lifecycle::Lifecycle;
 
@@ -13,9 +14,21 @@ use crate::lifecycle::Lifecycle;
 pub(crate) async fn watch_disks(node: &Node, lifecycle: &Lifecycle) {
     let dirs = node.log_manager.dirs();
     let mut states = vec![(false, false); dirs.len()];
+    let mut probes: Vec<Option<JoinHandle<()>>> = dirs.iter().map(|_| None).collect();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         node.log_manager.check_devices();
+        // Disks often hang together, and work that waits for the first never reaches the second.
+        if dirs.iter().any(|dir| dir.device().is_slow() && !dir.device().is_hung()) {
+            for (dir, probe) in dirs.iter().zip(&mut probes) {
+                let is_idle = !dir.is_offline() && !dir.device().is_slow();
+                if is_idle && probe.as_ref().is_none_or(JoinHandle::is_finished) {
+                    let dir = Arc::clone(dir);
+                    let work = allow_blocking(move || dir.probe());
+                    *probe = Some(Task::isolated("disk-probe").spawn_blocking(work));
+                }
+            }
+        }
         for (dir, state) in dirs.iter().zip(&mut states) {
             let (is_stalled, is_hung) = (dir.device().is_stalled(), dir.device().is_hung());
             let (was_stalled, was_hung) = std::mem::replace(state, (is_stalled, is_hung));

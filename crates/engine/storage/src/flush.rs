@@ -30,6 +30,7 @@ use parking_lot::{Condvar, Mutex};
 use supervisor::Task;
 
 use crate::boot_marker;
+use crate::fault::Fault;
 use crate::flush_target::address_of;
 pub use crate::flush_target::{FlushHandle, FlushTarget};
 use crate::fs::serving::run_blocking;
@@ -178,6 +179,14 @@ impl Flusher {
     #[must_use]
     pub fn is_offline(&self) -> bool {
         self.shared.offline.load(Ordering::Acquire)
+    }
+
+    /// Syncs the directory, so that its disk has an operation to complete. Blocks for as long as the disk hangs.
+    pub(crate) fn probe(&self) {
+        match self.shared.sync_dir(&self.shared.dir) {
+            Err(error) if Fault::of(&error) == Fault::Broken => self.take_offline(&error),
+            _ => {}
+        }
     }
 
     /// Takes the directory offline after a failure elsewhere, such as a failed write.

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
-/// The interval at which [`Device::check`] must be called. Ages count checks, so a pause of the whole process is no hang.
+/// The interval at which a [`Device`] must be checked. Ages count checks, so a pause of the whole process is no hang.
 pub const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const SLOW_AGE: u32 = 2;
 const HUNG_AGE: u32 = 19;
@@ -89,6 +89,12 @@ impl Device {
     #[must_use]
     pub fn is_stalled(&self) -> bool {
         self.is_stalled.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether an operation has been running for a second or more.
+    #[must_use]
+    pub fn is_slow(&self) -> bool {
+        self.detector.lock().age >= SLOW_AGE
     }
 
     /// Updates the state. Never blocks.

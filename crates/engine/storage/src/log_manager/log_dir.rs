@@ -368,6 +368,11 @@ impl LogDir {
         !self.is_offline() && !self.device.is_hung()
     }
 
+    /// Gives the disk an operation, by which [`Self::device`] can judge it.
+    pub fn probe(&self) {
+        self.flusher.probe();
+    }
+
     pub fn take_offline(&self, error: &io::Error) {
         self.flusher.take_offline(error);
     }
