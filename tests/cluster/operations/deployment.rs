@@ -85,8 +85,13 @@ impl Deployment {
             let answer: Value =
                 serde_json::from_str(&self.cluster.ottla(&["doctor", "-o", "json"]).run().stdout).unwrap();
             let mut findings = answer["items"].as_array().cloned().unwrap_or_default();
-            // Without disks of its own, the cluster shares the machine's, which may really be almost full.
-            findings.retain(|finding| finding["check"] != "KafkaDiskFillsUp" || !self.disks.is_empty());
+            // A node without a disk of its own shares the machine's, which may really be almost full.
+            let has_own_disk = |finding: &Value| {
+                self.disks
+                    .keys()
+                    .any(|id| finding["finding"].to_string().contains(&format!("of broker {id} ")))
+            };
+            findings.retain(|finding| finding["check"] != "KafkaDiskFillsUp" || has_own_disk(finding));
             let messages = findings.iter().map(|finding| format!("\n    {}", finding["finding"])).collect();
             if last != messages {
                 last = messages;
