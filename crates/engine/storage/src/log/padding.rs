@@ -45,14 +45,12 @@ impl Stored {
     }
 
     /// If the log is busy and this append starts a new large page, returns the end of that page. Also
-    /// allocates disk space ahead, even if frequent syncs rule out the zeros: they are faster if the file does not grow.
+    /// allocates disk space ahead.
     fn add_page(&mut self, file: &dyn File, bytes: u64, config: &LogConfig, now: Millis) -> Option<u64> {
         let best = file.large_page_bytes()?;
         let between_syncs = self.unflushed_bytes.max(self.last_flush_bytes);
-        let page_for = |bytes: u64| [best, best / 2].into_iter().find(|page| *page <= bytes / BUSY_PAGES_MIN);
-        let pace = self.padding.pace(bytes, now);
-        let zeroed_page = page_for(pace.min(between_syncs));
-        let page = zeroed_page.or(page_for(pace))?;
+        let allowed = between_syncs.min(self.padding.pace(bytes, now)) / BUSY_PAGES_MIN;
+        let page = [best, best / 2].into_iter().find(|page| *page <= allowed)?;
         let (position, limit) = (self.active().size, u64::try_from(config.segment_bytes).unwrap_or(0));
         let marked = position + END_MARK.len() as u64;
         if marked + bytes <= marked.next_multiple_of(page) || marked + bytes >= limit {
@@ -61,7 +59,7 @@ impl Stored {
         let (page_end, step) = ((marked + bytes).next_multiple_of(page).min(limit), ALLOCATED_PAGES * best);
         // A file sized by `preallocate` keeps its length, as in Apache Kafka.
         if config.file_bytes() > 0 {
-            return zeroed_page.map(|_| page_end);
+            return Some(page_end);
         }
         if page_end > self.padding.end && position >= step {
             let to = (page_end + step).min(limit);
@@ -75,7 +73,6 @@ impl Stored {
                 }
             }
         }
-        zeroed_page?;
         self.padding.grow(page_end);
         Some(page_end)
     }

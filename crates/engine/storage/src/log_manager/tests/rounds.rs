@@ -178,17 +178,6 @@ fn log_is_padded_only_while_busy() {
 }
 
 #[test]
-fn a_busy_log_that_is_synced_after_each_append_is_allocated_ahead() {
-    let busy = Busy::new();
-    for _ in 0..30 {
-        busy.append(100);
-        busy.log.lock().unwrap().sync().unwrap();
-        busy.assert_outlives_power_cuts();
-    }
-    assert!(busy.zeros() > 1 << 10, "{}", busy.zeros());
-}
-
-#[test]
 fn slow_log_is_not_padded_and_loses_earlier_padding() {
     let busy = Busy::new();
     let mut seconds = 10..;
