@@ -233,8 +233,8 @@ impl Lifecycle {
         }
     }
 
-    /// Returns the log directories that take no writes, because they are full or stalled. A broker that is alone reports none: nobody could take over, and the metadata
-    /// record would use up reserved space.
+    /// Returns the log directories that take no writes, because they are full or stalled, or because the metadata log hangs.
+    /// The only broker of a cluster reports none: no replica could take over, and the metadata record would use up reserved space.
     pub fn full_log_dirs(&self) -> Vec<Uuid> {
         if self.node.image().brokers().all(|broker| broker.id == self.node.node_id) {
             return Vec::new();

@@ -137,7 +137,7 @@ pub trait Fs: Send + Sync + Debug {
     fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
         flush()
     }
-    /// Returns the time by which flush rounds are compared. If it stands still, they always use the journal.
+    /// Reads the clock that times flush rounds. With a constant clock, the flusher never tries direct syncs.
     fn now(&self) -> Monotonic {
         Monotonic(0)
     }

@@ -32,7 +32,7 @@ use progress::Progress;
 pub use repair::{Copies, RepairError, check_copy, repair};
 use verify::{Extent, verify};
 
-/// What opening a log's files counts as for the throttle, so that a pass over many small logs is slow too.
+/// Bytes charged to the throttle for opening a log, so that a pass over many small logs is throttled too.
 const BYTES_PER_LOG: u64 = 256 << 10;
 /// Interval at which a pass stores its position.
 const STORE_INTERVAL_MS: i64 = 600_000;
