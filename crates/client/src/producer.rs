@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::Compression;
+use model::{Compression, clamp};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
@@ -206,7 +206,7 @@ impl Producer {
             }
             known => known?,
         };
-        Ok(i32::try_from(known.partitions.len()).unwrap_or(i32::MAX))
+        Ok(clamp::count_i32(known.partitions.len()))
     }
 
     /// Waits until no record is queued or in flight. Each record's result is in its [`Delivery`].

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use config::{Config, DynamicBrokerConfigs, TlsConfig, TopicConfig, Value, broker_value, keys};
 use controller::{ConfigRules, TopicRules};
 use metadata::{BrokerImage, ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
-use model::{ApiError, BrokerId, ErrorCode};
+use model::{ApiError, BrokerId, ErrorCode, clamp};
 use network::tls::ServerTls;
 use node::topics::REMOTE_LOG_METADATA;
 use node::{clock, internal_topics, schemas_topic};
@@ -91,7 +91,7 @@ impl ConfigRules for KeyRules {
             _ => 0,
         };
         TopicRules {
-            min_insync_replicas: usize::try_from(min_insync_replicas).unwrap_or(1),
+            min_insync_replicas: clamp::limit(min_insync_replicas),
             // An unclean election here would lose other topics' records, so it is only ever manual.
             unclean_leader_election: topic != REMOTE_LOG_METADATA
                 && !schemas_topic::is_protected(image, topic)

@@ -257,7 +257,7 @@ impl Authentication {
         let lasts = known.and_then(|known| known.session_max);
         // The session must not outlive the token.
         let rest_s = ends_s.map(|ends_s| ends_s.saturating_sub(clock::now().0 / 1000));
-        let rest = rest_s.map(|rest_s| Duration::from_secs(u64::try_from(rest_s).unwrap_or(0).max(1)));
+        let rest = rest_s.map(|rest_s| Duration::from_secs(clamp::unsigned(rest_s).max(1)));
         let lasts = [lasts, rest].into_iter().flatten().min();
         if self.newcomer.take().is_some() {
             let how = if principal.token_authenticated { "delegation token" } else { mechanism.name() };

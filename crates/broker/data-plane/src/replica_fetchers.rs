@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use config::{Config, keys};
 use metadata::MetadataDelta;
-use model::{BrokerEpoch, BrokerId, LeaderEpoch};
+use model::{BrokerEpoch, BrokerId, LeaderEpoch, clamp};
 use node::clock;
 use node::live_configs::LiveConfigs;
 use parking_lot::Mutex;
@@ -142,8 +142,7 @@ impl ReplicaFetchers {
     fn follow(&self, state: &mut State, partition: &Arc<Partition>) {
         let key = (partition.topic_id(), partition.id().partition);
         let wanted = partition.followed_leader().map(|(leader, epoch)| {
-            let number =
-                usize::try_from(key.0.as_u128() % 31).unwrap_or(0) + usize::try_from(key.1).unwrap_or(0);
+            let number = usize::try_from(key.0.as_u128() % 31).unwrap_or(0) + clamp::limit(key.1);
             ((leader, number % self.fetchers_per_leader), epoch)
         });
         if state.is_stopped || state.followed.get(&key).copied() == wanted {

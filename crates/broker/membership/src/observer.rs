@@ -237,7 +237,7 @@ impl MetadataFetcher {
                 epoch: epoch.0,
                 ..RequestSnapshotId::default()
             },
-            position: i64::try_from(snapshot.position()).unwrap_or(i64::MAX),
+            position: clamp::size_i64(snapshot.position()),
             ..RequestPartitionSnapshot::default()
         };
         let topic = RequestTopicSnapshot {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use config::{Config, DynamicBrokerConfigs, Listener, Value, broker_value, keys};
 use controller::IP;
 use metadata::MetadataImage;
+use model::clamp;
 use network::creation_rates::CreationLimits;
 use network::limits::ConnectionLimits;
 use parking_lot::Mutex;
@@ -22,7 +23,7 @@ const IP_RATE: &str = "connection_creation_rate";
 pub fn connection_limits(config: &Config, dynamic: &DynamicBrokerConfigs) -> ConnectionLimits {
     let value = |name: &str| keys::broker_key(name).map(|key| broker_value(config, dynamic, key));
     let count = |name: &str| match value(name) {
-        Some(Value::Number(number)) => usize::try_from(number).unwrap_or(usize::MAX),
+        Some(Value::Number(number)) => clamp::limit(number),
         _ => usize::MAX,
     };
     let overrides = value(keys::MAX_CONNECTIONS_PER_IP_OVERRIDES).map(|value| value.to_string());

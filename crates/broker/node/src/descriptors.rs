@@ -1,6 +1,7 @@
 //! File descriptor budget: raises the limit to the system's maximum and reserves half for files, however many
 //! clients connect.
 
+use model::clamp;
 use platform::limits;
 
 /// Most descriptors reserved for other uses than files and client connections: listeners, peer connections
@@ -34,7 +35,7 @@ pub(super) fn connections_max() -> usize {
 
 fn connections_of(descriptors: u64) -> usize {
     let others = OTHERS_MAX.min(descriptors / SHARE_OF_OTHERS);
-    usize::try_from((descriptors / 2).saturating_sub(others)).unwrap_or(usize::MAX).max(1)
+    clamp::size((descriptors / 2).saturating_sub(others)).max(1)
 }
 
 #[cfg(test)]

@@ -108,7 +108,7 @@ impl TopicWriter {
         let now = clock::now();
         let valid = validate(batch, &ValidationRules::of(&topic.config(), true), now)
             .map_err(|invalid| ApiError::new(invalid.error_code(), invalid.to_string()))?;
-        let records = u64::try_from(valid.header.records_count).unwrap_or(0);
+        let records = clamp::unsigned(valid.header.records_count);
         let appended = partition.append_as_leader(&valid, true, now).map_err(|error| error.error_code())?;
         partition.counters.messages_in.add(records);
         partition.counters.bytes_in.add(batch.len() as u64);

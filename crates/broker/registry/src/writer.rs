@@ -204,7 +204,7 @@ async fn commit(head: &Head, records: Vec<Record>) -> Result<Offset, Failure> {
             let appended = partition.append_at(batch, (epoch, end), clock::now());
             let appended = appended
                 .map_err(|error| if index == 0 { not_appended(&error) } else { uncertain(&error) })?;
-            partition.counters.messages_in.add(u64::try_from(batch.header.records_count).unwrap_or(0));
+            partition.counters.messages_in.add(clamp::unsigned(batch.header.records_count));
             partition.counters.bytes_in.add(batch.bytes.len() as u64);
             end = Offset(appended.last_offset.0 + 1);
         }

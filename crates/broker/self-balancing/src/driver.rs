@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metadata::MetadataImage;
-use model::{ApiError, BrokerId, ErrorCode, Offset};
+use model::{ApiError, BrokerId, ErrorCode, Offset, clamp};
 use node::clock;
 use timebase::Monotonic;
 use tokio::time::Instant;
@@ -221,7 +221,7 @@ impl Stalls {
                 *replicas.entry(*id).or_default() += 1;
             }
             if partition.is_moving() {
-                let bytes = i64::try_from(plan.size_bytes(topic.id, index)).unwrap_or(i64::MAX);
+                let bytes = clamp::size_i64(plan.size_bytes(topic.id, index));
                 let rate = partition.move_terms.bytes_per_second.max(1);
                 expected_ms = expected_ms.saturating_add(bytes.saturating_mul(1000) / rate);
             }

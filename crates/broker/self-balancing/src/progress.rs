@@ -6,7 +6,7 @@ use balancer::BrokerState;
 use controller::{PlannedMove, Voter};
 use membership::disk_usage::Sizes;
 use metadata::{MetadataImage, MoveTerms, NodeState};
-use model::{BrokerId, Uuid};
+use model::{BrokerId, Uuid, clamp};
 use protocol::balancing::{BalancingResponse, LISTED_MOVES_MAX, Move, NodeProgress, state};
 use timebase::Now;
 
@@ -55,7 +55,7 @@ impl Progress<'_> {
                 .waiting_for
                 .filter(|_| settings.is_enabled || dry_run.is_some())
                 .map(Into::into),
-            move_count: count(moves.len() + running.count()),
+            move_count: clamp::count_i32(moves.len() + running.count()),
             moves,
             ..BalancingResponse::default()
         };
@@ -71,7 +71,8 @@ impl Progress<'_> {
                 )
             };
             response.planned = plan.moves.iter().take(LISTED_MOVES_MAX).map(describe).collect();
-            (response.planned_count, response.planned_bytes) = (count(plan.moves.len()), signed(plan.bytes));
+            (response.planned_count, response.planned_bytes) =
+                (clamp::count_i32(plan.moves.len()), clamp::size_i64(plan.bytes));
         }
         response
     }
@@ -107,10 +108,10 @@ impl Progress<'_> {
         let is_measured = remaining.replicas == 0 || !status.sizes.capacities.is_empty();
         let mut node = NodeProgress {
             node_id: id.0,
-            leaders: count(remaining.leaders),
-            replicas: count(remaining.replicas),
-            replicas_at_start: count(remaining.replicas),
-            bytes: if is_measured { signed(remaining.bytes) } else { -1 },
+            leaders: clamp::count_i32(remaining.leaders),
+            replicas: clamp::count_i32(remaining.replicas),
+            replicas_at_start: clamp::count_i32(remaining.replicas),
+            bytes: if is_measured { clamp::size_i64(remaining.bytes) } else { -1 },
             throttle_bytes_per_second: self.settings.bytes_per_second,
             is_voter: vote.is_some(),
             ..NodeProgress::default()
@@ -124,7 +125,7 @@ impl Progress<'_> {
                 (state::MAINTENANCE, since.0, stuck)
             }
             Some(NodeState::Decommissioning { since, replicas_at_start, bytes_per_second }) => {
-                node.replicas_at_start = count(remaining.replicas.max(*replicas_at_start));
+                node.replicas_at_start = clamp::count_i32(remaining.replicas.max(*replicas_at_start));
                 node.throttle_bytes_per_second = bytes_per_second.unwrap_or(self.settings.bytes_per_second);
                 (state::DECOMMISSIONING, since.0, stuck_replicas)
             }
@@ -159,16 +160,8 @@ fn describe_move(
         from: from.iter().map(|id| id.0).collect(),
         to: to.iter().map(|id| id.0).collect(),
         reason: terms.reason.name().into(),
-        bytes: sizes.partitions.get(&(topic_id, partition)).map_or(-1, |bytes| signed(*bytes)),
+        bytes: sizes.partitions.get(&(topic_id, partition)).map_or(-1, |bytes| clamp::size_i64(*bytes)),
         throttle_bytes_per_second: terms.bytes_per_second,
         ..Move::default()
     }
-}
-
-fn count(number: usize) -> i32 {
-    i32::try_from(number).unwrap_or(i32::MAX)
-}
-
-fn signed(bytes: u64) -> i64 {
-    i64::try_from(bytes).unwrap_or(i64::MAX)
 }

@@ -88,8 +88,7 @@ fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
     if let Some(at) = context.api_key.kafka().and_then(|key| throttle_time_at(key, context.api_version))
         && let Some(field) = frame.get_mut(at..).and_then(|rest| rest.first_chunk_mut::<4>())
     {
-        let controller_ms = u64::try_from(i32::from_be_bytes(*field)).unwrap_or(0);
-        muted_for = muted_for.max(Duration::from_millis(controller_ms));
+        muted_for = muted_for.max(clamp::timeout(i32::from_be_bytes(*field)));
         *field = clamp::millis_i32(muted_for).to_be_bytes();
     }
     Some(context.response(frame.freeze(), muted_for))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use futures_util::future::join_all;
-use model::BrokerId;
+use model::{BrokerId, clamp};
 use protocol::Str;
 use protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsRequest, DescribeLogDirsResult,
@@ -78,7 +78,7 @@ pub async fn replica_sizes(cluster: &Cluster, topics: &[Topic], wait: Wait) -> R
         let dirs = dirs.map_err(|error| sizes.errors.push(error)).unwrap_or_default();
         for topic in dirs.iter().flat_map(|dir| &dir.topics) {
             for replica in topic.partitions.iter().filter(|replica| !replica.is_future_key) {
-                let bytes = u64::try_from(replica.partition_size).unwrap_or(0);
+                let bytes = clamp::unsigned(replica.partition_size);
                 sizes.bytes.insert((topic.name.clone(), replica.partition_index, broker), bytes);
             }
         }

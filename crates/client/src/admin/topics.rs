@@ -204,7 +204,7 @@ pub async fn create_partitions(
     validate_only: bool,
 ) -> Result<Answers<()>, ClientError> {
     let mut answers = Vec::with_capacity(topics.len());
-    for batch in batches(topics, |new| usize::try_from(new.count).unwrap_or(0)) {
+    for batch in batches(topics, |new| clamp::limit(new.count)) {
         let added = create_partitions_batch(cluster, batch, validate_only).await;
         add_batch(&mut answers, added, batch.iter().map(|new| new.topic.clone()))?;
     }

@@ -141,7 +141,7 @@ impl Session {
             by_topic(self.partitions.difference(&wanted).copied()).map(|(topic_id, partitions)| {
                 ForgottenTopic { topic_id, partitions, ..ForgottenTopic::default() }
             });
-        let max_records = i32::try_from(records_max).unwrap_or(i32::MAX);
+        let max_records = clamp::count_i32(records_max);
         let request = ShareFetchRequest {
             group_id: Some(member.group.clone()),
             member_id: Some(member.id.clone()),

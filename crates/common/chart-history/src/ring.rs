@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use model::clamp;
+
 /// The newest values, in time order. Slots without a value take no memory.
 #[derive(Debug)]
 pub(crate) struct Ring<T> {
@@ -14,7 +16,7 @@ pub(crate) struct Ring<T> {
 impl<T: Default> Ring<T> {
     /// Creates a ring that covers `span_ms` before its newest slot, even if every slot has a value.
     pub(crate) fn new(step_ms: i64, span_ms: i64) -> Self {
-        let len_max = usize::try_from(span_ms / step_ms).unwrap_or(0) + 1;
+        let len_max = clamp::limit(span_ms / step_ms) + 1;
         Self { step_ms, len_max, entries: VecDeque::new() }
     }
 

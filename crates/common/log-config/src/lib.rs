@@ -2,7 +2,7 @@
 //!
 //! `config` computes these values and `storage` uses them. With the types here, neither depends on the other.
 
-use model::{Compression, Millis};
+use model::{Compression, Millis, clamp};
 
 /// Log settings, with the names and defaults of Kafka's topic configuration (see `kafka-configs.sh`).
 #[derive(Clone, Debug, PartialEq)]
@@ -117,7 +117,7 @@ impl LogConfig {
     /// Returns the initial length of a new segment's file.
     #[must_use]
     pub fn file_bytes(&self) -> u64 {
-        if self.preallocate { u64::try_from(self.segment_bytes).unwrap_or(0) } else { 0 }
+        if self.preallocate { clamp::unsigned(self.segment_bytes) } else { 0 }
     }
 }
 

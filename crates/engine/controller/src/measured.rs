@@ -63,7 +63,7 @@ impl ControllerStats {
     pub(crate) fn count_elections(&self, image: &MetadataImage, records: &[MetadataRecord]) {
         let elected = records.iter().filter_map(|record| is_clean_election(image, record));
         let (clean, unclean): (Vec<bool>, Vec<bool>) = elected.partition(|is_clean| *is_clean);
-        let count = |elections: &[bool]| u64::try_from(elections.len()).unwrap_or(0);
+        let count = |elections: &[bool]| elections.len() as u64;
         self.elections.fetch_add(count(&clean) + count(&unclean), Ordering::Relaxed);
         self.unclean_elections.fetch_add(count(&unclean), Ordering::Relaxed);
     }

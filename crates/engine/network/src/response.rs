@@ -4,6 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
+use model::clamp;
 use storage::LogSlice;
 use storage::fs::Viewed;
 use storage::fs::serving::try_nonblocking;
@@ -243,7 +244,7 @@ async fn send_part(
     let mut position = slice.position() + from as u64;
     let end = slice.position() + to as u64;
     while position < end {
-        let left = usize::try_from(end - position).unwrap_or(usize::MAX);
+        let left = clamp::size(end - position);
         let send = || platform::socket::send_file(stream, file, position, left);
         let sent = match stream.try_io(Interest::WRITABLE, send) {
             Err(e) if e.kind() == io::ErrorKind::WouldBlock => {

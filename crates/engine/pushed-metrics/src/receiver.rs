@@ -163,7 +163,7 @@ impl Receiver {
             fits
         });
         let fitting = fitting.count();
-        self.lost += u64::try_from(pushed.lost + pushed.points.len() - fitting).unwrap_or(0);
+        self.lost += (pushed.lost + pushed.points.len() - fitting) as u64;
         pushed.points.truncate(fitting);
         client.points = pushed.points;
         self.bytes += client.bytes;

@@ -8,7 +8,7 @@ use std::{fmt, io};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt, TryStreamExt};
-use model::Millis;
+use model::{Millis, clamp};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
@@ -360,7 +360,7 @@ fn s3_builder(address: &S3Address, credentials: &Credentials) -> AmazonS3Builder
 
 /// Reads a response body and checks that it has exactly the announced length.
 async fn body(path: &Path, found: GetResult) -> Result<Bytes, RemoteError> {
-    let len = usize::try_from(found.range.end - found.range.start).unwrap_or(usize::MAX);
+    let len = clamp::size(found.range.end - found.range.start);
     let failed = |error| RemoteError::of("read", path, &error);
     let short = |came: usize| RemoteError::Unavailable {
         action: "read",

@@ -25,7 +25,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::Millis;
+use model::{Millis, clamp};
 use timebase::Monotonic;
 
 pub use device::{CHECK_INTERVAL, Device};
@@ -265,7 +265,7 @@ pub(crate) fn copy_range(
 ) -> io::Result<()> {
     let (mut position, mut buffer) = (from, Vec::new());
     while position < to {
-        buffer.resize(usize::try_from(to - position).unwrap_or(usize::MAX).min(COPIED_BYTES), 0);
+        buffer.resize(clamp::size(to - position).min(COPIED_BYTES), 0);
         read_exact_at(source, &mut buffer, position)?;
         copy.write_at(&[IoSlice::new(&buffer)], at + (position - from))?;
         position += buffer.len() as u64;

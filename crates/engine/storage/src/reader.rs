@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
-use model::{Millis, Offset};
+use model::{Millis, Offset, clamp};
 
 use crate::error::StorageError;
 use crate::fs::in_memory::InMemory;
@@ -150,7 +150,7 @@ impl LogSlice {
         loop {
             match scan.next() {
                 Ok(Some((position, header))) => {
-                    let position = usize::try_from(position - self.position).unwrap_or(usize::MAX);
+                    let position = clamp::size(position - self.position);
                     if visit(position, &header).is_break() {
                         return Ok(());
                     }
@@ -270,7 +270,7 @@ impl<'a> HeaderScan<'a> {
     fn read_chunk(&mut self) -> Result<(), StorageError> {
         self.long_chunk.resize(if self.in_a_row < CHUNKS_IN_A_ROW { 0 } else { LONG_CHUNK_BYTES }, 0);
         let chunk = if self.long_chunk.is_empty() { &mut self.chunk[..] } else { &mut self.long_chunk };
-        let wanted = usize::try_from(self.end - self.position).unwrap_or(chunk.len()).min(chunk.len());
+        let wanted = clamp::size(self.end - self.position).min(chunk.len());
         let chunk = chunk.get_mut(..wanted).unwrap_or_default();
         let read = if self.jumps > MAPPED_JUMPS_MAX {
             self.file.read_at(chunk, self.position)

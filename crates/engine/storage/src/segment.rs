@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use model::batch::BatchHeader;
-use model::{Millis, Offset};
+use model::{Millis, Offset, clamp};
 
 use crate::damage::Damage;
 use crate::error::StorageError;
@@ -179,7 +179,7 @@ impl Segment {
         let position = self.size;
         let size = header.size() as u64;
         self.size += size;
-        if self.bytes_since_index_entry > u64::try_from(interval_bytes).unwrap_or(0)
+        if self.bytes_since_index_entry > clamp::unsigned(interval_bytes)
             && self.time_index.maybe_push(max).is_ok()
         {
             self.bytes_since_index_entry = 0;

@@ -4,7 +4,7 @@ use std::io::{self, IoSlice};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use model::{Offset, ProducerId};
+use model::{Offset, ProducerId, clamp};
 
 use crate::fs::mapped_reads::{append_to, inspect};
 use crate::fs::{File, FileSlot};
@@ -111,7 +111,7 @@ impl TxnIndex {
         while next < count {
             let entries = (count - next).min(ENTRIES_AT_ONCE);
             bytes.clear();
-            let len = usize::try_from(entries).unwrap_or(0) * ENTRY_BYTES;
+            let len = clamp::size(entries) * ENTRY_BYTES;
             append_to(&*file, next * ENTRY_BYTES as u64, len, &mut bytes)?;
             for entry in bytes.chunks_exact(ENTRY_BYTES) {
                 let entry = AbortedTxn::decode(entry).ok_or(io::ErrorKind::InvalidData)?;

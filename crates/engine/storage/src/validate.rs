@@ -21,7 +21,9 @@ use log_config::LogConfig;
 pub use log_config::TopicCompression;
 use model::batch::check_crc;
 use model::compression::{CompressionError, DECOMPRESSED_BYTES_MAX, decompress};
-use model::{BATCH_HEADER_LEN, BatchError, BatchHeader, Compression, LOG_OVERHEAD, Millis, TimestampType};
+use model::{
+    BATCH_HEADER_LEN, BatchError, BatchHeader, Compression, LOG_OVERHEAD, Millis, TimestampType, clamp,
+};
 
 pub use error::InvalidBatch;
 pub use records::{NO_KEY, RECORD_ERRORS_MAX, RecordObserver};
@@ -65,7 +67,7 @@ impl ValidationRules {
     /// Returns the most bytes that one batch may have when it is decompressed.
     #[must_use]
     pub fn decompressed_bytes_max(&self) -> usize {
-        let limit = usize::try_from(self.max_message_bytes).unwrap_or(0).saturating_mul(DECOMPRESSED_FACTOR);
+        let limit = clamp::limit(self.max_message_bytes).saturating_mul(DECOMPRESSED_FACTOR);
         limit.clamp(DECOMPRESSED_BYTES_MIN, DECOMPRESSED_BYTES_MAX)
     }
 }
@@ -249,7 +251,7 @@ fn check_batch(header: &BatchHeader, batch: &[u8], rules: &ValidationRules) -> R
 
 /// Returns the size and the limit if the size exceeds it.
 fn over(size: usize, limit: i32) -> Option<(usize, i32)> {
-    (size > usize::try_from(limit).unwrap_or(0)).then_some((size, limit))
+    (size > clamp::limit(limit)).then_some((size, limit))
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! `ottla cluster balance`: what the controller is moving, and what it would move.
 
 use client::admin::balancing::{self, limit};
+use model::clamp;
 use protocol::balancing::{BalancingResponse, Move};
 use serde_json::{Value, json};
 
@@ -69,7 +70,7 @@ fn text(report: &BalancingResponse, has_plan: bool) -> String {
     }
     text.push_str(&move_section(report.move_count, "moving", &report.moves));
     if has_plan {
-        let bytes = size(u64::try_from(report.planned_bytes).unwrap_or(0));
+        let bytes = size(clamp::unsigned(report.planned_bytes));
         let what = format!("would move, with {bytes} to copy");
         text.push_str(&move_section(report.planned_count, &what, &report.planned));
     }
@@ -78,7 +79,7 @@ fn text(report: &BalancingResponse, has_plan: bool) -> String {
 
 /// Formats a heading and a table. The controller lists only the first of `count` moves.
 fn move_section(count: i32, what: &str, listed: &[Move]) -> String {
-    let count = usize::try_from(count).unwrap_or(0);
+    let count = clamp::limit(count);
     let mut text = format!("\n{} {what}\n", plural(count, "partition"));
     if !listed.is_empty() {
         text.push_str(&table(MOVES, &move_items(listed), false));

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use clap::Args;
 use client::now_ms;
+use model::clamp;
 use query::{Query, Scan, ScanOptions};
 
 use super::common::{Common, Session};
@@ -86,7 +87,7 @@ async fn sql(session: &Session, args: &SqlArgs, text: &str) -> Result<Outcome, F
     let mut scan = Scan::open(Arc::clone(&session.cluster), query.topic(), scanning).await?;
     let options = Options {
         output: args.common.output,
-        memory_bytes_max: usize::try_from(args.max_memory).unwrap_or(usize::MAX),
+        memory_bytes_max: clamp::size(args.max_memory),
         follows: args.follow,
         is_quiet: args.common.quiet,
         has_stats: args.stats,

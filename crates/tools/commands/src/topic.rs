@@ -14,6 +14,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use client::admin::topics;
 use client::{Topic, Topics};
+use model::clamp;
 use serde_json::json;
 
 use super::common::{Common, Session};
@@ -99,7 +100,7 @@ async fn add_partitions(session: &Session, args: &AddPartitionsArgs) -> Result<O
         Some(total) => total,
         None => {
             let count = session.cluster.topic(&args.topic).await?.partitions.len();
-            i32::try_from(count + usize::from(args.by.unwrap_or(0))).unwrap_or(i32::MAX)
+            clamp::count_i32(count + usize::from(args.by.unwrap_or(0)))
         }
     };
     let wanted = [(args.topic.clone(), total, Vec::new())];
@@ -143,7 +144,7 @@ pub(crate) async fn partitions(
 
 /// Returns the requested partition numbers if the topic has them, or all of them.
 pub(crate) fn select_partitions(topic: &Topic, requested: Option<&[i32]>) -> Result<Vec<i32>, Failure> {
-    let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+    let count = clamp::count_i32(topic.partitions.len());
     if let Some(missing) = requested.into_iter().flatten().find(|index| **index >= count) {
         return Err(Failure::usage(format!(
             "topic {} has no partition {missing}: it has {count}",

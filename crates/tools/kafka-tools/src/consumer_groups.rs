@@ -12,6 +12,8 @@ mod state;
 
 use std::time::Duration;
 
+use model::clamp;
+
 use crate::Tool;
 use crate::admin::{Admin, Group};
 use crate::connect::{API_TIMEOUT_KEY, admin, properties, wait};
@@ -131,7 +133,7 @@ fn run(options: &Options, console: &mut Console) -> Outcome {
         return Ok(());
     }
     let mut properties = properties(options.text(&opt::COMMAND_CONFIG)?).map_err(Throwable::in_runtime)?;
-    let time_limit = options.long(&opt::TIMEOUT)?.and_then(|ms| u64::try_from(ms).ok()).unwrap_or_default();
+    let time_limit = options.long(&opt::TIMEOUT)?.map_or(0, clamp::unsigned);
     properties.set(API_TIMEOUT_KEY, &time_limit.to_string());
     let admin = admin(properties, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "adminclient-1")?;
     let admin = admin.with_retry_timeout(Duration::from_millis(time_limit));

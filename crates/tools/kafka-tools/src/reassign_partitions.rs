@@ -12,6 +12,8 @@ mod verify;
 
 use std::time::Duration;
 
+use model::clamp;
+
 use crate::Tool;
 use crate::admin::Admin;
 use crate::connect::{admin, properties, wait};
@@ -126,8 +128,7 @@ async fn act(options: &Options, admin: &Admin, console: &mut Console) -> Outcome
     if options.has(&opt::VERIFY) {
         return Ok(verify::verify(&text, keeps_throttles, admin, console).await?);
     }
-    let time_limit = options.long(&opt::TIMEOUT)?.and_then(|ms| u64::try_from(ms).ok()).unwrap_or_default();
-    let time_limit = Duration::from_millis(time_limit);
+    let time_limit = options.long(&opt::TIMEOUT)?.map_or(Duration::ZERO, clamp::timeout);
     if options.has(&opt::CANCEL) {
         return Ok(cancel::cancel(&text, keeps_throttles, time_limit, (admin, console)).await?);
     }

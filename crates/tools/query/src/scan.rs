@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use client::admin::offsets::OffsetSpec;
 use client::{ClientError, Cluster, RangeReader, ReaderOptions, Record, Seek, Unavailable};
-use model::ErrorCode;
+use model::{ErrorCode, clamp};
 use tokio::time::{Instant, timeout};
 
 use crate::Bounds;
@@ -112,7 +112,7 @@ impl Scan {
         let mut progress = Progress::default();
         for (_, index, rest) in self.reader.ranges() {
             let Some(range) = self.ranges.get(&index) else { continue };
-            let count = |end: i64| u64::try_from(end.saturating_sub(range.start)).unwrap_or(0);
+            let count = |end: i64| clamp::unsigned(end.saturating_sub(range.start));
             progress.offsets_done = progress.offsets_done.saturating_add(count(rest.start.min(range.end)));
             progress.offsets_total = progress.offsets_total.saturating_add(count(range.end));
         }

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
 use controller::MorePartitions;
-use model::{ApiError, BrokerId, ErrorCode};
+use model::{ApiError, BrokerId, ErrorCode, clamp};
 use network::connection::Reply;
 use node::context::RequestContext;
 use protocol::Decoder;
@@ -64,7 +64,7 @@ async fn create_within_quota(
     let mut allowed = Vec::new();
     for (topic, result) in wanted.into_iter().zip(&mut results).filter(|(_, result)| result.is_ok()) {
         let before = image.topic(&topic.topic).map_or(0, |topic| topic.partitions.len());
-        match quota.take(usize::try_from(topic.count).unwrap_or(0).saturating_sub(before)) {
+        match quota.take(clamp::limit(topic.count).saturating_sub(before)) {
             Ok(()) => allowed.push(topic),
             Err(error) => *result = Err(error),
         }

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use config::describe_topic;
 use controller::{CreatedTopic, NewTopic};
 use metadata::ConfigImage;
-use model::{ApiError, BrokerId, ErrorCode};
+use model::{ApiError, BrokerId, ErrorCode, clamp};
 use network::connection::Reply;
 use node::context::RequestContext;
 use node::responses::response_budget::ResponseBudget;
@@ -94,7 +94,7 @@ async fn create_within_quota(
     let mut allowed = Vec::new();
     for (topic, result) in wanted.into_iter().zip(&mut results) {
         let Ok(possible) = result else { continue };
-        match quota.take(usize::try_from(possible.partitions).unwrap_or(0)) {
+        match quota.take(clamp::limit(possible.partitions)) {
             Ok(()) => allowed.push(topic),
             Err(error) => *result = Err(error),
         }

@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 
 use config::keys;
 use metadata::{MetadataImage, PartitionImage, TopicImage};
-use model::{BrokerId, ErrorCode};
+use model::{BrokerId, ErrorCode, clamp};
 use node::context::RequestContext;
 use node::responses::{endpoints, operations};
 use node::topics::{is_internal, validate_topic_name};
@@ -52,7 +52,7 @@ pub(super) fn handle(
     };
     let limit = context.node.config.get_int(keys::MAX_REQUEST_PARTITION_SIZE_LIMIT);
     let limit = limit.min(request.response_partition_limit).max(1);
-    let mut page = Page { context, image: &image, left: usize::try_from(limit).unwrap_or(1), next: None };
+    let mut page = Page { context, image: &image, left: clamp::limit(limit), next: None };
     let mut topics = Vec::new();
     for name in names {
         if page.left == 0 {

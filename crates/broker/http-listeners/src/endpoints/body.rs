@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::body::{Body, Frame, SizeHint};
+use model::clamp;
 use network::limits::{Activity, ConnectionEntry};
 use network::memory::{Account, Kind, Reservation};
 
@@ -42,7 +43,7 @@ pub(super) async fn read(
     bytes_max: usize,
     account: &Arc<Account>,
 ) -> Result<Bytes, BodyError> {
-    let claimed = body.size_hint().exact().map(|len| usize::try_from(len).unwrap_or(usize::MAX));
+    let claimed = body.size_hint().exact().map(clamp::size);
     let final_bytes = claimed.unwrap_or(bytes_max);
     if final_bytes > bytes_max {
         return Err(BodyError::TooLarge);

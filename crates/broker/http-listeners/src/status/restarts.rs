@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use config::keys;
 use metadata::{MetadataImage, NodeState, TopicImage};
+use model::clamp;
 use network::file_work;
 use node::Node;
 use node::newest_image::synchronize;
@@ -103,7 +104,7 @@ async fn safe_to_stop(node: &Arc<Node>, peers: &Peers) -> Result<Verdict, Remark
         let image = node.live.applied_image();
         let min_isr = |topic: &TopicImage| {
             let config = node.replicas.topic_by_id(topic.id).map(|topic| topic.config());
-            config.and_then(|config| usize::try_from(config.min_insync_replicas).ok()).unwrap_or(1)
+            config.map_or(1, |config| clamp::limit(config.min_insync_replicas))
         };
         let mut verdict = partitions::safe_to_stop(&image, node.node_id, &cut_off, min_isr);
         if is_voter {

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use findings::NODE_REPORT_TAG;
 use indexmap::IndexSet;
-use model::{ErrorCode, Millis, Offset};
+use model::{ErrorCode, Millis, Offset, clamp};
 use node::clock;
 use protocol::Message as _;
 use protocol::damaged_records::{DamagedRanges, LIST_TAG, RANGES_MAX};
@@ -79,7 +79,7 @@ fn add_replica(context: &Context, partition: &Partition, now: Millis, placed: &m
         return;
     }
     // This opens the log, which determines its directory.
-    let partition_size = i64::try_from(partition.size_bytes(now)).unwrap_or(i64::MAX);
+    let partition_size = clamp::size_i64(partition.size_bytes(now));
     let id = partition.id();
     let Some(log) = context.node.log_manager.get(id) else { return };
     let end = log.lock().map_or(Offset(0), |log| log.log_end_offset());
@@ -99,7 +99,7 @@ fn add_replica(context: &Context, partition: &Partition, now: Millis, placed: &m
         future.lock().map_or((0, Offset(0)), |copy| (copy.size_bytes(), copy.log_end_offset()));
     let copy = DescribeLogDirsPartition {
         partition_index: id.partition,
-        partition_size: i64::try_from(size).unwrap_or(i64::MAX),
+        partition_size: clamp::size_i64(size),
         offset_lag: (end.0 - copied_to.0).max(0),
         is_future_key: true,
         ..DescribeLogDirsPartition::default()
@@ -140,6 +140,5 @@ fn absolute(path: &Path) -> PathBuf {
 /// Returns the total and usable bytes of the volume that holds `path`.
 fn volume(path: &Path) -> Option<(i64, i64)> {
     let space = platform::file_system::space(path).ok()?;
-    let signed = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
-    Some((signed(space.total_bytes), signed(space.available_bytes)))
+    Some((clamp::size_i64(space.total_bytes), clamp::size_i64(space.available_bytes)))
 }

@@ -89,7 +89,7 @@ fn read(
             epoch: id.epoch.0,
             ..ResponseSnapshotId::default()
         },
-        size: i64::try_from(piece.size_bytes).unwrap_or(i64::MAX),
+        size: clamp::size_i64(piece.size_bytes),
         position: requested.position,
         unaligned_records: Records::Bytes(piece.bytes),
         ..ResponsePartitionSnapshot::default()

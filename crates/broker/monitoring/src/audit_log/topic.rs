@@ -62,7 +62,7 @@ impl AuditTopic {
     fn partition_of(&self, topic: &TopicImage) -> i32 {
         let leads = |partition: &Arc<metadata::PartitionImage>| partition.leader == Some(self.node.node_id);
         let count = topic.partitions.len().max(1);
-        let any = usize::try_from(self.node_id).unwrap_or(0) % count;
-        i32::try_from(topic.partitions.iter().position(leads).unwrap_or(any)).unwrap_or(0)
+        let any = clamp::limit(self.node_id) % count;
+        clamp::count_i32(topic.partitions.iter().position(leads).unwrap_or(any))
     }
 }

@@ -5,7 +5,7 @@
 
 use std::ops::RangeInclusive;
 
-use model::{Compression, Uuid};
+use model::{Compression, Uuid, clamp};
 use node::clock;
 use node::context::RequestContext;
 use protocol::messages::get_telemetry_subscriptions::{
@@ -37,7 +37,7 @@ pub(super) fn handle(
             subscription_id: subscribed.subscription_id,
             accepted_compression_types: COMPRESSIONS.map(|codec| codec.id().cast_signed()).to_vec(),
             push_interval_ms: subscribed.interval_ms,
-            telemetry_max_bytes: i32::try_from(telemetry.push_bytes_max).unwrap_or(i32::MAX),
+            telemetry_max_bytes: clamp::count_i32(telemetry.push_bytes_max),
             requested_metrics: subscribed.metrics.into_iter().map(Into::into).collect(),
             ..GetTelemetrySubscriptionsResponse::default()
         },

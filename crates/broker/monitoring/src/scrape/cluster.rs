@@ -11,7 +11,7 @@ use metadata::{ConfigResource, MetadataImage};
 use metric_catalog::catalog::{self, Metric};
 use metric_catalog::families::{Families, QUANTILES};
 use metric_catalog::rates::Meter;
-use model::Offset;
+use model::{Offset, clamp};
 use node::Node;
 use timebase::Monotonic;
 
@@ -82,7 +82,7 @@ fn collect_quorum(node: &Node, memory: &mut ScrapeState, now: Monotonic, familie
     let end = controller.log_end_offset().map_or(applied, |end| end.max(applied));
     families.set(catalog::RAFT_HIGH_WATERMARK, &[], applied.0);
     families.set(catalog::RAFT_LOG_END, &[], end.0);
-    let written = u64::try_from(end.0).unwrap_or(0);
+    let written = clamp::unsigned(end.0);
     let [appended, fetched] =
         [&mut memory.appended, &mut memory.fetched].map(|meter| meter.observe(now, written));
     families.set(catalog::RAFT_APPEND_RATE, &[], if is_leader { appended.minute } else { 0.0 });

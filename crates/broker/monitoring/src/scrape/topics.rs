@@ -8,7 +8,7 @@ use config::{DynamicBrokerConfigs, TopicConfig, keys};
 use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage, TopicImage};
 use metric_catalog::catalog::{self, Metric};
 use metric_catalog::families::Families;
-use model::{BrokerId, TopicPartition};
+use model::{BrokerId, TopicPartition, clamp};
 use node::Node;
 use replication::counters::Traffic;
 use replication::{LogSize, PartitionStatus};
@@ -88,7 +88,7 @@ fn min_insync_replicas(
     let none = ConfigImage::default();
     let overrides = image.configs(&ConfigResource::topic(topic)).unwrap_or(&none);
     let min_isr = TopicConfig::new(&node.config, dynamic, overrides).int(keys::topic::MIN_INSYNC_REPLICAS);
-    usize::try_from(min_isr).unwrap_or(1)
+    clamp::limit(min_isr)
 }
 
 #[derive(Default)]

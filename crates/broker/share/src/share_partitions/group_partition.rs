@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use coordinator::share::SharePartitionKey;
 use coordinator::share_partition::{AcknowledgeBatch, Effect, SharePartition, SharePartitionConfig};
-use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
+use model::{ApiError, ErrorCode, LeaderEpoch, Offset, clamp};
 use node::clock;
 use node::reader::PartitionReader;
 use parking_lot::Mutex;
@@ -272,7 +272,7 @@ impl GroupPartition {
     #[must_use]
     pub(crate) fn in_flight(&self) -> (u64, u64) {
         match &*serving::lock(&self.state) {
-            State::Open(open) => (u64::try_from(open.core.in_flight()).unwrap_or(0), open.core.acquired()),
+            State::Open(open) => (clamp::unsigned(open.core.in_flight()), open.core.acquired()),
             _ => (0, 0),
         }
     }

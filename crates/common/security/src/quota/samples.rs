@@ -1,5 +1,6 @@
 //! Usage samples over a sliding set of time windows, and the rate derived from them.
 
+use model::clamp;
 use timebase::Monotonic;
 
 /// `quota.window.num` and `quota.window.size.seconds`.
@@ -12,7 +13,7 @@ pub struct Windows {
 impl Windows {
     #[must_use]
     pub fn new(count: i32, seconds: i32) -> Self {
-        Self { count: usize::try_from(count).unwrap_or(1).max(1), len_ms: i64::from(seconds.max(1)) * 1000 }
+        Self { count: clamp::limit(count).max(1), len_ms: i64::from(seconds.max(1)) * 1000 }
     }
 
     /// Returns the total length of all windows in seconds.

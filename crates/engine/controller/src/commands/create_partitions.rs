@@ -1,7 +1,7 @@
 //! Adds partitions to topics.
 
 use metadata::{MetadataImage, MetadataRecord, TopicImage};
-use model::{ApiError, BrokerId, ErrorCode};
+use model::{ApiError, BrokerId, ErrorCode, clamp};
 
 use super::create_topics::{
     PARTITIONS_MAX, check_any_broker_active, check_assignment, partition_record, too_many_partitions,
@@ -30,7 +30,7 @@ pub(crate) fn decide(
     let grown = topics.iter().map(|wanted| {
         let topic = image.topic(&wanted.topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         rules.check_growth(image, &topic.name)?;
-        let added = usize::try_from(wanted.count).unwrap_or(0).saturating_sub(topic.partitions.len());
+        let added = clamp::limit(wanted.count).saturating_sub(topic.partitions.len());
         if records.len() + added > PARTITIONS_MAX {
             return Err(too_many_partitions());
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use metadata::{ConfigResource, MetadataImage, MetadataRecord};
-use model::{ApiError, BrokerId, ErrorCode, Uuid};
+use model::{ApiError, BrokerId, ErrorCode, Uuid, clamp};
 use protocol::records::metadata::config_record::ConfigRecord;
 use protocol::records::metadata::partition_record::PartitionRecord;
 use protocol::records::metadata::topic_record::TopicRecord;
@@ -85,8 +85,8 @@ pub(crate) fn too_many_partitions() -> ApiError {
 fn partition_count(topics: &[NewTopic], defaults: Defaults) -> usize {
     let count = |topic: &NewTopic| match topic.partitions {
         _ if !topic.assignments.is_empty() => topic.assignments.len(),
-        -1 => usize::try_from(defaults.num_partitions).unwrap_or(0),
-        partitions => usize::try_from(partitions).unwrap_or(0),
+        -1 => clamp::limit(defaults.num_partitions),
+        partitions => clamp::limit(partitions),
     };
     topics.iter().map(count).sum()
 }
@@ -150,7 +150,7 @@ impl TopicBuilder<'_> {
         records.extend(configs);
         let created = CreatedTopic {
             id,
-            partitions: i32::try_from(replicas.len()).unwrap_or(i32::MAX),
+            partitions: clamp::count_i32(replicas.len()),
             replication_factor: replicas
                 .first()
                 .map_or(0, |first| i16::try_from(first.len()).unwrap_or(i16::MAX)),
@@ -190,7 +190,7 @@ impl TopicBuilder<'_> {
             }
         };
         let ring = Ring::new(self.image, (self.random)());
-        let count = usize::try_from(factor).unwrap_or(0);
+        let count = clamp::limit(factor);
         ring.check(count)?;
         Ok((0..partitions).map(|index| ring.replicas(index as usize, count)).collect())
     }

@@ -2,7 +2,7 @@
 //! there were too few brokers. Partitions that an operator has reassigned stay as they are.
 
 use metadata::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, TopicImage};
-use model::BrokerId;
+use model::{BrokerId, clamp};
 
 use super::alter_configs::{self, MIN_INSYNC_REPLICAS};
 use crate::config_rules::ConfigRules;
@@ -31,7 +31,7 @@ pub(crate) fn decide(
         image.brokers().filter(|broker| broker.is_active() && accepts_replicas(image, broker)).count();
     for InternalTopic { name, replication_factor: factor, .. } in wanted {
         let Some(topic) = image.topic(name) else { continue };
-        let factor = usize::try_from(*factor).unwrap_or(1).min(active);
+        let factor = clamp::limit(*factor).min(active);
         let lacks = |partition: &PartitionImage| {
             !partition.is_moving() && !partition.is_placed_by_operator && partition.replicas.len() < factor
         };
@@ -40,7 +40,7 @@ pub(crate) fn decide(
         }
         let (ring, topic_rules) = (Ring::new(image, random()), rules.topic_rules(image, name));
         for (index, partition) in (0i32..).zip(&topic.partitions).filter(|(_, partition)| lacks(partition)) {
-            let place = usize::try_from(index).unwrap_or(0);
+            let place = clamp::limit(index);
             let others = ring.replicas(place, active).into_iter();
             let more = others.filter(|id| !partition.replicas.contains(id));
             let adding: Vec<BrokerId> = more.take(factor - partition.replicas.len()).collect();

@@ -11,7 +11,7 @@ use metadata::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, MetadataImage, MetadataRecord, PartitionImage, TopicImage,
     forget_topics, topic_config_records, topic_records,
 };
-use model::{ApiError, BrokerId, ErrorCode, Millis, Uuid};
+use model::{ApiError, BrokerId, ErrorCode, Millis, Uuid, clamp};
 
 use super::create_topics::{CreatedTopic, TopicNames};
 use super::restored_broker::is_restored;
@@ -36,7 +36,7 @@ pub(crate) fn decide(
         deleted.topic.partitions.iter().map(|last| Arc::new(next(image, last))).collect();
     let created = CreatedTopic {
         id,
-        partitions: i32::try_from(partitions.len()).unwrap_or(i32::MAX),
+        partitions: clamp::count_i32(partitions.len()),
         replication_factor: i16::try_from(deleted.topic.replication_factor()).unwrap_or(i16::MAX),
     };
     let topic = TopicImage { partitions, ..TopicImage::clone(&deleted.topic) };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::MetadataImage;
-use model::{ApiError, BrokerId, ErrorCode};
+use model::{ApiError, BrokerId, ErrorCode, clamp};
 
 use super::{Controller, UNDELETE_STEP_DELAY_MS};
 use crate::commands::{
@@ -38,7 +38,7 @@ impl Controller {
     /// polled.
     pub async fn run_duties(self: Arc<Self>) {
         let options = &self.options.duties;
-        let session_timeout_ms = u64::try_from(options.broker_session_timeout_ms).unwrap_or(0);
+        let session_timeout_ms = clamp::unsigned(options.broker_session_timeout_ms);
         let interval =
             Duration::from_millis(session_timeout_ms / 10).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
         let mut balance = Ticker::every(options.leader_imbalance_check_interval.unwrap_or(Duration::MAX));

@@ -5,7 +5,7 @@ use std::fmt;
 use std::io;
 
 use bytes::Bytes;
-use model::Offset;
+use model::{Offset, clamp};
 
 use super::Controller;
 use crate::node::Node;
@@ -88,7 +88,7 @@ impl Controller {
             return Err(FetchSnapshotError::NotActive);
         }
         let is_before = position < 0;
-        let position = u64::try_from(position).unwrap_or(0);
+        let position = clamp::unsigned(position);
         let read = node.read_snapshot(id, position, bytes_max).map_err(FetchSnapshotError::Unreadable)?;
         let (bytes, size_bytes) = read.ok_or(FetchSnapshotError::NotFound)?;
         if is_before || position >= size_bytes {

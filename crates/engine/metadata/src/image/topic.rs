@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use model::{BrokerId, LeaderEpoch, Uuid};
+use model::{BrokerId, LeaderEpoch, Uuid, clamp};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::records::metadata::partition_record::PartitionRecord;
 
@@ -20,7 +20,7 @@ impl TopicImage {
     /// Returns the number of partitions. It fits, because partition indexes are `i32`.
     #[must_use]
     pub fn partition_count(&self) -> i32 {
-        i32::try_from(self.partitions.len()).unwrap_or(i32::MAX)
+        clamp::count_i32(self.partitions.len())
     }
 
     #[must_use]

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use model::clamp;
 use protocol::ApiKey;
 
 use super::histogram::{Counted, Histogram};
@@ -140,7 +141,7 @@ impl RequestMetrics {
     pub fn answered(&self, stamp: &RequestStamp) {
         let Some(slot) = self.shards.here().0.get(stamp.kind.index()) else { return };
         let of_kind = slot.get_or_init(Box::default);
-        let version = usize::try_from(stamp.version).unwrap_or(0).min(VERSIONS - 1);
+        let version = clamp::limit(stamp.version).min(VERSIONS - 1);
         if let Some(count) = of_kind.by_version.get(version) {
             count.fetch_add(1, Ordering::Relaxed);
         }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use model::clamp;
 use object_store::path::Path;
 use object_store::{MultipartUpload, PutPayload};
 use storage::fs::File;
@@ -184,7 +185,7 @@ impl Copying<'_> {
 
     /// Reads and verifies the part at `position`, once the quota allows it.
     async fn part(&self, mut walk: SegmentWalk, position: u64) -> Result<(SegmentWalk, Bytes), RemoteError> {
-        let len = usize::try_from((self.size - position).min(PART_BYTES)).unwrap_or_default();
+        let len = clamp::size((self.size - position).min(PART_BYTES));
         if let Some(pace) = &self.inner.copy_pace {
             tokio::time::sleep(pace(len)).await;
         }

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use model::clamp;
+
 use super::segment_reader::SegmentReader;
 use super::{Inner, ReadRequest, RemoteRead, RemoteStore};
 use crate::cache::Found;
@@ -79,7 +81,7 @@ impl RemoteStore {
             max_bytes: request.max_bytes,
         };
         // The index may point up to this many bytes before the offset.
-        let before = usize::try_from(INTERVAL_BYTES).unwrap_or_default();
+        let before = clamp::size(INTERVAL_BYTES);
         let bytes_max = request.max_bytes.saturating_add(before);
         let mut needed = 1;
         while position < reader.size {

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use model::Offset;
+use model::{Offset, clamp};
 use object_store::path::Path;
 
 use super::Inner;
@@ -73,7 +73,7 @@ impl<'a> SegmentReader<'a> {
         let chunks: Vec<_> = (first..=last).map(|number| self.chunk(number)).collect();
         let ahead = if reads_on { READ_AHEAD_CHUNKS } else { INITIAL_READ_AHEAD_CHUNKS };
         self.inner.prefetch_chunks(self.partition, self.chunks_from(last + 1).take(ahead));
-        let skipped = usize::try_from(position % CHUNK_BYTES).unwrap_or_default();
+        let skipped = clamp::size(position % CHUNK_BYTES);
         let (mut parts, mut len) = (Vec::with_capacity(chunks.len() + 1), 0);
         for chunk in chunks {
             let chunk = chunk.wait().await?;

@@ -5,8 +5,8 @@
 
 use std::path::Path;
 
-use model::BatchHeader;
 use model::batch::{BATCH_HEADER_LEN, check_crc};
+use model::{BatchHeader, clamp};
 
 use super::Pace;
 use crate::error::StorageError;
@@ -92,7 +92,7 @@ impl<'a> BatchReader<'a> {
             window.bytes.resize(window.read_bytes.max(wanted), 0);
             let from = self.position + window.filled as u64;
             let room = window.bytes.get_mut(window.filled..).unwrap_or_default();
-            let rest = usize::try_from(self.end.saturating_sub(from)).unwrap_or(usize::MAX);
+            let rest = clamp::size(self.end.saturating_sub(from));
             let room_len = room.len().min(rest);
             let read = copy_at(self.file, room.get_mut(..room_len).unwrap_or_default(), from);
             let read = read.map_err(|error| StorageError::io(self.path, error))?;

@@ -14,7 +14,7 @@ use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use model::{BatchHeader, Offset};
+use model::{BatchHeader, Offset, clamp};
 
 use super::offset_map::{Fingerprint, Full, OffsetMap};
 use super::{CleanError, Pace};
@@ -104,7 +104,7 @@ impl<'a> KeyFile<'a> {
         keys: &[KeyAt],
     ) -> Result<ControlFlow<Offset>, CleanError> {
         let first = self.records;
-        let end = first + u64::try_from(header.records_count).unwrap_or(0);
+        let end = first + clamp::unsigned(header.records_count);
         if end > self.records_max {
             return Ok(ControlFlow::Break(header.base_offset));
         }
@@ -184,7 +184,7 @@ pub(super) struct Superseded {
 
 impl Superseded {
     fn new(records: u64) -> Self {
-        Self { words: vec![0; usize::try_from(records.div_ceil(64)).unwrap_or(usize::MAX)] }
+        Self { words: vec![0; clamp::size(records.div_ceil(64))] }
     }
 
     fn insert(&mut self, record: u64) {

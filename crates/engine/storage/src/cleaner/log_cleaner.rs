@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use model::{Millis, Offset, TopicPartition, Uuid};
+use model::{Millis, Offset, TopicPartition, Uuid, clamp};
 use parking_lot::{Mutex, RwLock};
 use timebase::Monotonic;
 
@@ -224,7 +224,7 @@ impl LogCleaner {
         let run_options = RunOptions {
             map_bytes: options.dedupe_buffer_bytes / threads,
             load_factor: options.load_factor,
-            read_bytes: usize::try_from(read_bytes).unwrap_or(1 << 20),
+            read_bytes: clamp::size(read_bytes),
             seed: self.seed,
         };
         let started = pace.monotonic();

@@ -13,7 +13,7 @@
 //! lookups, the odds are one in 10¹³; with half a billion keys in the maps of `key_file.rs`, one in 10¹¹. A
 //! collision cannot be provoked, because the seed is secret.
 
-use model::Offset;
+use model::{Offset, clamp};
 use twox_hash::XxHash3_128;
 
 /// Size of a slot: one word of hash, and one of hash and distance.
@@ -68,7 +68,7 @@ impl OffsetMap {
         let load_factor = if load_factor > 0.0 { load_factor.min(LOAD_FACTOR_MAX) } else { LOAD_FACTOR_MAX };
         let wanted = (keys_max as f64 / load_factor).min(u32::MAX.into()) as u64 + 1;
         let homes = (bytes / SLOT_BYTES).min(wanted).clamp(HOMES_MIN, u32::MAX.into());
-        let slots = usize::try_from(homes).unwrap_or(usize::MAX);
+        let slots = clamp::size(homes);
         let slack = (slots / 8).clamp(32, SLACK_MAX);
         Self {
             slots: vec![[0; 2]; slots + slack],

@@ -5,7 +5,7 @@ mod key_scan;
 use std::path::PathBuf;
 
 use log_config::{LogConfig, TopicCompression};
-use model::{Millis, Offset};
+use model::{Millis, Offset, clamp};
 
 use super::batch_reader::{BatchReader, Window};
 use super::filter::{Filter, FilterRules, Verdict};
@@ -91,8 +91,8 @@ impl<'a> Run<'a> {
         let mut filter = Filter::new(rules, &newest, Transactions::new(aborted));
         let count = segments.partition_point(|segment| segment.base_offset < end_offset);
         let segments = segments.get(..count).unwrap_or_default();
-        let segment_bytes = u64::try_from(config.segment_bytes).unwrap_or(0);
-        let index_bytes = u64::try_from(config.segment_index_bytes).unwrap_or(0);
+        let segment_bytes = clamp::unsigned(config.segment_bytes);
+        let index_bytes = clamp::unsigned(config.segment_index_bytes);
         for group in groups(segments, segment_bytes, index_bytes) {
             self.clean_group(group, &mut filter, &config)?;
         }

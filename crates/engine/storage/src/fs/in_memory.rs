@@ -4,6 +4,7 @@ use std::io::{self, IoSlice};
 use std::os::fd::BorrowedFd;
 
 use bytes::Bytes;
+use model::clamp;
 
 use super::{File, Viewed};
 
@@ -17,7 +18,7 @@ impl File for InMemory {
     }
 
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
-        let from = usize::try_from(at).unwrap_or(usize::MAX);
+        let from = clamp::size(at);
         let rest = self.0.get(from..).unwrap_or_default();
         let len = rest.len().min(buffer.len());
         buffer[..len].copy_from_slice(&rest[..len]);

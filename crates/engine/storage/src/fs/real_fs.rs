@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
 
-use model::Millis;
+use model::{Millis, clamp};
 use parking_lot::RwLock;
 use platform::file::{IOV_MAX, read_cached_at};
 use platform::{Errno, file_system, inode_marker, large_folios};
@@ -212,7 +212,7 @@ impl Fs for RealFs {
         refuse("modified");
         let modified = fs::metadata(path)?.modified()?;
         let since_epoch = modified.duration_since(UNIX_EPOCH).unwrap_or_default();
-        Ok(Millis(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX)))
+        Ok(Millis(clamp::millis_i64(since_epoch)))
     }
 
     fn file_identity(&self, path: &Path) -> Option<String> {
@@ -389,7 +389,7 @@ impl File for RealFile {
 
     fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()> {
         refuse("allocate_zeroed");
-        let len = |at| usize::try_from(to - at).unwrap_or(usize::MAX).min(ZEROS.0.len());
+        let len = |at| clamp::size(to - at).min(ZEROS.0.len());
         let parts = (from..to).step_by(ZEROS.0.len()).map(|at| IoSlice::new(&ZEROS.0[..len(at)]));
         self.write_at(&parts.collect::<Vec<_>>(), from)
     }

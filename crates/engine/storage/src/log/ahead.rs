@@ -13,6 +13,8 @@
 use std::io;
 use std::sync::Arc;
 
+use model::clamp;
+
 use super::Log;
 use super::stored::Stored;
 use super::zeros::Floor;
@@ -77,7 +79,7 @@ impl Log {
         }
         stored.step_bytes = (stored.step_bytes * 4).clamp(STEP_BYTES_MIN, STEP_BYTES_MAX);
         let from = stored.file_len;
-        let to = (from + stored.step_bytes).min(u64::try_from(segment_bytes).unwrap_or(0));
+        let to = (from + stored.step_bytes).min(clamp::unsigned(segment_bytes));
         let file = stored.active().file().ok().filter(|_| from < to)?;
         let floor = Arc::new(Floor::default());
         stored.preparing = Some((Arc::clone(&floor), from, to));

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, Batches, check_crc};
-use model::{LeaderEpoch, Millis, Offset};
+use model::{LeaderEpoch, Millis, Offset, clamp};
 
 use super::stored::Stored;
 use super::{AppendError, Gaps, Log, StorageError};
@@ -62,7 +62,7 @@ impl Log {
 
     pub(super) fn check_size(&self, batch: &ValidBatch) -> Result<(), AppendError> {
         let (bytes, segment_bytes) = (batch.bytes.len(), self.config.segment_bytes);
-        if bytes > usize::try_from(segment_bytes).unwrap_or(usize::MAX) {
+        if bytes > clamp::limit(segment_bytes) {
             return Err(AppendError::TooLargeForSegment { bytes, segment_bytes });
         }
         Ok(())
@@ -185,7 +185,7 @@ impl Log {
     /// Returns the number and total size of the leading batches that fit into one segment, counting at least
     /// one.
     fn fitting(&self, headers: &[BatchHeader]) -> (usize, usize) {
-        let room = usize::try_from(self.config.segment_bytes).unwrap_or(0);
+        let room = clamp::limit(self.config.segment_bytes);
         let (mut count, mut bytes) = (0, 0);
         for header in headers {
             let span = header.last_offset().0 - headers.first().map_or(0, |first| first.base_offset.0);
@@ -378,9 +378,7 @@ impl Log {
         let Some(last) = headers.last() else { return Ok(false) };
         let active = stored.active_mut();
         let span = last.last_offset().0 - active.base_offset.0;
-        if span > i64::from(i32::MAX)
-            || active.size + bytes > u64::try_from(config.segment_bytes).unwrap_or(0)
-        {
+        if span > i64::from(i32::MAX) || active.size + bytes > clamp::unsigned(config.segment_bytes) {
             return Ok(active.size > 0 || span > i64::from(i32::MAX));
         }
         if active.size == 0 {
@@ -436,7 +434,7 @@ impl Log {
     /// for each.
     fn roll_jitter_ms(&self) -> i64 {
         let jitter = self.config.segment_jitter_ms.min(self.config.segment_ms);
-        let jitter = u64::try_from(jitter).unwrap_or(0);
+        let jitter = clamp::unsigned(jitter);
         let base_offset = self.stored.as_ref().map_or(0, |stored| stored.active().base_offset.0);
         let mut mixed =
             base_offset.unsigned_abs() ^ (u64::from(self.partition.partition.unsigned_abs()) << 40);

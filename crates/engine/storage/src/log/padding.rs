@@ -11,7 +11,7 @@
 //!                             ▲ size                                              ▲ end
 //! ```
 
-use model::Millis;
+use model::{Millis, clamp};
 
 use super::stored::Stored;
 use super::{Log, LogConfig, StorageError};
@@ -51,7 +51,7 @@ impl Stored {
         let between_syncs = self.unflushed_bytes.max(self.last_flush_bytes);
         let allowed = between_syncs.min(self.padding.pace(bytes, now)) / BUSY_PAGES_MIN;
         let page = [best, best / 2].into_iter().find(|page| *page <= allowed)?;
-        let (position, limit) = (self.active().size, u64::try_from(config.segment_bytes).unwrap_or(0));
+        let (position, limit) = (self.active().size, clamp::unsigned(config.segment_bytes));
         let marked = position + END_MARK.len() as u64;
         if marked + bytes <= marked.next_multiple_of(page) || marked + bytes >= limit {
             return None;

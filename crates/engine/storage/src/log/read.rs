@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use model::Offset;
+use model::{Offset, clamp};
 
 use super::stored::Stored;
 use super::{Log, StorageError};
@@ -158,7 +158,7 @@ impl Reading<'_> {
                 format!("the batches from offset {} are followed by offset {next_offset}", bounds.from);
             return Err(StorageError::Corrupt { path: self.segment.path(), position: end, reason });
         }
-        let len = usize::try_from(end - start).unwrap_or(usize::MAX);
+        let len = clamp::size(end - start);
         let appended = self.stored.appended.filter(|_| self.is_active && self.stored.recent.reach(start));
         let slice = LogSlice::new(self.segment.file()?, start, len).appended(appended);
         Ok(LogRead { slice: Some(slice), next_offset })

@@ -11,7 +11,7 @@
 //! timestamp there, and Ottla the time of the append.
 
 use model::batch::crc;
-use model::{Millis, Offset, ProducerEpoch, ProducerId};
+use model::{Millis, Offset, ProducerEpoch, ProducerId, clamp};
 
 use super::{BatchMetadata, ProducerEntry, ProducerState};
 
@@ -39,7 +39,7 @@ impl ProducerState {
         let mut out = Vec::with_capacity(HEADER_LEN + entries.len() * ENTRY_LEN);
         out.extend(VERSION.to_be_bytes());
         out.extend([0; 4]);
-        out.extend(i32::try_from(entries.len()).unwrap_or(i32::MAX).to_be_bytes());
+        out.extend(clamp::count_i32(entries.len()).to_be_bytes());
         for entry in entries {
             let none = BatchMetadata {
                 last_sequence: -1,

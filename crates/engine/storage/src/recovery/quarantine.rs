@@ -10,8 +10,8 @@
 
 use std::path::{Path, PathBuf};
 
-use model::Offset;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, check_crc};
+use model::{Offset, clamp};
 
 use crate::checkpoint::with_suffix;
 use crate::error::StorageError;
@@ -104,7 +104,7 @@ pub(super) fn first_batch(
     let mut window = Vec::new();
     let mut at = from;
     while at + BATCH_HEADER_LEN as u64 <= to {
-        window.resize(usize::try_from(to - at).unwrap_or(usize::MAX).min(CHUNK_BYTES), 0);
+        window.resize(clamp::size(to - at).min(CHUNK_BYTES), 0);
         read_exact_at(file, &mut window, at).map_err(failed)?;
         for (position, bytes) in (at..).zip(window.windows(BATCH_HEADER_LEN)) {
             if bytes.get(MAGIC.0) != Some(&MAGIC.1) {

@@ -2,8 +2,8 @@
 //!
 //! A log is *short* if its last segment simply ends too early. Other damage below the recovery point is corruption.
 
-use model::Offset;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
+use model::{Offset, clamp};
 
 use super::quarantine::has_batch;
 use crate::error::StorageError;
@@ -55,7 +55,7 @@ pub(super) fn is_cut_short(location: &LogLocation, error: &StorageError) -> Resu
 fn is_zeroed(file: &dyn File, mut from: u64, to: u64) -> std::io::Result<bool> {
     let mut chunk = Vec::new();
     while from < to {
-        chunk.resize(usize::try_from(to - from).unwrap_or(usize::MAX).min(CHUNK_BYTES), 0);
+        chunk.resize(clamp::size(to - from).min(CHUNK_BYTES), 0);
         read_exact_at(file, &mut chunk, from)?;
         if chunk.iter().any(|byte| *byte != 0) {
             return Ok(false);

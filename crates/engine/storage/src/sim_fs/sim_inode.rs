@@ -2,7 +2,7 @@
 
 use std::io;
 
-use model::Millis;
+use model::{Millis, clamp};
 use platform::Errno;
 
 /// The unit that a disk writes atomically. Longer writes can tear.
@@ -129,7 +129,7 @@ impl SimInode {
             match change {
                 Change::Resize { len: cut } if kept => {
                     len = *cut;
-                    let cut = usize::try_from(*cut).unwrap_or(usize::MAX);
+                    let cut = clamp::size(*cut);
                     bytes.get_mut(cut..).unwrap_or_default().fill(0);
                 }
                 Change::Resize { .. } => {}
@@ -141,7 +141,7 @@ impl SimInode {
                 }
             }
         }
-        bytes.resize(usize::try_from(len).unwrap_or(usize::MAX), 0);
+        bytes.resize(clamp::size(len), 0);
         Self {
             now: bytes.clone(),
             durable: bytes,
@@ -169,7 +169,7 @@ impl Change {
             Self::Write { at, bytes } => (*at, Some(bytes)),
             Self::Zero { from, .. } => (*from, None),
             Self::Resize { len } => {
-                file.resize(usize::try_from(*len).unwrap_or(usize::MAX), 0);
+                file.resize(clamp::size(*len), 0);
                 return;
             }
         };

@@ -2,7 +2,7 @@
 //! only a few nanoseconds and error messages are built outside it.
 
 use model::record::{Record, Records};
-use model::{BatchHeader, Millis, TimestampType};
+use model::{BatchHeader, Millis, TimestampType, clamp};
 
 use super::{InvalidBatch, ValidationRules};
 
@@ -59,7 +59,7 @@ pub(super) fn check_records(
 /// Checks that no record of a decompressed block exceeds the topic's size limit.
 pub(super) fn check_sizes(block: &[u8], count: i32, bytes_max: i32) -> Result<(), InvalidBatch> {
     // No record is larger than the block.
-    let bytes_max_len = usize::try_from(bytes_max).unwrap_or(0);
+    let bytes_max_len = clamp::limit(bytes_max);
     if block.len() <= bytes_max_len {
         return Ok(());
     }

@@ -5,6 +5,7 @@ use model::batch::{CRC_FROM, crc};
 use model::compression::compress;
 use model::{
     Attributes, BATCH_HEADER_LEN, BatchError, BatchHeader, Compression, LOG_OVERHEAD, Millis, TimestampType,
+    clamp,
 };
 
 use super::{InvalidBatch, TopicCompression, ValidBatch, ValidationRules, over};
@@ -75,7 +76,7 @@ impl Stored {
         out.extend_from_slice(batch.get(..BATCH_HEADER_LEN).unwrap_or_default());
         out.extend_from_slice(block);
         // A length that overflows exceeds every limit anyway.
-        let length = i32::try_from(out.len() - LOG_OVERHEAD).unwrap_or(i32::MAX);
+        let length = clamp::count_i32(out.len() - LOG_OVERHEAD);
         out[8..12].copy_from_slice(&length.to_be_bytes());
         out[21..23].copy_from_slice(&attributes.0.to_be_bytes());
         out[35..43].copy_from_slice(&self.max_timestamp.to_be_bytes());

@@ -7,7 +7,7 @@ use clap::Args;
 use client::admin::balancing::{self, NodeChange};
 use client::admin::quorum;
 use client::{Metadata, Topics};
-use model::BrokerId;
+use model::{BrokerId, clamp};
 use protocol::balancing::{BalancingResponse, NodeProgress, state};
 use serde_json::json;
 
@@ -108,7 +108,7 @@ fn status(node: &NodeProgress) -> String {
     if &*node.state == state::DECOMMISSIONED {
         return format!("broker {id} is decommissioned, and can be stopped");
     }
-    let replicas = plural(usize::try_from(node.replicas).unwrap_or(0), "replica");
+    let replicas = plural(clamp::limit(node.replicas), "replica");
     format!(
         "broker {id} is being decommissioned: {replicas} left, throttle {}",
         rate(node.throttle_bytes_per_second)

@@ -6,7 +6,7 @@ use clap::Args;
 use client::admin::balancing::{self, NodeChange};
 use client::admin::partitions;
 use client::{ClientError, Metadata, Partition, Topics};
-use model::BrokerId;
+use model::{BrokerId, clamp};
 use protocol::balancing::{BalancingResponse, state};
 use serde_json::json;
 
@@ -139,5 +139,5 @@ fn led_elsewhere(metadata: &Metadata, id: BrokerId) -> impl Iterator<Item = (&st
 }
 
 fn count_partitions(count: i32) -> String {
-    plural(usize::try_from(count).unwrap_or(0), "partition")
+    plural(clamp::limit(count), "partition")
 }

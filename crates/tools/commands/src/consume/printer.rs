@@ -1,6 +1,7 @@
 //! Decodes, filters, formats and writes records.
 
 use client::Record;
+use model::clamp;
 use query::Filter;
 
 use super::format::Format;
@@ -64,7 +65,7 @@ impl Printer<'_> {
 
     /// Prints records that are already formatted.
     pub(super) async fn print_formatted(&mut self, lines: &[Vec<u8>]) -> Result<(), Failure> {
-        let count = lines.len().min(usize::try_from(self.left).unwrap_or(usize::MAX));
+        let count = lines.len().min(clamp::size(self.left));
         self.left -= count as u64;
         for chunk in lines[..count].chunks(1000) {
             if !self.write(chunk.concat()).await? {

@@ -3,7 +3,7 @@
 use clap::Args;
 use client::admin::configs::ResourceKind;
 use client::admin::topics::{self, NewTopic};
-use model::ErrorCode;
+use model::{ErrorCode, clamp};
 use serde_json::json;
 
 use crate::common::{Common, Session};
@@ -49,8 +49,8 @@ pub(super) async fn run(session: &Session, args: &CreateArgs) -> Result<Outcome,
     for (name, created) in topics::create(&session.cluster, &new, session.common.dry_run).await? {
         match created {
             Ok(topic) => {
-                let partitions = usize::try_from(topic.num_partitions).unwrap_or(0);
-                let replicas = usize::try_from(topic.replication_factor).unwrap_or(0);
+                let partitions = clamp::limit(topic.num_partitions);
+                let replicas = clamp::limit(topic.replication_factor);
                 let size = format!("{} on {}", plural(partitions, "partition"), plural(replicas, "broker"));
                 let line =
                     if partitions > 0 { format!("{verb} {name}: {size}") } else { format!("{verb} {name}") };

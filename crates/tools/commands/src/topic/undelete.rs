@@ -3,6 +3,7 @@
 use clap::Args;
 use client::admin::deleted_topics;
 use client::admin::undelete::{self, Restoration};
+use model::clamp;
 use protocol::deleted_topics::DeletedTopic;
 use serde_json::{Value, json};
 
@@ -58,7 +59,7 @@ pub(super) async fn run(session: &Session, args: &UndeleteArgs) -> Result<Outcom
 }
 
 fn item(topic: &DeletedTopic) -> Value {
-    let seconds = u64::try_from(topic.left_ms / 1000).unwrap_or(0);
+    let seconds = clamp::unsigned(topic.left_ms / 1000);
     json!({
         "topic": &*topic.name,
         "partitions": topic.partitions,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use client::admin::topics;
 use client::producer::partition_of;
+use model::clamp;
 use security::acl::Operation;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -56,7 +57,7 @@ struct Sample {
 
 pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page, Failure> {
     let target = Target::load(user, name).await?.unprotected()?;
-    let (from, to) = (i32::try_from(target.partitions.len()).unwrap_or(i32::MAX), form.count);
+    let (from, to) = (clamp::count_i32(target.partitions.len()), form.count);
     if to <= from {
         return Err(Failure::bad(format!(
             "count: {to} must be more than the current {from}; partitions cannot be removed"

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use client::{ClientError, Record};
-use model::Compression;
+use model::{Compression, clamp};
 use record_codec::Part;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
@@ -144,7 +144,7 @@ impl Reader<'_> {
         let mut position = FetchPosition { topic, partition: quota.partition, offset: quota.offsets.start };
         let mut bytes_left = (quota.share * BYTES_MAX).ceil() as usize;
         while position.offset < quota.offsets.end && bytes_left > 0 {
-            let limits = (0, i32::try_from(bytes_left.min(FETCH_BYTES_MAX)).unwrap_or(i32::MAX));
+            let limits = (0, clamp::count_i32(bytes_left.min(FETCH_BYTES_MAX)));
             let data =
                 fetch(&self.user.cluster, leader, self.topology.id(self.name), &position, limits).await?;
             let mut cursor =

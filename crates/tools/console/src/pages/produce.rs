@@ -9,7 +9,7 @@ use client::producer::partition_of;
 use client::schema_registry::{RegistryError, Version};
 use client::text::shell_quote;
 use client::{NewRecord, Producer, ProducerOptions, SchemaId, SchemaRegistry};
-use model::ErrorCode;
+use model::{ErrorCode, clamp};
 use record_codec::{Encoder, Part};
 use serde::Deserialize;
 use serde_json::json;
@@ -154,7 +154,7 @@ pub(super) async fn write(user: &User, record: NewRecord) -> Result<i64, Failure
 
 /// Picks a partition as Kafka's clients do, so that equal keys share one.
 fn partition(key: Option<&[u8]>, count: usize, random: u32) -> i32 {
-    let count = i32::try_from(count).unwrap_or(i32::MAX).max(1);
+    let count = clamp::count_i32(count).max(1);
     match key {
         Some(key) => partition_of(key, count),
         None => i32::try_from(random >> 1).unwrap_or(0) % count,

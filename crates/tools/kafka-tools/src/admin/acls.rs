@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use client::admin::acls;
+use model::clamp;
 use protocol::messages::create_acls::AclCreation;
 use protocol::messages::delete_acls::DeleteAclsFilter;
 use protocol::messages::describe_acls::DescribeAclsRequest;
@@ -65,7 +66,7 @@ impl PatternKind {
 
 impl fmt::Display for PatternKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let index = usize::try_from(self.0).unwrap_or(0);
+        let index = clamp::limit(self.0);
         f.write_str(PATTERN_KINDS.get(index).unwrap_or(&PATTERN_KINDS[0]))
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::topics::{self, NewPartitions, NewTopic};
 use client::{Topic, Topics};
-use model::{BrokerId, ErrorCode, Uuid};
+use model::{BrokerId, ErrorCode, Uuid, clamp};
 use protocol::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponsePartition, RequestCursor, TopicRequest,
 };
@@ -61,7 +61,7 @@ impl Admin {
         // Each request repeats the names that are left, so it gets no more names than a page can hold.
         let names: Vec<String> = names.iter().collect::<BTreeSet<_>>().into_iter().cloned().collect();
         let mut described = Described::new();
-        for batch in names.chunks(usize::try_from(limit.clamp(1, PARTITIONS_IN_RESPONSE_MAX)).unwrap_or(1)) {
+        for batch in names.chunks(clamp::limit(limit.clamp(1, PARTITIONS_IN_RESPONSE_MAX))) {
             described.extend(self.describe_pages(batch, limit).await?);
         }
         Ok(described)

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use client::text::plural;
+use model::clamp;
 
 use super::{Input, Path, Paths};
 
@@ -62,7 +63,7 @@ impl Remarks {
         let unseen =
             unseen.map(|(path, _)| format!("no record that was read has the field {}", describe(path)));
         let counted = self.counts.iter().zip(TEXTS).filter_map(|((count, first), (before, after))| {
-            let records = plural(usize::try_from(count.load(Relaxed)).unwrap_or(usize::MAX), "record");
+            let records = plural(clamp::size(count.load(Relaxed)), "record");
             Some(format!("{before} {records} (first: {}) {after}", first.get()?))
         });
         unseen.chain(counted).collect()

@@ -2,6 +2,7 @@
 //!
 //! The parser's structs are destructured without `..`, so that a clause which a new version adds cannot be ignored.
 
+use model::clamp;
 use sqlparser::ast;
 
 use super::lower::{Lowering, Scope, refuse, unsupported};
@@ -283,7 +284,7 @@ fn offset_and_limit<'a>(
         Some(ast::LimitClause::OffsetCommaLimit { offset, limit }) => (Some(offset), Some(limit)),
     };
     let mut count = |expr, clause| match lowering.lower(expr, Scope::record(clause))? {
-        Expr::Literal(Value::Int(count @ 0..)) => Ok(usize::try_from(count).unwrap_or(usize::MAX)),
+        Expr::Literal(Value::Int(count @ 0..)) => Ok(clamp::limit(count)),
         _ => Err(format!("{clause} needs a whole number that is not negative")),
     };
     Ok((

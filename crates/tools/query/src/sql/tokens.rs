@@ -3,6 +3,7 @@
 //! Only the words of our grammar stay keywords. So fields may be named `user`, `value` or `key`, and the rest of
 //! the parser's large grammar is out of reach.
 
+use model::clamp;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 
@@ -122,7 +123,7 @@ fn topic_name(text: &str, gaps: &[Location], tokens: &[TokenWithSpan]) -> Result
         Token::Word(word) if word.quote_style.is_some() => (word.value.clone(), 1),
         _ => {
             let start = first.span.start;
-            let index = |number: u64| usize::try_from(number).unwrap_or(usize::MAX).saturating_sub(1);
+            let index = |number: u64| clamp::size(number).saturating_sub(1);
             let line = text.split('\n').nth(index(start.line)).unwrap_or_default();
             let is_legal = |c: &char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
             let name: String = line.chars().skip(index(start.column)).take_while(is_legal).collect();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::{ErrorCode, Offset};
+use model::{ErrorCode, Offset, clamp};
 use node::clock;
 use node::schema_validation::CatchUp;
 use protocol::messages::produce::{
@@ -155,7 +155,7 @@ impl<'a> Appender<'a> {
             .map_err(|error| not_appended(partition, data.index, &error, now))
             .map_err(|response| ordering::explain_gap(self, &batch.header, response))?;
         if !info.is_duplicate {
-            partition.counters.messages_in.add(u64::try_from(batch.header.records_count).unwrap_or(0));
+            partition.counters.messages_in.add(clamp::unsigned(batch.header.records_count));
             partition.counters.bytes_in.add(records.len() as u64);
         }
         let response = PartitionProduceResponse {

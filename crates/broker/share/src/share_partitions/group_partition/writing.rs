@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use coordinator::share::{DeliveryState, StateBatch, WriteState, combine};
 use coordinator::share_partition::{DeadLetter, StateWrite};
-use model::{ApiError, ErrorCode};
+use model::{ApiError, ErrorCode, clamp};
 use storage::fs::serving;
 use tokio::sync::oneshot;
 
@@ -111,7 +111,7 @@ impl GroupPartition {
                 DeliveryState::Archived => &counters.archived,
                 DeliveryState::Available | DeliveryState::Archiving => continue,
             };
-            counter.add(u64::try_from(batch.last_offset.0 - batch.first_offset.0 + 1).unwrap_or(0));
+            counter.add(clamp::unsigned(batch.last_offset.0 - batch.first_offset.0 + 1));
         }
     }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::{LeaderEpoch, Offset};
+use model::{LeaderEpoch, Offset, clamp};
 use storage::fs::serving::{allow_blocking, run_blocking};
 use storage::fs::{Fs, Open};
 use supervisor::Task;
@@ -183,7 +183,7 @@ impl SnapshotFiles {
             file => file?,
         };
         let len = file.len()?;
-        let left = usize::try_from(len.saturating_sub(position)).unwrap_or(usize::MAX);
+        let left = clamp::size(len.saturating_sub(position));
         let mut piece = vec![0; left.min(bytes_max)];
         let read = file.read_at(&mut piece, position)?;
         piece.truncate(read);

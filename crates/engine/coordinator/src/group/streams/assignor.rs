@@ -10,6 +10,8 @@ mod tests;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use model::clamp;
+
 use self::load::{Loads, Quota};
 use super::java_order::{Heap, hash_order};
 use super::task::{Task, TaskSet, Tasks};
@@ -45,7 +47,7 @@ pub(in crate::group) fn assign(
     if members.is_empty() {
         return BTreeMap::new();
     }
-    let replicas = usize::try_from(standby_replicas).unwrap_or(0);
+    let replicas = clamp::limit(standby_replicas);
     let mut sticky = Sticky::new(members, subtopologies, replicas);
     sticky.assign_active(tasks_of(subtopologies, |_| true));
     if replicas > 0 {

@@ -12,7 +12,7 @@
 
 use std::ops::ControlFlow;
 
-use model::{BATCH_HEADER_LEN, BatchHeader, Compression, EndTxnMarker, Offset, Records};
+use model::{BATCH_HEADER_LEN, BatchHeader, Compression, EndTxnMarker, Offset, Records, clamp};
 
 use super::Run;
 use crate::cleaner::CleanError;
@@ -59,7 +59,7 @@ impl Run<'_> {
         aborted: &[AbortedTxn],
     ) -> Result<Newest, CleanError> {
         let (options, end) = (self.options, end_of(segments));
-        let keys_max = u64::try_from(end.0.saturating_sub(from.0)).unwrap_or(0);
+        let keys_max = clamp::unsigned(end.0.saturating_sub(from.0));
         let mut map = OffsetMap::new(options.map_bytes, options.load_factor, keys_max, from);
         let end_offset = self.read_keys(segments, from, aborted, |_, keys| {
             // Prefetch the map slots; see `touch`.

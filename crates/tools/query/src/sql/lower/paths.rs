@@ -1,5 +1,6 @@
 //! Lowers columns and the paths into them.
 
+use model::clamp;
 use sqlparser::ast;
 
 use super::{DEPTH_MAX, Lowering, Scope, unsupported};
@@ -48,9 +49,7 @@ impl<'a> Lowering<'a> {
         };
         match index {
             Expr::Literal(Value::Text(name)) => Ok(Step::Field(name.into_owned())),
-            Expr::Literal(Value::Int(index @ 0..)) => {
-                Ok(Step::Index(usize::try_from(index).unwrap_or(usize::MAX)))
-            }
+            Expr::Literal(Value::Int(index @ 0..)) => Ok(Step::Index(clamp::limit(index))),
             _ => Err("expected a number from 0, or a name in single quotes, between [ and ]".to_owned()),
         }
     }
