@@ -62,12 +62,10 @@ pub(crate) type FetcherId = (BrokerId, usize);
 impl ReplicaFetchers {
     #[must_use]
     pub(crate) fn new(config: &Config, replicas: Arc<ReplicaManager>, live: Arc<LiveConfigs>) -> Self {
-        let count = |key| usize::try_from(config.get_int(key)).unwrap_or(1);
-        let millis = |key| Duration::from_millis(config.get_int(key).unsigned_abs().into());
         Self {
             settings: FetchSettings::of(config),
-            backoff_max: millis(keys::REPLICA_FETCH_BACKOFF_MS),
-            fetchers_per_leader: count(keys::NUM_REPLICA_FETCHERS).max(1),
+            backoff_max: config.get_duration(keys::REPLICA_FETCH_BACKOFF_MS),
+            fetchers_per_leader: config.get_size(keys::NUM_REPLICA_FETCHERS),
             replicas,
             live,
             state: Mutex::default(),

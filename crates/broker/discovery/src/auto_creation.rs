@@ -22,7 +22,8 @@ pub(crate) async fn create_missing_topics(
     // This broker's settings take precedence over those of the controller, which may be another node.
     let configured = |key: &config::Key<i32>| node.config.static_value(key).map(|_| node.config.get_int(key));
     let partitions = configured(keys::NUM_PARTITIONS).unwrap_or(-1);
-    let factor = configured(keys::DEFAULT_REPLICATION_FACTOR).and_then(|factor| i16::try_from(factor).ok());
+    let factor =
+        configured(keys::DEFAULT_REPLICATION_FACTOR).map(|_| node.config.default_replication_factor());
     let topic = |name: &Arc<str>| match &**name {
         // With the defaults, retention would delete the schemas that a mirror writes.
         SCHEMAS => schemas_topic::new_topic(&node.image()),

@@ -12,7 +12,7 @@ use coordinator::group::{
 };
 use coordinator::runtime::{Runtime, Submitted};
 use metadata::{MetadataDelta, MetadataImage, TopicImage};
-use model::{ApiError, Compression, ErrorCode, Offset, ProducerEpoch, ProducerId, Uuid};
+use model::{ApiError, Compression, ErrorCode, Offset, ProducerEpoch, ProducerId, Uuid, clamp};
 use node::controller_channel::ControllerChannel;
 use node::shards::{self, Shards, StateTopic};
 use node::topics::{self, CONSUMER_OFFSETS};
@@ -54,8 +54,7 @@ impl GroupCoordinator {
         let config = &node.config;
         let topic = OffsetsTopicConfig {
             partitions: config.get_int(keys::OFFSETS_TOPIC_NUM_PARTITIONS),
-            replication_factor: i16::try_from(config.get_int(keys::OFFSETS_TOPIC_REPLICATION_FACTOR))
-                .unwrap_or(i16::MAX),
+            replication_factor: config.get_short(keys::OFFSETS_TOPIC_REPLICATION_FACTOR),
             segment_bytes: config.get_int(keys::OFFSETS_TOPIC_SEGMENT_BYTES),
         };
         // Configuration validation guarantees a known codec.
@@ -241,7 +240,7 @@ impl GroupCoordinator {
 }
 
 pub fn commit_timeout_ms(config: &Config) -> u64 {
-    u64::try_from(config.get_int(keys::OFFSETS_COMMIT_TIMEOUT_MS)).unwrap_or(0)
+    clamp::millis_u64(config.get_duration(keys::OFFSETS_COMMIT_TIMEOUT_MS))
 }
 
 fn shard_config(config: &Config) -> GroupConfig {

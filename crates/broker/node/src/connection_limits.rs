@@ -44,6 +44,7 @@ pub fn connection_limits(config: &Config, dynamic: &DynamicBrokerConfigs) -> Con
         }
         per_ip_overrides.extend(ips.into_iter().map(|ip| (ip, max)));
     }
+    // A negative value disables the timeout, as in Kafka.
     let idle_ms = u64::try_from(config.get_long(keys::CONNECTIONS_MAX_IDLE_MS)).unwrap_or(u64::MAX >> 1);
     ConnectionLimits {
         connections_max: count(keys::MAX_CONNECTIONS),

@@ -149,9 +149,10 @@ impl DeadLetters {
             set(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE, "true"),
             set(topic::MESSAGE_TIMESTAMP_TYPE, "CreateTime"),
         ];
-        let factor = |key| i16::try_from(self.live.config.get_int(key)).unwrap_or(1);
-        let wanted = factor(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR)
-            .max(factor(keys::DEFAULT_REPLICATION_FACTOR));
+        let config = &self.live.config;
+        let wanted = config
+            .get_short(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR)
+            .max(config.default_replication_factor());
         // Fenced brokers count: a restart at the wrong moment must not leave the topic with fewer replicas for good.
         let brokers = image.brokers().filter(|broker| accepts_replicas(image, broker)).count();
         let replication_factor = wanted.min(i16::try_from(brokers.max(1)).unwrap_or(i16::MAX));

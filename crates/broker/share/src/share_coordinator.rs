@@ -14,7 +14,7 @@ use coordinator::share::{
     ShareConfig, ShareHost, SharePartitionKey, ShareRequest, ShareResponse, ShareShard,
 };
 use metadata::{MetadataDelta, MetadataImage, TopicImage};
-use model::{ApiError, BrokerId, Compression, Uuid};
+use model::{ApiError, BrokerId, Compression, Uuid, clamp};
 use node::Node;
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
@@ -58,17 +58,15 @@ impl ShareCoordinator {
     #[must_use]
     pub fn new(node: &Node) -> Self {
         let config = &node.config;
-        let replication_factor = config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR);
         let topic = StateTopicConfig {
             partitions: config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS),
-            replication_factor: i16::try_from(replication_factor).unwrap_or(i16::MAX),
-            min_insync_replicas: config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR),
+            replication_factor: config.get_short(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR),
+            min_insync_replicas: config.get_short(keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR).into(),
             segment_bytes: config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES),
         };
         // Configuration validation guarantees a known codec.
         let codec = u8::try_from(config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC)).ok();
         let codec = codec.and_then(Compression::from_id).unwrap_or_default();
-        let ms = |key| u64::try_from(config.get_int(key)).unwrap_or(0);
         let state_topic =
             StateTopic { name: SHARE_GROUP_STATE, partitions: topic.partitions, compression: codec };
         let (shard_config, live) = (shard_config(config), Arc::clone(&node.live));
@@ -77,8 +75,10 @@ impl ShareCoordinator {
             shards: Shards::new(node, state_topic, new_shard, |_, _| ()),
             live: Arc::clone(&node.live),
             topic,
-            write_timeout_ms: ms(keys::SHARE_COORDINATOR_WRITE_TIMEOUT_MS),
-            prune_interval: Duration::from_millis(ms(keys::SHARE_COORDINATOR_STATE_TOPIC_PRUNE_INTERVAL_MS)),
+            write_timeout_ms: clamp::millis_u64(
+                config.get_duration(keys::SHARE_COORDINATOR_WRITE_TIMEOUT_MS),
+            ),
+            prune_interval: config.get_duration(keys::SHARE_COORDINATOR_STATE_TOPIC_PRUNE_INTERVAL_MS),
             creating: Semaphore::new(1),
         }
     }

@@ -1,6 +1,8 @@
 //! Creates `__remote_log_metadata` as Apache Kafka does, using the settings of Kafka's metadata manager
 //! plug-in.
 
+use std::str::FromStr;
+
 use config::{Config, keys};
 use controller::NewTopic;
 use metadata::MetadataImage;
@@ -12,10 +14,10 @@ const PREFIX: &str = "rlmm.config.remote.log.metadata.topic.";
 /// Describes the topic, with at most one replica per broker. The controller adds the missing replicas as
 /// brokers join.
 pub(super) fn new_topic(config: &Config, image: &MetadataImage) -> NewTopic {
-    let min_isr = set(config, "min.isr").unwrap_or(2).max(1);
+    let min_isr: i16 = set(config, "min.isr").unwrap_or(2);
     let setting = |name: &str, value: &dyn ToString| (name.to_owned(), Some(value.to_string()));
     NewTopic {
-        partitions: set(config, "num.partitions").and_then(|count| i32::try_from(count).ok()).unwrap_or(50),
+        partitions: set(config, "num.partitions").unwrap_or(50),
         replication_factor: topics::replication_factor(image, replication_factor(config)),
         configs: vec![
             // The plug-in's `retention.ms` is ignored: see `remote_log_metadata.rs`.
@@ -33,10 +35,10 @@ pub(super) fn new_topic(config: &Config, image: &MetadataImage) -> NewTopic {
 
 /// Returns the topic's target replication factor.
 pub fn replication_factor(config: &Config) -> i16 {
-    let set = set(config, "replication.factor").and_then(|factor| i16::try_from(factor).ok());
-    set.filter(|factor| *factor > 0).unwrap_or(3)
+    set(config, "replication.factor").unwrap_or(3)
 }
 
-fn set(config: &Config, name: &str) -> Option<i64> {
+/// Returns one of the plug-in's settings. Configuration validation guarantees a positive number.
+fn set<T: FromStr>(config: &Config, name: &str) -> Option<T> {
     config.extra(&format!("{PREFIX}{name}")).and_then(|text| text.trim().parse().ok())
 }

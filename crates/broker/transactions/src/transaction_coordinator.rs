@@ -16,7 +16,7 @@ use coordinator::txn::{
     TransactionVersion, TxnConfig, TxnHost, TxnRequest, TxnResponse, TxnShard, TxnSummary,
 };
 use metadata::{MetadataImage, TRANSACTION_VERSION};
-use model::{ApiError, Compression, LeaderEpoch, ProducerId, Uuid};
+use model::{ApiError, Compression, LeaderEpoch, ProducerId, Uuid, clamp};
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
 use node::shards::{self, Shards, StateTopic};
@@ -70,10 +70,9 @@ impl TransactionCoordinator {
     #[must_use]
     pub fn new(node: &Node, host: ShardHost) -> Self {
         let config = &node.config;
-        let replication_factor = config.get_int(keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR);
         let topic = StateTopicConfig {
             partitions: config.get_int(keys::TRANSACTION_STATE_LOG_NUM_PARTITIONS),
-            replication_factor: i16::try_from(replication_factor).unwrap_or(i16::MAX),
+            replication_factor: config.get_short(keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR),
             min_insync_replicas: config.get_int(keys::TRANSACTION_STATE_LOG_MIN_ISR),
             segment_bytes: config.get_int(keys::TRANSACTION_STATE_LOG_SEGMENT_BYTES),
         };
@@ -93,7 +92,7 @@ impl TransactionCoordinator {
         Self {
             shards: Shards::new(node, state_topic, new_shard, move |_, partition| to_notify.add(partition)),
             topic,
-            commit_timeout_ms: u64::try_from(config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0),
+            commit_timeout_ms: clamp::millis_u64(config.get_duration(keys::REQUEST_TIMEOUT_MS)),
             loaded,
             remote,
         }

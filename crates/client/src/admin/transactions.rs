@@ -66,15 +66,18 @@ pub async fn producers(
 /// Aborts a hanging transaction in one partition, using the producer state that its leader reported.
 ///
 /// # Errors
-/// The leader rejects the request.
+/// The producer's epoch is out of range, or the leader rejects the request.
 pub async fn abort(
     cluster: &Cluster,
     (topic, partition): (&str, i32),
     producer: &ProducerState,
 ) -> Result<(), ClientError> {
+    let epoch = producer.producer_epoch;
+    let producer_epoch = i16::try_from(epoch)
+        .map_err(|_| ClientError::Invalid(format!("producer epoch {epoch} is out of range")))?;
     let marker = WritableTxnMarker {
         producer_id: producer.producer_id,
-        producer_epoch: i16::try_from(producer.producer_epoch).unwrap_or(i16::MAX),
+        producer_epoch,
         transaction_result: false,
         coordinator_epoch: producer.coordinator_epoch.max(0),
         topics: vec![WritableTxnMarkerTopic {

@@ -27,7 +27,7 @@ macro_rules! config_keys {
 macro_rules! value_type {
     (list $($method:ident)*) => { Vec<String> };
     (boolean default $($method:ident)*) => { bool };
-    (short default $($method:ident)*) => { i32 };
+    (short default $($method:ident)*) => { i16 };
     (int default $($method:ident)*) => { i32 };
     (long default $($method:ident)*) => { i64 };
     (double default $($method:ident)*) => { f64 };

@@ -317,7 +317,11 @@ impl Config {
 
 /// Typed getters. Each returns the static value, or the default if the key is not set.
 impl Config {
-    /// Reads an int or a short.
+    #[must_use]
+    pub fn get_short(&self, key: &Key<i16>) -> i16 {
+        i16::try_from(self.get_long(key)).unwrap_or_else(|_| invalid_default(key))
+    }
+
     #[must_use]
     pub fn get_int(&self, key: &Key<i32>) -> i32 {
         i32::try_from(self.get_long(key)).unwrap_or_else(|_| invalid_default(key))
@@ -418,6 +422,14 @@ impl Config {
         } else {
             self.get_int(keys::NODE_ID)
         }
+    }
+
+    /// Returns `default.replication.factor`, which is an int although the protocol has 16 bits for it. A larger value
+    /// remains more than any cluster can provide, so creating a topic with it fails.
+    #[must_use]
+    pub fn default_replication_factor(&self) -> i16 {
+        let factor = self.get_int(keys::DEFAULT_REPLICATION_FACTOR);
+        i16::try_from(factor).unwrap_or(if factor < 0 { i16::MIN } else { i16::MAX })
     }
 
     /// Returns whether `process.roles` contains `role`, which is `broker` or `controller`.

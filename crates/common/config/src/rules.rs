@@ -42,6 +42,7 @@ pub(super) fn check(config: &Config) -> Vec<Problem> {
         )));
     }
     check_security_and_placement(config, &mut problems);
+    check_remote_metadata_topic(config, &mut problems);
     check_custom_classes(config, &mut problems);
     problems
 }
@@ -499,6 +500,27 @@ fn check_security_and_placement(config: &Config, problems: &mut Vec<Problem>) {
             ),
             "add CONTROLLER://host:port to listeners, and set controller.listener.names = CONTROLLER",
         ));
+    }
+}
+
+/// These settings belong to a plugin in Kafka, so they are not declared keys. A mistake must not fall back to the
+/// default, because the topic's partition count can never change.
+fn check_remote_metadata_topic(config: &Config, problems: &mut Vec<Problem>) {
+    if !config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
+        return;
+    }
+    let short_max = i32::from(i16::MAX);
+    for (name, max) in
+        [("num.partitions", i32::MAX), ("replication.factor", short_max), ("min.isr", short_max)]
+    {
+        let key = format!("rlmm.config.remote.log.metadata.topic.{name}");
+        let Some((text, origin)) = config.extra.get(&key) else { continue };
+        if !text.trim().parse::<i32>().is_ok_and(|number| (1..=max).contains(&number)) {
+            problems.push(Problem::with_remedy(
+                format!("{key} = {text} ({origin}) is not a number from 1 to {max}"),
+                "correct it, or remove it to use the default",
+            ));
+        }
     }
 }
 

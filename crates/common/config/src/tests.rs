@@ -31,6 +31,25 @@ fn nan_is_refused_for_every_double() {
 }
 
 #[test]
+fn an_oversized_default_replication_factor_does_not_become_a_small_one() {
+    for (text, factor) in [("3", 3), ("65537", i16::MAX), ("-65535", i16::MIN)] {
+        let config = Config::from_pairs(&[("default.replication.factor", text)]).unwrap();
+        assert_eq!(config.default_replication_factor(), factor);
+    }
+}
+
+#[test]
+fn invalid_settings_of_the_remote_metadata_topic_are_refused() {
+    let tiered = [("remote.log.storage.system.enable", "true"), ("ottla.remote.storage", "file:///remote")];
+    for (name, text) in [("num.partitions", "5O"), ("replication.factor", "40000"), ("min.isr", "0")] {
+        let key = format!("rlmm.config.remote.log.metadata.topic.{name}");
+        assert!(problems(&[tiered[0], tiered[1], (key.as_str(), text)]).contains(&format!("{key} = {text}")));
+        assert!(Config::from_pairs(&[tiered[0], tiered[1], (key.as_str(), "2")]).is_ok());
+        assert!(Config::from_pairs(&[(key.as_str(), text)]).is_ok(), "unused without tiered storage");
+    }
+}
+
+#[test]
 fn no_key_is_declared_twice() {
     let mut names: Vec<_> = keys::broker_keys().map(|key| key.name).collect();
     names.sort_unstable();

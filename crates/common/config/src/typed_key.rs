@@ -66,6 +66,7 @@ pub mod scope {
 
 /// The value types that can be read as an `i64`.
 pub trait Integer {}
+impl Integer for i16 {}
 impl Integer for i32 {}
 impl Integer for i64 {}
 

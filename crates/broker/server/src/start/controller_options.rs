@@ -30,8 +30,7 @@ pub(super) fn controller_options(
         monotonic_clock: clock::monotonic,
         clock_steps: clock::steps(),
         num_partitions: config.get_int(keys::NUM_PARTITIONS),
-        default_replication_factor: i16::try_from(config.get_int(keys::DEFAULT_REPLICATION_FACTOR))
-            .unwrap_or(1),
+        default_replication_factor: config.default_replication_factor(),
         random: rand::random,
         config_rules: Arc::new(KeyRules { config: Arc::clone(config) }),
         duties: DutyOptions {
@@ -67,22 +66,22 @@ fn snapshot_options(config: &Config) -> SnapshotOptions {
 }
 
 fn internal_topics(config: &Config) -> Vec<InternalTopic> {
-    let topic = |name, factor, min_isr: Option<&config::Key<i32>>| InternalTopic {
+    let topic = |name, factor, min_insync_replicas| InternalTopic {
         name,
-        replication_factor: i16::try_from(config.get_int(factor)).unwrap_or(1),
-        min_insync_replicas: min_isr.and_then(|key| usize::try_from(config.get_int(key)).ok()),
+        replication_factor: config.get_short(factor),
+        min_insync_replicas,
     };
     let mut wanted = vec![
         topic(topics::CONSUMER_OFFSETS, keys::OFFSETS_TOPIC_REPLICATION_FACTOR, None),
         topic(
             topics::TRANSACTION_STATE,
             keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
-            Some(keys::TRANSACTION_STATE_LOG_MIN_ISR),
+            Some(config.get_size(keys::TRANSACTION_STATE_LOG_MIN_ISR)),
         ),
         topic(
             topics::SHARE_GROUP_STATE,
             keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR,
-            Some(keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR),
+            Some(config.get_size(keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR)),
         ),
         InternalTopic {
             name: topics::SCHEMAS,

@@ -2,7 +2,6 @@
 //! the coordinator (KIP-890).
 
 use std::collections::HashMap;
-use std::time::Duration;
 
 use config::keys;
 use model::{BatchHeader, ErrorCode, ProducerEpoch, ProducerId, Uuid};
@@ -106,15 +105,15 @@ impl ToVerify {
     /// Verifies with the coordinator. For clients that rely on implicit adds, retries while the producer's
     /// previous transaction is still completing, which lasts only until its markers are written.
     pub(super) async fn verify(self, service: &crate::Records) -> Refused {
-        let ms = |key| Duration::from_millis(u64::try_from(service.node.config.get_int(key)).unwrap_or(0));
-        let deadline = Instant::now() + ms(keys::ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MAX_MS);
+        let config = &service.node.config;
+        let deadline = Instant::now() + config.get_duration(keys::ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MAX_MS);
         let support = self.verification.support;
         let mut codes = service.transactions.verify(&self.verification).await;
         while support == TransactionSupport::ImplicitAdd
             && codes.contains(&ErrorCode::ConcurrentTransactions)
             && Instant::now() < deadline
         {
-            sleep(ms(keys::ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MS)).await;
+            sleep(config.get_duration(keys::ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MS)).await;
             codes = service.transactions.verify(&self.verification).await;
         }
         let refused = self.partition_refs.into_iter().zip(codes).filter(|(_, code)| *code != ErrorCode::None);
