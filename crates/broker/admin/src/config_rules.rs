@@ -7,8 +7,9 @@ use controller::{ConfigRules, TopicRules};
 use metadata::{BrokerImage, ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode, clamp};
 use network::tls::ServerTls;
+use node::clock;
+use node::internal_topics::{self, schemas_topic};
 use node::topics::REMOTE_LOG_METADATA;
-use node::{clock, internal_topics, schemas_topic};
 use storage::fs::serving::run_blocking;
 
 /// Validation rules from the table of keys, combined with this broker's defaults.

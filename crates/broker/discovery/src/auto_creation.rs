@@ -7,7 +7,7 @@ use config::keys;
 use controller::NewTopic;
 use model::ErrorCode;
 use node::context::RequestContext;
-use node::schemas_topic;
+use node::internal_topics::schemas_topic;
 use node::topics::SCHEMAS;
 
 /// Auto-creates topics for the client, with the broker's defaults, and returns the errors by topic name.

@@ -3,6 +3,13 @@
 //! This module has the rules for the coordinators' topics and the audit topic, and applies those of [`schemas_topic`] and
 //! [`remote_log_metadata`] too. A setting that would lose state is refused on the topic, and ignored if the topic inherits it or
 //! already has it.
+//!
+//! The rules are not in the features that own the topics, because other services enforce them: `admin` on the active
+//! controller, `data-plane` for DeleteRecords and `discovery` for auto-creation. The node itself applies them to each log's
+//! configuration. They also hold where the feature is turned off.
+
+pub mod remote_log_metadata;
+pub mod schemas_topic;
 
 use config::keys::{self, topic};
 use config::{Config, TopicConfig};
@@ -13,7 +20,6 @@ use storage::log::{CleanupPolicy, LogConfig};
 use crate::topics::{
     CONSUMER_OFFSETS, REMOTE_LOG_METADATA, SCHEMAS, SHARE_GROUP_STATE, TRANSACTION_STATE, is_audit_topic,
 };
-use crate::{remote_log_metadata, schemas_topic};
 
 /// The topic of one of the coordinators.
 #[derive(Debug)]

@@ -5,9 +5,10 @@ use std::time::Duration;
 use config::keys::topic::{CLEANUP_POLICY, FLUSH_MESSAGES};
 use metadata::ConfigResourceKind;
 use model::ErrorCode;
+use node::internal_topics::schemas_topic;
 use node::topic_writer::is_transient;
 use node::topics::SCHEMAS;
-use node::{Node, schemas_topic, shards};
+use node::{Node, shards};
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };

@@ -52,7 +52,7 @@ use std::time::Duration;
 use config::{Config, keys};
 use metadata::MetadataImage;
 use model::{Millis, Uuid};
-use node::remote_log_metadata::tiered_topic;
+use node::internal_topics::remote_log_metadata::tiered_topic;
 use node::topic_writer::TopicWriter;
 use node::{Node, clock};
 use parking_lot::Mutex;

@@ -20,7 +20,7 @@ pub(super) fn new_topic(config: &Config, image: &MetadataImage) -> NewTopic {
         partitions: set(config, "num.partitions").unwrap_or(50),
         replication_factor: topics::replication_factor(image, replication_factor(config)),
         configs: vec![
-            // The plug-in's `retention.ms` is ignored: see `remote_log_metadata.rs`.
+            // The plug-in's `retention.ms` is ignored: see `node::internal_topics::remote_log_metadata`.
             setting(keys::topic::RETENTION_MS, &-1),
             setting(keys::topic::RETENTION_BYTES, &-1),
             setting(keys::topic::CLEANUP_POLICY, &"delete"),

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use metadata::TopicImage;
 use model::{ApiError, ErrorCode, Offset, TopicPartition};
-use node::remote_log_metadata::tiered_topic;
+use node::internal_topics::remote_log_metadata::tiered_topic;
 use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, shards};
 use remote_store::RemoteError;

@@ -9,9 +9,10 @@ use std::sync::Arc;
 
 use model::{ErrorCode, Offset, clamp};
 use network::file_work;
+use node::clock;
 use node::context::RequestContext;
+use node::internal_topics::schemas_topic;
 use node::topics::{REMOTE_LOG_METADATA, is_internal};
-use node::{clock, schemas_topic};
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse,
     DeleteRecordsTopicResult,

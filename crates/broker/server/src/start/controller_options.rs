@@ -9,6 +9,7 @@ use controller::{
     ControllerOptions, DutyOptions, InternalTopic, QuorumOptions, SnapshotOptions, TokenLifetimes,
 };
 use model::BrokerId;
+use node::internal_topics::schemas_topic;
 use node::{clock, topics};
 use storage::log_manager::LogManager;
 use tiering::metadata_topic;
@@ -85,7 +86,7 @@ fn internal_topics(config: &Config) -> Vec<InternalTopic> {
         ),
         InternalTopic {
             name: topics::SCHEMAS,
-            replication_factor: node::schemas_topic::REPLICATION_FACTOR,
+            replication_factor: schemas_topic::REPLICATION_FACTOR,
             min_insync_replicas: None,
         },
     ];
