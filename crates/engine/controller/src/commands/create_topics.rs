@@ -174,7 +174,13 @@ impl TopicBuilder<'_> {
 
     fn place(&self, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>, ApiError> {
         let factor = match topic.replication_factor {
-            -1 => self.defaults.replication_factor,
+            -1 if self.defaults.replication_factor > 0 => self.defaults.replication_factor,
+            // As in Kafka, a node starts with such a default.
+            -1 => {
+                let message =
+                    "The replication factor must be positive, but default.replication.factor is not.";
+                return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
+            }
             factor if factor > 0 => factor,
             _ => {
                 let message = "Replication factor must be larger than 0, or -1 to use the default value.";

@@ -106,6 +106,18 @@ fn assigned(assignments: &[(i32, &[i32])]) -> NewTopic {
 }
 
 #[test]
+fn a_default_replication_factor_below_one_creates_no_topic() {
+    let world = World::with_brokers(&[None]);
+    for replication_factor in [0, -1] {
+        let defaults = Defaults { num_partitions: 1, replication_factor };
+        let topics = [NewTopic::with_defaults("t".into())];
+        let decision = create_topics::decide(&world.image, &topics, defaults, &TestRules, rand::random);
+        assert!(decision.records.is_empty());
+        assert_eq!(decision.answer[0].as_ref().unwrap_err().code, ErrorCode::InvalidReplicationFactor);
+    }
+}
+
+#[test]
 fn bad_topics_get_kafkas_codes_and_messages() {
     let mut world = World::with_brokers(&[None]);
     world.create(topic("x.k", 1, 1)).unwrap();
