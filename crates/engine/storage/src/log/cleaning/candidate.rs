@@ -82,11 +82,10 @@ impl Candidate {
         let is_within = first_dirty_offset < bounds.active_base_offset && !begins_there;
         let holding = if is_within { before.saturating_sub(1) } else { before };
         let min_lag_ms = config.min_compaction_lag_ms;
-        let too_young = segments
-            .get(holding..)
-            .unwrap_or_default()
-            .iter()
-            .find(|segment| min_lag_ms > 0 && segment.max_timestamp > now.0.saturating_sub(min_lag_ms));
+        let is_too_young = |segment: &&SegmentFacts| {
+            min_lag_ms > 0 && segment.max_timestamp > now.0.saturating_sub(min_lag_ms)
+        };
+        let too_young = segments.iter().skip(holding).find(is_too_young);
         let limit = bounds
             .last_stable_offset
             .min(bounds.recovery_point)
@@ -112,7 +111,9 @@ impl Candidate {
             dirty_bytes: bytes(segments.get(holding..).unwrap_or_default()),
             overdue_ms: oldest.map_or(0, |oldest| clean_until.saturating_sub(oldest).max(0)),
             has_expired_tombstones: config.max_compaction_lag_ms < i64::MAX
-                && bounds.next_delete_horizon <= now,
+                && bounds.next_delete_horizon <= now
+                // The lag may have been raised since the last run.
+                && !segments.iter().take(before).any(|segment| is_too_young(&segment)),
             is_checkpoint_invalid,
         }
     }
@@ -169,6 +170,18 @@ mod tests {
             assert_eq!(candidate.first_uncleanable_offset, Offset(20), "{bounds:?}");
             assert_eq!((candidate.cleanable_bytes, candidate.dirty_bytes), (200, 400));
         }
+    }
+
+    #[test]
+    fn a_raised_min_compaction_lag_protects_the_compacted_part() {
+        let bounds = Bounds { cleaned_up_to: Some(Offset(30)), next_delete_horizon: Millis(1_500), ..BOUNDS };
+        let with = |min_compaction_lag_ms| LogConfig {
+            min_compaction_lag_ms,
+            max_compaction_lag_ms: 5_000,
+            ..LogConfig::default()
+        };
+        assert!(of(bounds, &with(750)).is_due(1.0), "only the dirty segment is too young");
+        assert!(!of(bounds, &with(850)).is_due(1.0));
     }
 
     #[test]
