@@ -8,6 +8,7 @@ use storage::fs::serving::allow_blocking;
 use supervisor::Task;
 use tokio::task::JoinHandle;
 
+use crate::disk_state::{DiskState, disks_to_probe};
 use crate::lifecycle::Lifecycle;
 
 /// Checks the disks forever. When one stalls, a heartbeat makes the controller move its leaderships.
@@ -18,15 +19,12 @@ pub(crate) async fn watch_disks(node: &Node, lifecycle: &Lifecycle) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         node.log_manager.check_devices();
-        // Disks often hang together, and work that waits for the first never reaches the second.
-        if dirs.iter().any(|dir| dir.device().is_slow() && !dir.device().is_hung()) {
-            for (dir, probe) in dirs.iter().zip(&mut probes) {
-                let is_idle = !dir.is_offline() && !dir.device().is_slow();
-                if is_idle && probe.as_ref().is_none_or(JoinHandle::is_finished) {
-                    let dir = Arc::clone(dir);
-                    let work = allow_blocking(move || dir.probe());
-                    *probe = Some(Task::isolated("disk-probe").spawn_blocking(work));
-                }
+        let disks: Vec<DiskState> = dirs.iter().map(|dir| DiskState::of(dir)).collect();
+        for index in disks_to_probe(&disks) {
+            if probes[index].as_ref().is_none_or(JoinHandle::is_finished) {
+                let dir = Arc::clone(&dirs[index]);
+                let work = allow_blocking(move || dir.probe());
+                probes[index] = Some(Task::isolated("disk-probe").spawn_blocking(work));
             }
         }
         for (dir, state) in dirs.iter().zip(&mut states) {

@@ -18,9 +18,9 @@ use node::Node;
 use node::cordons;
 use parking_lot::Mutex;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
-use storage::log_manager::LogDir;
 use tokio::sync::{Notify, watch};
 
+use crate::disk_state::DiskState;
 use crate::disk_usage::{DiskUsage, USAGE_WANTED_TAG};
 use crate::log_ends::LogEndReporter;
 use crate::registration::register;
@@ -240,15 +240,8 @@ impl Lifecycle {
             return Vec::new();
         }
         let logs = &self.node.log_manager;
-        // Without its metadata log, the broker cannot learn which partitions it leads.
-        let lacks_metadata = logs.metadata_dir().is_some_and(|dir| dir.device().is_hung());
-        let takes_no_writes =
-            |dir: &LogDir| lacks_metadata || dir.refuses_records() || dir.device().is_stalled();
-        logs.dirs()
-            .iter()
-            .filter(|dir| takes_no_writes(dir) && !dir.is_offline())
-            .map(|dir| dir.id())
-            .collect()
+        let metadata = logs.metadata_dir().map(|dir| DiskState::of(dir));
+        logs.dirs().iter().filter(|dir| DiskState::of(dir).hands_over(metadata)).map(|dir| dir.id()).collect()
     }
 
     /// Returns when this broker may lead partitions, or is decommissioned.
