@@ -65,9 +65,14 @@ impl<S: Shard> Load<S> {
             Ok(loaded) => loaded,
             Err(LoadError::Overtaken) => return,
             Err(error) => {
-                // The partition learns of a new leader before the coordinator does.
-                if !matches!(error, LoadError::Read(WriteError(ErrorCode::NotLeaderOrFollower))) {
-                    tracing::error!(topic, partition, %error, "failed to load the coordinator");
+                match error {
+                    // The partition learns of a new leader before the coordinator does.
+                    LoadError::Read(WriteError(ErrorCode::NotLeaderOrFollower)) => {}
+                    // A hung disk refuses reads until it responds again. A failed one is reported where it is detected.
+                    LoadError::Read(WriteError(ErrorCode::KafkaStorageError)) => {
+                        tracing::warn!(topic, partition, %error, "failed to load the coordinator; will retry");
+                    }
+                    _ => tracing::error!(topic, partition, %error, "failed to load the coordinator"),
                 }
                 self.slot.load_failed(self.number);
                 return;
