@@ -2,12 +2,18 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use parking_lot::Mutex;
 use tracing::Level;
+use virtual_os::Process;
+
+/// The only topic whose unclean elections may lose committed records.
+pub(crate) const LOSSY_TOPIC: &str = "lossy";
+const TRUNCATED: &str = "truncated committed records";
 
 /// Parts of the messages that no fault within the guarantees may cause.
 const NEVER: [&str; 6] = [
     "internal error",
-    "truncated committed records",
+    TRUNCATED,
     "that no replica can supply",
     "committed metadata is lost",
     "records are neither on this disk",
@@ -20,13 +26,19 @@ const DAMAGE: [&str; 4] =
 /// A broker that missed a deletion cannot tell whether its replica ever had a record.
 pub(crate) const UNCERTAIN: &str = "its files are no longer on this broker";
 
-/// openraft logs these errors when it refuses a second change of the voters, and when a node is stopped while it starts.
-const HARMLESS: [&str; 2] = ["already undergoing a configuration change", "to-Raft tx send error"];
+/// openraft logs an error when it refuses a change of members because another is in progress. No client can prevent that,
+/// because observers are added and removed in the background. Every caller retries.
+const REFUSED_CHANGE: &str = "already undergoing a configuration change";
+/// openraft logs an error when a query is cancelled, which only a stop may do.
+const CANCELLED_QUERY: &str = "to-Raft tx send error";
+/// A copied log cannot tell a gap that compaction left from a missing file, so it refetches what follows.
+const REFETCHED: &str = "log is missing records; refetching them";
 
 static HAS_BAD_DISK: AtomicBool = AtomicBool::new(false);
-static HAS_STALLED_DISK: AtomicBool = AtomicBool::new(false);
+static HAS_COPIED_DISK: AtomicBool = AtomicBool::new(false);
+static STOPPING: Mutex<Vec<Process>> = Mutex::new(Vec::new());
 
-/// Notes that a disk is full, fails, or is replaced or copied.
+/// Notes that a disk is full, fails or is replaced.
 pub(crate) fn expect_damage() {
     HAS_BAD_DISK.store(true, Ordering::Relaxed);
 }
@@ -35,11 +47,23 @@ pub(crate) fn is_damage_expected() -> bool {
     HAS_BAD_DISK.load(Ordering::Relaxed)
 }
 
+/// Notes that a node has a complete copy of its disk.
+pub(crate) fn expect_copy() {
+    HAS_COPIED_DISK.store(true, Ordering::Relaxed);
+}
+
+/// Notes that a process was asked to stop.
+pub(crate) fn expect_stop(process: Process) {
+    STOPPING.lock().push(process);
+}
+
 pub(crate) fn check(level: Level, line: &str) {
     let has = |parts: &[&str]| level <= Level::WARN && parts.iter().any(|part| line.contains(part));
-    let is_damage = level == Level::ERROR && !has(&[UNCERTAIN]) && !has(&HARMLESS) || has(&DAMAGE);
-    // A stalled disk explains refused operations, but no damage.
-    let has_stalled = HAS_STALLED_DISK.fetch_or(has(&["the disk hangs or is very slow"]), Ordering::Relaxed);
-    let is_explained = !is_damage || is_damage_expected() || has_stalled && has(&["KAFKA_STORAGE_ERROR"]);
-    assert!(is_explained && !has(&NEVER), "no fault explains: {line}");
+    let is_stopping = || virtual_os::current_process().is_some_and(|it| STOPPING.lock().contains(&it));
+    let is_harmless = has(&[UNCERTAIN, REFUSED_CHANGE])
+        || has(&[CANCELLED_QUERY]) && is_stopping()
+        || has(&[REFETCHED]) && HAS_COPIED_DISK.load(Ordering::Relaxed);
+    let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless;
+    let is_forbidden = has(&NEVER) && !(has(&[TRUNCATED]) && has(&[&format!("partition={LOSSY_TOPIC}-")]));
+    assert!((!is_damage || is_damage_expected()) && !is_forbidden, "no fault explains: {line}");
 }

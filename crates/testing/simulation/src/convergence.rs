@@ -69,7 +69,7 @@ pub(crate) async fn logs(world: &World) {
 }
 
 /// Fails while the replica lags behind its leader, or has an open transaction.
-async fn read_whole(
+pub(crate) async fn read_whole(
     cluster: &Cluster,
     replica: BrokerId,
     ledger: &Ledger,

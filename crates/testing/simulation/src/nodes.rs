@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::info;
 use virtual_os::{Machine, Process};
 
+use crate::alarms;
 use crate::disk::Disk;
 use crate::plan::{Settings, host};
 
@@ -67,7 +68,10 @@ impl Node {
 
     /// Like SIGTERM.
     pub(crate) fn request_stop(&self) {
-        self.running.borrow().iter().for_each(|running| running.stop.cancel());
+        if let Some(running) = &*self.running.borrow() {
+            alarms::expect_stop(running.process);
+            running.stop.cancel();
+        }
     }
 
     pub(crate) fn kill(&self) {

@@ -62,9 +62,13 @@ async fn step<T>(name: &str, work: impl Future<Output = T>) -> T {
 
 /// Does what the manual says for a new or restored partition without a leader. All nodes are running, so no record may be lost.
 async fn revive_partitions(world: Rc<World>) {
-    // The faults may begin before brokers with several directories have reported where their replicas are.
-    let are_all_new = world.restores_topics.get() || world.plan.log_dirs.len() > 1;
-    let is_new = |name: &str| are_all_new || !world.ledgers.borrow().contains_key(name);
+    // A broker with several directories reports where a replica is some time after it got it, and no client can tell when.
+    let are_all_new = world.plan.log_dirs.len() > 1;
+    let is_new = |name: &str| {
+        are_all_new
+            || !world.ledgers.borrow().contains_key(name)
+            || world.deleted_topics.borrow().contains(name)
+    };
     loop {
         pause(20_000..=40_000).await;
         let cluster = world.client().cluster();

@@ -4,6 +4,7 @@
 
 mod administration;
 mod groups;
+mod lossy;
 mod metadata;
 mod offsets;
 mod queue;
@@ -45,6 +46,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         groups::prepare if one_in(5 * scale);
         queue::prepare if one_in(5 * scale);
         records::plain if chosen.is_empty() || one_in(3 * scale);
+        lossy::prepare if world.plan.brokers.len() > 1 && !world.plan.checks_availability && one_in(3);
         offsets::prepare if one_in(3 * scale);
         schemas::prepare if one_in(5 * scale);
         metadata::topics if one_in(3 * scale);

@@ -1,7 +1,7 @@
 //! What the workloads and faults of a run share. They are tasks of one thread, on the clients' machine.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +35,8 @@ pub(crate) struct World {
     pub(crate) has_two_replicas: Cell<bool>,
     /// A workload restores deleted topics, whose files a full disk would remove.
     pub(crate) restores_topics: Cell<bool>,
+    /// The topics that it has tried to delete.
+    pub(crate) deleted_topics: RefCell<BTreeSet<&'static str>>,
     next_id: Cell<u64>,
 }
 
@@ -59,6 +61,7 @@ impl World {
             has_lost_disk: Cell::new(false),
             has_two_replicas: Cell::new(false),
             restores_topics: Cell::new(false),
+            deleted_topics: RefCell::default(),
             next_id: Cell::new(0),
         }
     }
@@ -93,11 +96,21 @@ impl World {
     }
 
     pub(crate) async fn create_topic(&self, name: &str, partitions: i32, configs: Settings) {
+        self.create_topic_with_replicas(name, partitions, None, configs).await;
+    }
+
+    pub(crate) async fn create_topic_with_replicas(
+        &self,
+        name: &str,
+        partitions: i32,
+        replicas: Option<i16>,
+        configs: Settings,
+    ) {
         let configs = configs.into_iter().collect();
         let topic = [NewTopic {
             name: name.to_owned(),
             partitions: Some(partitions),
-            replicas: None,
+            replicas,
             assignments: Vec::new(),
             configs,
         }];

@@ -92,7 +92,7 @@ impl ProcessFault {
                     && !world.has_lost_disk.replace(true) =>
             {
                 cut_first_then_others(world, nodes, duration).await;
-                alarms::expect_damage();
+                alarms::expect_copy();
                 let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
                 for (index, node) in nodes.iter().enumerate() {
                     if copies.contains(&index) {

@@ -30,6 +30,7 @@ pub(super) async fn undelete(world: Rc<World>) -> Workload {
             pause(1_000..=6_000).await;
             let (cluster, name) = (client.cluster(), pick(&topics));
             let Ok(topic) = cluster.topic(name).await else { continue };
+            world.deleted_topics.borrow_mut().insert(name);
             let result = topic_by_id::delete(&cluster, &[(name, topic.id)]).await;
             info!(?result, "topic {name} is deleted");
             pause(0..=pick(&[500, 4_000])).await;
@@ -95,7 +96,9 @@ async fn move_something(world: &World, cluster: &Cluster) -> Result<(), ClientEr
     match rand::random_range(0..8) {
         // A mistake, which must be refused.
         7 if name.starts_with("__") => {
-            drop(topics::add_partitions(cluster, &[(name, 3, Vec::new())], false).await?);
+            let (name, result) =
+                topics::add_partitions(cluster, &[(name, 3, Vec::new())], false).await?.remove(0);
+            assert!(result.is_err(), "{name} has got another partition");
         }
         0 | 1 => {
             let replicas = shuffled(world.plan.brokers.clone())[..replication_factor(world)].to_vec();

@@ -208,6 +208,7 @@ impl<'a> Producer<'a> {
         let codes: Vec<_> =
             results.iter().map(|result| result.as_ref().err().and_then(ClientError::code)).collect();
         let gap = Some(ErrorCode::OutOfOrderSequenceNumber);
+        // A broker remembers its refusals only in memory, so its next process sees a true gap.
         let follows_refusal = process() == first_process
             && codes.windows(2).any(|pair| pair[0].is_some() && pair[0] != gap && pair[1] == gap);
         assert!(
