@@ -106,10 +106,13 @@ impl Partition {
         Ok(true)
     }
 
-    /// Returns whether all records before `end` are committed.
+    /// Returns whether this broker leads, and all records before `end` are committed. A former leader may have replaced the
+    /// records that it appended there.
     #[must_use]
     pub fn is_committed(&self, end: Offset) -> bool {
-        self.lock().open.as_ref().is_some_and(|open| open.high_watermark() >= end)
+        let state = self.lock();
+        state.image.leader == Some(self.host.node_id)
+            && state.open.as_ref().is_some_and(|open| open.high_watermark() >= end)
     }
 }
 

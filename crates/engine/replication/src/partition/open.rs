@@ -291,7 +291,7 @@ mod tests {
 
         let replica = partition_led_by(BrokerId(2), &fs.crash_of_process(), &config);
         assert_eq!(replica.fetch_position(LeaderEpoch(0), NOW).unwrap().offset, Offset(1));
-        let was_committed = replica.is_committed(Offset(1));
+        let was_committed = replica.lock().open.as_ref().unwrap().high_watermark() >= Offset(1);
         let mut image = PartitionImage::clone(&replica.lock().image);
         (image.leader, image.leader_epoch) = (Some(BrokerId(1)), LeaderEpoch(1));
         replica.follow(&Arc::new(image));

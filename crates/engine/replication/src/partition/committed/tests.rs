@@ -62,6 +62,16 @@ async fn a_write_is_not_acknowledged_if_another_broker_may_have_led_in_between()
     assert!(matches!(wait(&partition, appended).await, Err(PartitionError::NotLeader { .. })));
 }
 
+#[test]
+fn a_former_leader_does_not_vouch_for_the_offsets_that_it_appended() {
+    let partition = partition(image(&[1, 2], &[1, 2], 0));
+    let (_, end) = append(&partition).unwrap();
+    partition.follow(&Arc::new(image(&[1], &[1], 1)));
+    assert!(partition.is_committed(end));
+    partition.follow(&Arc::new(image(&[1, 2], &[2], 2)));
+    assert!(!partition.is_committed(end), "its high watermark now follows another log");
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_new_replica_counts_towards_the_minimum_isr_only_once_its_move_has_ended() {
     let partition = partition(image(&[1], &[1], 0));
