@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use coordinator::runtime::Submitted;
@@ -37,6 +38,8 @@ const NO_TIMEOUT_MS: u64 = 1 << 40;
 pub(super) struct LoadedPartitions {
     partitions: Mutex<Vec<i32>>,
     changed: Notify,
+    /// Number of marker tasks that were started.
+    collectors: AtomicU64,
 }
 
 impl LoadedPartitions {
@@ -56,6 +59,7 @@ impl TransactionCoordinator {
                     coordinator: Arc::clone(&self),
                     service: Arc::clone(&service),
                     partition,
+                    collector: self.loaded.collectors.fetch_add(1, Ordering::Relaxed),
                     leadership_lost: CancellationToken::new(),
                 };
                 spawn_restarting("transaction-markers", writer, Self::run_partition);
@@ -66,8 +70,10 @@ impl TransactionCoordinator {
 
     /// Collects one shard's decided transactions until leadership is lost.
     async fn run_partition(writer: MarkerWriter) {
+        let (mut is_retry, mut backoff) = (false, BACKOFF_MIN);
         loop {
-            let requested = writer.coordinator.shards.submit(writer.partition, TxnRequest::NextMarkers);
+            let request = TxnRequest::NextMarkers { collector: writer.collector, is_retry };
+            let requested = writer.coordinator.shards.submit(writer.partition, request);
             // Only the shard itself can say that it is gone; a new load is heard of by itself. An error that comes later may be one
             // of a write, and the shard goes on.
             let is_gone = |error: &ErrorCode| {
@@ -76,10 +82,13 @@ impl TransactionCoordinator {
             if matches!(&requested, Submitted::Done(Err(error)) if is_gone(error)) {
                 break;
             }
-            match requested.outcome(NO_TIMEOUT_MS).await {
-                // Another task has taken over.
+            let outcome = requested.outcome(NO_TIMEOUT_MS).await;
+            is_retry = outcome.is_err();
+            match outcome {
+                // The shard was loaded again, and has another task.
                 Ok(TxnResponse::NextMarkers(all)) if all.is_empty() => break,
                 Ok(TxnResponse::NextMarkers(all)) => {
+                    backoff = BACKOFF_MIN;
                     for markers in all {
                         spawn_restarting(
                             "transaction-markers",
@@ -92,8 +101,8 @@ impl TransactionCoordinator {
                     tracing::error!(?other, "internal error: unexpected transaction coordinator response");
                     sleep(BACKOFF_MAX).await;
                 }
-                // The decision could not be written, or the shard was dropped.
-                Err(_) => sleep(BACKOFF_MIN).await,
+                // The decision could not be written or committed, or the shard was dropped.
+                Err(_) => writer.wait(&mut backoff).await,
             }
         }
         // Not a drop guard: the shard hands out each transaction once, so the writers must outlive a panic of this task.
@@ -108,6 +117,8 @@ struct MarkerWriter {
     service: Arc<Transactions>,
     /// Partition of `__transaction_state`.
     partition: i32,
+    /// Identifies this task to the shard.
+    collector: u64,
     /// Cancelled when leadership is lost.
     leadership_lost: CancellationToken,
 }

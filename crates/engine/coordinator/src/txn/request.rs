@@ -48,7 +48,12 @@ pub enum TxnRequest {
     Summary,
     /// Completes as soon as there are markers to write. Only one such request can wait: a new one completes
     /// the previous one with an empty list.
-    NextMarkers,
+    NextMarkers {
+        /// The task that asks. A shard serves only the first one, and gives any other an empty list.
+        collector: u64,
+        /// The previous request failed, so the markers of its response are handed out again.
+        is_retry: bool,
+    },
     /// Confirms that the markers of a `Markers` are committed in every partition that still exists.
     MarkersWritten(MarkersId),
     /// Like `MarkersWritten`, and keeps the outcome for deleted topics that may be restored. `NextMarkers` then hands it out.

@@ -1,5 +1,6 @@
 //! Tests of the transaction shard.
 
+mod collecting;
 mod deferred;
 mod random;
 mod records;

@@ -149,8 +149,8 @@ impl Shard for TxnShard {
             }
             TxnRequest::List(filter) => Effect::ReplyWhenCommitted(ticket, self.list(now, &filter)),
             TxnRequest::Summary => Effect::Reply(ticket, self.summary()),
-            TxnRequest::NextMarkers => {
-                self.next_markers(ticket, &mut effects);
+            TxnRequest::NextMarkers { collector, is_retry } => {
+                self.next_markers(ticket, collector, is_retry, &mut effects);
                 return effects;
             }
             TxnRequest::MarkersWritten(id) => self.markers_written(now, ticket, &id, &[]),

@@ -2,7 +2,7 @@
 
 use model::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition, Uuid};
 
-use super::world::{Answer, World};
+use super::world::{Answer, World, next_markers};
 use crate::txn::{
     DeferredMarkers, InitProducerId, ListFilter, Markers, Producer, TransactionVersion, TxnConfig,
     TxnRequest, TxnResponse,
@@ -37,7 +37,7 @@ impl World {
             is_commit,
             client_version,
         });
-        let TxnResponse::NextMarkers(markers) = self.response(TxnRequest::NextMarkers) else { panic!() };
+        let TxnResponse::NextMarkers(markers) = self.response(next_markers()) else { panic!() };
         markers
     }
 }
@@ -66,7 +66,7 @@ fn after_deferred_abort() -> World {
 fn deferred_markers_go_to_the_waiting_request_even_after_a_failed_write() {
     let (mut world, defer) = aborted();
     for failing in [Some(ErrorCode::KafkaStorageError), None] {
-        let waiting = world.ask(TxnRequest::NextMarkers);
+        let waiting = world.ask(next_markers());
         world.failing = failing;
         world.ask(defer.clone());
         match world.answer(waiting).unwrap() {
@@ -84,7 +84,7 @@ fn a_restored_topic_gets_the_deferred_marker_before_the_next_transaction() {
     let TxnResponse::List(listed) = world.response(TxnRequest::List(ListFilter::default())) else { panic!() };
     assert_eq!(listed.len(), 1, "{listed:?}");
 
-    let TxnResponse::NextMarkers(mut due) = world.response(TxnRequest::NextMarkers) else { panic!() };
+    let TxnResponse::NextMarkers(mut due) = world.response(next_markers()) else { panic!() };
     let markers = due.remove(0);
     assert_eq!((markers.producer, markers.is_commit, markers.deferred_for), (PRODUCER, false, Some(OLD)));
     world.response(TxnRequest::MarkersWritten(markers.id));

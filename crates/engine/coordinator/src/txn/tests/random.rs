@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use model::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
 
-use super::world::{Answer, World};
+use super::world::{Answer, World, next_markers};
 use crate::shard::{Shard, Ticket};
 use crate::test_rng::TestRng;
 use crate::txn::{InitProducerId, Markers, Producer, TransactionVersion, TxnConfig, TxnRequest, TxnResponse};
@@ -216,7 +216,7 @@ impl Run {
 
     fn ask_for_markers(&mut self) {
         if self.asked_for_markers.is_none() {
-            self.asked_for_markers = Some(self.world.ask(TxnRequest::NextMarkers));
+            self.asked_for_markers = Some(self.world.ask(next_markers()));
         }
         self.take_markers();
     }

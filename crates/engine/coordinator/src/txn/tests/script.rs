@@ -25,7 +25,7 @@ use std::sync::atomic::Ordering;
 use model::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
 use protocol::Str;
 
-use super::world::{Answer, World};
+use super::world::{Answer, World, next_markers};
 use crate::shard::{CoordinatorRecord, Shard, Ticket};
 use crate::test_scripts::scripts;
 use crate::txn::transaction::Transaction;
@@ -216,7 +216,7 @@ impl Script {
                 is_commit: command.verb == "commit",
                 client_version: command.version(),
             },
-            "markers" => TxnRequest::NextMarkers,
+            "markers" => next_markers(),
             "describe" => TxnRequest::Describe {
                 transactional_id: command.words.first().copied().unwrap_or_default().into(),
             },

@@ -187,3 +187,8 @@ fn replay(shard: &mut TxnShard, now: Now, offset: i64, record: &CoordinatorRecor
     let content = ReplayContent::Record { key: &record.key, value: record.value.as_deref() };
     shard.replay(now, Replay { offset: Offset(offset), producer: None, content });
 }
+
+/// Returns the request of a shard's only collector, which has received all earlier responses.
+pub(super) fn next_markers() -> TxnRequest {
+    TxnRequest::NextMarkers { collector: 0, is_retry: false }
+}

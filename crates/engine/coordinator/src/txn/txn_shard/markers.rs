@@ -23,11 +23,32 @@ pub(in crate::txn) struct MarkerQueue {
     pub(in crate::txn) sent: HashMap<Arc<str>, u64>,
     /// The waiting `NextMarkers` request. Always `None` while `unsent` is not empty.
     waiting: Option<Ticket>,
+    /// The task that gets the markers. If another could replace it, the markers that it is writing would be abandoned.
+    collector: Option<u64>,
     last_number: u64,
+    /// The value of `last_number` when the latest `NextMarkers` request arrived. Its response has the higher numbers.
+    number_before_request: u64,
 }
 
 impl TxnShard {
-    pub(in crate::txn) fn next_markers(&mut self, ticket: Ticket, effects: &mut Vec<TxnEffect>) {
+    pub(in crate::txn) fn next_markers(
+        &mut self,
+        ticket: Ticket,
+        collector: u64,
+        is_retry: bool,
+        effects: &mut Vec<TxnEffect>,
+    ) {
+        let queue = &mut self.markers;
+        if *queue.collector.get_or_insert(collector) != collector {
+            effects.push(Effect::Reply(ticket, TxnResponse::NextMarkers(Vec::new())));
+            return;
+        }
+        let received_up_to = std::mem::replace(&mut queue.number_before_request, queue.last_number);
+        if is_retry {
+            // The wait for a decision's commit can fail while this shard stays, for example on a hung disk.
+            let lost = queue.sent.extract_if(|_, number| *number > received_up_to);
+            queue.unsent.extend(lost.map(|(transactional_id, _)| transactional_id));
+        }
         if let Some(other) = self.markers.waiting.take() {
             effects.push(Effect::Reply(other, TxnResponse::NextMarkers(Vec::new())));
         }
