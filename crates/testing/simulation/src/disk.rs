@@ -4,12 +4,14 @@ use std::fmt;
 use std::io::{self, IoSlice};
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::thread::sleep;
 use std::time::Duration;
 
 use model::Millis;
 use parking_lot::Mutex;
+use platform::Errno;
 use platform::host::BOOT_ID_PATH;
 use storage::fs::{File, FileCache, Fs, JournalSizes, Open, Viewed};
 use storage::sim_fs::SimFs;
@@ -36,6 +38,7 @@ pub(crate) struct Disk {
     /// Differs between a disk and a copy of its files.
     identity: u64,
     timing: Arc<Mutex<Timing>>,
+    has_failed_sync: Arc<AtomicBool>,
 }
 
 struct Timing {
@@ -64,6 +67,7 @@ impl Disk {
             fs,
             identity,
             timing: Arc::new(Mutex::new(Timing { sync_time, hung_below: None, trigger: None })),
+            has_failed_sync: Arc::default(),
         }
     }
 
@@ -89,6 +93,12 @@ impl Disk {
         let fs = self.fs.crash_of_process();
         fs.sync_all();
         Self::over(fs.crash(0), rand::random()).with_new_boot_id()
+    }
+
+    /// Returns whether a file's sync has given this process an I/O error. As on Linux, a failed write-back is reported by the
+    /// file's next sync, even if that comes from a later process, long after the fault.
+    pub(crate) fn has_failed_sync(&self) -> bool {
+        self.has_failed_sync.load(Ordering::Relaxed)
     }
 
     pub(crate) fn set_sync_time(&self, time: Duration) {
@@ -223,7 +233,11 @@ impl File for DiskFile {
         self.file.allocate_zeroed(from, to)
     }
     fn sync_data(&self) -> io::Result<()> {
-        self.disk.timed(Operation::SyncFile, &self.path, || self.file.sync_data())
+        let result = self.disk.timed(Operation::SyncFile, &self.path, || self.file.sync_data());
+        if result.as_ref().is_err_and(|error| Errno::from_io_error(error) == Some(Errno::IO)) {
+            self.disk.has_failed_sync.store(true, Ordering::Relaxed);
+        }
+        result
     }
     fn file_system_sync_min(&self) -> Option<usize> {
         self.file.file_system_sync_min()

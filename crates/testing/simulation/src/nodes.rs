@@ -92,7 +92,8 @@ impl Node {
         let exited = |running: &Running| Some((running.exit.get()?.clone(), running.stop.is_cancelled()));
         let Some((result, is_requested)) = self.running.borrow().as_ref().and_then(exited) else { return };
         info!(?result, "node {} has exited", self.id);
-        assert!(result.is_ok() && is_requested || self.may_fail.get(), "node {} exited: {result:?}", self.id);
+        let may_fail = self.may_fail.get() || self.disk.borrow().has_failed_sync();
+        assert!(result.is_ok() && is_requested || may_fail, "node {} exited: {result:?}", self.id);
         self.kill();
     }
 }

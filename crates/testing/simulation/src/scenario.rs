@@ -87,11 +87,14 @@ async fn revive_partitions(world: Rc<World>) {
     }
 }
 
-/// Does what a service manager would.
+/// Does what a service manager would, and an operator whose node has met an I/O error.
 async fn restart_nodes(world: Rc<World>) {
     loop {
         for node in &world.nodes {
             if !node.is_held.get() {
+                if node.disk.borrow().has_failed_sync() {
+                    node.kill();
+                }
                 node.start();
             }
             node.reap();
