@@ -19,7 +19,7 @@ pub use features::{
 pub use image::broker::{BrokerImage, Endpoint, FeatureRange};
 pub use image::client_quota::{QuotaEntity, QuotaValues};
 pub use image::delegation_token::DelegationToken;
-pub use image::deleted_topic::{DeletedTopic, forget_topics, remove_topic};
+pub use image::deleted_topic::{DeletedTopic, distrust_in_deleted_topics, forget_topics, remove_topic};
 pub use image::flush_messages::{read_flush_messages, write_flush_messages};
 pub use image::full_log_dirs::{read_full_log_dirs, write_full_log_dirs};
 pub use image::move_terms::{MoveReason, MoveTerms};

@@ -19,7 +19,7 @@ use crate::delta::{MetadataDelta, TopicDelta};
 use crate::image::broker::BrokerImage;
 use crate::image::client_quota::QuotaEntity;
 use crate::image::delegation_token::DelegationToken;
-use crate::image::deleted_topic::{DeletedTopic, forgotten, kept_until};
+use crate::image::deleted_topic::{DeletedTopic, forgotten, kept_until, outdated_broker};
 use crate::image::scram::ScramCredential;
 use crate::image::topic::{PartitionImage, TopicImage};
 use crate::image::{MetadataImage, acl};
@@ -148,6 +148,7 @@ impl Replay {
             }
             R::NoOp(record) => {
                 self.forget_topics(record);
+                self.distrust_in_deleted_topics(record);
                 Ok(())
             }
             other => Err(ReplayError::NotSupported(other.name())),
@@ -292,6 +293,14 @@ impl Replay {
             let Some(deleted) = self.image.deleted_topics.get(&id).cloned() else { continue };
             self.image.deleted_topics.remove_mut(&id);
             self.delta.topics_gone.push(Arc::clone(&deleted.topic));
+        }
+    }
+
+    fn distrust_in_deleted_topics(&mut self, record: &NoOpRecord) {
+        let Some(broker) = outdated_broker(record) else { return };
+        for (id, deleted) in &self.image.deleted_topics.clone() {
+            let changed = deleted.without_outdated(broker, |other| self.image.broker(other).is_some());
+            self.image.deleted_topics.insert_mut(*id, Arc::new(changed));
         }
     }
 

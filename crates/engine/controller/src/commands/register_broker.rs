@@ -14,8 +14,8 @@
 use std::sync::Arc;
 
 use metadata::{
-    BrokerImage, Endpoint, FeatureRange, MetadataImage, MetadataRecord, PartitionImage, node_state_record,
-    write_flush_messages,
+    BrokerImage, Endpoint, FeatureRange, MetadataImage, MetadataRecord, PartitionImage,
+    distrust_in_deleted_topics, node_state_record, write_flush_messages,
 };
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Offset, Uuid};
 use protocol::records::metadata::register_broker_record::{
@@ -73,6 +73,9 @@ pub(crate) fn decide(
     let after = image_with(image, &records);
     let id = broker.id;
     let is_outdated = is_outdated(image, (id, broker.incarnation_id), broker.previous_epoch);
+    if is_outdated && image.deleted_topic_count() > 0 {
+        records.push(distrust_in_deleted_topics(id));
+    }
     let is_concerned = |partition: &PartitionImage| {
         let is_open = !broker.is_fenced && partition.leader.is_none();
         let was_last = is_outdated && partition.last_known_elr.contains(&id);

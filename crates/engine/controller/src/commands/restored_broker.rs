@@ -37,7 +37,7 @@ pub(super) fn is_outdated(
 }
 
 /// Returns whether the broker's current process started on log directories that are copies.
-pub(super) fn is_restored(image: &MetadataImage, id: BrokerId) -> bool {
+fn is_restored(image: &MetadataImage, id: BrokerId) -> bool {
     image.broker(id).is_some_and(|broker| is_copy(broker.incarnation_id))
 }
 

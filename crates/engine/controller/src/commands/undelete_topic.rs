@@ -11,10 +11,9 @@ use metadata::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, MetadataImage, MetadataRecord, PartitionImage, TopicImage,
     forget_topics, topic_config_records, topic_records,
 };
-use model::{ApiError, BrokerId, ErrorCode, Millis, Uuid, clamp};
+use model::{ApiError, ErrorCode, Millis, Uuid, clamp};
 
 use super::create_topics::{CreatedTopic, TopicNames};
-use super::restored_broker::is_restored;
 use crate::decision::Decision;
 
 pub(crate) fn decide(
@@ -46,18 +45,12 @@ pub(crate) fn decide(
 }
 
 /// Returns the restored partition. All former ISR members may lead, even one that is down, because it may be
-/// the only one that still has the files. The exception is a broker that was restored from a backup, if another can lead,
-/// now or on its return: had that happened while the topic was deleted, nothing would have removed it from this ISR.
+/// the only one that still has the files. A broker that was restored from a backup meanwhile has left this ISR when it registered.
 fn next(image: &MetadataImage, last: &PartitionImage) -> PartitionImage {
     let mut next = PartitionImage::clone(last);
-    let is_trusted = |id: &BrokerId| !is_restored(image, *id);
-    if last.isr.iter().chain(&last.elr).any(|id| is_trusted(id) && image.broker(*id).is_some()) {
-        next.isr.retain(is_trusted);
-        next.elr.retain(is_trusted);
-    }
     next.leader = None;
     // If all replicas crash before one of them leads, only the return of the last leader brings the partition back.
-    if let Some(leader) = last.leader.filter(is_trusted)
+    if let Some(leader) = last.leader
         && image.feature_level(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0
     {
         next.last_known_elr = vec![leader];

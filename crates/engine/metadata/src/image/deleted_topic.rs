@@ -11,7 +11,7 @@
 use std::sync::Arc;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
-use model::{Millis, Uuid};
+use model::{BrokerId, Millis, Uuid};
 use protocol::records::metadata::no_op_record::NoOpRecord;
 use protocol::records::metadata::remove_topic_record::RemoveTopicRecord;
 
@@ -24,15 +24,40 @@ use config_resource::ConfigImage;
 const KEPT_UNTIL_TAG: u32 = 20_000;
 /// Tag in NoOpRecord: the ids of deleted topics that can no longer be restored.
 const FORGOTTEN_TAG: u32 = 20_000;
+/// Tag in NoOpRecord: the id of a broker that was restored from a backup, and so may lack records of the deleted topics.
+const OUTDATED_BROKER_TAG: u32 = 20_001;
 const ID_BYTES: usize = 16;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeletedTopic {
-    /// The topic's state when it was deleted.
+    /// The topic's state when it was deleted, without the claims of brokers that have been restored from a backup since.
     pub topic: Arc<TopicImage>,
     pub configs: ConfigImage,
     /// The time after which the topic is due to be purged.
     pub until: Millis,
+}
+
+impl DeletedTopic {
+    /// Returns the topic with `broker` neither in sync, eligible nor leading. It stays where no other such replica `is_registered`,
+    /// because it may have the only files.
+    pub(crate) fn without_outdated(
+        &self,
+        broker: BrokerId,
+        is_registered: impl Fn(BrokerId) -> bool,
+    ) -> Self {
+        let mut topic = TopicImage::clone(&self.topic);
+        for partition in &mut topic.partitions {
+            let members = || partition.isr.iter().chain(&partition.elr);
+            if members().any(|id| *id == broker) && members().any(|id| *id != broker && is_registered(*id)) {
+                let partition = Arc::make_mut(partition);
+                partition.isr.retain(|id| *id != broker);
+                partition.elr.retain(|id| *id != broker);
+                partition.last_known_elr.retain(|id| *id != broker);
+                partition.leader = partition.leader.filter(|id| *id != broker);
+            }
+        }
+        Self { topic: Arc::new(topic), ..self.clone() }
+    }
 }
 
 /// Builds the record that deletes a topic. With `until`, the topic can be restored up to that time.
@@ -53,6 +78,19 @@ pub fn forget_topics(ids: &[Uuid]) -> MetadataRecord {
     let mut record = NoOpRecord::default();
     record.unknown_tags.push(FORGOTTEN_TAG, bytes.freeze());
     record.into()
+}
+
+/// Builds the record that keeps a broker with outdated files from leading the deleted topics if they are restored.
+#[must_use]
+pub fn distrust_in_deleted_topics(broker: BrokerId) -> MetadataRecord {
+    let mut record = NoOpRecord::default();
+    record.unknown_tags.push(OUTDATED_BROKER_TAG, Bytes::copy_from_slice(&broker.0.to_be_bytes()));
+    record.into()
+}
+
+pub(crate) fn outdated_broker(record: &NoOpRecord) -> Option<BrokerId> {
+    let id = record.unknown_tags.get(OUTDATED_BROKER_TAG)?.first_chunk()?;
+    Some(BrokerId(i32::from_be_bytes(*id)))
 }
 
 pub(crate) fn kept_until(record: &RemoveTopicRecord) -> Option<Millis> {

@@ -124,6 +124,14 @@ fn a_broker_that_was_restored_while_a_topic_was_deleted_does_not_lead_it() {
 }
 
 #[test]
+fn a_backup_stays_out_of_a_deleted_topic_after_another_restart() {
+    let (mut world, topic_id) = restored_while_deleted();
+    world.register(&broker(1, 50, None)).unwrap();
+    world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+    assert_eq!(world.image.topic("kept").unwrap().partitions[0].isr, [BrokerId(2)]);
+}
+
+#[test]
 fn an_undeleted_topic_waits_for_a_fenced_replica_instead_of_a_backup() {
     let (mut world, topic_id) = restored_while_deleted();
     world.restarts(2, None);
