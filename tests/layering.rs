@@ -80,6 +80,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("membership", &["metric-catalog", "node"]),
     ("log-maintenance", &["metric-catalog", "node", "membership"]),
     ("self-balancing", &["metric-catalog", "node", "membership"]),
+    ("mirroring", &["metric-catalog", "node", "groups", "share", "client"]),
     ("groups", &["metric-catalog", "node"]),
     ("monitoring", &["metric-catalog", "node"]),
     ("registry", &["metric-catalog", "node"]),
@@ -101,6 +102,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "membership",
             "log-maintenance",
             "self-balancing",
+            "mirroring",
             "discovery",
             "groups",
             "monitoring",
@@ -216,6 +218,8 @@ fn layers_do_not_reach_upwards_even_indirectly() {
                 ("common", _) => ["engine", "broker", "tools"].contains(&layer(used)),
                 // It embeds the console, which is a client.
                 (_, "server") => false,
+                // It is a client of another cluster.
+                (_, "mirroring") if used == "client" => false,
                 (_, "data-plane") if used == "registry" => true,
                 (_, "registry") if used == "groups" => true,
                 ("engine" | "broker", _) => used == "client" || layer(used) == "tools",

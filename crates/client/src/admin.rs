@@ -13,6 +13,7 @@ pub(crate) mod fan_out;
 pub mod features;
 pub mod groups;
 pub mod log_dirs;
+pub mod mirrors;
 pub mod offsets;
 pub mod partitions;
 pub mod quorum;

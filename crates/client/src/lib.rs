@@ -16,6 +16,7 @@ mod certificate;
 mod clock;
 mod cluster;
 mod consumer_protocol;
+pub mod copy;
 mod diagnostics;
 mod error;
 pub mod group;

@@ -35,7 +35,7 @@ pub use outage::Unavailable;
 pub use ranges::RangeReader;
 pub use raw::RawBatches;
 
-const DAMAGE_HINT: &str = "the broker's records are damaged; run `ottla doctor`";
+pub(crate) const DAMAGE_HINT: &str = "the broker's records are damaged; run `ottla doctor`";
 pub use seek::Seek;
 
 /// Backoff before retrying a failed fetch.

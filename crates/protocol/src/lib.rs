@@ -12,6 +12,7 @@ pub mod diagnostics;
 pub mod every;
 pub mod header;
 pub mod messages;
+pub mod mirroring;
 pub mod quorum;
 pub mod records;
 pub mod request;

@@ -21,6 +21,7 @@ use node::Node;
 use node::api::Api;
 use node::clock;
 use node::context::ServiceContext;
+use node::forwarding::ProduceForwarder;
 use node::schema_validation::SchemaValidator;
 use node::service::{Service, Tick};
 use platform::allocator::release_free_memory;
@@ -47,6 +48,8 @@ pub struct Records {
     transactions: Arc<Transactions>,
     /// Checks produced records against the schema registry.
     validator: Arc<dyn SchemaValidator>,
+    /// Sends batches for mirror topics to their source.
+    forwarder: Arc<dyn ProduceForwarder>,
     postponed: PostponedBatches,
     deleted_names: DeletedNames,
     fetch_sessions: Arc<FetchSessionCache>,
@@ -59,6 +62,7 @@ impl Records {
         node: &Arc<Node>,
         transactions: &Arc<Transactions>,
         validator: Arc<dyn SchemaValidator>,
+        forwarder: Arc<dyn ProduceForwarder>,
     ) -> Arc<Self> {
         let slots = node.config.get_size(keys::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
         let sessions = FetchSessionCache::new(slots, node.connections.budget());
@@ -66,6 +70,7 @@ impl Records {
             node: Arc::clone(node),
             transactions: Arc::clone(transactions),
             validator,
+            forwarder,
             postponed: PostponedBatches::default(),
             deleted_names: DeletedNames::default(),
             fetch_sessions: Arc::new(sessions),

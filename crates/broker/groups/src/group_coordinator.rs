@@ -1,7 +1,7 @@
 //! The group coordinator: one shard for each partition of `__consumer_offsets` that this broker leads.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use config::{Config, keys};
@@ -20,6 +20,7 @@ use node::{Node, clock};
 use parking_lot::Mutex;
 
 use crate::group_cluster as cluster;
+use crate::handover::{Handover, is_join};
 
 #[derive(Debug)]
 pub struct GroupCoordinator {
@@ -31,6 +32,7 @@ pub struct GroupCoordinator {
     commit_timeout_ms: u64,
     deleted_while_loading: DeletedTopics,
     rebalances: Arc<Rebalances>,
+    handover: OnceLock<Arc<dyn Handover>>,
 }
 
 /// Number of groups per snapshot request to a shard.
@@ -92,13 +94,39 @@ impl GroupCoordinator {
             commit_timeout_ms: commit_timeout_ms(config),
             deleted_while_loading,
             rebalances,
+            handover: OnceLock::new(),
         }
     }
 
     /// Submits a request to the group's shard.
     #[must_use]
     pub fn submit(&self, group_id: &str, request: GroupRequest) -> Submitted<GroupResponse> {
+        if self.awaits_handover(group_id, &request) {
+            return Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress));
+        }
         self.shards.submit(self.partition_for(group_id), request)
+    }
+
+    /// Makes joins wait for `handover`.
+    pub fn hand_over_with(&self, handover: Arc<dyn Handover>) {
+        self.handover.get_or_init(|| handover);
+    }
+
+    /// Returns whether `request` is a join that must wait.
+    fn awaits_handover(&self, group_id: &str, request: &GroupRequest) -> bool {
+        let Some(handover) = self.handover.get().filter(|handover| is_join(request) && handover.is_active())
+        else {
+            return false;
+        };
+        let snapshot = GroupRequest::Snapshot { group_ids: vec![group_id.into()] };
+        // Without the shard, the join gets the shard's error.
+        let Submitted::Done(Ok(GroupResponse::Snapshot(snapshot))) =
+            self.shards.submit(self.partition_for(group_id), snapshot)
+        else {
+            return false;
+        };
+        let local = snapshot.groups.first();
+        local.is_none_or(|group| group.members == 0) && handover.must_wait(group_id, local)
     }
 
     /// Ends a transaction in a partition of `__consumer_offsets`: its offset commits take effect or are

@@ -7,6 +7,7 @@ mod collector;
 pub mod group_cluster;
 pub mod group_coordinator;
 mod handlers;
+mod handover;
 mod lag;
 pub mod lag_sampler;
 mod local_groups;
@@ -27,6 +28,7 @@ use supervisor::spawn_restarting;
 
 use collector::GroupCollector;
 use group_coordinator::GroupCoordinator;
+pub use handover::Handover;
 pub use lag::{SharePosition, SharePositions};
 use lag_sampler::LagSampler;
 use streams_topics::StreamsTopics;

@@ -7,6 +7,7 @@
 
 mod cluster;
 mod groups;
+mod mirrors;
 mod process;
 mod registry;
 mod replicas;
@@ -17,6 +18,7 @@ mod traffic;
 
 pub use cluster::*;
 pub use groups::*;
+pub use mirrors::*;
 pub use process::*;
 pub use registry::*;
 pub use replicas::*;
@@ -57,6 +59,7 @@ pub fn all() -> impl Iterator<Item = &'static Metric> {
         TIERED,
         RESOURCES,
         REGISTRY,
+        MIRRORS,
     ];
     lists.into_iter().flatten().copied()
 }

@@ -67,6 +67,8 @@ enum Purpose {
     Balancing,
     /// Progress reports of the Balancing API.
     Progress,
+    /// Changes of mirrors, which can be large.
+    Mirroring,
 }
 
 impl Purpose {
@@ -74,6 +76,7 @@ impl Purpose {
         match ApiKey::from_code(Q::API_KEY) {
             Some(ApiKey::BrokerHeartbeat) => Self::Heartbeats,
             Some(ApiKey::Envelope | ApiKey::CreateTopics) => Self::Clients,
+            None if Q::API_KEY == protocol::mirroring::MIRRORING_API_KEY => Self::Mirroring,
             _ => Self::Broker,
         }
     }

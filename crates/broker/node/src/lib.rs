@@ -21,6 +21,7 @@ mod cut_off;
 pub mod delegation_tokens;
 pub mod descriptors;
 pub mod end_offsets;
+pub mod forwarding;
 pub mod http;
 pub mod internal_topics;
 pub mod leader_offsets;

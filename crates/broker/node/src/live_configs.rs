@@ -6,13 +6,13 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use config::keys::topic;
 use config::{Config, DynamicBrokerConfigs, TopicConfig, Value, broker_value, keys, topic_log_config};
-use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage};
-use model::{BrokerEpoch, BrokerId};
+use metadata::{ConfigImage, ConfigResource, MetadataImage, MirrorPhase, MirrorStep, PartitionImage};
+use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, Uuid};
 use network::peer::{PeerPool, PeerPools};
 use network::tls::{ClientTls, ServerTls};
 use parking_lot::Mutex;
 use replication::{Brokers, ThrottledReplicas, TopicConfigs, TopicThrottles};
-use storage::log::LogConfig;
+use storage::log::{LogConfig, Writers};
 use tokio::sync::Notify;
 
 use crate::authorization::audit::AuditTrail;
@@ -120,6 +120,11 @@ impl TopicConfigs for LiveConfigs {
         config.schema_validation =
             config.schema_validation.filter(|_| may_validate_schemas(&self.config, topic));
         internal_topics::force_log_config(&self.config, topic, &mut config);
+        config.writers = writers(&image, topic);
+        if matches!(config.writers, Writers::MirrorCopies | Writers::MirrorAborts) {
+            // The source's log start offset decides what is deleted, so a copy outlasts the loss of its source.
+            (config.retention_ms, config.retention_bytes, config.cleanup_policy.delete) = (-1, -1, true);
+        }
         config
     }
 
@@ -140,6 +145,25 @@ impl TopicConfigs for LiveConfigs {
     fn throttled_rates(&self) -> (i64, i64) {
         let rate = |key| self.broker_number(key).unwrap_or(i64::MAX);
         (rate(keys::LEADER_REPLICATION_THROTTLED_RATE), rate(keys::FOLLOWER_REPLICATION_THROTTLED_RATE))
+    }
+
+    fn truncation(&self, topic_id: Uuid, partition: i32) -> Option<(Offset, LeaderEpoch)> {
+        match self.image.load().mirror_step(topic_id, partition)? {
+            MirrorStep::Truncate { offset, leader_epoch } => {
+                Some((Offset(offset), LeaderEpoch(leader_epoch)))
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Returns who may append to a topic.
+pub(crate) fn writers(image: &MetadataImage, topic: &str) -> Writers {
+    match image.read_only_topic(topic).map(|state| state.phase) {
+        None => Writers::Everyone,
+        Some(MirrorPhase::Fenced { .. }) => Writers::Coordinators,
+        Some(MirrorPhase::Stopping { .. }) => Writers::MirrorAborts,
+        Some(_) => Writers::MirrorCopies,
     }
 }
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 use config::{CordonedLogDirs, keys};
 use controller::ImagePublisher;
 use metadata::{
-    ConfigResourceKind, METADATA_VERSION, MetadataDelta, MetadataImage, MetadataVersion, TopicImage,
+    ConfigResourceKind, METADATA_VERSION, MetadataDelta, MetadataImage, MetadataVersion, Mirror, TopicImage,
 };
 use model::BrokerId;
 use network::file_work;
@@ -25,7 +25,7 @@ use supervisor::Task;
 use tokio::runtime::Handle;
 
 use crate::connection_limits::{connection_limits, creation_limits};
-use crate::live_configs::LiveConfigs;
+use crate::live_configs::{LiveConfigs, writers};
 use crate::service::{Service, ServiceRegistry};
 
 /// Applies each new image to the configuration and the partitions before the command that produced it is
@@ -91,6 +91,10 @@ impl BrokerPublisher {
         let may_return = |topic: &&Arc<TopicImage>| image.deleted_topic(topic.id).is_some();
         let kept = delta.topics_deleted.iter().filter(may_return);
         kept.for_each(|topic| self.log_manager.keep_deleted(topic.id));
+        // First, so that a partition that this delta gives to this broker accepts no write that a mirror forbids.
+        if delta.configs_changed.iter().any(Mirror::is_stored_in) {
+            self.update_writers(before, image);
+        }
         if self.replicas.apply(delta) {
             self.remove_deleted_later(self.delete_delay);
         }
@@ -114,12 +118,23 @@ impl BrokerPublisher {
         for resource in &delta.configs_changed {
             match resource.kind {
                 ConfigResourceKind::Topic => self.replicas.update_config(&resource.name),
+                ConfigResourceKind::Broker if Mirror::is_stored_in(resource) => {}
                 ConfigResourceKind::Broker => {
                     self.live.listeners_changed.notify_one();
                     self.replicas.update_all_configs();
                     self.update_connection_limits(image);
                 }
                 _ => {}
+            }
+        }
+    }
+
+    fn update_writers(&self, before: &MetadataImage, image: &MetadataImage) {
+        for (id, _) in before.mirror_topic_states().chain(image.mirror_topic_states()) {
+            if let Some(topic) = self.replicas.topic_by_id(id).filter(|_| image.topic_by_id(id).is_some())
+                && topic.config().writers != writers(image, &topic.name)
+            {
+                self.replicas.update_config(&topic.name);
             }
         }
     }

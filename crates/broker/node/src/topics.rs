@@ -45,7 +45,8 @@ pub fn replication_factor(image: &MetadataImage, wanted: i16) -> i16 {
 }
 
 /// Returns whether this node writes its audit log to the topic.
-pub(crate) fn is_audit_topic(config: &Config, name: &str) -> bool {
+#[must_use]
+pub fn is_audit_topic(config: &Config, name: &str) -> bool {
     config.get_str(keys::OTTLA_AUDIT) == "topic" && config.get_str(keys::OTTLA_AUDIT_TOPIC) == name
 }
 

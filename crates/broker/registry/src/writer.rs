@@ -115,6 +115,7 @@ impl Writer {
             Failure::Transient(Error::store_failed(message))
         })?;
         *self.refused_at.lock() = read_only.then(Instant::now);
+        let read_only = read_only || self.node.image().read_only_topic(SCHEMAS).is_some();
         let state = Arc::clone(&head.view.state);
         let decided = match earlier.filter(|earlier| !read_only && Arc::ptr_eq(&earlier.state, &state)) {
             Some(decided) => decided,
@@ -156,7 +157,9 @@ impl Writer {
         // change saves the ids.
         let image = self.node.image();
         let settings = image.configs(&ConfigResource::topic(SCHEMAS));
-        if settings.is_some_and(|settings| settings.get(OTTLA_IMPORT_SOURCE_TOPIC_ID).is_some()) {
+        if settings.is_some_and(|settings| settings.get(OTTLA_IMPORT_SOURCE_TOPIC_ID).is_some())
+            || image.read_only_topic(SCHEMAS).is_some()
+        {
             return;
         }
         let Ok(_turn) = self.turn.try_acquire() else { return };
@@ -262,7 +265,7 @@ fn not_appended(error: &PartitionError) -> Failure {
         PartitionError::Append(AppendError::OffsetTaken { .. }) => {
             Failure::Transient(failed(&"another producer, such as a mirror, is writing to it"))
         }
-        PartitionError::NotEnoughReplicas => Failure::Transient(failed(error)),
+        PartitionError::NotEnoughReplicas | PartitionError::ReadOnly => Failure::Transient(failed(error)),
         // The details name files, and are in the broker's log.
         PartitionError::Append(_) | PartitionError::Storage(_) | PartitionError::LogManager(_) => {
             Failure::Permanent(failed(&error.error_code()))

@@ -8,6 +8,7 @@ use discovery::Discovery;
 use groups::Groups;
 use log_maintenance::LogMaintenance;
 use membership::Membership;
+use mirroring::Mirroring;
 use monitoring::Monitoring;
 use node::Node;
 use node::service::{Service, ServiceRegistry};
@@ -40,9 +41,10 @@ impl Services {
         let share = Share::new(node, &groups);
         let registry = Registry::new(node, &(groups.clone() as _));
         let balancing = Balancing::new(node, &membership);
+        let mirroring = Mirroring::new(node, &groups, &share);
         let mut all: Vec<Arc<dyn Service>> = vec![
             membership.clone(),
-            Records::new(node, &transactions, Validator::new(node, &registry)),
+            Records::new(node, &transactions, Validator::new(node, &registry), mirroring.forwarder()),
             LogMaintenance::new(node, &membership, services),
             balancing,
             groups.clone(),
@@ -51,6 +53,7 @@ impl Services {
             Discovery::new(node, &groups, &transactions, &share),
             Admin::new(&groups, &share),
             registry,
+            mirroring,
             monitoring.clone(),
         ];
         all.extend(Tiering::open(node)?.map(|tiering| tiering as _));

@@ -15,6 +15,7 @@ pub mod share_coordinator;
 mod share_group_states;
 mod share_partitions;
 mod share_states;
+mod start_offsets;
 
 use std::sync::Arc;
 
@@ -37,6 +38,8 @@ use share_coordinator::ShareCoordinator;
 use share_group_states::Initializing;
 use share_partitions::SharePartitions;
 use share_states::ShareStates;
+
+pub use start_offsets::StartOffsets;
 
 type Context = ServiceContext<Share>;
 

@@ -64,6 +64,13 @@ impl Transactions {
             tracing::info!(partition = %id, %topic_id, "rejected a transaction marker for another topic of the same name");
             return Err(ErrorCode::UnknownTopicOrPartition);
         }
+        // The log is the source's by now. The records that a local transaction had in it were aborted there, or were set aside.
+        if topic_id.is_some()
+            && self.node.image().mirror_topic(partition.topic_id()).is_some_and(|it| it.is_copying())
+        {
+            let end = (partition.leader().1, Offset::ZERO);
+            return Ok(AppendedMarker { partition, end });
+        }
         let mut leader_epoch = LeaderEpoch::NONE;
         let mut append = || {
             let TransactionEnd { producer, marker, transaction_version } = end;

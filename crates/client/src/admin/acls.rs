@@ -21,6 +21,27 @@ pub async fn describe(
     Ok(response.resources)
 }
 
+/// Returns every ACL, in the form in which it is created.
+///
+/// # Errors
+/// See [`describe`].
+pub async fn all(cluster: &Cluster) -> Result<Vec<AclCreation>, ClientError> {
+    let found = describe(cluster, &DescribeAclsRequest::all()).await?;
+    let all = found.into_iter().flat_map(|resource| {
+        resource.acls.into_iter().map(move |acl| AclCreation {
+            resource_type: resource.resource_type,
+            resource_name: resource.resource_name.clone(),
+            resource_pattern_type: resource.pattern_type,
+            principal: acl.principal,
+            host: acl.host,
+            operation: acl.operation,
+            permission_type: acl.permission_type,
+            ..AclCreation::default()
+        })
+    });
+    Ok(all.collect())
+}
+
 /// Creates ACLs. Returns one result per ACL, in input order.
 ///
 /// # Errors

@@ -6,6 +6,7 @@ use model::ErrorCode;
 use protocol::balancing::{self, BALANCING_API_KEY};
 use protocol::diagnostics::{self, DIAGNOSTICS_API_KEY};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use protocol::mirroring::{self, MIRRORING_API_KEY};
 use protocol::schema_registry::{self, SCHEMA_REGISTRY_API_KEY, Support};
 use tokio::sync::OnceCell;
 use transport::peer::{PeerClient, PeerError, PeerOptions};
@@ -45,6 +46,8 @@ pub(super) struct Node {
     has_diagnostics: OnceCell<()>,
     /// The same for the Balancing API.
     has_balancing: OnceCell<()>,
+    /// The same for the Mirroring API.
+    has_mirroring: OnceCell<()>,
 }
 
 impl Node {
@@ -65,6 +68,7 @@ impl Node {
             has_registry: OnceCell::new(),
             has_diagnostics: OnceCell::new(),
             has_balancing: OnceCell::new(),
+            has_mirroring: OnceCell::new(),
         }
     }
 
@@ -172,6 +176,11 @@ impl Node {
             let check = || Box::pin(self.check_private_api(api.name, ask, is_supported));
             self.has_balancing.get_or_try_init(check).await?;
             theirs = Some((balancing::VERSION, balancing::VERSION));
+        } else if api.key == MIRRORING_API_KEY {
+            let (ask, is_supported) = (mirroring::ask_for_support, mirroring::is_supported);
+            let check = || Box::pin(self.check_private_api(api.name, ask, is_supported));
+            self.has_mirroring.get_or_try_init(check).await?;
+            theirs = Some((mirroring::VERSION, mirroring::VERSION));
         }
         let (min, max) = theirs.unwrap_or((0, -1));
         let client = if call_options.lane == Lane::Quick { &self.quick } else { &self.waiting };

@@ -70,6 +70,10 @@ impl Cluster {
         }
     }
 
+    pub(crate) fn pinned_id(&self, name: &str) -> Option<Uuid> {
+        self.state.lock().pinned_ids.get(name).copied()
+    }
+
     async fn topic_by_name(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
         if let Some(known) = self.state.lock().topics.get(name) {
             return Ok(Arc::clone(known));

@@ -58,6 +58,7 @@ pub fn topic_log_config(
             == Value::Boolean(true),
         tiered: topic.tiered(),
         schema_validation: topic.schema_validation(),
+        writers: log_config::Writers::Everyone,
     }
 }
 

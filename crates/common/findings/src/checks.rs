@@ -153,6 +153,27 @@ checks! {
             "5m",
             "{{ $labels.log_dir }} of {{ $labels.instance }} has {{ $value }} ranges of damaged records"
         );
+    MIRROR_FAILED = "KafkaMirrorFailed", Degraded, Partitions,
+        "Remove the cause that `ottla mirror describe MIRROR` gives. If a partition has diverged or missed deletions, run `ottla mirror resync MIRROR`.",
+        alert(
+            "sum by (kafka_cluster, mirror) (ottla_mirror_partitions{state=\"failed\"}) > 0",
+            "2m",
+            "Mirror {{ $labels.mirror }} of cluster {{ $labels.kafka_cluster }} does not copy {{ $value }} partitions"
+        );
+    MIRROR_BEHIND = "KafkaMirrorBehind", Warning, Partitions,
+        "Check the source, the network to it, and the lag in `ottla mirror describe MIRROR`. If the source is lost, run `ottla mirror failover MIRROR`.",
+        alert(
+            "max by (kafka_cluster, mirror) (ottla_mirror_recovery_point_age_seconds) > 120",
+            "1m",
+            "The recovery point of mirror {{ $labels.mirror }} in cluster {{ $labels.kafka_cluster }} is {{ $value }} seconds old"
+        );
+    MIRROR_INCOMPLETE = "KafkaMirrorIncomplete", Warning, Partitions,
+        "Remove the cause, or exclude what it concerns with `ottla mirror set MIRROR`.",
+        alert(
+            "max by (kafka_cluster, mirror) (ottla_mirror_problems) > 0",
+            "10m",
+            "Mirror {{ $labels.mirror }} of cluster {{ $labels.kafka_cluster }} has {{ $value }} problems"
+        );
     ISR_FLAPPING = "KafkaInSyncReplicasFlap", Warning, Partitions,
         "Check the network, disks and load of the followers that the leader's log names.",
         alert(

@@ -41,6 +41,21 @@ pub struct LogConfig {
     pub tiered: Option<TieredConfig>,
     /// Not used by the log itself, only by the produce handler. `None` if records need no schema.
     pub schema_validation: Option<SchemaValidation>,
+    /// Not used by the log itself, only by its owner.
+    pub writers: Writers,
+}
+
+/// Who may append to a topic. Only a mirror restricts that.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Writers {
+    #[default]
+    Everyone,
+    /// Only transaction coordinators, which end the open transactions of a topic that is moving to another cluster.
+    Coordinators,
+    /// Only the mirror, with copies of the source's batches.
+    MirrorCopies,
+    /// Only the mirror, with abort markers before the topic becomes writable.
+    MirrorAborts,
 }
 
 /// Settings of a topic whose records are validated against the schema registry.
@@ -154,6 +169,7 @@ impl Default for LogConfig {
             verifies_transactions: true,
             tiered: None,
             schema_validation: None,
+            writers: Writers::Everyone,
         }
     }
 }

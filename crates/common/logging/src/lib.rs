@@ -34,6 +34,7 @@ const SERVER_CRATES: &[&str] = &[
     "discovery",
     "groups",
     "metrics",
+    "mirroring",
     "monitoring",
     "node",
     "records",

@@ -18,6 +18,7 @@ pub(crate) mod create_partitions;
 pub(crate) mod create_topics;
 pub(crate) mod delete_acls;
 pub(crate) mod delete_topics;
+pub(crate) mod edit_mirrors;
 pub(crate) mod elect_leaders;
 pub(crate) mod elect_uncleanly;
 pub(crate) mod fence_brokers;

@@ -493,6 +493,7 @@ mod delegation_tokens;
 mod duties;
 mod elections;
 mod log_dirs;
+mod mirrors;
 mod observing;
 mod quorum;
 mod snapshots;

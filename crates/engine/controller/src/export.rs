@@ -61,6 +61,11 @@ pub enum ExportError {
     )]
     TopicBeingRestored(Arc<str>),
     #[error(
+        "the cluster has mirror {0}, whose topics Apache Kafka would make writable: start the nodes, promote or fail over its \
+         topics, run `ottla mirror delete {0}`, and stop them"
+    )]
+    HasMirror(Arc<str>),
+    #[error(
         "the cluster has SCRAM users, which Apache Kafka cannot store below metadata.version 3.5-IV2: start the nodes, raise it with \
          kafka-features.sh upgrade, and stop them"
     )]
@@ -101,6 +106,9 @@ impl MetadataExport {
         // Kafka would create empty logs in place of the files that are still being searched for.
         if let Some(topic) = state.image.topics().find(|topic| is_any_replica_locating_log(topic)) {
             return Err(ExportError::TopicBeingRestored(Arc::clone(&topic.name)));
+        }
+        if let Some((name, _)) = state.image.mirrors().next() {
+            return Err(ExportError::HasMirror(Arc::clone(name)));
         }
         if !Compatibility::of(&state.image).has_scram() && state.image.scram_credentials().next().is_some() {
             return Err(ExportError::ScramUnsupported);

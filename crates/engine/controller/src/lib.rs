@@ -44,6 +44,7 @@ pub use commands::create_delegation_token::{NewDelegationToken, TokenLifetimes};
 pub use commands::create_partitions::MorePartitions;
 pub use commands::create_topics::{CreatedTopic, NewTopic};
 pub use commands::delete_acls::DeletedAcls;
+pub use commands::edit_mirrors::MirrorEdits;
 pub use commands::elect_leaders::ElectionType;
 pub use commands::move_replicas::PlannedMove;
 pub use commands::raise_internal_topics::{InternalTopic, without_leaving_additions};

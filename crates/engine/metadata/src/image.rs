@@ -11,6 +11,7 @@ pub(crate) mod deleted_topic;
 pub(crate) mod flush_messages;
 pub(crate) mod full_log_dirs;
 mod isr_admission;
+pub(crate) mod mirror;
 pub(crate) mod move_terms;
 pub(crate) mod node_state;
 pub(crate) mod records;
@@ -64,6 +65,7 @@ pub struct MetadataImage {
     pub(crate) configs: RedBlackTreeMapSync<ConfigResource, ConfigImage>,
     /// The parsed configs of [`NodeState::resource`].
     pub(crate) node_states: RedBlackTreeMapSync<BrokerId, NodeState>,
+    pub(crate) mirrors: mirror::MirrorIndex,
     /// Entities with at least one quota.
     pub(crate) client_quotas: RedBlackTreeMapSync<QuotaEntity, QuotaValues>,
     pub(crate) acls: AclIndex,
@@ -89,6 +91,7 @@ impl Default for MetadataImage {
             brokers: RedBlackTreeMapSync::default(),
             configs: RedBlackTreeMapSync::default(),
             node_states: RedBlackTreeMapSync::default(),
+            mirrors: mirror::MirrorIndex::default(),
             client_quotas: RedBlackTreeMapSync::default(),
             acls: AclIndex::default(),
             scram_credentials: RedBlackTreeMapSync::default(),

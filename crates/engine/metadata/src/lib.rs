@@ -22,6 +22,9 @@ pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{DeletedTopic, distrust_in_deleted_topics, forget_topics, remove_topic};
 pub use image::flush_messages::{read_flush_messages, write_flush_messages};
 pub use image::full_log_dirs::{read_full_log_dirs, write_full_log_dirs};
+pub use image::mirror::{
+    Mirror, MirrorKey, MirrorPhase, MirrorStep, MirrorTopic, ProducerIdSwap, Promotion, StopPoint,
+};
 pub use image::move_terms::{MoveReason, MoveTerms};
 pub use image::node_state::{NodeState, node_state_record};
 pub use image::records::{topic_config_records, topic_records};

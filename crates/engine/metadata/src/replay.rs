@@ -372,6 +372,7 @@ impl Replay {
             self.image.configs.insert_mut(resource.clone(), config);
         }
         self.image.index_node_state(record);
+        self.image.mirrors.apply(record);
         self.delta.configs_changed.insert(resource);
         Ok(())
     }

@@ -3,6 +3,7 @@
 use protocol::balancing::BALANCING_API_KEY;
 use protocol::diagnostics::DIAGNOSTICS_API_KEY;
 use protocol::header::begin_response;
+use protocol::mirroring::MIRRORING_API_KEY;
 use protocol::schema_registry::SCHEMA_REGISTRY_API_KEY;
 use protocol::wire::Result;
 use protocol::{ApiKey, Decoder, Encoder, Message as _, RequestHeader, ResponseHeader};
@@ -20,11 +21,12 @@ pub enum ApiId {
     SchemaRegistry,
     Diagnostics,
     Balancing,
+    Mirroring,
 }
 
 impl ApiId {
     pub fn all() -> impl Iterator<Item = Self> {
-        let private = [Self::SchemaRegistry, Self::Diagnostics, Self::Balancing];
+        let private = [Self::SchemaRegistry, Self::Diagnostics, Self::Balancing, Self::Mirroring];
         ApiKey::ALL.iter().copied().map(Self::Kafka).chain(private)
     }
 
@@ -35,6 +37,7 @@ impl ApiId {
             SCHEMA_REGISTRY_API_KEY => Some(Self::SchemaRegistry),
             DIAGNOSTICS_API_KEY => Some(Self::Diagnostics),
             BALANCING_API_KEY => Some(Self::Balancing),
+            MIRRORING_API_KEY => Some(Self::Mirroring),
             _ => ApiKey::from_code(code).map(Self::Kafka),
         }
     }
@@ -55,6 +58,7 @@ impl ApiId {
             Self::SchemaRegistry => PRIVATE_INDEX,
             Self::Diagnostics => PRIVATE_INDEX + 1,
             Self::Balancing => PRIVATE_INDEX + 2,
+            Self::Mirroring => PRIVATE_INDEX + 3,
         }
     }
 
@@ -65,6 +69,7 @@ impl ApiId {
             Self::SchemaRegistry => "SchemaRegistry",
             Self::Diagnostics => "Diagnostics",
             Self::Balancing => "Balancing",
+            Self::Mirroring => "Mirroring",
         }
     }
 

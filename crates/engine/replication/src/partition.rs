@@ -12,6 +12,7 @@ mod deleting;
 mod error;
 mod following;
 pub mod isr_changes;
+mod mirroring;
 mod moving;
 mod open;
 mod read;
@@ -31,6 +32,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use metadata::PartitionImage;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 use parking_lot::{Mutex, MutexGuard};
+use storage::log::Writers;
 use storage::log::{AppendError, AppendInfo, Log, LogConfig, StorageError, TimestampOffset};
 use storage::log_manager::{LogListener, LogManager, ManagedLog};
 use storage::validate::ValidBatch;
@@ -82,6 +84,11 @@ pub trait TopicConfigs: Send + Sync + fmt::Debug {
     fn throttles(&self, topic: &str) -> TopicThrottles;
     /// Returns `leader.replication.throttled.rate` and `follower.replication.throttled.rate`.
     fn throttled_rates(&self) -> (i64, i64);
+
+    /// Returns the offset to which a mirror has ordered the partition truncated, and the first leader epoch for which that holds.
+    fn truncation(&self, _topic_id: Uuid, _partition: i32) -> Option<(Offset, LeaderEpoch)> {
+        None
+    }
 }
 
 /// The state of other brokers according to the metadata.
@@ -150,6 +157,13 @@ impl State {
             Some(Closed::Offline) => Err(PartitionError::Offline),
             Some(Closed::Hung) => Err(PartitionError::Hung),
         }
+    }
+
+    /// Checks that the topic accepts appends from `writer`.
+    fn admit(&self, writer: Writers) -> Result<(), PartitionError> {
+        let allowed = self.config.writers;
+        let is_allowed = writer == allowed || (writer, allowed) == (Writers::Coordinators, Writers::Everyone);
+        if is_allowed { Ok(()) } else { Err(PartitionError::ReadOnly) }
     }
 
     /// Returns the leader epoch, or 0 if the partition has never had a leader.
@@ -228,11 +242,12 @@ impl Partition {
         is_awaited: bool,
         now: Millis,
     ) -> Result<AppendInfo, PartitionError> {
-        let appended = self.append_with(&batch.bytes, is_awaited, now, |log, leader_epoch| {
-            let info = log.append_as_leader(batch, leader_epoch, now)?;
-            let bytes = if info.is_duplicate { 0 } else { batch.bytes.len() as u64 };
-            Ok((info, bytes))
-        });
+        let appended =
+            self.append_with(Writers::Everyone, &batch.bytes, is_awaited, now, |log, leader_epoch| {
+                let info = log.append_as_leader(batch, leader_epoch, now)?;
+                let bytes = if info.is_duplicate { 0 } else { batch.bytes.len() as u64 };
+                Ok((info, bytes))
+            });
         appended.map(|(info, _)| info)
     }
 
@@ -247,7 +262,7 @@ impl Partition {
         expected: (LeaderEpoch, Offset),
         now: Millis,
     ) -> Result<AppendInfo, PartitionError> {
-        let appended = self.append_with(&batch.bytes, true, now, |log, leader_epoch| {
+        let appended = self.append_with(Writers::Everyone, &batch.bytes, true, now, |log, leader_epoch| {
             let log_end_offset = log.log_end_offset();
             if (leader_epoch, log_end_offset) != expected {
                 return Err(AppendError::OffsetTaken { base_offset: expected.1, log_end_offset });
@@ -261,6 +276,7 @@ impl Partition {
     /// the number of bytes written.
     fn append_with(
         &self,
+        writer: Writers,
         batches: &[u8],
         is_awaited: bool,
         now: Millis,
@@ -268,6 +284,7 @@ impl Partition {
     ) -> Result<(AppendInfo, u64), PartitionError> {
         self.host.log_manager.release_descriptors();
         let mut state = self.leading(LeaderEpoch::NONE, now)?;
+        state.admit(writer)?;
         let leader_epoch = state.leader_epoch();
         // A consumer that has caught up with the high watermark waits for these records too.
         let high_watermark = state.open.as_ref().map_or(Offset(0), OpenPartition::high_watermark);
@@ -280,7 +297,7 @@ impl Partition {
         if log.awaits_checkpoint(batches, now) {
             drop(log);
             self.note_in_checkpoints(state)?;
-            return self.append_with(batches, is_awaited, now, append);
+            return self.append_with(writer, batches, is_awaited, now, append);
         }
         let appended = append(&mut log, leader_epoch);
         let (mut info, bytes) = appended.map_err(|error| self.append_failed(&open.log, error))?;

@@ -52,7 +52,7 @@ pub fn decide(state: &State, call: &Call, context: &Context<'_>) -> Decision {
         Ok(decision) if context.read_only && !decision.records.is_empty() => Err(Error::new(
             code::NOT_PERMITTED,
             "the registry is read-only while another schema registry server writes to the topic _schemas: send \
-             changes to that server, or stop it",
+             changes to that server, or stop it. If a mirror copies that topic, promote it",
         )),
         result => result,
     };

@@ -39,7 +39,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 
-pub use log_config::{CleanupPolicy, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig};
+pub use log_config::{CleanupPolicy, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig, Writers};
 use model::{LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 
 use crate::epoch_cache::LeaderEpochCache;

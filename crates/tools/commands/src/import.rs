@@ -17,7 +17,6 @@ mod new_topics;
 mod producers;
 mod records;
 mod shares;
-mod topic_settings;
 mod topics;
 
 use std::collections::BTreeSet;
@@ -27,6 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use client::copy::is_retention;
 use client::{Cluster, Topic};
 use regex::Regex;
 use serde_json::json;
@@ -38,8 +38,7 @@ use super::words::{count, plural};
 use copy_positions::Ends;
 use groups::Groups;
 use records::Copier;
-use topic_settings::{assignments, is_retention};
-use topics::PreparedTopic;
+use topics::{PreparedTopic, assignments};
 
 /// Interval at which groups and new topics are checked in follow mode.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);

@@ -129,6 +129,27 @@ groups:
         annotations:
           summary: "{{ $labels.log_dir }} of {{ $labels.instance }} has {{ $value }} ranges of damaged records"
           action: "`ottla doctor` names the offsets and what prevents their repair. If no intact copy exists, `ottla partition skip-damaged TOPIC` gives the records up."
+      - alert: KafkaMirrorFailed
+        expr: "sum by (kafka_cluster, mirror) (ottla_mirror_partitions{state=\"failed\"}) > 0"
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} of cluster {{ $labels.kafka_cluster }} does not copy {{ $value }} partitions"
+          action: "Remove the cause that `ottla mirror describe MIRROR` gives. If a partition has diverged or missed deletions, run `ottla mirror resync MIRROR`."
+      - alert: KafkaMirrorBehind
+        expr: "max by (kafka_cluster, mirror) (ottla_mirror_recovery_point_age_seconds) > 120"
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The recovery point of mirror {{ $labels.mirror }} in cluster {{ $labels.kafka_cluster }} is {{ $value }} seconds old"
+          action: "Check the source, the network to it, and the lag in `ottla mirror describe MIRROR`. If the source is lost, run `ottla mirror failover MIRROR`."
+      - alert: KafkaMirrorIncomplete
+        expr: "max by (kafka_cluster, mirror) (ottla_mirror_problems) > 0"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} of cluster {{ $labels.kafka_cluster }} has {{ $value }} problems"
+          action: "Remove the cause, or exclude what it concerns with `ottla mirror set MIRROR`."
       - alert: KafkaInSyncReplicasFlap
         expr: "changes(kafka_server_replicamanager_isrshrinks_total[30m]) > 10"
         for: 0m

@@ -2,7 +2,7 @@
 //!
 //! Offset −1 means the high watermark. Records already acknowledged to an `acks=1` producer are included, and
 //! their commit is awaited. The response is sent once all live replicas have checkpointed the new offset, so that
-//! neither a failover nor a power loss brings the records back. Compact-only topics, `__remote_log_metadata` and `_schemas` do not allow it.
+//! neither a failover nor a power loss brings the records back. Compact-only topics, mirror topics, `__remote_log_metadata` and `_schemas` do not allow it.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -19,6 +19,7 @@ use protocol::messages::delete_records::{
 };
 use replication::{Partition, PartitionError, Topic};
 use security::acl::ResourceType;
+use storage::log::Writers;
 use tokio::time::Instant;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
@@ -99,9 +100,13 @@ fn find(topic: Option<&Topic>, requested: &DeleteRecordsPartition) -> Result<Del
         return Err(ErrorCode::InvalidTopicException);
     }
     let partition = topic.partition(requested.partition_index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    let policy = topic.config().cleanup_policy;
+    let config = topic.config();
+    let policy = config.cleanup_policy;
     // The records of `__remote_log_metadata` are the only index of remote storage.
-    if policy.compact && !policy.delete || *topic.name == *REMOTE_LOG_METADATA {
+    if policy.compact && !policy.delete
+        || *topic.name == *REMOTE_LOG_METADATA
+        || config.writers != Writers::Everyone
+    {
         return Err(ErrorCode::PolicyViolation);
     }
     Ok((partition, Some(Offset(requested.offset)).filter(|offset| offset.0 != HIGH_WATERMARK)))

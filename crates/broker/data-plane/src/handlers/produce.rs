@@ -15,13 +15,14 @@
 //! - Version 13 (KIP-516): topic ids.
 //!
 //! As an Ottla extension, a request may carry copies of another cluster's batches, which keep their offsets
-//! (`copies.rs`).
+//! (`copies.rs`). A batch for a mirror topic is refused, or sent to the mirror's source (`mirrored.rs`).
 
 mod append;
 mod appender;
 mod commit;
 mod copies;
 mod errors;
+mod mirrored;
 mod ordering;
 mod schemas;
 mod validation;

@@ -79,6 +79,14 @@ const BALANCING_PERMISSIONS: &[Permission] = &[
         .when("for a broker's report of its disk usage"),
 ];
 
+/// The permissions of Ottla's private Mirroring API. The operation selects among them.
+const MIRRORING_PERMISSIONS: &[Permission] = &[
+    permission(Operation::Alter, ResourceType::Cluster, Refused)
+        .when("to change or verify a mirror, and on a source for `--reverse` and `copy=users`"),
+    permission(Operation::Describe, ResourceType::Cluster, Refused).when("for its state, and on a source"),
+    permission(Operation::ClusterAction, ResourceType::Cluster, Refused).when("between nodes"),
+];
+
 macro_rules! table {
     ($($($api:ident)|+ => [$($operation:ident $type:ident $on_denial:ident $($condition:literal)?),*];)*) => {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if
@@ -89,6 +97,7 @@ macro_rules! table {
                 ApiId::SchemaRegistry => SCHEMA_REGISTRY_PERMISSIONS,
                 ApiId::Diagnostics => DIAGNOSTICS_PERMISSIONS,
                 ApiId::Balancing => BALANCING_PERMISSIONS,
+                ApiId::Mirroring => MIRRORING_PERMISSIONS,
                 $(ApiId::Kafka($(ApiKey::$api)|+) => const { &[$(
                     permission(Operation::$operation, ResourceType::$type, $on_denial)$(.when($condition))?
                 ),*] },)*

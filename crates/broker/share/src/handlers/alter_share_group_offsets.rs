@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use coordinator::group::{GroupRequest, GroupResponse, ShareStatesRequest, ShareStatesResponse};
 use groups::replies;
 use metadata::{MetadataImage, TopicImage};
 use model::{ApiError, ErrorCode, Offset, Uuid};
@@ -17,7 +16,6 @@ use protocol::messages::alter_share_group_offsets::{
 use security::acl::ResourceType;
 
 use crate::Context;
-use crate::Share;
 use crate::share_group_states::Outcomes;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
@@ -44,7 +42,8 @@ pub(super) async fn handle(
     let image = context.node.image();
     let may = |topic: &Str| context.may(ResourceType::Topic, topic);
     let (topics, denied) = request.topics.into_iter().partition::<Vec<_>, _>(|topic| may(&topic.topic_name));
-    let outcomes = match alter(&context.service, request.group_id, offsets(&image, &topics)).await {
+    let outcomes = match context.service.alter_start_offsets(request.group_id, offsets(&image, &topics)).await
+    {
         Ok(outcomes) => outcomes,
         Err(error) => return failed(error),
     };
@@ -79,22 +78,6 @@ fn offsets(
 
 fn has_partition(topic: &TopicImage, partition: i32) -> bool {
     usize::try_from(partition).is_ok_and(|partition| partition < topic.partitions.len())
-}
-
-async fn alter(
-    service: &Share,
-    group_id: Str,
-    offsets: BTreeMap<Uuid, BTreeMap<i32, Offset>>,
-) -> Result<Outcomes<()>, ApiError> {
-    let request =
-        GroupRequest::ShareStates { group_id: group_id.clone(), request: ShareStatesRequest::Alter(offsets) };
-    let submitted = service.groups.submit(&group_id, request);
-    match submitted.outcome(service.groups.commit_timeout_ms()).await? {
-        GroupResponse::ShareStates(ShareStatesResponse::Initialize(states)) => {
-            Ok(service.initialize_share_states(states?).await)
-        }
-        other => Err(replies::unexpected(&other).into()),
-    }
 }
 
 fn answered(

@@ -30,6 +30,9 @@ pub(crate) fn decide(
     let grown = topics.iter().map(|wanted| {
         let topic = image.topic(&wanted.topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         rules.check_growth(image, &topic.name)?;
+        if let Some(state) = image.read_only_topic(&topic.name) {
+            return Err(state.refusal(&topic.name));
+        }
         let added = clamp::limit(wanted.count).saturating_sub(topic.partitions.len());
         if records.len() + added > PARTITIONS_MAX {
             return Err(too_many_partitions());
@@ -41,7 +44,7 @@ pub(crate) fn decide(
     Decision { records, answer }
 }
 
-fn grow(
+pub(super) fn grow(
     image: &MetadataImage,
     topic: &TopicImage,
     wanted: &MorePartitions,

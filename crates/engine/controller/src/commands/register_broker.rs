@@ -151,6 +151,10 @@ fn check(image: &MetadataImage, broker: &BrokerRegistration) -> Result<(), ApiEr
             return Err(ApiError::new(ErrorCode::InvalidRegistration, message));
         }
     }
+    if image.has_mirrors() && !metadata::Mirror::is_supported(&broker.features) {
+        let message = "The cluster has a mirror, and this release would accept writes to its topics. Upgrade the broker.";
+        return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
+    }
     for (name, level) in image.features() {
         let range = broker.features.iter().find(|range| *range.name == *name);
         let (min, max) =

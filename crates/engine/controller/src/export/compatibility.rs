@@ -50,7 +50,9 @@ impl Compatibility {
                     && config.value.as_deref().is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
                 !is_tiered && !["ottla.", "confluent."].iter().any(|prefix| config.name.starts_with(prefix))
             }
-            Some(ConfigResourceKind::Broker) => *config.resource_name != *NodeState::resource().name,
+            Some(ConfigResourceKind::Broker) => [NodeState::resource(), metadata::Mirror::resource()]
+                .iter()
+                .all(|hidden| *config.resource_name != *hidden.name),
             Some(ConfigResourceKind::Group) => self.has_group_configs(),
             _ => true,
         }

@@ -12,6 +12,8 @@ pub(super) struct CommittedOffset {
     /// Set if the client specified a retention time.
     pub(super) expire_timestamp: Option<Millis>,
     pub(super) topic_id: Uuid,
+    /// The topic's generation as a mirror topic if a client committed this offset to one, and otherwise 0. The mirror does not replace it.
+    pub(super) local_generation: i64,
     /// Log offset of the record. Of several records for one partition, the last one wins.
     pub(super) record_offset: Offset,
 }

@@ -19,6 +19,8 @@ const GROUP_METADATA_VERSION: i16 = 3;
 const OFFSET_COMMIT_VERSION: i16 = 4;
 /// The only version that has an expiry timestamp.
 const OFFSET_COMMIT_VERSION_WITH_EXPIRY: i16 = 1;
+/// Tagged field of an offset commit: [`CommittedOffset::local_generation`] as an INT64.
+const LOCAL_GENERATION_TAG: u32 = 20_000;
 
 const LEGACY_OFFSET_COMMIT: i16 = 0;
 const OFFSET_COMMIT: i16 = 1;
@@ -102,7 +104,7 @@ pub(super) fn offset_commit(
         Some(_) => OFFSET_COMMIT_VERSION_WITH_EXPIRY,
         None => OFFSET_COMMIT_VERSION,
     };
-    let value = OffsetCommitValue {
+    let mut value = OffsetCommitValue {
         offset: offset.offset.0,
         leader_epoch: offset.leader_epoch.0,
         metadata: Str::from(&*offset.metadata),
@@ -111,6 +113,11 @@ pub(super) fn offset_commit(
         topic_id: offset.topic_id,
         ..OffsetCommitValue::default()
     };
+    if offset.local_generation != 0 && version == OFFSET_COMMIT_VERSION {
+        value
+            .unknown_tags
+            .push(LOCAL_GENERATION_TAG, Bytes::copy_from_slice(&offset.local_generation.to_be_bytes()));
+    }
     CoordinatorRecord {
         key: offset_key(group_id, topic, partition),
         value: Some(encode(version, &value, version)),
@@ -130,6 +137,11 @@ pub(super) fn committed_offset(value: &OffsetCommitValue, record_offset: Offset)
         commit_timestamp: Millis(value.commit_timestamp),
         expire_timestamp: Some(value.expire_timestamp).filter(|&at| at >= 0).map(Millis),
         topic_id: value.topic_id,
+        local_generation: value
+            .unknown_tags
+            .get(LOCAL_GENERATION_TAG)
+            .and_then(|field| field.first_chunk())
+            .map_or(0, |bytes| i64::from_be_bytes(*bytes)),
         record_offset,
     }
 }

@@ -68,6 +68,9 @@ pub enum GroupRequest {
         producer: (ProducerId, ProducerEpoch),
         commit: CommitOffsets,
     },
+    /// A mirror's commit of the source's offsets. It skips those that it must not or need not replace. The response is that of
+    /// CommitOffsets, with a code for each of the others.
+    CopyOffsets(CommitOffsets),
     FetchOffsets(FetchOffsets),
     DeleteOffsets {
         group_id: Str,

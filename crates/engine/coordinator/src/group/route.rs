@@ -2,6 +2,7 @@
 
 mod classic_members;
 mod consumer;
+mod mirrored;
 mod share;
 mod streams;
 
@@ -65,6 +66,7 @@ impl GroupShard {
             GroupRequest::CommitTransactionalOffsets { producer, commit } => {
                 self.commit_offsets(now, ticket, &commit, Some(producer), effects);
             }
+            GroupRequest::CopyOffsets(commit) => self.copy_offsets(now, ticket, commit, effects),
             GroupRequest::FetchOffsets(request) => {
                 let is_valid = self.validate_fetch(&request);
                 let response = GroupResponse::FetchOffsets(is_valid.map(|()| self.offsets.fetch(&request)));
@@ -245,7 +247,7 @@ impl GroupShard {
         if let Some(is_valid) = is_valid {
             let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
             return match is_valid {
-                Ok(()) => commit::commit(&mut step, ticket, request, producer),
+                Ok(()) => commit::commit(&mut step, ticket, request, producer, Some(&self.cluster.image)),
                 Err(error) => commit::refuse(&mut step, ticket, request, error),
             };
         }
@@ -266,7 +268,7 @@ impl GroupShard {
             }),
         };
         match is_valid {
-            Ok(()) => commit::commit(&mut step, ticket, request, producer),
+            Ok(()) => commit::commit(&mut step, ticket, request, producer, Some(&self.cluster.image)),
             Err(error) => commit::refuse(&mut step, ticket, request, error),
         }
     }
@@ -338,7 +340,7 @@ impl GroupShard {
 
     pub(super) fn expire_offsets(&mut self, now: Now, effects: &mut Vec<GroupEffect>) {
         let retention_ms = self.config.offsets_retention_ms;
-        let due = (self.clock_steps.expiry_time(now, retention_ms), retention_ms);
+        let due = (self.clock_steps.expiry_time(now, retention_ms), retention_ms, &*self.cluster.image);
         let mut tombstones = Vec::new();
         for group in self.classic_groups() {
             expire::expire_group(&self.offsets, group, due, &mut tombstones);

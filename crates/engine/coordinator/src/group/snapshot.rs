@@ -81,6 +81,7 @@ mod tests {
             commit_timestamp: Millis(0),
             expire_timestamp: None,
             topic_id: Uuid::from_u128(0),
+            local_generation: 0,
             record_offset: Offset(0),
         }
     }

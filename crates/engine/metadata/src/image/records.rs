@@ -42,6 +42,7 @@ impl MetadataImage {
             brokers,
             configs,
             node_states: _,
+            mirrors: _,
             client_quotas,
             acls,
             scram_credentials,

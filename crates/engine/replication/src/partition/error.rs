@@ -34,6 +34,8 @@ pub enum PartitionError {
     NotReplica(BrokerId),
     #[error("broker epoch {requested} is older than {current}")]
     StaleBrokerEpoch { requested: BrokerEpoch, current: BrokerEpoch },
+    #[error("a mirror has made the topic read-only")]
+    ReadOnly,
     #[error("the partition was deleted")]
     Deleted,
     #[error("the log directory is offline")]
@@ -85,6 +87,7 @@ impl PartitionError {
             Self::EndUnknown => ErrorCode::OffsetNotAvailable,
             Self::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
             Self::NotEnoughReplicasAfterAppend => ErrorCode::NotEnoughReplicasAfterAppend,
+            Self::ReadOnly => ErrorCode::PolicyViolation,
             Self::Deleted => ErrorCode::UnknownTopicOrPartition,
             Self::TimedOut => ErrorCode::RequestTimedOut,
             Self::Append(error) => error.error_code(),

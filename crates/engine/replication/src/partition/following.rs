@@ -224,7 +224,8 @@ impl Partition {
         let end = open.log.truncate_to(offset).map_err(|error| failed(&open.log, error))?;
         let high_watermark = open.high_watermark();
         tracing::info!(partition = %self.id, %leader_epoch, from = %end_before, to = %end, "truncated a log that diverged from the leader's");
-        if end.max(start_before) < high_watermark {
+        let is_ordered = self.host.configs.truncation(self.topic_id, self.id.partition).is_some();
+        if end.max(start_before) < high_watermark && !is_ordered {
             tracing::warn!(partition = %self.id, %high_watermark, to = %end, "truncated committed records after an unclean leader election");
         }
         limit(open, end);

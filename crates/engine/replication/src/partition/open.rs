@@ -82,7 +82,8 @@ impl Partition {
         if image.leader != Some(host.node_id) {
             state.early_acknowledged_end = Offset(0);
         }
-        if let Some(mut open) = state.open.take() {
+        // A log that must be truncated is opened again on its next use, which may block.
+        if let Some(mut open) = state.open.take().filter(|_| self.ordered_truncation(state).is_none()) {
             let known = (open.high_watermark(), self.leader_config(state));
             // If the log was deleted meanwhile, its next use reports that.
             if let Ok(role) = role(host.node_id, image, &open.log, known, now) {
@@ -146,8 +147,13 @@ impl Partition {
         let log_manager = &self.host.log_manager;
         let opened =
             run_blocking_read(|| Ok(log_manager.get_or_create(&self.id, self.topic_id, config, now)));
-        let log = opened
-            .map_err(|source| PartitionError::Storage(StorageError::Io { path: PathBuf::new(), source }))??;
+        let would_block = |source| PartitionError::Storage(StorageError::Io { path: PathBuf::new(), source });
+        let log = opened.map_err(would_block)??;
+        if let Some(offset) = self.ordered_truncation(state) {
+            let truncated =
+                run_blocking_read(|| Ok(truncate_for_mirror(&log, offset, state.leader_epoch(), now)));
+            truncated.map_err(would_block)??;
+        }
         log.set_listener(self.this.clone() as _);
         let mut known = log.high_watermark();
         if leader_config.flush_messages == 1 {
@@ -206,6 +212,32 @@ fn role(
         config,
         now,
     })))
+}
+
+/// Truncates a leader's log to `offset`. Discards it entirely if the records before `offset` are incomplete without the later ones, or
+/// are not local. Blocks on disk I/O.
+fn truncate_for_mirror(
+    log: &ManagedLog,
+    offset: Offset,
+    leader_epoch: LeaderEpoch,
+    now: Millis,
+) -> Result<(), PartitionError> {
+    let (local_start, end, latest_epoch) = {
+        let log = log.lock()?;
+        (log.log_start_offset(), log.log_end_offset(), log.latest_epoch())
+    };
+    // Records of a later epoch were appended after the order was withdrawn.
+    if end <= offset || latest_epoch > Some(leader_epoch) {
+        return Ok(());
+    }
+    let truncated = if offset < log.compacted_below()?.max(local_start) {
+        log.restart_at(Offset(0), now).map(|()| Offset(0))
+    } else {
+        log.truncate_to(offset)
+    };
+    let to = truncated.map_err(|error| super::failed(log, error))?;
+    tracing::info!(partition = %log.partition(), from = %end, %to, "truncated a log to copy it from its mirror's source");
+    Ok(())
 }
 
 #[cfg(test)]

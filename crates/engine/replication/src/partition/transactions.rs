@@ -1,6 +1,7 @@
 //! Transactions in one partition: verification of their first batches, and their markers.
 
 use model::{BatchHeader, EndTxnMarker, LeaderEpoch, Millis, Offset, ProducerEpoch, ProducerId};
+use storage::log::Writers;
 use storage::producer_state::VerificationGuard;
 
 use super::{Partition, PartitionError};
@@ -20,7 +21,7 @@ impl Partition {
         now: Millis,
     ) -> Result<(LeaderEpoch, Offset), PartitionError> {
         let batch = marker.batch(now.0, producer.0, producer.1);
-        let appended = self.append_with(&batch, true, now, |log, leader_epoch| {
+        let appended = self.append_with(Writers::Coordinators, &batch, true, now, |log, leader_epoch| {
             let info = log.append_marker(producer, (marker, transaction_version), leader_epoch, now)?;
             Ok((info, batch.len() as u64))
         });

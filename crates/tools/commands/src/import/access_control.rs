@@ -4,10 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::quotas::Entity;
 use client::admin::{acls, quotas, users};
-use client::{ClientError, Cluster};
 use model::ErrorCode;
 use protocol::messages::create_acls::AclCreation;
-use protocol::messages::describe_acls::DescribeAclsRequest;
 use protocol::messages::describe_client_quotas::EntryData;
 use security::scram::ScramMechanism;
 use serde_json::json;
@@ -18,7 +16,7 @@ use crate::words::plural;
 
 /// Creates the ACLs that are missing in the target. Never deletes any.
 pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
-    let there = match all_acls(&import.from).await {
+    let there = match acls::all(&import.from).await {
         // A cluster without an authorizer has no ACLs.
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => return Ok(()),
         found => found?,
@@ -26,7 +24,7 @@ pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Res
     if there.is_empty() {
         return Ok(());
     }
-    let here = all_acls(&import.to).await.map_err(|error| Failure {
+    let here = acls::all(&import.to).await.map_err(|error| Failure {
         message: format!("{} are not copied: {error}", plural(there.len(), "ACL")),
         ..error.into()
     })?;
@@ -58,23 +56,6 @@ fn mark(acl: &AclCreation) -> (i8, &str, i8, &str, &str, i8, i8) {
         acl.operation,
         acl.permission_type,
     )
-}
-
-async fn all_acls(cluster: &Cluster) -> Result<Vec<AclCreation>, ClientError> {
-    let found = acls::describe(cluster, &DescribeAclsRequest::all()).await?;
-    let all = found.into_iter().flat_map(|resource| {
-        resource.acls.into_iter().map(move |acl| AclCreation {
-            resource_type: resource.resource_type,
-            resource_name: resource.resource_name.clone(),
-            resource_pattern_type: resource.pattern_type,
-            principal: acl.principal,
-            host: acl.host,
-            operation: acl.operation,
-            permission_type: acl.permission_type,
-            ..AclCreation::default()
-        })
-    });
-    Ok(all.collect())
 }
 
 /// Sets the quotas that differ between source and target.

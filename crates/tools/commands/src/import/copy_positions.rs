@@ -8,6 +8,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use client::admin::copies::{self, Appended, Copies};
 use client::admin::offsets::{self, OffsetSpec, Wanted};
+pub(super) use client::copy::Key;
+use client::copy::{EMPTY_FETCHES_MAX, are_gaps};
 use client::{ClientError, Cluster, FetchedEpochs, Reader, ReaderOptions, Record};
 use model::control::EndTxnMarker;
 use model::{Batches, ErrorCode, TransactionMarker};
@@ -19,15 +21,11 @@ use crate::ui::Failure;
 
 /// Number of offsets compared when the last batches differ because compaction rewrote one of them.
 const COMPARED_OFFSETS: i64 = 1_000;
-/// Empty fetches allowed before we check whether the range is a compaction gap.
-pub(super) const EMPTY_FETCHES_MAX: u32 = 3;
 /// Empty fetches allowed when the records exist but are slow to arrive.
 const SLOW_EMPTY_FETCHES_MAX: u32 = 120;
 
 /// The leader epoch of a record that was not read from the source.
 pub(super) const NO_EPOCH: i32 = -1;
-
-pub(super) type Key = (Arc<str>, i32);
 
 /// Log end offsets in the target. A group that is further ahead in the source waits for its records to be
 /// copied.
@@ -109,27 +107,6 @@ async fn list(
     let wanted: Vec<Wanted> = keys.iter().map(|(topic, index)| Wanted::new(topic, *index, spec)).collect();
     let listed = offsets::list(cluster, &wanted, false).await?;
     Ok(listed.into_iter().map(|(_, found)| found.map(|found| found.offset)).collect())
-}
-
-/// Returns, for each offset at which fetches come back empty, whether it is a real gap. Kafka also returns an
-/// empty response without an error when remote storage is slow, so an offset held only in remote storage
-/// never counts as a gap.
-pub(super) async fn are_gaps(cluster: &Cluster, at: &[(Key, i64)]) -> Vec<bool> {
-    let keys: Vec<Key> = at.iter().map(|(key, _)| key.clone()).collect();
-    let Ok(local) = list(cluster, &keys, OffsetSpec::EarliestLocal).await else {
-        return vec![false; at.len()];
-    };
-    at.iter().zip(local).map(|((_, offset), local)| is_gap(*offset, &local)).collect()
-}
-
-fn is_gap(offset: i64, earliest_local: &Result<i64, ClientError>) -> bool {
-    match earliest_local {
-        Ok(earliest_local) => offset >= *earliest_local,
-        // A broker that does not support this query has no remote storage. Other errors are retried.
-        Err(error) => {
-            matches!(error.code(), Some(ErrorCode::UnsupportedVersion | ErrorCode::InvalidRequest))
-        }
-    }
 }
 
 /// Moves the start of empty target logs to the source's start offset. Returns each log's end offset.
@@ -328,12 +305,4 @@ async fn records(
         }
     }
     Ok(found)
-}
-
-#[test]
-fn remote_only_offsets_are_not_a_gap() {
-    let refused = |code| Err(ClientError::Refused { code, message: None, what: String::new() });
-    assert!(!is_gap(99, &Ok(100)) && is_gap(100, &Ok(100)));
-    assert!(is_gap(99, &refused(ErrorCode::UnsupportedVersion)));
-    assert!(!is_gap(99, &refused(ErrorCode::NotLeaderOrFollower)));
 }

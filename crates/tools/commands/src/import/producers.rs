@@ -5,11 +5,8 @@
 //! therefore moved to a range that no cluster allocates.
 
 use bytes::Bytes;
-use model::batch::{CRC_FROM, MAGIC, check_crc, crc};
-use model::{
-    Attributes, BATCH_HEADER_LEN, BatchHeader, Batches, LOG_OVERHEAD, LeaderEpoch, Offset, ProducerEpoch,
-    ProducerId,
-};
+use client::copy::map_producer_ids;
+use model::Batches;
 
 /// Added to each copied producer ID; no cluster has allocated this many. Importing a copy adds it again,
 /// which keeps the producers of both earlier clusters apart.
@@ -26,54 +23,20 @@ pub(super) struct Renamed {
 /// # Errors
 /// Fails with a description if a batch is corrupt.
 pub(super) fn rename(batches: &Bytes) -> Result<Renamed, String> {
-    let (mut renamed, mut position, mut records) = (None, 0, 0);
-    for batch in Batches::new(batches) {
-        let (header, batch) = batch.map_err(|error| error.to_string())?;
-        if !header.attributes.is_control() {
-            records += u64::try_from(header.records_count).unwrap_or(0);
-        }
-        if header.has_producer_id() {
-            check_crc(batch)
-                .map_err(|error| format!("the batch at offset {}: {error}", header.base_offset))?;
-            let id =
-                header.producer_id.0.checked_add(PRODUCER_ID_OFFSET).ok_or("a producer id is too large")?;
-            let bytes: &mut Vec<u8> = renamed.get_or_insert_with(|| batches.to_vec());
-            let bytes = &mut bytes[position..position + batch.len()];
-            let mut header = BatchHeader { producer_id: ProducerId(id), ..header };
-            bytes[..BATCH_HEADER_LEN].copy_from_slice(&header.encode());
-            header.crc = crc(&bytes[CRC_FROM..]);
-            bytes[..BATCH_HEADER_LEN].copy_from_slice(&header.encode());
-        }
-        position += batch.len();
-    }
-    Ok(Renamed { batches: renamed.map_or_else(|| batches.clone(), Into::into), records })
-}
-
-/// Builds an empty batch that covers the offsets that compaction left without records at the end of a log.
-pub(super) fn placeholder(from: i64, to: i64) -> Option<Bytes> {
-    let last_offset_delta = i32::try_from(to - from - 1).ok().filter(|delta| *delta >= 0)?;
-    let mut header = BatchHeader {
-        base_offset: Offset(from),
-        batch_length: (BATCH_HEADER_LEN - LOG_OVERHEAD) as i32,
-        partition_leader_epoch: LeaderEpoch::NONE,
-        magic: MAGIC,
-        crc: 0,
-        attributes: Attributes::default(),
-        last_offset_delta,
-        base_timestamp: -1,
-        max_timestamp: -1,
-        producer_id: ProducerId::NONE,
-        producer_epoch: ProducerEpoch::NONE,
-        base_sequence: -1,
-        records_count: 0,
-    };
-    header.crc = crc(&header.encode()[CRC_FROM..]);
-    Some(Bytes::copy_from_slice(&header.encode()))
+    let batches = map_producer_ids(batches, |id| id.checked_add(PRODUCER_ID_OFFSET))?;
+    let headers = Batches::new(&batches).map_while(Result::ok).map(|(header, _)| header);
+    let records = headers
+        .filter(|header| !header.attributes.is_control())
+        .map(|header| u64::from(header.records_count.max(0).unsigned_abs()))
+        .sum();
+    Ok(Renamed { batches, records })
 }
 
 #[cfg(test)]
 mod tests {
-    use model::BatchBuilder;
+
+    use model::batch::check_crc;
+    use model::{BATCH_HEADER_LEN, BatchBuilder, Offset, ProducerEpoch, ProducerId};
 
     use super::*;
 
@@ -110,17 +73,5 @@ mod tests {
         let mut damaged = batches.to_vec();
         damaged[BATCH_HEADER_LEN] ^= 1;
         assert!(rename(&damaged.into()).unwrap_err().contains("offset 0"), "no new checksum hides it");
-    }
-
-    #[test]
-    fn offset_gaps_get_a_placeholder_batch() {
-        let batch = placeholder(7, 12).unwrap();
-        let (header, bytes) = Batches::new(&batch).next().unwrap().unwrap();
-        check_crc(bytes).unwrap();
-        assert_eq!(
-            (header.base_offset, header.next_offset(), header.records_count),
-            (Offset(7), Offset(12), 0)
-        );
-        assert_eq!(placeholder(7, 7), None);
     }
 }

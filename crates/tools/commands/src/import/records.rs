@@ -1,7 +1,7 @@
 //! Copies records: batches are read from the source and appended to the target without being re-encoded.
 //!
 //! ```text
-//! Reader (read-uncommitted) ──▶ producers::rename ──▶ copies::append ──▶ Place.next
+//!       CopyReader          ──▶ producers::rename ──▶ copies::append ──▶ Place.next
 //!        ▲                                               │ conflict, or no response
 //!        └──────────── resume at the target log end ◀────┘
 //! ```
@@ -16,23 +16,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::copies::{self, Appended, Copies};
-use client::{ClientError, Cluster, RawBatches, Reader, ReaderOptions};
-use model::ErrorCode;
+use client::copy::{CopyError, CopyReader, Fetched, Position, placeholder};
+use client::{ClientError, Cluster};
+use model::{ErrorCode, Uuid};
 use tokio::time::Instant;
 
 use super::copy_positions::{CopyPosition, Key, NO_EPOCH, epoch_before};
-use super::producers::{placeholder, rename};
+use super::producers::{Renamed, rename};
 use crate::ui::Failure;
 
 /// How long a broker in either cluster may be unavailable.
 const UNAVAILABLE_TIMEOUT: Duration = Duration::from_secs(120);
 const PAUSE: Duration = Duration::from_millis(200);
+const FETCH_BYTES_MAX: usize = 32 << 20;
 
 /// Copies partitions, each from its resume offset.
 pub(super) struct Copier {
     from: Arc<Cluster>,
     to: Arc<Cluster>,
-    reader: Reader,
+    reader: CopyReader,
     pub(super) copy_positions: BTreeMap<Key, Copied>,
     /// Topics that were rejected or have failed.
     pub(super) failed: BTreeSet<Arc<str>>,
@@ -53,8 +55,6 @@ pub(super) struct Copied {
     pub(super) records: u64,
     /// The offset to stop at, or `None` to continue indefinitely.
     until: Option<i64>,
-    /// Number of consecutive empty fetches although the source log extends further.
-    empty_fetches: u32,
     /// When appends started failing or having an unknown outcome.
     unsure: Option<Instant>,
     /// The appends that may have been written since the last confirmed one, each ending after the one before.
@@ -101,11 +101,10 @@ impl Copier {
         copy_positions: Vec<(Key, CopyPosition)>,
         follow: bool,
     ) -> Self {
-        let options = ReaderOptions { partition_bytes_max: 4 << 20, ..ReaderOptions::default() };
         let mut copier = Self {
             from: Arc::clone(from),
             to: Arc::clone(to),
-            reader: Reader::new(Arc::clone(from), options),
+            reader: CopyReader::new(Arc::clone(from), None),
             copy_positions: BTreeMap::new(),
             failed: BTreeSet::new(),
             failures: Vec::new(),
@@ -122,8 +121,7 @@ impl Copier {
 
     pub(super) fn add(&mut self, key: &Key, position: CopyPosition) {
         let until = Some(position.end).filter(|_| !self.follow);
-        let copied =
-            Copied { position, records: 0, until, empty_fetches: 0, unsure: None, unconfirmed: Vec::new() };
+        let copied = Copied { position, records: 0, until, unsure: None, unconfirmed: Vec::new() };
         self.copy_positions.insert(key.clone(), copied);
         self.seek_to_target_end(key);
     }
@@ -131,8 +129,11 @@ impl Copier {
     /// Moves the reader to the target's log end offset.
     fn seek_to_target_end(&mut self, key: &Key) {
         if let Some(known) = self.copy_positions.get(key).filter(|_| !self.failed.contains(&key.0)) {
-            let (start, epochs) = known.position.in_source();
-            self.reader.resume(&key.0, key.1, start..known.until.unwrap_or(i64::MAX), epochs);
+            let (offset, epochs) = known.position.in_source();
+            if known.until.is_some_and(|until| offset >= until) {
+                return self.reader.remove(key);
+            }
+            self.reader.start(key, Position { topic_id: Uuid::ZERO, offset, epochs, fills_gaps: true });
         }
     }
 
@@ -166,7 +167,7 @@ impl Copier {
     /// Returns whether all records that existed at the start are copied. In follow mode the copy never
     /// finishes, even while there are no topics, unless all topics have failed.
     pub(super) fn is_done(&self) -> bool {
-        self.reader.is_done() && !(self.follow && self.failed.is_empty())
+        self.reader.is_empty() && !(self.follow && self.failed.is_empty())
     }
 
     /// Returns the number of source records not yet copied, including those of failed topics.
@@ -188,50 +189,28 @@ impl Copier {
     ///
     /// # Errors
     /// Fails if the source has not responded for `UNAVAILABLE_TIMEOUT`.
-    pub(super) async fn read(&mut self) -> Result<Vec<RawBatches>, Failure> {
-        if self.reader.is_done() {
+    pub(super) async fn read(&mut self) -> Result<Vec<Fetched>, Failure> {
+        if self.reader.is_empty() {
             // There is no topic to read yet.
             tokio::time::sleep(PAUSE).await;
             return Ok(Vec::new());
         }
-        let error = match self.reader.next_batches().await {
-            Ok(read) => {
+        let read = self.reader.next(FETCH_BYTES_MAX).await;
+        for item in &read {
+            let Err(CopyError::Transient(error)) = &item.result else {
                 self.failing = None;
-                return Ok(read);
-            }
-            Err(error) => error,
-        };
-        if !error.is_of_network() && self.drop_missing().await {
-            return Ok(Vec::new());
-        }
-        if self.failing.get_or_insert_with(Instant::now).elapsed() > UNAVAILABLE_TIMEOUT {
-            return Err(error.into());
-        }
-        tokio::time::sleep(PAUSE).await;
-        Ok(Vec::new())
-    }
-
-    /// Abandons topics that the source reports an error for, such as deleted ones. Returns false if there are
-    /// none.
-    async fn drop_missing(&mut self) -> bool {
-        let topics: BTreeSet<Arc<str>> = self.reader.positions().map(|(topic, ..)| topic.into()).collect();
-        let mut has_dropped = false;
-        for topic in topics {
-            self.from.forget_topic(&topic);
-            match self.from.topic(&topic).await {
-                Err(error) if !error.is_of_network() => {
-                    self.fail(&topic, error.into());
-                    has_dropped = true;
-                }
-                _ => {}
+                break;
+            };
+            if self.failing.get_or_insert_with(Instant::now).elapsed() > UNAVAILABLE_TIMEOUT {
+                return Err(error.clone().into());
             }
         }
-        has_dropped
+        Ok(read)
     }
 
     pub(super) fn fail(&mut self, topic: &Arc<str>, failure: Failure) {
-        for (name, index) in self.copy_positions.keys().filter(|(name, _)| name == topic) {
-            self.reader.remove(name, *index);
+        for key in self.copy_positions.keys().filter(|(name, _)| name == topic) {
+            self.reader.remove(key);
         }
         if self.failed.insert(Arc::clone(topic)) {
             self.failures.push(failure);
@@ -239,48 +218,44 @@ impl Copier {
     }
 
     /// Appends the fetched batches and waits until they are committed.
-    pub(super) async fn write(&mut self, read: Vec<RawBatches>) {
-        let gaps = self.gaps(&read).await;
+    pub(super) async fn write(&mut self, read: Vec<Fetched>) {
         let (mut sent, mut copies) = (Vec::new(), Vec::new());
-        for item in read {
-            let key: Key = (Arc::clone(&item.topic), item.partition);
-            let Some(known) = self.copy_positions.get_mut(&key) else { continue };
-            let mut end = item.offsets.end;
-            let epoch = item.read.as_ref().map_or(NO_EPOCH, |batches| epoch_before(batches, end));
-            let batches = match &item.read {
-                Ok(batches) => {
-                    known.position.end = item.high_watermark.max(end);
-                    known.position.start = known.position.start.max(item.log_start_offset);
-                    match placeholder(end, item.high_watermark).filter(|_| gaps.contains(&key)) {
-                        Some(empty) => {
-                            end = item.high_watermark;
-                            Ok((empty, 0))
-                        }
-                        None => rename(batches).map(|renamed| (renamed.batches, renamed.records)),
-                    }
-                }
-                Err(error) => {
-                    self.fail(&item.topic, divergence::read_failure(&key, error));
+        for Fetched { key, result, .. } in read {
+            let chunk = match result {
+                Ok(chunk) => chunk,
+                Err(CopyError::Transient(_)) => continue,
+                Err(CopyError::Diverged(error) | CopyError::Permanent(error)) => {
+                    self.fail(&key.0, divergence::read_failure(&key, error));
                     continue;
                 }
             };
-            match batches {
-                Ok((batches, _)) if batches.is_empty() => {}
-                Ok((batches, records)) => {
+            let Some(known) = self.copy_positions.get_mut(&key) else { continue };
+            let end = chunk.offsets.end;
+            if known.until.is_some_and(|until| end >= until) {
+                self.reader.remove(&key);
+            }
+            known.position.end = chunk.high_watermark.max(end);
+            known.position.start = known.position.start.max(chunk.log_start_offset);
+            match rename(&chunk.batches) {
+                Ok(renamed) if renamed.batches.is_empty() => {}
+                Ok(Renamed { batches, records }) => {
                     // The first batch may start before the requested offset.
-                    let offsets = (item.offsets.end - item.offsets.start).max(0).unsigned_abs();
-                    let (records, bytes) = (records.min(offsets), batches.len() as u64);
-                    sent.push((key, Sent { records, bytes, end, epoch }));
-                    copies.push(Copies {
-                        topic: item.topic.to_string(),
-                        partition: item.partition,
-                        log_start_offset: known.position.start,
-                        batches,
-                    });
+                    let records = records.min((end - chunk.offsets.start).max(0).unsigned_abs());
+                    let (topic, partition, log_start_offset) =
+                        (key.0.to_string(), key.1, known.position.start);
+                    sent.push((
+                        key,
+                        Sent {
+                            records,
+                            bytes: batches.len() as u64,
+                            end,
+                            epoch: epoch_before(&batches, end),
+                        },
+                    ));
+                    copies.push(Copies { topic, partition, log_start_offset, batches });
                 }
                 Err(reason) => {
-                    let message = format!("{}-{}: {reason}", item.topic, item.partition);
-                    self.fail(&item.topic, Failure::new("UNREADABLE", message));
+                    self.fail(&key.0, Failure::new("UNREADABLE", format!("{}-{}: {reason}", key.0, key.1)));
                 }
             }
         }
@@ -302,13 +277,9 @@ impl Copier {
         }
         let failure = match outcome {
             Ok(Appended::Until(end)) => {
-                let is_behind_gap = std::mem::take(&mut known.empty_fetches) > 0;
                 known.confirm(end, sent.epoch);
                 known.records += sent.records;
                 self.bytes += sent.bytes;
-                if is_behind_gap {
-                    self.seek_to_target_end(key);
-                }
                 return false;
             }
             // An earlier attempt was written, but its response was lost or the leader changed. Without such

@@ -3,19 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::topics::{self, NewTopic};
+use client::copy::{BROKER_SPECIFIC_SETTINGS, Settings, TopicSettings, fit_to_replicas, is_retention};
 use client::{ClientError, Cluster, Topic, Topics};
 use model::{ErrorCode, Uuid};
 
 use super::Import;
 use super::identity::{self, SOURCE_ID, Sources};
-use super::topic_settings::{Settings, TopicSettings, assignments, fit_to_replicas, is_retention};
 use crate::ui::Failure;
 
-/// Settings that refer to brokers of the source cluster.
-const BROKER_SPECIFIC_SETTINGS: [&str; 2] =
-    ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 /// An internal topic that, unlike the others, Kafka does not flag as internal.
 const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 
@@ -122,10 +118,12 @@ async fn describe(
     cluster: &Cluster,
     topics: impl Iterator<Item = &Topic>,
 ) -> BTreeMap<String, Result<TopicSettings, ClientError>> {
-    let resources: Vec<Resource> =
-        topics.map(|topic| Resource::new(ResourceKind::Topic, &topic.name)).collect();
-    let described = configs::describe(cluster, &resources, false).await;
-    described.into_iter().map(|(resource, configs)| (resource.name, configs.map(TopicSettings::of))).collect()
+    TopicSettings::describe(cluster, &topics.map(|topic| &*topic.name).collect::<Vec<_>>()).await
+}
+
+/// Returns `key=value` for each setting.
+pub(super) fn assignments<'a>(settings: impl IntoIterator<Item = (&'a String, &'a String)>) -> Vec<String> {
+    settings.into_iter().map(|(key, value)| format!("{key}={value}")).collect()
 }
 
 /// Returns the topics that exist in the new cluster, without changing them.

@@ -12,11 +12,13 @@ use protocol::messages::produce::{
 };
 use protocol::{Records, UnknownTags};
 use replication::{Partition, Topic};
+use storage::log::Writers;
 use storage::validate::{ValidBatch, ValidationRules};
 
 use super::appender::{Appended, Appender, Progress};
 use super::commit::{Pending, Uncommitted};
 use super::errors::{failed, not_appended, not_valid, not_verified};
+use super::mirrored::{self, Forward};
 use super::verification::Refused;
 use super::{ACKS_ALL, Refusals, copies, find_topic, ordering, schemas, validation};
 use crate::Context;
@@ -26,6 +28,8 @@ const ZSTD_SINCE: i16 = 7;
 
 /// The result of stage 1 for one partition.
 struct Outcome {
+    /// The batch must be sent to a mirror's source, whose response then replaces `response`.
+    forward: Option<Forward>,
     response: PartitionProduceResponse,
     /// The records that must be committed before `response` is final.
     uncommitted: Option<Uncommitted>,
@@ -33,7 +37,7 @@ struct Outcome {
 
 impl Outcome {
     fn done(response: PartitionProduceResponse) -> Self {
-        Self { response, uncommitted: None }
+        Self { forward: None, response, uncommitted: None }
     }
 
     /// Counts and reports a batch that reached no partition.
@@ -52,7 +56,7 @@ pub(super) async fn append_all(
     let is_awaited = request.acks == ACKS_ALL;
     let mut progress = Progress { allowance: validation::TURN, catch_up: CatchUp::default() };
     let mut responses = Vec::with_capacity(request.topic_data.len());
-    let mut pending = Vec::new();
+    let (mut pending, mut forwards) = (Vec::new(), Vec::new());
     // Like Kafka, omit topics without partitions from the response.
     for requested in request.topic_data.into_iter().filter(|topic| !topic.partition_data.is_empty()) {
         let topic = match refusals.request {
@@ -62,11 +66,14 @@ pub(super) async fn append_all(
         let appender = topic.as_ref().map(|topic| Appender::new(context, topic, &requested, is_awaited));
         let mut partition_responses = Vec::with_capacity(requested.partition_data.len());
         for (partition_position, data) in requested.partition_data.iter().enumerate() {
-            let Outcome { response, uncommitted } = match &appender {
+            let Outcome { forward, response, uncommitted } = match &appender {
                 Ok(appender) => appender.handle(data, &refusals.partitions, &mut progress).await,
                 Err(error) => Outcome::without_partition(context, data.index, **error),
             };
-            ordering::record(&context.service, &requested, data, response.error_code);
+            match forward {
+                Some(forward) => forwards.push(((responses.len(), partition_position), forward)),
+                None => ordering::record(&context.service, &requested, data, response.error_code),
+            }
             if let Some(records) = uncommitted {
                 pending.reserve(requested.partition_data.len() - partition_position);
                 pending.push(Pending { topic_position: responses.len(), partition_position, records });
@@ -80,6 +87,9 @@ pub(super) async fn append_all(
             unknown_tags: UnknownTags::default(),
         });
     }
+    if !forwards.is_empty() {
+        pending.extend(Box::pin(mirrored::forward_all(context, forwards, &mut responses)).await);
+    }
     (ProduceResponse { responses, ..ProduceResponse::default() }, pending)
 }
 
@@ -92,7 +102,9 @@ impl<'a> Appender<'a> {
     ) -> Self {
         let config = topic.config();
         let rules = ValidationRules::of(&config, context.api_version >= ZSTD_SINCE);
-        Self { context, topic, requested, rules, schema_validation: config.schema_validation, is_awaited }
+        let (schema_validation, is_read_only) =
+            (config.schema_validation, config.writers != Writers::Everyone);
+        Self { context, topic, requested, rules, schema_validation, is_awaited, is_read_only }
     }
 
     /// Handles one partition of the request, and updates its request counters.
@@ -111,6 +123,18 @@ impl<'a> Appender<'a> {
         let Some(partition) = self.topic.partition(data.index) else {
             return Outcome::without_partition(self.context, data.index, ErrorCode::UnknownTopicOrPartition);
         };
+        if self.is_read_only {
+            partition.counters.produce_requests.add(1);
+            return match Box::pin(self.admit_to_source(&partition, data, progress)).await {
+                Ok(forward) => {
+                    Outcome { forward: Some(forward), ..Outcome::done(failed(data.index, ErrorCode::None)) }
+                }
+                Err(response) => {
+                    partition.counters.failed_produce_requests.add(1);
+                    Outcome::done(response)
+                }
+            };
+        }
         let appended = self.append(&partition, data, progress).await;
         partition.counters.produce_requests.add(1);
         match appended {
@@ -118,7 +142,8 @@ impl<'a> Appender<'a> {
                 if self.is_awaited && !partition.is_committed(end) =>
             {
                 let batch = ordering::sequenced(data);
-                Outcome { response, uncommitted: Some(Uncommitted { partition, leader_epoch, end, batch }) }
+                let records = Uncommitted { partition, leader_epoch, end, batch, is_forwarded: false };
+                Outcome { forward: None, response, uncommitted: Some(records) }
             }
             Ok(Appended { response, .. }) => {
                 partition.counters.time_produce(self.context.stamp.received.elapsed());
@@ -166,6 +191,18 @@ impl<'a> Appender<'a> {
             ..PartitionProduceResponse::default()
         };
         Ok(Appended { response, leader_epoch: info.leader_epoch, end: Offset(info.last_offset.0 + 1) })
+    }
+
+    /// Checks a batch for a read-only topic, which can only be forwarded.
+    async fn admit_to_source(
+        &self,
+        partition: &Arc<Partition>,
+        data: &PartitionProduceData,
+        progress: &mut Progress,
+    ) -> Result<Forward, PartitionProduceResponse> {
+        let forward = mirrored::admit(self, partition, data)?;
+        self.validate(partition, &forward.batch, progress).await?;
+        Ok(forward)
     }
 
     async fn validate(

@@ -19,6 +19,8 @@ pub(super) struct Appender<'a> {
     pub(super) schema_validation: Option<SchemaValidation>,
     /// Whether the response waits until the records are committed.
     pub(super) is_awaited: bool,
+    /// Whether a mirror has made the topic read-only.
+    pub(super) is_read_only: bool,
 }
 
 /// The state that a request carries from one batch to the next.

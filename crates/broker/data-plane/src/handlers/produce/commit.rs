@@ -7,7 +7,7 @@ use network::response::Response;
 use node::clock;
 use node::counters::waiting::Operation;
 use protocol::messages::produce::ProduceResponse;
-use replication::Partition;
+use replication::{Partition, PartitionError};
 use tokio::time::Instant;
 
 use super::errors::{failed, fill_endpoints};
@@ -23,6 +23,8 @@ pub(super) struct Uncommitted {
     pub(super) end: Offset,
     /// `None` unless the producer is idempotent.
     pub(super) batch: Option<BatchHeader>,
+    /// The records were appended in a mirror's source, and have yet to be copied.
+    pub(super) is_forwarded: bool,
 }
 
 /// Uncommitted records, and the position of their result in the response.
@@ -41,8 +43,12 @@ pub(super) async fn wait(
 ) -> Option<Response> {
     let _wait = context.node.metrics.waiting.begin(Operation::Produce);
     for Pending { topic_position, partition_position, records } in pending {
-        let Uncommitted { partition, leader_epoch, end, batch } = records;
-        let waited = partition.wait_while_leading((leader_epoch, end), deadline).await;
+        let Uncommitted { partition, leader_epoch, end, batch, is_forwarded } = records;
+        let waited = if is_forwarded {
+            Box::pin(wait_until_copied(&context, &partition, (leader_epoch, end), deadline)).await
+        } else {
+            partition.wait_while_leading((leader_epoch, end), deadline).await
+        };
         partition.counters.time_produce(context.stamp.received.elapsed());
         let Err(error) = waited.map_err(|error| error.error_code()) else { continue };
         let Some(topic) = response.responses.get_mut(topic_position) else { continue };
@@ -56,4 +62,18 @@ pub(super) async fn wait(
     }
     fill_endpoints(&context, &mut response);
     context.encode(&response, Vec::new())
+}
+
+/// Waits until forwarded records have come back through the mirror and are committed here. Acknowledging them earlier would lose them
+/// if the topic were promoted meanwhile, of which a leader that is cut off need not know.
+async fn wait_until_copied(
+    context: &Context,
+    partition: &Partition,
+    (leader_epoch, end): (LeaderEpoch, Offset),
+    deadline: Instant,
+) -> Result<(), PartitionError> {
+    partition.wait_until_committed((leader_epoch, end), deadline).await?;
+    let is_copy = context.node.image().is_copied_until(partition.topic_id(), partition.id().partition, end.0);
+    // Otherwise the mirror has stopped, and other records have these offsets.
+    if is_copy { Ok(()) } else { Err(PartitionError::NotLeader { leader_id: None, leader_epoch }) }
 }

@@ -16,7 +16,7 @@ use super::appender::Appender;
 use super::errors::{failed, not_appended};
 
 /// Every client retries this error, and knows that nothing was written.
-const RETRY_IN_ORDER: (ErrorCode, &str) =
+pub(super) const RETRY_IN_ORDER: (ErrorCode, &str) =
     (ErrorCode::NotEnoughReplicas, "An earlier batch of the producer has to be retried first.");
 
 /// Returns a hash of a topic's name and id, of which a request has only one. It is needed only after an error.
@@ -78,7 +78,7 @@ pub(super) fn explain_gap(
     PartitionProduceResponse { error_message: Some(message.into()), ..failed(response.index, error) }
 }
 
-fn follows_postponed(appender: &Appender<'_>, index: i32, batch: &BatchHeader) -> bool {
+pub(super) fn follows_postponed(appender: &Appender<'_>, index: i32, batch: &BatchHeader) -> bool {
     let postponed = &appender.context.service.postponed;
     let topic = appender.requested;
     postponed.has_any() && postponed.has_earlier((topic_key(&topic.name, topic.topic_id), index), batch)

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use metadata::MetadataImage;
 use model::{ErrorCode, Millis, Offset, ProducerEpoch, ProducerId};
 
 use super::CommittedOffset;
@@ -52,12 +53,13 @@ pub(in crate::group) fn validate(
     Ok(())
 }
 
-/// Writes the valid offsets and responds with one error code per partition.
+/// Writes the valid offsets and responds with one error code per partition. `image` is `None` for a mirror's commit.
 pub(in crate::group) fn commit(
     step: &mut Step<'_>,
     ticket: Ticket,
     commit: &CommitOffsets,
     producer: Option<(ProducerId, ProducerEpoch)>,
+    image: Option<&MetadataImage>,
 ) {
     let mut records = Vec::with_capacity(commit.partitions.len());
     let mut codes = Vec::with_capacity(commit.partitions.len());
@@ -72,7 +74,10 @@ pub(in crate::group) fn commit(
         if !written.insert((&partition.topic, partition.partition)) {
             continue;
         }
-        let offset = committed_offset(partition, step.now.wall, commit.retention_ms);
+        let mut offset = committed_offset(partition, step.now.wall, commit.retention_ms);
+        let mirrored = image.and_then(|image| image.mirror_topic(partition.topic_id));
+        offset.local_generation =
+            mirrored.filter(|state| !state.is_stopped()).map_or(0, |state| state.generation);
         let (group_id, topic) = (&commit.member.group_id, &partition.topic);
         records.push(records::offset_commit(group_id, topic, partition.partition, &offset));
     }
@@ -106,6 +111,7 @@ fn committed_offset(partition: &OffsetToCommit, now: Millis, retention_ms: Optio
             .filter(|&retention_ms| retention_ms >= 0)
             .map(|retention_ms| Millis(now.0.saturating_add(retention_ms))),
         topic_id: partition.topic_id,
+        local_generation: 0,
         record_offset: Offset::NONE,
     }
 }

@@ -9,9 +9,11 @@
 //! | otherwise | nothing | |
 //!
 //! A commit that specified a retention time is kept for that long, but expires only when the table allows it.
+//! The offsets of a mirror topic are kept while it is mirrored, and for the retention time after that.
 
 use std::collections::HashSet;
 
+use metadata::{MetadataImage, MirrorPhase};
 use model::Millis;
 
 use super::Offsets;
@@ -20,11 +22,14 @@ use crate::group::modern::ModernGroup;
 use crate::group::records;
 use crate::shard::CoordinatorRecord;
 
+/// The current time, the retention time in milliseconds, and the metadata.
+type Due<'a> = (Millis, i64, &'a MetadataImage);
+
 /// Adds tombstones for the expired offsets, and for the group itself if nothing else remains.
 pub(in crate::group) fn expire_group(
     offsets: &Offsets,
     group: &ClassicGroup,
-    due: (Millis, i64),
+    due: Due<'_>,
     tombstones: &mut Vec<CoordinatorRecord>,
 ) {
     if offsets.of_group(&group.group_id).is_some() && Rule::of(group).is_none() {
@@ -41,7 +46,7 @@ pub(in crate::group) fn expire_group(
 pub(in crate::group) fn expire_modern_group(
     offsets: &Offsets,
     (group_id, group): (&str, &dyn ModernGroup),
-    due: (Millis, i64),
+    due: Due<'_>,
     tombstones: &mut Vec<CoordinatorRecord>,
 ) {
     let subscribed = group.topics().iter().map(|topic| Box::from(&**topic)).collect();
@@ -57,7 +62,7 @@ fn expire_offsets(
     offsets: &Offsets,
     group_id: &str,
     rule: &Rule,
-    (now, retention_ms): (Millis, i64),
+    (now, retention_ms, image): Due<'_>,
     tombstones: &mut Vec<CoordinatorRecord>,
 ) -> bool {
     let mut is_anything_left = offsets.open_transactions.contains_key(group_id);
@@ -67,6 +72,10 @@ fn expire_offsets(
                 Some(expire_timestamp) => now >= expire_timestamp,
                 None => now.0 - rule.since(offset.commit_timestamp).0 >= retention_ms,
             };
+            let is_due = is_due
+                && image.mirror_topic(offset.topic_id).is_none_or(|state| {
+                    matches!(state.phase, MirrorPhase::Stopped { since_ms, .. } if now.0.saturating_sub(since_ms) >= retention_ms)
+                });
             if is_due && !rule.is_subscribed(topic) && !offsets.is_pending(group_id, topic, partition) {
                 tombstones.push(records::offset_tombstone(group_id, topic, partition));
             } else {

@@ -95,7 +95,7 @@ impl GroupShard {
     /// Returns a draft of the group, creating the group if needed for a joining member.
     fn draft(&self, group_id: &str, member_epoch: i32) -> Result<Draft, ApiError> {
         let is_joining = member_epoch == JOIN_EPOCH;
-        let not_found = |problem: String| ApiError::new(ErrorCode::GroupIdNotFound, problem);
+        let not_found = |problem: String| self.unknown_group(member_epoch, problem);
         match self.groups.get(group_id) {
             Some(Group::Consumer(group)) => Ok(Draft::new(group.hard.clone())),
             None if is_joining => Ok(Draft::new(HardState::new(Arc::from(group_id)))),

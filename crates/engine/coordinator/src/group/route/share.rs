@@ -53,7 +53,9 @@ impl GroupShard {
         }
         let mut draft = match self.groups.get(group_id) {
             None if request.member_epoch != JOIN_EPOCH => {
-                return Err(not_found(format!("Share group {group_id} not found.")));
+                return Err(
+                    self.unknown_group(request.member_epoch, format!("Share group {group_id} not found."))
+                );
             }
             _ => self.share_or_new(group_id)?,
         };

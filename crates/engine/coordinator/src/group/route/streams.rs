@@ -78,7 +78,7 @@ impl GroupShard {
 
     /// Returns a draft of the group, creating the group if needed for a joining member.
     fn streams_draft(&self, group_id: &str, member_epoch: i32) -> Result<Draft, ApiError> {
-        let not_found = |message: String| ApiError::new(ErrorCode::GroupIdNotFound, message);
+        let not_found = |message: String| self.unknown_group(member_epoch, message);
         let new = || Draft::new(HardState::new(Arc::from(group_id)), SoftState::default());
         match self.groups.get(group_id) {
             Some(Group::Streams(group)) => Ok(Draft::new(group.hard.clone(), group.soft.clone())),

@@ -16,7 +16,11 @@ const DIVERGED: &str = "the target topic has records that the source has lost: s
                         target topic and import it again";
 
 /// Describes the failure to read a source partition.
-pub(super) fn read_failure((topic, index): &Key, error: &ClientError) -> Failure {
+pub(super) fn read_failure((topic, index): &Key, error: ClientError) -> Failure {
+    // The topic was deleted or recreated, or may not be read.
+    if matches!(&error, ClientError::Refused { what, .. } if *what == format!("topic {topic}")) {
+        return error.into();
+    }
     let failure = Failure::new("UNREADABLE", format!("{topic}-{index}: {error}"));
     if error.code() == Some(ErrorCode::OffsetOutOfRange) { failure.with_hint(DIVERGED) } else { failure }
 }
@@ -43,7 +47,7 @@ impl Copier {
                 let key = (item.topic, item.partition);
                 reader.remove(&key.0, key.1);
                 if let Err(error) = item.read {
-                    self.fail(&key.0, read_failure(&key, &error));
+                    self.fail(&key.0, read_failure(&key, error));
                 }
             }
         }

@@ -3,41 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use client::ClientError;
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::topics;
-use client::{ClientError, RawBatches};
 
-use super::super::copy_positions::{EMPTY_FETCHES_MAX, Key, are_gaps};
+use super::super::copy_positions::Key;
 use super::super::identity::recreated;
 use super::Copier;
 
 impl Copier {
-    /// Returns the source partitions whose remaining offsets have no records because compaction removed them.
-    pub(super) async fn gaps(&mut self, read: &[RawBatches]) -> BTreeSet<Key> {
-        // Unless all partitions are empty, others may have used up the response's size limit.
-        let is_all = read.iter().all(|item| matches!(&item.read, Ok(batches) if batches.is_empty()));
-        let mut silent = Vec::new();
-        for item in read {
-            let key: Key = (Arc::clone(&item.topic), item.partition);
-            let Some(known) = self.copy_positions.get_mut(&key) else { continue };
-            let is_empty_fetch = is_all && item.offsets.end < item.high_watermark;
-            known.empty_fetches = if is_empty_fetch { known.empty_fetches + 1 } else { 0 };
-            if known.empty_fetches >= EMPTY_FETCHES_MAX {
-                silent.push((key, item.offsets.end));
-            }
-        }
-        let are_gaps = are_gaps(&self.from, &silent).await;
-        let mut gaps = BTreeSet::new();
-        for ((key, _), is_gap) in silent.into_iter().zip(are_gaps) {
-            if is_gap {
-                gaps.insert(key);
-            } else if let Some(known) = self.copy_positions.get_mut(&key) {
-                known.empty_fetches = 0;
-            }
-        }
-        gaps
-    }
-
     /// Stops copying the topics that were deleted and recreated in either cluster.
     pub(in super::super) async fn drop_recreated(&mut self) -> Result<(), ClientError> {
         let topics =

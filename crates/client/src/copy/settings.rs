@@ -1,12 +1,18 @@
 //! Compares a topic's effective settings in both clusters. A topic inherits what it does not set from its brokers, and the new cluster's
-//! defaults could delete the imported records, or reject or change those that producers write after the switch.
+//! defaults could delete the copied records, or reject or change those that producers write after the switch.
 
 use std::collections::BTreeMap;
 
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 
+use crate::admin::configs::{self, Resource, ResourceKind};
+use crate::{ClientError, Cluster};
+
 /// `config_source` of a setting made on the topic itself.
 const TOPIC_SOURCE: i8 = 1;
+/// Settings that refer to brokers of the source cluster.
+pub const BROKER_SPECIFIC_SETTINGS: [&str; 2] =
+    ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// When a value in the new cluster is less safe than the old cluster's.
@@ -42,17 +48,25 @@ const WRITES: [(&str, Risk); 7] = [
 ];
 
 /// Setting names and their values.
-pub(super) type Settings = BTreeMap<String, String>;
+pub type Settings = BTreeMap<String, String>;
 
 /// A topic's settings, by where they come from.
 #[derive(Debug, Default)]
-pub(super) struct TopicSettings {
-    pub(super) own: Settings,
-    pub(super) inherited: Settings,
+pub struct TopicSettings {
+    pub own: Settings,
+    pub inherited: Settings,
 }
 
 impl TopicSettings {
-    pub(super) fn of(described: Vec<DescribeConfigsResourceResult>) -> Self {
+    /// Reads the settings of `topics`, by name.
+    pub async fn describe(cluster: &Cluster, topics: &[&str]) -> BTreeMap<String, Result<Self, ClientError>> {
+        let resources: Vec<Resource> =
+            topics.iter().map(|name| Resource::new(ResourceKind::Topic, name)).collect();
+        let described = configs::describe(cluster, &resources, false).await;
+        described.into_iter().map(|(resource, configs)| (resource.name, configs.map(Self::of))).collect()
+    }
+
+    fn of(described: Vec<DescribeConfigsResourceResult>) -> Self {
         let mut settings = Self::default();
         for config in described {
             let target = if config.config_source == TOPIC_SOURCE {
@@ -65,14 +79,16 @@ impl TopicSettings {
         settings
     }
 
-    /// Returns the inherited settings that an import compares.
-    pub(super) fn inherited_and_compared(&self) -> Settings {
+    /// Returns the inherited settings that [`Self::safer_than`] compares.
+    #[must_use]
+    pub fn inherited_and_compared(&self) -> Settings {
         let compared = self.inherited.iter().filter(|(key, _)| risk(key).is_some());
         compared.map(|(key, value)| (key.clone(), value.clone())).collect()
     }
 
     /// Returns those of these settings for which `target` has a less safe value.
-    pub(super) fn safer_than(&self, target: &Settings) -> Settings {
+    #[must_use]
+    pub fn safer_than(&self, target: &Settings) -> Settings {
         let all = self.own.iter().chain(&self.inherited);
         let safer =
             all.filter(|(key, value)| target.get(*key).is_some_and(|other| is_less_safe(key, other, value)));
@@ -81,19 +97,16 @@ impl TopicSettings {
 }
 
 /// Removes `min.insync.replicas` if the copy has fewer replicas than the original: the old minimum could block all writes.
-pub(super) fn fit_to_replicas(settings: &mut Settings, source_replicas: usize, target_replicas: usize) {
+pub fn fit_to_replicas(settings: &mut Settings, source_replicas: usize, target_replicas: usize) {
     if target_replicas < source_replicas {
         settings.remove(MIN_INSYNC_REPLICAS);
     }
 }
 
-pub(super) fn is_retention(key: &str) -> bool {
+/// Returns whether the setting decides which stored records are deleted.
+#[must_use]
+pub fn is_retention(key: &str) -> bool {
     RETENTION.iter().any(|(name, _)| *name == key)
-}
-
-/// Returns `key=value` for each setting.
-pub(super) fn assignments<'a>(settings: impl IntoIterator<Item = (&'a String, &'a String)>) -> Vec<String> {
-    settings.into_iter().map(|(key, value)| format!("{key}={value}")).collect()
 }
 
 fn risk(key: &str) -> Option<Risk> {

@@ -1,0 +1,112 @@
+//! Batches for a topic that a mirror has made read-only. They are refused, unless the topic forwards them to the mirror's source.
+//!
+//! Stage 1 waits for the source's response, so that a connection's batches reach the source in order.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use metadata::MirrorPhase;
+use model::{ApiError, BatchHeader, ErrorCode, LeaderEpoch, Offset};
+use node::clock;
+use protocol::Records;
+use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse, TopicProduceResponse};
+use replication::Partition;
+
+use super::appender::Appender;
+use super::commit::{Pending, Uncommitted};
+use super::errors::{failed, not_appended};
+use super::{copies, ordering};
+use crate::Context;
+
+/// A batch that is to be sent to the source.
+pub(super) struct Forward {
+    pub(super) batch: Bytes,
+    partition: Arc<Partition>,
+    leader_epoch: LeaderEpoch,
+    is_awaited: bool,
+}
+
+/// Decides whether a batch is forwarded. The caller must still validate it.
+pub(super) fn admit(
+    appender: &Appender<'_>,
+    partition: &Arc<Partition>,
+    data: &PartitionProduceData,
+) -> Result<Forward, PartitionProduceResponse> {
+    let (image, name, now) = (appender.context.node.image(), &appender.topic.name, clock::now());
+    let batch = if let Records::Bytes(bytes) = &data.records { bytes.clone() } else { Bytes::new() };
+    let header = BatchHeader::parse(&batch).ok();
+    // Every client retries this error, and knows that nothing was written.
+    let later = || {
+        refused(
+            data.index,
+            ApiError::new(ErrorCode::NotEnoughReplicas, format!("Topic {name} is being promoted.")),
+        )
+    };
+    let Some(state) = image.read_only_topic(name) else { return Err(later()) };
+    match state.phase {
+        MirrorPhase::Promoting(promotion) if promotion.is_draining => return Err(later()),
+        MirrorPhase::Stopping { .. } => return Err(later()),
+        _ if !state.is_forwarding || !state.is_copying() || copies::log_start_offset(data).is_some() => {
+            return Err(refused(data.index, state.refusal(name)));
+        }
+        _ => {}
+    }
+    if header.is_some_and(|header| header.attributes.is_transactional()) {
+        let message = format!(
+            "Mirror {} cannot forward transactions. Start this producer after the promotion.",
+            state.mirror
+        );
+        return Err(refused(data.index, ApiError::new(ErrorCode::PolicyViolation, message)));
+    }
+    let (_, leader_epoch) = partition.leader();
+    partition.offsets(leader_epoch, now).map_err(|error| not_appended(partition, data.index, &error, now))?;
+    if header.is_some_and(|header| ordering::follows_postponed(appender, data.index, &header)) {
+        let (code, message) = ordering::RETRY_IN_ORDER;
+        return Err(refused(data.index, ApiError::new(code, message)));
+    }
+    Ok(Forward { batch, partition: Arc::clone(partition), leader_epoch, is_awaited: appender.is_awaited })
+}
+
+/// Sends the batches, and stores the results at their positions in `responses`. Returns those whose copies must be awaited.
+pub(super) async fn forward_all(
+    context: &Context,
+    forwards: Vec<((usize, usize), Forward)>,
+    responses: &mut [TopicProduceResponse],
+) -> Vec<Pending> {
+    let batches = forwards.iter().map(|(_, it)| (Arc::clone(&it.partition), it.batch.clone())).collect();
+    let results = context.service.forwarder.forward(context.connection, batches).await;
+    let mut pending = Vec::new();
+    for (((topic_position, partition_position), forward), result) in forwards.into_iter().zip(results) {
+        let Forward { batch, partition, leader_epoch, is_awaited } = forward;
+        let (Ok(header), Some(topic)) = (BatchHeader::parse(&batch), responses.get_mut(topic_position))
+        else {
+            continue;
+        };
+        let (index, batch) = (partition.id().partition, Some(header).filter(BatchHeader::has_producer_id));
+        if let Some(batch) = &batch {
+            let key = (ordering::topic_key(&topic.name, topic.topic_id), index);
+            let code = result.as_ref().err().map_or(ErrorCode::None, |error| error.code);
+            context.service.postponed.record(key, batch, code, clock::monotonic());
+        }
+        let Some(response) = topic.partition_responses.get_mut(partition_position) else { continue };
+        match result {
+            Ok(stored) => {
+                (response.base_offset, response.log_append_time_ms) =
+                    (stored.base_offset.0, stored.log_append_time_ms);
+                let end =
+                    Offset(stored.base_offset.0.saturating_add(i64::from(header.last_offset_delta) + 1));
+                let records = Uncommitted { partition, leader_epoch, end, batch, is_forwarded: true };
+                pending.extend(is_awaited.then_some(Pending { topic_position, partition_position, records }));
+            }
+            Err(error) => {
+                partition.counters.failed_produce_requests.add(1);
+                *response = refused(index, error);
+            }
+        }
+    }
+    pending
+}
+
+fn refused(index: i32, error: ApiError) -> PartitionProduceResponse {
+    PartitionProduceResponse { error_message: error.message.map(Into::into), ..failed(index, error.code) }
+}

@@ -1,0 +1,151 @@
+//! Prepares a partition for a failback or a resync: finds the last offset that it has in common with the source, and saves the records
+//! after it. The controller then orders the truncation.
+
+mod surplus;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::{StreamExt as _, stream};
+use metadata::{MirrorPhase, MirrorStep, StopPoint};
+use network::file_work;
+use node::clock;
+use replication::PartitionOffsets;
+use storage::log::Writers;
+use tokio::time::sleep;
+
+use crate::local_log::{self, Verdict, headers};
+use crate::running::{Led, Running};
+use crate::source::Source;
+use crate::steps::REPORTS_MAX;
+use crate::update::{Change, Done, StepReport};
+
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+const CONCURRENCY: usize = 8;
+/// The least that a fetch asks for.
+const PROBE_BYTES: usize = 1;
+
+pub(crate) async fn run(running: Arc<Running>) {
+    let mut changes = running.host.metadata_changed.subscribe();
+    loop {
+        changes.mark_unchanged();
+        let image = running.node().image();
+        let mut attempts = Vec::new();
+        for led in running
+            .led(&image)
+            .into_iter()
+            .filter(|led| !matches!(led.state.phase, MirrorPhase::Stopping { .. }))
+        {
+            if let Some(MirrorStep::Align { failover, .. }) =
+                image.mirror_step(led.partition.topic_id(), led.index())
+            {
+                attempts.push(Box::pin(report(Arc::clone(&running), led, failover)));
+            }
+        }
+        if attempts.is_empty() {
+            changes.changed().await.ok();
+            continue;
+        }
+        let reports: Vec<Option<StepReport>> =
+            stream::iter(attempts).buffer_unordered(CONCURRENCY).collect().await;
+        let reports: Vec<StepReport> = reports.into_iter().flatten().collect();
+        for reports in reports.chunks(REPORTS_MAX) {
+            // Aligning again would save the surplus twice.
+            while let Err(error) = running.update(Change::Steps(reports.to_vec())).await {
+                running.report("alignment", Err(error));
+                sleep(RETRY_DELAY).await;
+            }
+        }
+        running.report("alignment", Ok(Vec::new()));
+        sleep(RETRY_DELAY).await;
+    }
+}
+
+async fn report(running: Arc<Running>, led: Led, failover: Option<StopPoint>) -> Option<StepReport> {
+    let aligned = align(&running, &led, failover).await;
+    running.with_progress(led.id(), |progress| progress.error = aligned.as_ref().err().cloned());
+    Some(StepReport {
+        topic: led.topic(),
+        partition: led.index(),
+        leader_epoch: led.epoch.0,
+        done: Done::Aligned(aligned.ok()?),
+    })
+}
+
+/// Returns the offset to which the log must be truncated, if any.
+async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Result<Option<i64>, String> {
+    let (partition, epoch, source) =
+        (Arc::clone(&led.partition), led.epoch, Arc::clone(&running.definition().source));
+    let settled =
+        file_work::run(move || partition.settled_offsets(Writers::MirrorCopies, epoch, clock::now())).await;
+    let local = settled
+        .map_err(|error| local_log::failed(&error))?
+        .ok_or("its last records are not committed yet")?;
+    let (start, end) = (local.log_start_offset.0, local.log_end_offset.0);
+    let common = common_end(&source, led, &local, failover).await?;
+
+    let mut kept = common;
+    let config = local_log::config(running.node(), led);
+    if config.cleanup_policy.compact && common > start {
+        let last = headers(&local_log::read(led, common - 1, 1).await?).next();
+        let next = source.read(&led.state, led.index(), common, PROBE_BYTES).await?;
+        let (since_ms, now_ms) = (last.map_or(0, |last| last.max_timestamp), clock::now().0);
+        if next.offsets.start == common
+            && local_log::may_lack_deletions(&config, &next.batches, common, since_ms, now_ms)
+        {
+            kept = 0;
+        }
+    }
+    let open_since = failover.map_or(common, |stop| stop.stable_offset.min(common));
+    let saved = surplus::save(running, led, open_since.max(start), common.max(start)..end).await?;
+    tracing::info!(mirror = %running.name, partition = %led.partition.id(), common, end, saved, "compared a log with its mirror's source");
+    Ok((kept < end).then_some(kept))
+}
+
+/// Returns the offset up to which both logs are the same, or 0 if they have nothing in common.
+async fn common_end(
+    source: &Source,
+    led: &Led,
+    local: &PartitionOffsets,
+    failover: Option<StopPoint>,
+) -> Result<i64, String> {
+    let (there, end) = (source.bounds(&led.state, led.index()).await?, local.log_end_offset.0);
+    let copied = failover.map_or(end, |stop| stop.offset.min(end));
+    let (mut low, high) = (there.start.max(local.log_start_offset.0), copied.min(there.end));
+    // What the source has copied from this log is the same, unless a comparison shows otherwise.
+    let is_trusted = high == copied && (failover.is_some() || local.log_start_offset == local.log_end_offset);
+    if high <= low {
+        return Ok(if is_trusted { high } else { 0 });
+    }
+    match probe(source, led, high - 1, high).await? {
+        (Verdict::Same, _) => return Ok(high),
+        (Verdict::Unknown, _) if is_trusted => return Ok(high),
+        _ => {}
+    }
+    let (mut common, mut differs) = (0, high - 1);
+    while low < differs {
+        let middle = low + (differs - low) / 2;
+        match probe(source, led, middle, high).await? {
+            (Verdict::Same, batch_end) => (common, low) = (batch_end, batch_end),
+            _ => differs = middle,
+        }
+    }
+    Ok(common)
+}
+
+/// Judges the local batch that has `offset`, and returns its end. One that ends after `limit` differs.
+async fn probe(source: &Source, led: &Led, offset: i64, limit: i64) -> Result<(Verdict, i64), String> {
+    let local = local_log::read(led, offset, 1).await?;
+    let Some(batch) = headers(&local).next().filter(|batch| batch.base_offset.0 < limit) else {
+        return Ok((Verdict::Unknown, offset));
+    };
+    let offsets = batch.base_offset.0..batch.next_offset().0;
+    if offsets.end > limit {
+        return Ok((Verdict::Different, offsets.end));
+    }
+    let there = source.read(&led.state, led.index(), offsets.end - 1, PROBE_BYTES).await?;
+    if there.offsets.end < offsets.end {
+        return Err(format!("the source has not returned offset {}", offsets.end - 1));
+    }
+    file_work::run(move || Ok((local_log::judge(&local, &there.batches, &offsets)?, offsets.end))).await
+}

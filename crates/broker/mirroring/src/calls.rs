@@ -1,0 +1,107 @@
+//! Sends the Mirroring API's calls to other nodes of this cluster.
+
+use std::time::Duration;
+
+use metadata::MetadataImage;
+use model::{ApiError, BrokerId, ErrorCode, Offset};
+use network::peer::PeerPool;
+use node::Node;
+use protocol::mirroring::{MirroringRequest, MirroringResponse, VERSION, operation};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::running::Running;
+use crate::update::{Change, LeadChange, Update, Updated};
+
+const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(15);
+/// Longest wait for this broker to apply its own change.
+const APPLY_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum NodeCall {
+    /// To the active controller.
+    Update(Box<Update>),
+    /// To a broker, about the named mirror.
+    Status(String),
+    /// To a broker: run a round of the named mirror's group sync.
+    SyncGroups(String),
+}
+
+pub(crate) fn encode(value: &impl Serialize) -> Result<bytes::Bytes, ApiError> {
+    serde_json::to_vec(value)
+        .map(Into::into)
+        .map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
+}
+
+/// The error names only the position, because the text may have secrets.
+pub(crate) fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
+    serde_json::from_slice(body).map_err(|error| {
+        let message = format!(
+            "The body is invalid at byte {}. The sender may run another release of Ottla.",
+            error.column()
+        );
+        ApiError::new(ErrorCode::InvalidRequest, message)
+    })
+}
+
+fn request(call: &NodeCall) -> Result<MirroringRequest, ApiError> {
+    Ok(MirroringRequest { operation: operation::NODE, body: encode(call)?, ..MirroringRequest::default() })
+}
+
+fn result<T: DeserializeOwned>(response: &MirroringResponse) -> Result<T, ApiError> {
+    match ErrorCode::from_code(response.error_code) {
+        ErrorCode::None => decode(&response.body),
+        code => Err(ApiError { code, message: response.error_message.as_deref().map(str::to_owned) }),
+    }
+}
+
+/// Has the controller make a change, and waits until this broker has applied it. Returns what the cluster has refused of it.
+pub(crate) async fn update(node: &Node, update: Update) -> Result<Vec<String>, ApiError> {
+    let request = request(&NodeCall::Update(Box::new(update)))?;
+    let response =
+        node.controller_channel.send(CONTROLLER_TIMEOUT, VERSION, &request).await.map_err(|error| {
+            let cause = error.message.unwrap_or_default();
+            ApiError::new(
+                error.code,
+                format!(
+                    "No controller has confirmed the change ({cause}). All controllers must support mirrors."
+                ),
+            )
+        })?;
+    let Updated { offset, refusals } = result(&response)?;
+    drop(tokio::time::timeout(APPLY_TIMEOUT, node.controller.applied(Offset(offset))).await);
+    Ok(refusals)
+}
+
+pub(crate) async fn to_broker<T: DeserializeOwned>(
+    peers: &PeerPool,
+    image: &MetadataImage,
+    broker: BrokerId,
+    call: &NodeCall,
+) -> Result<T, String> {
+    let sent = async {
+        let client = peers.broker(image, broker).ok_or(ErrorCode::BrokerNotAvailable)?;
+        let response = client.send(VERSION, &request(call)?).await;
+        result(&response.map_err(|error| ApiError::new(ErrorCode::NetworkException, error.to_string()))?)
+    };
+    sent.await.map_err(|error: ApiError| format!("broker {broker}: {}", reason(error)))
+}
+
+/// Returns an error's message, or else its code.
+pub(crate) fn reason(error: ApiError) -> String {
+    error.message.unwrap_or_else(|| error.code.to_string())
+}
+
+impl Running {
+    pub(crate) async fn update(&self, change: Change) -> Result<Vec<String>, String> {
+        let sent = update(
+            self.node(),
+            Update { mirror: self.name.to_string(), mirror_id: self.id, dry_run: false, change },
+        );
+        sent.await.map_err(reason)
+    }
+
+    pub(crate) async fn update_as_lead(&self, change: LeadChange) -> Result<Vec<String>, String> {
+        self.update(Change::Lead { broker: self.node().node_id.0, change }).await
+    }
+}

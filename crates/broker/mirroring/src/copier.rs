@@ -1,0 +1,168 @@
+//! Copies the records of the mirror's partitions that this broker leads.
+
+mod partition;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use client::copy::{CopyReader, Fetched, Key};
+use metadata::MirrorStep;
+use network::file_work;
+use network::memory::{Account, Kind};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use crate::running::Running;
+use crate::source::Source;
+use partition::{Order, PartitionCopy};
+
+/// Interval at which partitions start again after an error, and follow a log start offset that had to wait for a commit.
+const MAINTENANCE_INTERVAL: Duration = Duration::from_millis(500);
+const FETCH_BYTES_MAX: usize = 32 << 20;
+/// How long the next fetch waits for a partition whose followers or disk are far behind. After that it continues without it.
+const COMMIT_WAIT_MAX: Duration = Duration::from_millis(250);
+
+type Partitions = BTreeMap<Key, PartitionCopy>;
+
+struct Copier {
+    running: Arc<Running>,
+    source: Arc<Source>,
+    reader: CopyReader,
+    partitions: Partitions,
+    memory: Arc<Account>,
+    maintenance_at: Instant,
+}
+
+pub(crate) async fn run(running: Arc<Running>) {
+    let mut changes = running.host.metadata_changed.subscribe();
+    let mut copier = Copier::new(running);
+    copier.follow_metadata();
+    loop {
+        if copier.maintenance_at <= Instant::now() {
+            copier.maintenance_at = Instant::now() + MAINTENANCE_INTERVAL;
+            copier
+                .work(|partitions, running| {
+                    partitions.iter_mut().map(|(key, copy)| (key.clone(), copy.maintain(running))).collect()
+                })
+                .await;
+        }
+        let bytes_max = copier.fetch_bytes_max();
+        tokio::select! {
+            biased;
+            _ = changes.changed() => copier.follow_metadata(),
+            fetched = copier.reader.next(bytes_max) => copier.take(fetched).await,
+            () = sleep_until(copier.maintenance_at), if !copier.partitions.is_empty() => {}
+        }
+    }
+}
+
+impl Copier {
+    fn new(running: Arc<Running>) -> Self {
+        let source = Arc::clone(&running.definition().source);
+        Self {
+            reader: CopyReader::new(Arc::clone(&source.fetching), Some(source.cluster_id.clone())),
+            memory: Account::new(running.node().connections.budget()),
+            partitions: Partitions::new(),
+            maintenance_at: Instant::now(),
+            source,
+            running,
+        }
+    }
+
+    /// All mirrors together take at most half of the budget's share for remote reads.
+    fn fetch_bytes_max(&self) -> usize {
+        let mirrors = self.running.node().image().mirrors().count().max(1);
+        let allowed =
+            (self.memory.budget().reservation_bytes_max(Kind::RemoteReads) / mirrors).min(FETCH_BYTES_MAX);
+        self.running
+            .definition()
+            .settings
+            .bytes_per_second
+            .map_or(allowed, |rate| rate.min(allowed as u64) as usize)
+    }
+
+    /// Adds and removes partitions. One whose leader epoch has changed starts again, because its log may have.
+    fn follow_metadata(&mut self) {
+        let definition = self.running.definition();
+        if !Arc::ptr_eq(&definition.source, &self.source) {
+            *self = Self::new(Arc::clone(&self.running));
+        }
+        let (image, mut before) = (self.running.node().image(), std::mem::take(&mut self.partitions));
+        let led = self.running.led(&image);
+        let ids: BTreeSet<_> = led.iter().map(|led| led.id()).collect();
+        self.running.progress.lock().retain(|id, _| ids.contains(id));
+        for led in led {
+            let (topic_id, index) = led.id();
+            let is_running = led.state.is_copying() && !led.state.is_paused && !definition.mirror.is_paused;
+            let emptied_ms = match image.mirror_step(topic_id, index) {
+                None if is_running => led.state.created_ms,
+                Some(MirrorStep::Restarted { at_ms }) if is_running => Some(at_ms),
+                step => {
+                    self.running.with_progress(led.id(), |progress| {
+                        progress.is_current = false;
+                        if step.is_some() && is_running {
+                            (progress.failure, progress.has_caught_up) = (None, false);
+                        }
+                    });
+                    continue;
+                }
+            };
+            let key: Key = (led.state.source_name.as_str().into(), index);
+            let known = before.remove(&key).filter(|known| known.continues_as(&led));
+            let copy = known.unwrap_or_else(|| {
+                self.reader.remove(&key);
+                self.running.with_progress(led.id(), |progress| progress.is_current = false);
+                self.maintenance_at = Instant::now();
+                PartitionCopy::new(led, emptied_ms)
+            });
+            self.partitions.insert(key, copy);
+        }
+        before.keys().for_each(|key| self.reader.remove(key));
+    }
+
+    async fn take(&mut self, fetched: Vec<Fetched>) {
+        if fetched.is_empty() {
+            return;
+        }
+        let bytes: usize =
+            fetched.iter().filter_map(|it| it.result.as_ref().ok()).map(|chunk| chunk.batches.len()).sum();
+        let reserved = self.memory.reservation(Kind::RemoteReads).with_allocated(bytes);
+        self.work(move |partitions, running| {
+            let _reserved = reserved;
+            let take = |fetched: Fetched| {
+                Some((fetched.key.clone(), partitions.get_mut(&fetched.key)?.take(running, fetched)))
+            };
+            fetched.into_iter().filter_map(take).collect()
+        })
+        .await;
+        self.running.copied_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+        if let Some(rate) = self.running.definition().settings.bytes_per_second.filter(|_| bytes > 0) {
+            sleep(Duration::from_secs_f64(bytes as f64 / rate as f64)).await;
+        }
+    }
+
+    /// Runs `work` where it may block on the disk, and carries out its orders.
+    async fn work(
+        &mut self,
+        work: impl FnOnce(&mut Partitions, &Running) -> Vec<(Key, Order)> + Send + 'static,
+    ) {
+        let (mut partitions, running) = (std::mem::take(&mut self.partitions), Arc::clone(&self.running));
+        let (orders, partitions) =
+            file_work::run(move || (work(&mut partitions, &running), partitions)).await;
+        self.partitions = partitions;
+        let deadline = Instant::now() + COMMIT_WAIT_MAX;
+        for (key, order) in orders {
+            match order {
+                Order::Continue => {}
+                Order::Start(position) => self.reader.start(&key, position),
+                Order::Remove => self.reader.remove(&key),
+                Order::AwaitCommit(partition, end) => {
+                    if partition.wait_until_committed(end, deadline).await.is_err() {
+                        self.reader.hold(&key, Instant::now() + MAINTENANCE_INTERVAL);
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! Changes that the one broker makes which syncs a mirror's metadata.
+
+use controller::{ConfigChange, ConfigOperation, MorePartitions};
+use metadata::{ConfigResource, MetadataImage, MirrorKey, MirrorPhase, MirrorTopic, Promotion};
+use model::{ApiError, BrokerId};
+use node::topics::validate_topic_name;
+
+use super::{Draft, refusal};
+use crate::update::{LeadChange, NewTopic};
+
+/// Returns the broker that syncs the metadata of the mirror with this id.
+pub(crate) fn lead_of(image: &MetadataImage, mirror_id: u64) -> Option<BrokerId> {
+    let active = || image.brokers().filter(|broker| broker.is_active());
+    active().nth(mirror_id.checked_rem(active().count() as u64)? as usize).map(|broker| broker.id)
+}
+
+impl Draft<'_> {
+    pub(super) fn lead(&mut self, broker: i32, change: &LeadChange) -> Result<(), ApiError> {
+        if lead_of(self.image, self.mirror.id) != Some(BrokerId(broker)) {
+            return Err(refusal(format!("broker {broker} no longer syncs the mirror")));
+        }
+        match change {
+            LeadChange::CreateTopics(_) | LeadChange::Objects(_) if self.mirror.is_ended => {}
+            LeadChange::CreateTopics(topics) => {
+                topics.iter().try_for_each(|topic| self.create_topic(topic))?;
+            }
+            LeadChange::Objects(changes) => self.change_objects(changes),
+            LeadChange::AddPartitions(topics) => {
+                for (wanted, count) in topics {
+                    if self
+                        .find(wanted)
+                        .is_some_and(|(topic, state)| state.is_copying() && topic.partition_count() < *count)
+                    {
+                        self.edits.new_partitions.push(MorePartitions {
+                            topic: wanted.name.clone(),
+                            count: *count,
+                            assignments: None,
+                        });
+                    }
+                }
+            }
+            LeadChange::Reverse(topics) => {
+                // Only an operator makes a writable topic read-only.
+                let image = self.image;
+                topics
+                    .iter()
+                    .filter(|it| image.read_only_topic(&it.name).is_some())
+                    .try_for_each(|topic| self.attach(topic))?;
+            }
+            LeadChange::Unfence(topics) => {
+                for (wanted, promotion) in topics {
+                    let fenced = self
+                        .find(wanted)
+                        .filter(|(_, state)| state.phase == MirrorPhase::Fenced { promotion: *promotion });
+                    self.topics.extend(fenced.map(|(topic, _)| (topic.id, None)));
+                }
+            }
+            LeadChange::CaughtUp(topics) => {
+                for (topic, _) in self.find_all(topics) {
+                    self.change(topic.id, |state| state.is_first_copy = false);
+                }
+            }
+            LeadChange::Settings(topics) => {
+                for (wanted, changes) in topics {
+                    if self.find(wanted).is_some_and(|(_, state)| state.is_copying()) {
+                        let changes = changes.iter().map(config_change).collect();
+                        self.edits.topic_configs.push((ConfigResource::topic(&*wanted.name), changes));
+                    }
+                }
+            }
+            LeadChange::Drain { promotion, is_draining } => {
+                self.change_promotion(*promotion, |state, promotion| {
+                    state.phase =
+                        MirrorPhase::Promoting(Promotion { is_draining: *is_draining, ..promotion });
+                });
+            }
+            LeadChange::Stop { promotion } => self.change_promotion(*promotion, |state, promotion| {
+                if promotion.is_draining {
+                    state.phase = MirrorPhase::Stopping { is_planned: true };
+                }
+            }),
+        }
+        Ok(())
+    }
+
+    fn create_topic(&mut self, new: &NewTopic) -> Result<(), ApiError> {
+        validate_topic_name(&new.name).map_err(refusal)?;
+        if self.image.topic(&new.name).is_some() {
+            return Ok(());
+        }
+        let topic = controller::NewTopic {
+            partitions: new.partitions,
+            replication_factor: new.replication_factor,
+            configs: new.settings.iter().map(|(key, value)| (key.clone(), Some(value.clone()))).collect(),
+            ..controller::NewTopic::with_defaults(new.name.as_str().into())
+        };
+        let state = MirrorTopic {
+            mirror: self.name.to_owned(),
+            producer_ids: self.image.mirror_value(MirrorKey::ProducerIds).unwrap_or_default(),
+            generation: self.generation(),
+            created_ms: Some(self.inputs.now.0),
+            phase: MirrorPhase::Mirroring,
+            is_first_copy: true,
+            ..new.state.clone()
+        };
+        self.edits.new_topics.push((topic, state));
+        Ok(())
+    }
+}
+
+fn config_change((name, value): &(String, Option<String>)) -> ConfigChange {
+    let operation = if value.is_some() { ConfigOperation::Set } else { ConfigOperation::Delete };
+    ConfigChange { name: name.clone(), operation, value: value.clone() }
+}

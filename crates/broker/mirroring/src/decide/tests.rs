@@ -1,0 +1,180 @@
+use metadata::{MetadataRecord, StopPoint};
+use model::Offset;
+use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
+use protocol::records::metadata::partition_record::PartitionRecord;
+use protocol::records::metadata::register_broker_record::{BrokerFeature, RegisterBrokerRecord};
+use protocol::records::metadata::topic_record::TopicRecord;
+
+use super::*;
+use crate::update::{Done, LeadChange, StepReport};
+
+const TOPIC: Uuid = Uuid::from_u128(9 << 64);
+
+/// One broker, and a topic `t` with two partitions.
+struct Cluster(MetadataImage);
+
+impl Cluster {
+    fn new(features: &[&str]) -> Self {
+        let features = features
+            .iter()
+            .map(|name| BrokerFeature { name: (*name).into(), ..Default::default() })
+            .collect();
+        let partition = |partition_id| PartitionRecord {
+            partition_id,
+            topic_id: TOPIC,
+            replicas: vec![1],
+            isr: vec![1],
+            leader: 1,
+            leader_epoch: 0,
+            directories: vec![Uuid::ZERO],
+            ..Default::default()
+        };
+        let mut cluster = Self(MetadataImage::new("here"));
+        cluster.apply(&[
+            RegisterBrokerRecord { broker_id: 1, fenced: false, features, ..Default::default() }.into(),
+            TopicRecord { name: "t".into(), topic_id: TOPIC, ..Default::default() }.into(),
+            partition(0).into(),
+            partition(1).into(),
+            ProducerIdsRecord { next_producer_id: 3_000, ..Default::default() }.into(),
+        ]);
+        cluster
+    }
+
+    /// Returns a cluster in which `t` has become a topic of mirror `m`.
+    fn with_topic(phase: MirrorPhase) -> Self {
+        let mut cluster = Self::new(&[&Mirror::feature().name]);
+        cluster.update(create(phase)).unwrap();
+        cluster
+    }
+
+    fn apply(&mut self, records: &[MetadataRecord]) {
+        self.0.apply(records, Offset(self.0.offset().0 + 1)).unwrap();
+    }
+
+    fn update(&mut self, change: Change) -> Result<(), ApiError> {
+        let update = Update { mirror: "m".to_owned(), mirror_id: 7, dry_run: false, change };
+        let mut edits = decide(&self.0, &update, Inputs { now: Millis(5), random: u64::MAX })?;
+        for (topic_id, partition_id) in edits.new_leader_epochs {
+            edits.records.push(
+                PartitionChangeRecord { topic_id, partition_id, leader: 1, ..Default::default() }.into(),
+            );
+        }
+        self.apply(&edits.records);
+        Ok(())
+    }
+
+    fn lead(&mut self, change: LeadChange) {
+        self.update(Change::Lead { broker: 1, change }).unwrap();
+    }
+
+    fn topics(&self) -> Vec<TopicRef> {
+        vec![TopicRef::of("t", self.0.mirror_topic(TOPIC).unwrap())]
+    }
+
+    /// Returns the partition's step after the report.
+    fn report(&mut self, partition: i32, leader_epoch: i32, done: Done) -> Option<MirrorStep> {
+        let report = StepReport { topic: self.topics().remove(0), partition, leader_epoch, done };
+        self.update(Change::Steps(vec![report])).unwrap();
+        self.0.mirror_step(TOPIC, partition)
+    }
+
+    fn phase(&self) -> Option<MirrorPhase> {
+        self.0.mirror_topic(TOPIC).map(|state| state.phase)
+    }
+}
+
+fn create(phase: MirrorPhase) -> Change {
+    let state = MirrorTopic { phase, ..MirrorTopic::default() };
+    let topics =
+        vec![Existing { name: "t".to_owned(), id: TOPIC.to_string(), state, stops: BTreeMap::new() }];
+    Change::Create { definition: Mirror::default(), connection: Connection::default(), topics }
+}
+
+fn mirroring() -> Cluster {
+    let mut cluster = Cluster::with_topic(MirrorPhase::Aligning);
+    for partition in 0..2 {
+        cluster.report(partition, 0, Done::Aligned(None));
+    }
+    cluster
+}
+
+#[test]
+fn first_mirror_needs_current_brokers_and_moves_the_producer_ids_once() {
+    assert_eq!(
+        Cluster::new(&[]).update(create(MirrorPhase::Aligning)).unwrap_err().code,
+        ErrorCode::UnsupportedVersion
+    );
+    let mut cluster = Cluster::with_topic(MirrorPhase::Aligning);
+    let (before, topics) = (cluster.0.next_producer_id(), cluster.topics());
+    let swap: ProducerIdSwap = cluster.0.mirror_value(MirrorKey::ProducerIds).unwrap();
+    assert!(swap.count == 3_000 && before == swap.base + 3_000 && (1 << 40..1 << 53).contains(&before));
+    cluster.update(create(MirrorPhase::Aligning)).unwrap();
+    assert_eq!((cluster.0.next_producer_id(), cluster.topics()), (before, topics));
+}
+
+#[test]
+fn truncation_has_an_epoch_of_its_own_and_only_the_current_leader_reports() {
+    let mut cluster = Cluster::with_topic(MirrorPhase::Aligning);
+    let truncate = Some(MirrorStep::Truncate { offset: 8, leader_epoch: 1 });
+    assert_eq!(cluster.report(0, 0, Done::Aligned(Some(8))), truncate);
+    assert_eq!(cluster.report(0, 0, Done::Truncated { is_empty: false }), truncate, "the epoch is over");
+    assert_eq!(cluster.report(0, 1, Done::Aligned(Some(2))), truncate, "the step is over");
+    assert_eq!(cluster.report(0, 1, Done::Truncated { is_empty: false }), None);
+    assert_eq!(cluster.0.topic("t").unwrap().partitions[0].leader_epoch.0, 2);
+    assert_eq!(cluster.phase(), Some(MirrorPhase::Aligning));
+    cluster.report(1, 0, Done::Aligned(None));
+    assert_eq!(cluster.phase(), Some(MirrorPhase::Mirroring));
+}
+
+#[test]
+fn topic_is_writable_once_every_partition_has_aborted_its_transactions() {
+    let (mut cluster, stop) =
+        (mirroring(), StopPoint { offset: 4, open_transactions: 1, ..StopPoint::default() });
+    assert_eq!(cluster.report(0, 0, Done::Ended(stop)), None, "it is not stopping");
+    assert!(cluster.update(Change::Delete).is_err());
+    cluster.update(Change::Failover { topics: cluster.topics() }).unwrap();
+    cluster.report(0, 0, Done::Ended(stop));
+    // The markers must not move the offset at which the copy ended.
+    assert_eq!(
+        cluster.report(0, 0, Done::Ended(StopPoint { offset: 5, ..stop })),
+        Some(MirrorStep::Abort(stop))
+    );
+    cluster.report(1, 0, Done::Ended(StopPoint::default()));
+    assert!(cluster.0.read_only_topic("t").is_some() && cluster.0.mirror("m").unwrap().is_ended);
+    cluster.report(0, 0, Done::Aborted);
+    assert_eq!(cluster.phase(), Some(MirrorPhase::Stopped { is_planned: false, since_ms: 5 }));
+
+    cluster.update(Change::Delete).unwrap();
+    let stored = cluster.0.configs(&Mirror::resource()).unwrap();
+    assert_eq!(stored.iter().map(|(key, _)| key).collect::<Vec<_>>(), ["producer-ids"]);
+}
+
+#[test]
+fn promotion_stops_a_topic_only_while_it_drains() {
+    let (mut cluster, promotion) =
+        (mirroring(), Promotion { id: 3, timeout_ms: 1, is_reverse: false, is_draining: false });
+    cluster.update(Change::Promote { promotion, topics: cluster.topics() }).unwrap();
+    assert!(
+        cluster
+            .update(Change::Promote { promotion: Promotion { id: 4, ..promotion }, topics: cluster.topics() })
+            .is_err()
+    );
+    cluster.lead(LeadChange::Stop { promotion: 3 });
+    assert_eq!(cluster.phase(), Some(MirrorPhase::Promoting(promotion)));
+    cluster.lead(LeadChange::Drain { promotion: 3, is_draining: true });
+    assert!(cluster.update(Change::Lead { broker: 2, change: LeadChange::Stop { promotion: 3 } }).is_err());
+    cluster.update(Change::CancelPromotion { id: 3, reason: "late".to_owned() }).unwrap();
+    cluster.lead(LeadChange::Stop { promotion: 3 });
+    assert_eq!(cluster.phase(), Some(MirrorPhase::Mirroring));
+}
+
+#[test]
+fn fence_is_lifted_only_for_its_own_promotion() {
+    let mut cluster = Cluster::with_topic(MirrorPhase::Fenced { promotion: 3 });
+    cluster.lead(LeadChange::Unfence(vec![(cluster.topics().remove(0), 2)]));
+    assert_eq!(cluster.phase(), Some(MirrorPhase::Fenced { promotion: 3 }));
+    cluster.lead(LeadChange::Unfence(vec![(cluster.topics().remove(0), 3)]));
+    let Change::Create { topics, .. } = create(MirrorPhase::Aligning) else { unreachable!() };
+    cluster.lead(LeadChange::Reverse(topics));
+    assert_eq!(cluster.phase(), None);
+}

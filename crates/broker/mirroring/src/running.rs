@@ -1,0 +1,271 @@
+//! The state that the tasks of one mirror share on a broker.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use client::admin::mirrors::Connection;
+use groups::Groups;
+use groups::group_coordinator::GroupCoordinator;
+use metadata::{MetadataImage, Mirror, MirrorKey, MirrorTopic, TopicImage};
+use model::{LeaderEpoch, Uuid};
+use network::peer::PeerPool;
+use node::Node;
+use node::topic_writer::TopicWriter;
+use parking_lot::{Mutex, RwLock};
+use replication::Partition;
+use share::Share;
+use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use crate::progress::Progress;
+use crate::settings::MirrorSettings;
+use crate::source::Source;
+use crate::update::{Coverage, TopicRef};
+
+const LOSSES_MAX: usize = 10;
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+/// Limit for a round of the group sync that another broker waits for.
+pub(crate) const SYNC_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// What all mirrors need of the broker.
+#[derive(Debug)]
+pub(crate) struct Host {
+    pub(crate) node: Arc<Node>,
+    pub(crate) groups: Arc<GroupCoordinator>,
+    pub(crate) share: Arc<Share>,
+    pub(crate) writer: TopicWriter,
+    pub(crate) status_peers: PeerPool,
+    pub(crate) sync_peers: PeerPool,
+    pub(crate) metadata_changed: watch::Sender<()>,
+}
+
+impl Host {
+    pub(crate) fn new(node: &Arc<Node>, groups: &Groups, share: &Arc<Share>) -> Self {
+        let Node { live, replicas, controller_channel, .. } = &**node;
+        let client_id = format!("broker-{}-mirroring", node.node_id);
+        Self {
+            node: Arc::clone(node),
+            groups: Arc::clone(&groups.coordinator),
+            share: Arc::clone(share),
+            writer: TopicWriter::new(
+                &client_id,
+                Arc::clone(live),
+                Arc::clone(replicas),
+                Arc::clone(controller_channel),
+            ),
+            status_peers: live.broker_pool(&client_id, STATUS_TIMEOUT),
+            sync_peers: live.broker_pool(&client_id, SYNC_TIMEOUT + STATUS_TIMEOUT),
+            metadata_changed: watch::Sender::new(()),
+        }
+    }
+}
+
+/// A mirror as of one image, with its settings parsed.
+#[derive(Debug)]
+pub(crate) struct Definition {
+    pub(crate) mirror: Arc<Mirror>,
+    pub(crate) settings: MirrorSettings,
+    pub(crate) source: Arc<Source>,
+}
+
+/// What this broker's coordinators know about the source's groups.
+#[derive(Debug, Default)]
+pub(crate) struct GroupState {
+    /// Whether each mirrored group has members in the source, as of the last listing.
+    pub(crate) listed: Option<BTreeMap<Arc<str>, bool>>,
+    /// Since when members have tried to join here.
+    pub(crate) waiting: BTreeMap<Arc<str>, Instant>,
+    /// Groups whose final offsets are here.
+    pub(crate) handed_over: BTreeSet<Arc<str>>,
+    /// When the group offsets were read that are committed here.
+    pub(crate) recovery_point: Option<Instant>,
+}
+
+/// The start and the result of the latest round of the group sync.
+pub(crate) type Round = Option<(Instant, Result<Coverage, String>)>;
+
+/// Something about the mirror as a whole that an operator should know.
+#[derive(Clone, Debug)]
+pub(crate) enum Notice {
+    /// A task's last attempt failed. If that lasts, the recovery point shows it.
+    Error(String),
+    Problem(String),
+}
+
+#[derive(Debug)]
+pub(crate) struct Running {
+    pub(crate) name: Arc<str>,
+    pub(crate) id: u64,
+    pub(crate) host: Arc<Host>,
+    pub(crate) started: Instant,
+    pub(crate) cancel: CancellationToken,
+    definition: Mutex<Arc<Definition>>,
+    /// By topic id and index, for the read-only partitions that this broker leads.
+    pub(crate) progress: Mutex<BTreeMap<(Uuid, i32), Progress>>,
+    pub(crate) groups: Mutex<GroupState>,
+    pub(crate) round_wanted: Notify,
+    pub(crate) rounds: watch::Sender<Round>,
+    /// By the part of the mirror that reports them.
+    pub(crate) notices: Mutex<BTreeMap<&'static str, Vec<Notice>>>,
+    /// The latest ranges that the source has deleted before they were copied.
+    pub(crate) losses: Mutex<VecDeque<(Instant, String)>>,
+    pub(crate) copied_bytes: AtomicU64,
+}
+
+/// A read-only partition that this broker leads.
+#[derive(Clone, Debug)]
+pub(crate) struct Led {
+    pub(crate) partition: Arc<Partition>,
+    pub(crate) epoch: LeaderEpoch,
+    pub(crate) state: Arc<MirrorTopic>,
+}
+
+impl Led {
+    pub(crate) fn index(&self) -> i32 {
+        self.partition.id().partition
+    }
+
+    pub(crate) fn id(&self) -> (Uuid, i32) {
+        (self.partition.topic_id(), self.index())
+    }
+
+    pub(crate) fn topic(&self) -> TopicRef {
+        TopicRef::of(&self.partition.id().topic, &self.state)
+    }
+}
+
+impl Running {
+    pub(crate) fn node(&self) -> &Arc<Node> {
+        &self.host.node
+    }
+
+    pub(crate) fn definition(&self) -> Arc<Definition> {
+        Arc::clone(&self.definition.lock())
+    }
+
+    pub(crate) fn with_progress<T>(&self, id: (Uuid, i32), change: impl FnOnce(&mut Progress) -> T) -> T {
+        change(self.progress.lock().entry(id).or_default())
+    }
+
+    /// Replaces the notices of one part of the mirror.
+    pub(crate) fn report(&self, part: &'static str, result: Result<Vec<String>, String>) {
+        let notices = match result {
+            Ok(problems) => problems.into_iter().map(Notice::Problem).collect(),
+            Err(error) => {
+                tracing::debug!(mirror = %self.name, part, error, "failed to sync a mirror; will retry");
+                vec![Notice::Error(error)]
+            }
+        };
+        self.notices.lock().insert(part, notices);
+    }
+
+    pub(crate) fn report_loss(&self, description: String) {
+        let mut losses = self.losses.lock();
+        losses.truncate(LOSSES_MAX - 1);
+        losses.push_front((Instant::now(), description));
+    }
+
+    /// Returns the topics whose records and group offsets are copied, unless that is paused.
+    pub(crate) fn copying_topics(&self, image: &MetadataImage) -> Vec<(Arc<TopicImage>, Arc<MirrorTopic>)> {
+        let topics = image.topics_of_mirror(&self.name).filter(|(_, state)| state.is_copying());
+        topics.map(|(topic, state)| (Arc::clone(topic), Arc::clone(state))).collect()
+    }
+
+    /// Returns the mirror's read-only partitions that this broker leads in `image`.
+    pub(crate) fn led(&self, image: &MetadataImage) -> Vec<Led> {
+        let (node, mut led) = (self.node(), Vec::new());
+        for (topic, state) in image.topics_of_mirror(&self.name).filter(|(_, state)| !state.is_stopped()) {
+            let Some(local) = node.replicas.topic_by_id(topic.id) else { continue };
+            for (index, image) in
+                (0..).zip(&topic.partitions).filter(|(_, it)| it.leader == Some(node.node_id))
+            {
+                let of = |partition| Led { partition, epoch: image.leader_epoch, state: Arc::clone(state) };
+                led.extend(local.partition(index).map(of));
+            }
+        }
+        led
+    }
+}
+
+/// The mirrors that run on this broker.
+#[derive(Debug, Default)]
+pub(crate) struct RunningMirrors(RwLock<BTreeMap<Arc<str>, Arc<Running>>>);
+
+impl RunningMirrors {
+    pub(crate) fn get(&self, name: &str) -> Option<Arc<Running>> {
+        self.0.read().get(name).cloned()
+    }
+
+    pub(crate) fn all(&self) -> Vec<Arc<Running>> {
+        self.0.read().values().cloned().collect()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.read().is_empty()
+    }
+
+    pub(crate) fn clear(&self) {
+        self.0.write().clear();
+    }
+
+    /// Cancels deleted mirrors and updates the others. Returns the new ones, whose tasks must be started.
+    pub(crate) fn follow(&self, host: &Arc<Host>, image: &MetadataImage) -> Vec<Arc<Running>> {
+        let (mut all, mut new) = (self.0.read().clone(), Vec::new());
+        all.retain(|name, running| {
+            let exists = image.mirror(name).is_some_and(|mirror| mirror.id == running.id);
+            if !exists {
+                running.cancel.cancel();
+            }
+            exists
+        });
+        for (name, mirror) in image.mirrors() {
+            let definition = define(image, name, mirror, all.get(name).map(|running| running.definition()));
+            if let Some(running) = all.get(name) {
+                *running.definition.lock() = definition;
+                continue;
+            }
+            let running = Arc::new(Running {
+                name: Arc::clone(name),
+                id: mirror.id,
+                host: Arc::clone(host),
+                started: Instant::now(),
+                cancel: host.node.shutdown.child_token(),
+                definition: Mutex::new(definition),
+                progress: Mutex::default(),
+                groups: Mutex::default(),
+                round_wanted: Notify::new(),
+                rounds: watch::Sender::new(None),
+                notices: Mutex::default(),
+                losses: Mutex::default(),
+                copied_bytes: AtomicU64::new(0),
+            });
+            all.insert(Arc::clone(name), Arc::clone(&running));
+            new.push(running);
+        }
+        *self.0.write() = all;
+        new
+    }
+}
+
+/// Keeps the connections of the `old` definition, unless their settings have changed.
+fn define(
+    image: &MetadataImage,
+    name: &str,
+    mirror: &Arc<Mirror>,
+    old: Option<Arc<Definition>>,
+) -> Arc<Definition> {
+    let connection: Connection = image.mirror_value(MirrorKey::Connection(name)).unwrap_or_default();
+    let source = match old.filter(|old| old.source.connection == connection) {
+        Some(old) if old.mirror == *mirror => return old,
+        Some(old) => Arc::clone(&old.source),
+        None => Arc::new(Source::new(name, connection, &mirror.source_cluster_id)),
+    };
+    let settings = MirrorSettings::parse(&mirror.settings).unwrap_or_else(|error| {
+        tracing::error!(mirror = name, %error, "failed to read a mirror's settings; it copies only the records of its present topics");
+        MirrorSettings::default()
+    });
+    Arc::new(Definition { mirror: Arc::clone(mirror), settings, source })
+}

@@ -1,0 +1,122 @@
+//! What a mirror asks of a source that is an Ottla cluster, and how that cluster responds.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use client::admin::mirrors::{self, Connection};
+use client::{Cluster, Target};
+use metadata::{MirrorPhase, MirrorStep, MirrorTopic, StopPoint};
+use model::{ApiError, ErrorCode};
+use network::file_work;
+use node::newest_image::newest_image;
+use node::{Node, clock};
+use protocol::mirroring::operation;
+use serde::{Deserialize, Serialize};
+use storage::log::Writers;
+
+use crate::source;
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum SourceQuery {
+    /// Asks which of these topics are mirror topics.
+    Links(Vec<String>),
+    /// Asks a broker for the final end offsets of the fenced partitions that it leads.
+    FencedEnds { promotion: i64 },
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct SourceState {
+    /// Ids of the clusters from which the source copies.
+    pub(crate) mirrors_from: Vec<String>,
+    pub(crate) links: BTreeMap<String, Link>,
+    /// Topic, partition and end offset.
+    pub(crate) ends: Vec<(String, i32, i64)>,
+}
+
+/// A topic of the source that is, or was, a copy itself.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Link {
+    pub(crate) topic_id: String,
+    /// The cluster that it was copied from.
+    pub(crate) cluster_id: String,
+    pub(crate) state: MirrorTopic,
+    pub(crate) stops: BTreeMap<i32, StopPoint>,
+}
+
+/// Asks the source to make topics read-only, and to mirror them back once they are promoted.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Fence {
+    pub(crate) mirror: String,
+    pub(crate) settings: BTreeMap<String, String>,
+    /// The sender's cluster, and how to connect to it.
+    pub(crate) cluster_id: String,
+    pub(crate) connection: Connection,
+    pub(crate) promotion: i64,
+    /// Name, id in the source, and id of the copy.
+    pub(crate) topics: Vec<(String, String, String)>,
+}
+
+/// Apache Kafka has no mirror topics.
+pub(crate) async fn links(client: &Cluster, topics: Vec<String>) -> Result<SourceState, String> {
+    match mirrors::call(client, Target::Any, operation::ASK_SOURCE, &SourceQuery::Links(topics)).await {
+        Err(client::ClientError::UnsupportedVersion { .. }) => Ok(SourceState::default()),
+        answered => answered.map_err(|error| source::failed(&error)),
+    }
+}
+
+/// Responds from the newest metadata, because the asking cluster makes topics writable or read-only on the strength of it.
+pub(crate) async fn answer(node: &Arc<Node>, query: SourceQuery) -> Result<SourceState, ApiError> {
+    let (image, node) = (newest_image(node).await?, Arc::clone(node));
+    file_work::run(move || {
+        let active = image.mirrors().filter(|(_, mirror)| !mirror.is_ended);
+        let mut state = SourceState {
+            mirrors_from: active.map(|(_, it)| it.source_cluster_id.clone()).collect(),
+            ..SourceState::default()
+        };
+        match query {
+            SourceQuery::Links(names) => {
+                let names: std::collections::BTreeSet<String> = names.into_iter().collect();
+                state.links = names
+                    .into_iter()
+                    .filter_map(|name| link(&image, &name).map(|link| (name, link)))
+                    .collect();
+            }
+            SourceQuery::FencedEnds { promotion } => {
+                let fenced = image
+                    .mirror_topic_states()
+                    .filter(|(_, it)| it.phase == MirrorPhase::Fenced { promotion });
+                for topic in fenced.filter_map(|(id, _)| image.topic_by_id(id)) {
+                    for (index, led) in
+                        (0..).zip(&topic.partitions).filter(|(_, it)| it.leader == Some(node.node_id))
+                    {
+                        let partition =
+                            node.replicas.topic_by_id(topic.id).and_then(|topic| topic.partition(index));
+                        let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+                        let settled =
+                            partition.settled_offsets(Writers::Coordinators, led.leader_epoch, clock::now());
+                        state.ends.extend(
+                            settled
+                                .ok()
+                                .flatten()
+                                .map(|it| (topic.name.to_string(), index, it.log_end_offset.0)),
+                        );
+                    }
+                }
+            }
+        }
+        Ok(state)
+    })
+    .await
+}
+
+fn link(image: &metadata::MetadataImage, name: &str) -> Option<Link> {
+    let id = image.topic(name)?.id;
+    let state = image.mirror_topic(id)?;
+    let stop = |(index, step)| if let MirrorStep::Stopped(stop) = step { Some((index, stop)) } else { None };
+    Some(Link {
+        topic_id: id.to_string(),
+        cluster_id: image.mirror(&state.mirror)?.source_cluster_id.clone(),
+        state: MirrorTopic::clone(state),
+        stops: image.mirror_steps(id).filter_map(stop).collect(),
+    })
+}

@@ -1,0 +1,108 @@
+//! Decides which settings a mirror topic has. Pure.
+
+use client::copy::{BROKER_SPECIFIC_SETTINGS, Settings, TopicSettings, fit_to_replicas};
+use config::{Config, TopicConfig, keys};
+use metadata::{ConfigImage, ConfigResource, MetadataImage};
+use model::BrokerId;
+
+use crate::update::SettingChanges;
+
+/// The starts of settings that depend on a cluster's hardware. A new topic takes the source's if it can, and they are not synced.
+const INITIAL_ONLY: [&str; 3] = ["min.insync.replicas", "remote.", "local.retention."];
+/// The starts of settings that are never copied. The source's could weaken this cluster's durability, or name its brokers or topics.
+const LOCAL: [&str; 3] = ["flush.", "internal.", "ottla.import."];
+
+fn starts_with_any(key: &str, starts: &[&str]) -> bool {
+    starts.iter().any(|start| key.starts_with(start))
+}
+
+fn is_synced(key: &str) -> bool {
+    !starts_with_any(key, &INITIAL_ONLY)
+        && !starts_with_any(key, &LOCAL)
+        && !BROKER_SPECIFIC_SETTINGS.contains(&key)
+}
+
+/// The defaults and rules of this cluster.
+pub(crate) struct Rules<'a> {
+    config: &'a Config,
+    image: &'a MetadataImage,
+    defaults: Settings,
+}
+
+impl<'a> Rules<'a> {
+    pub(crate) fn new(config: &'a Config, image: &'a MetadataImage) -> Self {
+        let (dynamic, none) =
+            (image.dynamic_broker_configs(BrokerId(config.node_id())), ConfigImage::default());
+        let inherited = TopicConfig::new(config, &dynamic, &none);
+        let defaults = keys::topic_keys()
+            .map(|key| (key.name.to_owned(), inherited.value(key.name).to_string()))
+            .collect();
+        Self { config, image, defaults }
+    }
+
+    /// Returns the source topic's own settings that this cluster supports, and those that it inherits if the defaults here are less safe.
+    fn wanted(&self, name: &str, source: &TopicSettings) -> Settings {
+        let (mut wanted, resource) = (source.safer_than(&self.defaults), ConfigResource::topic(name));
+        wanted.extend(source.own.clone());
+        wanted.retain(|key, value| config::validate(&resource, key, Some(value)).is_ok());
+        wanted
+    }
+
+    /// Returns the settings of a new topic. `replicas` are the source's number and the copy's.
+    pub(crate) fn initial(&self, name: &str, source: &TopicSettings, replicas: (usize, usize)) -> Settings {
+        let mut settings = self.wanted(name, source);
+        settings.retain(|key, _| is_synced(key) || starts_with_any(key, &INITIAL_ONLY));
+        fit_to_replicas(&mut settings, replicas.0, replicas.1);
+        let pairs: Vec<(&str, &str)> =
+            settings.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
+        let dynamic = self.image.dynamic_broker_configs(BrokerId(self.config.node_id()));
+        // This cluster may have no remote storage.
+        if config::validate_topic_configs(self.config, &dynamic, &pairs).is_err() {
+            settings.retain(|key, _| !starts_with_any(key, &INITIAL_ONLY[1..]));
+        }
+        settings
+    }
+
+    /// Returns the changes that make an existing topic match its source.
+    pub(crate) fn changes(&self, name: &str, source: &TopicSettings) -> SettingChanges {
+        let wanted = self.wanted(name, source);
+        let known = self.image.configs(&ConfigResource::topic(name)).cloned().unwrap_or_default();
+        let removed =
+            known.iter().filter(|(key, _)| !wanted.contains_key(*key)).map(|(key, _)| (key.to_owned(), None));
+        let set = wanted
+            .iter()
+            .filter(|(key, value)| known.get(key) != Some(value))
+            .map(|(key, value)| (key.clone(), Some(value.clone())));
+        removed.chain(set).filter(|(key, _)| is_synced(key)).collect()
+    }
+}
+
+#[test]
+fn copy_keeps_the_retention_of_its_source_and_its_own_durability() {
+    let settings = |pairs: &[(&str, &str)]| {
+        pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect::<Settings>()
+    };
+    let own = [
+        ("segment.ms", "9000"),
+        ("flush.messages", "9"),
+        ("remote.storage.enable", "true"),
+        ("min.insync.replicas", "2"),
+        ("vendor.key", "1"),
+    ];
+    let source = TopicSettings {
+        own: settings(&own),
+        inherited: settings(&[("retention.ms", "-1"), ("segment.bytes", "2000000")]),
+    };
+    let (config, image) = (Config::from_pairs(&[]).unwrap(), MetadataImage::default());
+    let rules = Rules::new(&config, &image);
+    let synced = [("retention.ms", "-1"), ("segment.ms", "9000")];
+    assert_eq!(rules.initial("t", &source, (3, 1)), settings(&synced));
+    assert_eq!(
+        rules.initial("t", &source, (3, 3)),
+        settings(&[synced[0], synced[1], ("min.insync.replicas", "2")])
+    );
+    assert_eq!(
+        rules.changes("t", &source),
+        synced.map(|(key, value)| (key.to_owned(), Some(value.to_owned())))
+    );
+}

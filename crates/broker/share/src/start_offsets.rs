@@ -1,0 +1,68 @@
+//! Sets the start offsets of a share group that has no members, for an operator or a mirror.
+
+use std::collections::BTreeMap;
+
+use coordinator::group::{GroupRequest, GroupResponse, ShareStatesRequest, ShareStatesResponse};
+use groups::replies;
+use model::{ApiError, ErrorCode, Offset, Uuid};
+use protocol::Str;
+
+use crate::Share;
+use crate::share_group_states::Outcomes;
+
+/// Start offsets by topic and partition.
+pub type StartOffsets = BTreeMap<Uuid, BTreeMap<i32, Offset>>;
+
+impl Share {
+    pub(crate) async fn alter_start_offsets(
+        &self,
+        group_id: Str,
+        offsets: StartOffsets,
+    ) -> Result<Outcomes<()>, ApiError> {
+        let request = GroupRequest::ShareStates {
+            group_id: group_id.clone(),
+            request: ShareStatesRequest::Alter(offsets),
+        };
+        match self.groups.submit(&group_id, request).outcome(self.groups.commit_timeout_ms()).await? {
+            GroupResponse::ShareStates(ShareStatesResponse::Initialize(states)) => {
+                Ok(self.initialize_share_states(states?).await)
+            }
+            other => Err(replies::unexpected(&other).into()),
+        }
+    }
+
+    /// Advances the group to the start offsets that it has in a mirror's source. It moves back only in topics that `may_rewind`. A group
+    /// with members is left alone.
+    ///
+    /// # Errors
+    /// A coordinator is unavailable.
+    pub async fn copy_start_offsets(
+        &self,
+        group_id: &str,
+        mut offsets: StartOffsets,
+        may_rewind: &(dyn Fn(Uuid) -> bool + Sync),
+    ) -> Result<(), ApiError> {
+        let partitions = offsets.iter().map(|(id, starts)| (*id, starts.keys().copied().collect())).collect();
+        for ((topic_id, index), summary) in self.share_state_summaries(group_id, &partitions).await {
+            let (Some(known), Some(starts)) = (summary?.start_offset, offsets.get_mut(&topic_id)) else {
+                continue;
+            };
+            if starts
+                .get(&index)
+                .is_some_and(|start| *start == known || *start < known && !may_rewind(topic_id))
+            {
+                starts.remove(&index);
+            }
+        }
+        offsets.retain(|_, starts| !starts.is_empty());
+        if offsets.is_empty() {
+            return Ok(());
+        }
+        match self.alter_start_offsets(group_id.into(), offsets).await {
+            Err(error) if [ErrorCode::NonEmptyGroup, ErrorCode::GroupIdNotFound].contains(&error.code) => {
+                Ok(())
+            }
+            altered => altered?.into_values().collect(),
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Turns the decisions of the `mirroring` crate into records, with the same checks as for a client's request.
+
+use metadata::{ConfigResource, MetadataImage, MetadataRecord, MirrorKey, MirrorTopic};
+use model::{ApiError, Uuid};
+use protocol::records::metadata::access_control_entry_record::AccessControlEntryRecord;
+
+use super::alter_client_quotas::{self, QuotaAlteration};
+use super::alter_configs::{self, ConfigChange, Nodes};
+use super::create_acls;
+use super::create_partitions::{self, MorePartitions};
+use super::create_topics::{self, Defaults, NewTopic};
+use crate::config_rules::ConfigRules;
+use crate::decision::Decision;
+use crate::partition_change::PartitionChange;
+
+/// The changes of one command. They are committed together.
+#[derive(Debug, Default)]
+pub struct MirrorEdits {
+    pub records: Vec<MetadataRecord>,
+    /// Partitions that get a new leader epoch, and keep their leader.
+    pub new_leader_epochs: Vec<(Uuid, i32)>,
+    /// Topics that are read-only from the start.
+    pub new_topics: Vec<(NewTopic, MirrorTopic)>,
+    pub new_partitions: Vec<MorePartitions>,
+    pub topic_configs: Vec<(ConfigResource, Vec<ConfigChange>)>,
+    pub acls: Vec<AccessControlEntryRecord>,
+    pub quotas: Vec<QuotaAlteration>,
+}
+
+/// The response describes the topics, settings, ACLs and quotas that were refused. The other edits take effect.
+pub(crate) fn decide(
+    image: &MetadataImage,
+    edits: MirrorEdits,
+    defaults: Defaults,
+    rules: &dyn ConfigRules,
+    random: fn() -> u128,
+) -> Decision<Vec<String>> {
+    let (mut records, mut refusals) = (edits.records, Vec::new());
+    let mut refuse = |what: &str, error: ApiError| refusals.push(format!("failed to {what}: {error}"));
+    for (id, index) in edits.new_leader_epochs {
+        let Some(topic) = image.topic_by_id(id) else { continue };
+        let Some(partition) = topic.partition(index) else { continue };
+        let change =
+            PartitionChange::of(image, rules.topic_rules(image, &topic.name), (id, index), partition);
+        records.extend(change.new_leadership().build());
+    }
+
+    let (topics, states): (Vec<_>, Vec<_>) = edits.new_topics.into_iter().unzip();
+    let created = create_topics::decide(image, &topics, defaults, rules, random);
+    records.extend(created.records);
+    for ((topic, state), created) in topics.iter().zip(states).zip(created.answer) {
+        match created {
+            Ok(created) => records.push(MirrorKey::Topic(created.id).set(&state)),
+            Err(error) => refuse(&format!("create topic {}", topic.name), error),
+        }
+    }
+    for wanted in &edits.new_partitions {
+        let Some(topic) = image.topic(&wanted.topic) else { continue };
+        match create_partitions::grow(image, topic, wanted, random) {
+            Ok(added) => records.extend(added),
+            Err(error) => refuse(&format!("add partitions to topic {}", topic.name), error),
+        }
+    }
+    for (resource, changes) in &edits.topic_configs {
+        match alter_configs::incremental(&Nodes { image, controllers: &[] }, resource, changes, rules) {
+            Ok(changed) => records.extend(changed),
+            Err(error) => refuse(&format!("copy the settings of topic {}", resource.name), error),
+        }
+    }
+
+    let acls = create_acls::decide(image, &edits.acls, random);
+    records.extend(acls.records);
+    let results = acls.answer.unwrap_or_else(|error| vec![Err(error)]);
+    results.into_iter().filter_map(Result::err).for_each(|error| refuse("copy an ACL", error));
+    let quotas = alter_client_quotas::decide(image, &edits.quotas);
+    records.extend(quotas.records);
+    quotas
+        .answer
+        .into_iter()
+        .filter_map(|(_, result)| result.err())
+        .for_each(|error| refuse("copy a quota", error));
+    Decision { records, answer: refusals }
+}
