@@ -12,6 +12,7 @@ mod exact_input;
 mod groups;
 mod import;
 mod loading;
+mod mirror;
 mod records;
 mod relay;
 mod scale;

@@ -139,6 +139,9 @@ enum Verb {
     /// Copy a Kafka cluster, preserving record offsets
     #[command(disable_help_flag = true)]
     Import(Rest),
+    /// Keep a live copy of another cluster, for disaster recovery or migration
+    #[command(alias = "mirrors", disable_help_flag = true)]
+    Mirror(Rest),
     /// Manage named connection profiles
     #[command(alias = "profiles", disable_help_flag = true)]
     Profile(Rest),
@@ -320,6 +323,7 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::Schema(_)) => command("schema"),
         Some(Verb::Bench(_)) => command("bench"),
         Some(Verb::Import(_)) => command("import"),
+        Some(Verb::Mirror(_)) => command("mirror"),
         Some(Verb::Profile(_)) => command("profile"),
         Some(Verb::Acl(verb)) => acl::run(&verb),
         Some(Verb::Tls(verb)) => tls::run(&verb),

@@ -28,6 +28,7 @@ mod group;
 mod import;
 mod interrupt;
 mod load;
+mod mirror;
 mod modes;
 mod partition;
 mod produce;
@@ -65,7 +66,7 @@ use ui::Output;
 pub use ui::{Column, Failure, Outcome, col, escape};
 pub use words::with_units;
 
-const NOUNS: [&str; 24] = [
+const NOUNS: [&str; 25] = [
     "topic",
     "produce",
     "consume",
@@ -90,6 +91,7 @@ const NOUNS: [&str; 24] = [
     "bench",
     "profile",
     "import",
+    "mirror",
 ];
 
 /// Returns `name` as a static string if it is a known noun.
@@ -128,6 +130,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "bench" => verbs(noun, &arguments, bench::run),
         "profile" => verbs(noun, &arguments, profile::run),
         "import" => verb(noun, &arguments, import::run),
+        "mirror" => verbs(noun, &arguments, mirror::run),
         _ => {
             let failure = Failure::usage(format!("unknown command: ottla {noun}"));
             Outcome::report(failure, noun, Output::Table)
@@ -165,6 +168,7 @@ pub fn command(noun: &str) -> Option<Command> {
         "bench" => bench::BenchVerb::augment_subcommands(command),
         "profile" => profile::ProfileVerb::augment_subcommands(command),
         "import" => import::ImportArgs::augment_args(command),
+        "mirror" => mirror::MirrorVerb::augment_subcommands(command),
         _ => return None,
     })
 }

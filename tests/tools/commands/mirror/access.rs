@@ -1,0 +1,72 @@
+//! Mirrors between clusters that authenticate and authorize.
+
+use tests::certificates::Certificates;
+
+use super::{Side, start};
+
+const PASSWORD: &str = "secret-of-the-mirror";
+
+#[test]
+fn credentials_stay_secret_and_only_copied_acls_are_deleted() {
+    let certificates = Certificates::new();
+    let keystore = format!("ssl.keystore.location={}", certificates.issue("broker", "/CN=broker"));
+    let users = format!(
+        "listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+         user_admin=\"admin\" user_mirror=\"{PASSWORD}\";"
+    );
+    let settings = [
+        "listeners=SASL_SSL://127.0.0.1:0",
+        "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:admin",
+        &keystore,
+        &users,
+    ];
+    let ((_source, east), (target, west)) = (start(&settings), start(&settings));
+    let login = |mechanism: &str, user: &str, password: &str| {
+        let (file, trusted) = (certificates.path(user), certificates.ca_cert());
+        let lines = format!(
+            "security.protocol=SASL_SSL\nssl.ca.location={trusted}\nsasl.mechanism={mechanism}\nsasl.username={user}\nsasl.password={password}\n"
+        );
+        std::fs::write(&file, lines).unwrap();
+        file.display().to_string()
+    };
+    let (admin, mirror) = (login("PLAIN", "admin", "admin"), login("PLAIN", "mirror", PASSWORD));
+    let as_admin = |line: &str| format!("{line} --config {admin}");
+    let allow = |side: &Side, user: &str, operation: &str, resource: &str| {
+        side.says(&as_admin(&format!(
+            "acl create --principal User:{user} --operation {operation} --resource {resource}"
+        )));
+    };
+    east.says(&as_admin("topic create t -n 1"));
+    east.says(&as_admin("produce t --value a"));
+    east.tool(&as_admin("user create alice")).stdin("word\n").succeeds();
+    east.says(&as_admin("quota set --user alice producer_byte_rate=123456"));
+    allow(&east, "alice", "Read", "topic:t");
+    allow(&west, "bob", "Read", "topic:t");
+
+    let create = format!("mirror create m --from {} --from-config {mirror} copy=acls,quotas,users", east.0);
+    west.refuses(&as_admin(&create), "The mirror needs");
+    for (operation, resource) in
+        [("All", "cluster"), ("Read", "topic:*"), ("DescribeConfigs", "topic:*"), ("Describe", "group:*")]
+    {
+        allow(&east, "mirror", operation, resource);
+    }
+    for line in [&*create, "mirror list"] {
+        west.refuses(&format!("{line} --config {mirror}"), "CLUSTER_AUTHORIZATION_FAILED");
+    }
+    west.says(&as_admin(&create));
+    west.await_output(&format!("consume t --config {}", login("SCRAM-SHA-512", "alice", "word")), "a\n");
+    west.await_part(&as_admin("quota list -o json"), "123456");
+
+    east.says(&as_admin("acl delete --principal User:alice --yes"));
+    // A changed definition is synced at once.
+    west.says(&as_admin("mirror set m sync.ms=200"));
+    tests::wait::until("the copied ACL is deleted", || !west.says(&as_admin("acl list")).contains("alice"));
+    assert!(west.says(&as_admin("acl list")).contains("bob"));
+
+    let shown =
+        ["mirror describe m -o json", "config get broker:1 --all -o json", "config get brokers -o json"];
+    let shown = shown.map(|line| west.says(&as_admin(line))).concat() + &target.broker.log().concat();
+    assert!(!shown.contains(PASSWORD));
+}

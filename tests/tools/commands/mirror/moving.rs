@@ -1,0 +1,88 @@
+//! Topics that change their cluster.
+
+use tests::cluster::Cluster;
+
+use super::{Side, start};
+
+#[test]
+fn a_failback_saves_the_surplus_and_a_switchover_reverses_the_mirror() {
+    let settings = [
+        "offsets.topic.num.partitions=2",
+        "transaction.state.log.num.partitions=2",
+        "group.initial.rebalance.delay.ms=0",
+    ];
+    let mut source = Cluster::start(3, &settings);
+    let (east, (_target, west)) = (Side(source.bootstrap()), start(&[]));
+    east.says("topic create t -n 1 -r 3");
+    east.write("t", "a\n");
+    west.mirror(&east, "");
+    let mut producer = east.open_transaction("t", "split");
+    west.await_output("consume t", "a\nsplit\n");
+    west.says("mirror failover m --yes");
+    drop(producer.stdin.take());
+    assert!(producer.wait().unwrap().success());
+    east.write("t", "surplus\n");
+    east.says("consume t --group g --from start");
+    west.write("t", "b\nc\nd\n");
+    west.says("consume t --group g --from start -n 1");
+
+    // One replica misses the truncation.
+    source.stop(3);
+    east.refuses(&format!("mirror create m --from {}", west.0), "--failback");
+    east.mirror(&west, "--failback --yes");
+    east.await_output("consume t --committed", "a\nb\nc\nd\n");
+    assert_eq!(east.says("consume t.unmirrored"), "split\nsurplus\n");
+    tests::wait::until("the group has the new source's offset", || east.group_offset("g") == Some(1));
+    source.restart(3);
+    source.await_caught_up(3);
+    source.await_safe_to_stop(1);
+    source.stop(1);
+    east.says("mirror verify m");
+
+    assert_eq!(east.says("mirror promote m --reverse"), "t is writable\n");
+    west.refuses("produce t --value x", "mirror m");
+    east.write("t", "e\n");
+    west.await_output("consume t --committed", "a\nb\nc\nd\ne\n");
+    assert_eq!(west.says("consume t -f %o%v"), east.says("consume t -f %o%v"));
+    assert_eq!(west.says("topic list -o name"), "t\n");
+}
+
+#[test]
+fn a_promotion_that_times_out_leaves_the_source_writable() {
+    let ((_source, east), (_target, west)) = (start(&[]), start(&[]));
+    east.says("topic create t -n 1");
+    let mut producer = east.open_transaction("t", "open");
+    west.mirror(&east, "");
+    west.await_state("t", "mirroring");
+    west.refuses("mirror promote m --reverse --wait 2s", "mirroring continues");
+    drop(producer.stdin.take());
+    assert!(producer.wait().unwrap().success());
+    tests::wait::until("the source is writable", || east.tool("produce t --value a").run().code == Some(0));
+    west.await_output("consume t --committed", "open\na\n");
+
+    west.says("mirror forward m");
+    west.write("t", "b\n");
+    assert_eq!(east.says("consume t"), "open\na\nb\n");
+    west.refuses("produce t --txn local --value x", "");
+    assert_eq!(west.says("mirror promote m"), "t is writable\n");
+    west.write("t", "c\n");
+    east.write("t", "late\n");
+    west.await_part("mirror describe m", "in the source");
+    assert_eq!(west.says("consume t"), "open\na\nb\nc\n");
+}
+
+#[test]
+fn producer_ids_do_not_collide_at_the_end_of_a_chain() {
+    let ((_a, first), (_b, second), (_c, third)) = (start(&[]), start(&[]), start(&[]));
+    first.says("topic create t -n 1");
+    first.write("t", "a\n");
+    second.mirror(&first, "");
+    second.await_output("consume t", "a\n");
+    third.mirror(&second, "");
+    for (side, line) in [(&second, "b\n"), (&third, "c\n")] {
+        side.says("mirror failover m --yes");
+        side.write("t", line);
+        third.await_part("consume t", line);
+    }
+    assert_eq!(third.says("consume t"), "a\nb\nc\n");
+}
