@@ -30,12 +30,13 @@ use http::Console;
 const ON: &str = "ottla.console.listener=127.0.0.1:0";
 /// User-supplied text that would run as a script if a page treated it as HTML.
 const SCRIPT: &str = "<script>document.title='run'</script>";
-const PAGES: [&str; 13] = [
+const PAGES: [&str; 14] = [
     "/",
     "/topics",
     "/groups",
     "/share-groups",
     "/transactions",
+    "/mirrors",
     "/brokers",
     "/brokers/1",
     "/log-dirs",

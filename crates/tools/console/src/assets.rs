@@ -66,6 +66,7 @@ assets! {
     "pages/share.js": SCRIPT,
     "pages/topics.js": SCRIPT,
     "pages/transactions.js": SCRIPT,
+    "pages/mirrors.js": SCRIPT,
 }
 
 /// The only HTML file. Its scripts render the page that the URL names.

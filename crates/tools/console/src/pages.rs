@@ -10,6 +10,7 @@ pub(crate) mod hot_keys;
 pub(crate) mod log_dirs;
 pub(crate) mod message;
 pub(crate) mod messages;
+pub(crate) mod mirrors;
 pub(crate) mod overview;
 pub(crate) mod produce;
 pub(crate) mod quorum;

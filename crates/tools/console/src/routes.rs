@@ -21,8 +21,8 @@ use crate::host::{Host, SessionAction};
 use crate::memory::{Memory, Purpose, READING_BYTES, TAIL_BYTES};
 use crate::options::Options;
 use crate::pages::{
-    acls, brokers, charts, create, groups, hot_keys, log_dirs, message, messages, overview, produce, quorum,
-    quotas, resend, reset, schemas, search, share_groups, skew, tail, topics, transactions, users,
+    acls, brokers, charts, create, groups, hot_keys, log_dirs, message, messages, mirrors, overview, produce,
+    quorum, quotas, resend, reset, schemas, search, share_groups, skew, tail, topics, transactions, users,
 };
 use crate::parameters::{Parameters, segments};
 use crate::password::Password;
@@ -226,6 +226,7 @@ impl Console {
             ["groups"] => groups::page(user).await,
             ["groups", group] => groups::group(user, group).await,
             ["share-groups"] => share_groups::page(user).await,
+            ["mirrors"] => mirrors::page(user).await,
             ["transactions"] => transactions::page(user).await,
             ["acls"] => acls::page(user).await,
             ["users"] => users::page(user).await,

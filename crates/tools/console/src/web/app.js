@@ -12,6 +12,7 @@ import { broker, brokers, logDirs, quorum } from '/assets/pages/brokers.js';
 import { topicCharts } from '/assets/pages/charts.js';
 import { group, groups } from '/assets/pages/groups.js';
 import { message, messages } from '/assets/pages/messages.js';
+import { mirrors } from '/assets/pages/mirrors.js';
 import { overview } from '/assets/pages/overview.js';
 import { produce } from '/assets/pages/produce.js';
 import { schemaById, subject, subjects, topicSchemas } from '/assets/pages/schemas.js';
@@ -47,6 +48,7 @@ const PAGES = [
   ['brokers/*', broker],
   ['log-dirs', logDirs],
   ['quorum', quorum],
+  ['mirrors', mirrors],
   ['acls', acls],
   ['users', users],
 ];
@@ -54,7 +56,7 @@ const PAGES = [
 /** @type {[string | null, string[][]][]} */
 const NAVIGATION = [
   [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/schemas', 'Schemas'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions']]],
-  ['Cluster', [['/brokers', 'Brokers'], ['/log-dirs', 'Log directories'], ['/moves', 'Partition moves'], ['/quorum', 'Quorum']]],
+  ['Cluster', [['/brokers', 'Brokers'], ['/log-dirs', 'Log directories'], ['/moves', 'Partition moves'], ['/quorum', 'Quorum'], ['/mirrors', 'Mirrors']]],
   ['Access', [['/acls', 'ACLs'], ['/users', 'Users and quotas']]],
 ];
 

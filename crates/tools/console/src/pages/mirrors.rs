@@ -1,0 +1,13 @@
+//! The page of mirrors, with their lag, failures and recovery points.
+
+use client::admin::mirrors;
+use serde_json::json;
+
+use crate::answer::{Failure, Page};
+use crate::missing::Missing;
+use crate::user::User;
+
+pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
+    let reports = mirrors::describe(&user.cluster, None).await?;
+    Ok(Page::new(json!({ "mirrors": reports }), user.ottla_command("mirror list"), Missing::default()))
+}
