@@ -34,6 +34,9 @@ const CANCELLED_QUERY: &str = "to-Raft tx send error";
 /// A copied log cannot tell a gap that compaction left from a missing file, so it refetches what follows.
 const REFETCHED: &str = "log is missing records; refetching them";
 
+/// The topic that a failback truncates.
+pub(crate) const MIRRORED_TOPIC: &str = "mirrored";
+
 static HAS_BAD_DISK: AtomicBool = AtomicBool::new(false);
 static HAS_COPIED_DISK: AtomicBool = AtomicBool::new(false);
 static STOPPING: Mutex<Vec<Process>> = Mutex::new(Vec::new());
@@ -64,6 +67,8 @@ pub(crate) fn check(level: Level, line: &str) {
         || has(&[CANCELLED_QUERY]) && is_stopping()
         || has(&[REFETCHED]) && HAS_COPIED_DISK.load(Ordering::Relaxed);
     let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless;
-    let is_forbidden = has(&NEVER) && !(has(&[TRUNCATED]) && has(&[&format!("partition={LOSSY_TOPIC}-")]));
+    let may_truncate =
+        || [LOSSY_TOPIC, MIRRORED_TOPIC].iter().any(|topic| line.contains(&format!("partition={topic}-")));
+    let is_forbidden = has(&NEVER) && !(has(&[TRUNCATED]) && may_truncate());
     assert!((!is_damage || is_damage_expected()) && !is_forbidden, "no fault explains: {line}");
 }

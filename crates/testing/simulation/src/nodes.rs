@@ -97,3 +97,19 @@ impl Node {
         self.kill();
     }
 }
+
+/// Does what a service manager would, and an operator whose node has met an I/O error.
+pub(crate) async fn restart_nodes(nodes: &[Node]) {
+    loop {
+        for node in nodes {
+            if !node.is_held.get() {
+                if node.disk.borrow().has_failed_sync() {
+                    node.kill();
+                }
+                node.start();
+            }
+            node.reap();
+        }
+        crate::random::pause(200..=600).await;
+    }
+}

@@ -86,6 +86,20 @@ impl Plan {
         }
     }
 
+    /// Returns the plan of a small cluster with the same tuning, for mirrors.
+    pub(crate) fn second_cluster(&self) -> Self {
+        let brokers: Vec<i32> = pick(&[11..=11, 11..=13]).collect();
+        Self {
+            controllers: brokers.clone(),
+            brokers,
+            quorum: Quorum::Static,
+            log_dirs: vec!["/disk/a"],
+            is_tiered: false,
+            checks_availability: false,
+            tuning: self.tuning.clone(),
+        }
+    }
+
     pub(crate) fn nodes(&self) -> Vec<i32> {
         let last = self.brokers.iter().chain(&self.controllers).max().unwrap();
         (1..=*last).collect()

@@ -10,7 +10,7 @@ use tokio::task::{LocalSet, spawn_local};
 use tokio::time::timeout;
 use tracing::info;
 
-use crate::nodes::Node;
+use crate::nodes::{Node, restart_nodes};
 use crate::plan::Plan;
 use crate::random::{pause, pick};
 use crate::world::{Phase, World};
@@ -28,7 +28,8 @@ pub(crate) fn run() {
 }
 
 async fn play(world: Rc<World>) {
-    spawn_local(restart_nodes(Rc::clone(&world)));
+    let supervised = Rc::clone(&world);
+    spawn_local(async move { restart_nodes(&supervised.nodes).await });
     let workloads = step("the setup", async {
         convergence::cluster(&world).await;
         workloads::prepare(&world).await
@@ -84,21 +85,5 @@ async fn revive_partitions(world: Rc<World>) {
         if !offline.is_empty() && history::contains(alarms::UNCERTAIN) {
             world.nodes.iter().for_each(Node::kill);
         }
-    }
-}
-
-/// Does what a service manager would, and an operator whose node has met an I/O error.
-async fn restart_nodes(world: Rc<World>) {
-    loop {
-        for node in &world.nodes {
-            if !node.is_held.get() {
-                if node.disk.borrow().has_failed_sync() {
-                    node.kill();
-                }
-                node.start();
-            }
-            node.reap();
-        }
-        pause(200..=600).await;
     }
 }

@@ -6,6 +6,7 @@ mod administration;
 mod groups;
 mod lossy;
 mod metadata;
+mod mirror;
 mod offsets;
 mod queue;
 mod quorum;
@@ -51,6 +52,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         schemas::prepare if one_in(5 * scale);
         metadata::topics if one_in(3 * scale);
         metadata::settings if one_in(2 * scale);
+        mirror::prepare if !world.plan.checks_availability && one_in(4);
         quorum::prepare if world.plan.quorum != Quorum::Static;
         administration::undelete if one_in(3 * scale);
         administration::moves if !world.plan.checks_availability && one_in(2);

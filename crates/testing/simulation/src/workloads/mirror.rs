@@ -1,0 +1,158 @@
+//! A topic that moves between this cluster and a second one, by switchover, failover and failback, while producers write to both.
+//!
+//! In the end all replicas in both clusters are equal, and each acknowledged record is in the topic or was saved by a failback.
+
+mod operator;
+mod producers;
+mod second_cluster;
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use client::admin::groups;
+use futures_util::future::join_all;
+use model::ErrorCode;
+
+use super::{FinalCheck, Workload};
+use crate::alarms::MIRRORED_TOPIC as TOPIC;
+use crate::clients::Client;
+use crate::convergence::read_whole;
+use crate::ledger::{Ledger, Policy};
+use crate::plan::settings;
+use crate::random::pick;
+use crate::world::{World, eventually};
+
+const PARTITIONS: i32 = 2;
+const UNMIRRORED: &str = "mirrored.unmirrored";
+
+/// A partition and an offset.
+type Place = (i32, i64);
+/// The id of each record, and whether a `read_committed` consumer sees it.
+type Contents = BTreeMap<Place, (u64, bool)>;
+
+struct Clusters {
+    world: Rc<World>,
+    /// The brokers of this cluster, and of the second one.
+    brokers: [Vec<i32>; 2],
+    /// The records that must survive, by id.
+    acknowledged: RefCell<BTreeMap<u64, Place>>,
+    /// The records of transactions whose producer has not tried to commit.
+    uncommitted: RefCell<BTreeSet<u64>>,
+    /// Without a failover, nothing may be truncated.
+    may_fail_over: Cell<bool>,
+}
+
+pub(super) async fn prepare(world: Rc<World>) -> Workload {
+    world
+        .create_topic(TOPIC, PARTITIONS, settings(&[("internal.segment.bytes", pick(&["9000", "1000000"]))]))
+        .await;
+    let clusters = Clusters {
+        brokers: [world.plan.brokers.clone(), second_cluster::start(&world)],
+        world,
+        acknowledged: RefCell::default(),
+        uncommitted: RefCell::default(),
+        may_fail_over: Cell::new(pick(&[true, true, false])),
+    };
+    operator::create(&clusters).await;
+    Box::pin(async move {
+        tokio::join!(operator::run(&clusters), producers::run(&clusters, 0), producers::run(&clusters, 1));
+        Box::pin(async move { Box::pin(clusters.check()).await }) as FinalCheck
+    })
+}
+
+impl Clusters {
+    fn client(&self, side: usize) -> Client {
+        Client::new(&self.brokers[side])
+    }
+
+    async fn check(&self) {
+        let agreed = async || {
+            let source = operator::settle(self).await?;
+            Ok((source, self.agreed_contents(&[0, 1], TOPIC, PARTITIONS).await?))
+        };
+        let (source, contents) = eventually("equal logs in both clusters", agreed).await;
+        let mut saved = BTreeSet::new();
+        for side in [0, 1] {
+            let records = eventually("the saved records", async || self.saved(side).await).await;
+            saved.extend(records.values().map(|(id, _)| *id));
+        }
+        assert!(
+            saved.is_empty() || self.may_fail_over.get(),
+            "records {saved:?} were truncated without a failover"
+        );
+        for (id, place) in &*self.acknowledged.borrow() {
+            let found = contents.get(place);
+            assert!(
+                found == Some(&(*id, true)) || saved.contains(id),
+                "record {id} of {TOPIC} is lost: {place:?} has {found:?}"
+            );
+        }
+        let mut visible = BTreeSet::new();
+        for (place, (id, _)) in contents.iter().filter(|(_, (_, is_visible))| *is_visible) {
+            assert!(visible.insert(id), "record {id} of {TOPIC} is repeated at {place:?}");
+            assert!(
+                !self.uncommitted.borrow().contains(id),
+                "uncommitted record {id} of {TOPIC} is visible at {place:?}"
+            );
+        }
+        let last = contents.keys().rfind(|(partition, _)| *partition == 0);
+        self.check_group_offset(source, last.map_or(0, |(_, offset)| *offset)).await;
+        operator::end(self, 1 - source).await;
+    }
+
+    async fn saved(&self, side: usize) -> Result<Contents, String> {
+        match self.client(side).cluster().topic(UNMIRRORED).await {
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(Contents::new()),
+            _ => self.agreed_contents(&[side], UNMIRRORED, 1).await,
+        }
+    }
+
+    /// Fails unless every replica in these clusters has the same records, and no open transaction.
+    async fn agreed_contents(
+        &self,
+        sides: &[usize],
+        topic: &'static str,
+        partitions: i32,
+    ) -> Result<Contents, String> {
+        let ledger = Ledger::new(topic, partitions, Policy::KeepAll);
+        let read = async |index: i32| {
+            let mut agreed = None;
+            for side in sides {
+                let cluster = self.client(*side).cluster();
+                let found = cluster.topic(topic).await.map_err(|error| error.to_string())?;
+                for replica in &found.partitions[index as usize].replicas {
+                    let name = format!("{topic}-{index} on broker {replica}");
+                    let whole = read_whole(&cluster, *replica, &ledger, index)
+                        .await
+                        .map_err(|error| format!("{name}: {error}"))?;
+                    let own: Contents =
+                        whole.records.iter().map(|it| ((index, it.offset), (it.id, it.is_visible))).collect();
+                    let first = agreed.get_or_insert_with(|| own.clone());
+                    if own != *first {
+                        return Err(format!("{name} has {own:?}, and the first replica {first:?}"));
+                    }
+                }
+            }
+            Ok(agreed.unwrap())
+        };
+        let all: Vec<Contents> =
+            join_all((0..partitions).map(read)).await.into_iter().collect::<Result<_, _>>()?;
+        Ok(all.into_iter().flatten().collect())
+    }
+
+    async fn check_group_offset(&self, source: usize, offset: i64) {
+        let offsets = [(TOPIC.to_owned(), 0, offset)];
+        self.client(source)
+            .retry(async |cluster| groups::commit(cluster, TOPIC, &offsets).await?.remove(0).1)
+            .await;
+        let is_copied = async || {
+            let all = groups::offsets(&self.client(1 - source).cluster(), TOPIC)
+                .await
+                .map_err(|error| error.to_string())?;
+            let found = groups::find_offset(&all, TOPIC, 0).map(|found| found.offset);
+            if found == Some(offset) { Ok(()) } else { Err(format!("it is {found:?} instead of {offset}")) }
+        };
+        eventually("the mirrored group offset", is_copied).await;
+    }
+}

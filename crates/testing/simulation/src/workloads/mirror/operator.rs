@@ -1,0 +1,107 @@
+//! The operator. A change whose response is lost may still take effect, so each decision follows from what the clusters report.
+
+use client::admin::mirrors::{self, Action, Change, Connection};
+use client::{ClientError, Cluster};
+use tracing::info;
+
+use super::{Clusters, TOPIC};
+use crate::plan::{BROKER_PORT, host, join, settings};
+use crate::random::{one_in, pause, pick};
+use crate::world::eventually;
+
+const MIRROR: &str = "pair";
+
+async fn change(cluster: &Cluster, side: usize, action: Action) -> Result<(), ClientError> {
+    let change = Change { mirror: MIRROR.to_owned(), action, patterns: Vec::new(), dry_run: false };
+    let result = mirrors::change(cluster, &change).await;
+    info!("cluster {side}: {:?}: {result:?}", change.action);
+    result.map(drop)
+}
+
+fn connection(clusters: &Clusters, side: usize) -> Connection {
+    let servers = join(clusters.brokers[side].iter().map(|id| format!("{}:{BROKER_PORT}", host(*id))));
+    Connection(settings(&[("bootstrap.servers", &servers)]))
+}
+
+/// Returns the action that makes `side` mirror the other cluster.
+fn mirror_into(clusters: &Clusters, side: usize, failback: bool) -> Action {
+    let settings = settings(&[("topics", TOPIC), ("groups", TOPIC), ("copy", "none"), ("sync.ms", "1000")]);
+    Action::Create { connection: connection(clusters, 1 - side), settings, failback }
+}
+
+/// Returns the topic's state in each cluster, or `None` where it is writable.
+async fn states(clusters: &Clusters) -> Result<[Option<String>; 2], String> {
+    let state = async |side| {
+        let reports = mirrors::describe(&clusters.client(side).cluster(), None)
+            .await
+            .map_err(|error| error.to_string())?;
+        let topic = reports.into_iter().flat_map(|report| report.topics).find(|topic| !topic.is_writable);
+        tracing::debug!("cluster {side} reports {topic:?}");
+        Ok::<_, String>(topic.map(|topic| topic.state))
+    };
+    let (first, second) = tokio::join!(state(0), state(1));
+    Ok([first?, second?])
+}
+
+pub(super) async fn create(clusters: &Clusters) {
+    let is_created = async || {
+        drop(change(&clusters.client(1).cluster(), 1, mirror_into(clusters, 1, false)).await);
+        states(clusters).await?[1].take().ok_or_else(|| "the topic is not mirrored".to_owned())
+    };
+    eventually("a mirror", is_created).await;
+}
+
+pub(super) async fn run(clusters: &Clusters) {
+    // After a failover, the cluster that has not failed over last fails back.
+    let mut target = 1;
+    while clusters.world.is_active() {
+        pause(300..=3_000).await;
+        let Ok(states) = states(clusters).await else { continue };
+        let (side, action) = match [states[0].as_deref(), states[1].as_deref()] {
+            [None, None] => (1 - target, mirror_into(clusters, 1 - target, true)),
+            [None, Some(state)] | [Some(state), None] => {
+                target = usize::from(states[1].is_some());
+                let Some(action) = next_action(clusters, target, state) else { continue };
+                (target, action)
+            }
+            _ => continue,
+        };
+        drop(change(&clusters.client(side).cluster(), side, action).await);
+    }
+}
+
+fn next_action(clusters: &Clusters, target: usize, state: &str) -> Option<Action> {
+    let is_copying = matches!(state, "mirroring" | "forwarding");
+    if clusters.may_fail_over.get() && one_in(if is_copying { 3 } else { 8 }) {
+        return Some(Action::Failover);
+    }
+    let switchover =
+        Action::Promote { timeout_ms: pick(&[500, 10_000]), reverse: Some(connection(clusters, target)) };
+    is_copying.then(|| pick(&[switchover, Action::Forward { is_on: state == "mirroring" }]))
+}
+
+/// Fails until one cluster mirrors the other. Returns the source.
+pub(super) async fn settle(clusters: &Clusters) -> Result<usize, String> {
+    let states = states(clusters).await?;
+    match [states[0].as_deref(), states[1].as_deref()] {
+        [None, Some("mirroring" | "forwarding")] => return Ok(0),
+        [Some("mirroring" | "forwarding"), None] => return Ok(1),
+        [None, None] => {
+            // Either choice must keep all records, or be refused.
+            let side = pick(&[0, 1]);
+            drop(change(&clusters.client(side).cluster(), side, mirror_into(clusters, side, true)).await);
+        }
+        _ => {}
+    }
+    Err(format!("the topic's states are {states:?}"))
+}
+
+/// Leaves no mirror running, so that the brokers become idle.
+pub(super) async fn end(clusters: &Clusters, target: usize) {
+    clusters.client(target).retry(async |cluster| change(cluster, target, Action::Failover).await).await;
+    let is_over = async || match states(clusters).await? {
+        [None, None] => Ok(()),
+        states => Err(format!("the topic's states are {states:?}")),
+    };
+    eventually("the last failover", is_over).await;
+}

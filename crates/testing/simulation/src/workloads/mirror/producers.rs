@@ -1,0 +1,110 @@
+//! Producers that stay with one cluster, whatever its role is.
+
+use client::{ClientError, Cluster, CoordinatorKind, Target};
+use futures_util::future::join_all;
+use model::ErrorCode;
+use protocol::messages::end_txn::EndTxnRequest;
+use protocol::messages::init_producer_id::InitProducerIdRequest;
+use protocol::messages::produce::ProduceRequest;
+use tracing::debug;
+
+use super::{Clusters, PARTITIONS, TOPIC};
+use crate::clients::{PRODUCE_VERSION, check, new_batch, produce, produce_request, push};
+use crate::random::{one_in, pause, pick};
+use crate::workloads::records::new_identity;
+
+const TRANSACTIONAL_ID: &str = "mirrored";
+
+pub(super) async fn run(clusters: &Clusters, side: usize) {
+    let transactions = async {
+        let client = clusters.client(side);
+        while clusters.world.is_active() {
+            if let Err(error) = transact(clusters, &client.cluster()).await {
+                client.recover("a mirrored transaction", &error).await;
+            }
+            pause(200..=1_500).await;
+        }
+    };
+    tokio::join!(transactions, join_all((0..PARTITIONS).map(|partition| write(clusters, side, partition))));
+}
+
+async fn send(cluster: &Cluster, partition: i32, request: &ProduceRequest) -> Result<i64, ClientError> {
+    produce(cluster, cluster.leader(TOPIC, partition).await?, PRODUCE_VERSION, request).await
+}
+
+/// Retries each batch, also through a promotion, until it is acknowledged or refused for good.
+async fn write(clusters: &Clusters, side: usize, partition: i32) {
+    let (world, client) = (&clusters.world, clusters.client(side));
+    while world.is_active() {
+        let identity = new_identity(&client).await;
+        'producer: for sequence in 0.. {
+            let (id, mut batch) = (world.new_id(), new_batch(identity, sequence));
+            push(&mut batch, id, id, false, 0);
+            let request = produce_request(TOPIC, partition, batch.build());
+            let offset = loop {
+                match send(&client.cluster(), partition, &request).await {
+                    Ok(offset) => break offset,
+                    Err(_) if !world.is_active() => return,
+                    Err(error) if error.code() == Some(ErrorCode::PolicyViolation) => break 'producer,
+                    Err(error) if error.code() == Some(ErrorCode::OutOfOrderSequenceNumber) => {
+                        assert!(
+                            clusters.may_fail_over.get(),
+                            "{TOPIC}-{partition} refuses the next batch of {identity:?}: {error}"
+                        );
+                        break 'producer;
+                    }
+                    Err(error) => client.recover("a mirrored write", &error).await,
+                }
+            };
+            debug!(
+                "cluster {side} has record {id} of {identity:?} at offset {offset} of {TOPIC}-{partition}"
+            );
+            clusters.acknowledged.borrow_mut().insert(id, (partition, offset));
+            pause(50..=500).await;
+            if !world.is_active() {
+                return;
+            }
+        }
+        pause(200..=1_000).await;
+    }
+}
+
+async fn transact(clusters: &Clusters, cluster: &Cluster) -> Result<(), ClientError> {
+    let coordinator = Target::Coordinator(CoordinatorKind::Transaction, TRANSACTIONAL_ID);
+    let init = InitProducerIdRequest {
+        transactional_id: Some(TRANSACTIONAL_ID.into()),
+        transaction_timeout_ms: 5_000,
+        ..Default::default()
+    };
+    let response = cluster.send(coordinator, &init).await?;
+    check(response.error_code)?;
+    let (producer_id, producer_epoch, mut written) =
+        (response.producer_id, response.producer_epoch, Vec::new());
+    for partition in 0..PARTITIONS {
+        let (id, mut batch) =
+            (clusters.world.new_id(), new_batch((producer_id, producer_epoch), 0).transactional());
+        push(&mut batch, id, id, false, 0);
+        clusters.uncommitted.borrow_mut().insert(id);
+        let request = ProduceRequest {
+            transactional_id: init.transactional_id.clone(),
+            ..produce_request(TOPIC, partition, batch.build())
+        };
+        written.push((id, (partition, send(cluster, partition, &request).await?)));
+        pause(0..=pick(&[100, 1_500])).await;
+    }
+    let committed = !one_in(4);
+    if committed {
+        clusters.uncommitted.borrow_mut().retain(|id| written.iter().all(|(own, _)| own != id));
+    }
+    let end = EndTxnRequest {
+        transactional_id: TRANSACTIONAL_ID.into(),
+        producer_id,
+        producer_epoch,
+        committed,
+        ..Default::default()
+    };
+    check(cluster.send(coordinator, &end).await?.error_code)?;
+    debug!(committed, "the transaction of producer {producer_id} with {written:?} has ended");
+    clusters.acknowledged.borrow_mut().extend(written.into_iter().filter(|_| committed));
+    Ok(())
+}
