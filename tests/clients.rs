@@ -12,6 +12,8 @@ mod import;
 mod java;
 mod kcat;
 mod members;
+mod mirror;
+mod mirror_cost;
 mod node;
 mod patterns;
 mod python;

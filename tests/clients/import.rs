@@ -7,7 +7,7 @@ use tests::tool::{Tool, end};
 use tests::wait;
 
 const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
-const TOPICS: [&str; 5] = ["codecs", "compacted", "trimmed", "txn", "half"];
+pub(super) const TOPICS: [&str; 5] = ["codecs", "compacted", "trimmed", "txn", "half"];
 
 /// Returns every record with its offset.
 fn records(brokers: &str, topic: &str, more: &[&str]) -> Vec<String> {
@@ -109,7 +109,7 @@ fn cluster_wide_configs_are_copied_and_others_reported() {
 }
 
 /// Consumes with a Java consumer in the group `g`.
-fn consume(brokers: &str, count: usize) -> String {
+pub(super) fn consume(brokers: &str, count: usize) -> String {
     let args = [
         "--bootstrap-server",
         brokers,
@@ -123,7 +123,7 @@ fn consume(brokers: &str, count: usize) -> String {
     Tool::kafka("kafka-console-consumer").args(args).arg(count.to_string()).stdout()
 }
 
-fn fill(source: &str) {
+pub(super) fn fill(source: &str) {
     let says = |args: &[&str]| Tool::ottla(source, args).stdout();
     says(&["topic", "create", "codecs", "-n", "2"]);
     for codec in CODECS {
