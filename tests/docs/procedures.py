@@ -22,13 +22,13 @@ REPLACE_DISK = "replacement.md#replace-a-disk"
 SECURED = "security.md#three-brokers"
 
 
-def default_addresses(s: Session) -> dict[str, str]:
+def default_addresses(s: Session, host: str = "localhost") -> dict[str, str]:
     """Returns the environment that moves a broker without a configuration to this session's ports."""
     return {
-        "KAFKA_LISTENERS": s.localize("PLAINTEXT://localhost:9092"),
-        "KAFKA_OTTLA_METRICS_LISTENER": s.address("localhost:9644"),
-        "KAFKA_OTTLA_CONSOLE_LISTENER": s.address("localhost:9645"),
-        "KAFKA_OTTLA_REGISTRY_LISTENER": s.address("localhost:8081"),
+        "KAFKA_LISTENERS": s.localize(f"PLAINTEXT://{host}:9092"),
+        "KAFKA_OTTLA_METRICS_LISTENER": s.address(f"{host}:9644"),
+        "KAFKA_OTTLA_CONSOLE_LISTENER": s.address(f"{host}:9645"),
+        "KAFKA_OTTLA_REGISTRY_LISTENER": s.address(f"{host}:8081"),
     }
 
 
@@ -130,6 +130,24 @@ def tls(s: Session) -> None:
 def scram(s: Session) -> None:
     s.start(block("authentication.md#scram", "ottla serve")).expect(READY)
     s.run(block("authentication.md#scram", "user create"), "^alice ", "deleted alice", confirm=True)
+
+
+def disaster_drill(s: Session) -> None:
+    def typed(section: str) -> str:
+        return "\n".join(line[2:] for line in block(section).text.splitlines() if line.startswith("$ "))
+
+    start_default_broker(s)
+    s.start("ottla serve --data-dir east", environment=default_addresses(s, "host-2")).expect(READY)
+    s.run("ottla topic create orders -b host-2:9092; ottla produce orders --value copied -b host-2:9092")
+    s.run("touch east.properties")
+    s.run(typed("mirroring.md#mirroring"), "created mirror main", replace={"east:9092": "host-2:9092"})
+    s.run("until ottla consume orders | grep -q copied; do sleep 0.1; done")
+    s.run(typed("mirroring.md#fail-over"), "orders is writable", confirm=True)
+    s.run("ottla produce orders --value surplus -b host-2:9092; ottla produce orders --value new")
+    old_source = {"west:9092": "localhost:9092 -b host-2:9092"}
+    s.run(block("mirroring.md#fail-back"), "created mirror main", replace=old_source, confirm=True)
+    s.run("until ottla consume orders -b host-2:9092 | grep -q new; do sleep 0.1; done")
+    s.run("ottla consume orders.unmirrored -b host-2:9092", r"\Asurplus\n\Z")
 
 
 def single_node_backup(s: Session) -> None:
@@ -281,6 +299,7 @@ ALL = [
     schemas,
     tls,
     scram,
+    disaster_drill,
     single_node_backup,
     secured_cluster,
     maintenance,
