@@ -4,6 +4,8 @@ import { el, text } from '/assets/dom.js';
 import { duration } from '/assets/format.js';
 import { empty, mark, table } from '/assets/parts.js';
 
+const PROBLEMS_MAX = 20;
+
 export const mirrors = {
   title: () => 'Mirrors',
   api: () => '/mirrors',
@@ -13,7 +15,7 @@ export const mirrors = {
     return data.mirrors.flatMap((mirror) => [
       el('h2', null, text(mirror.name)),
       el('p', null, 'Source ', text(mirror.source), `, ${standing(mirror)}.`),
-      ...mirror.problems.map((problem) => el('p', null, mark('warning', 'problem'), ' ', text(problem))),
+      ...problems(mirror).map((problem) => el('p', null, mark('warning', 'problem'), ' ', text(problem))),
       table(keep, `mirror-${mirror.name}`, COLUMNS, mirror.topics, { search: (row) => row.name, hint: 'Search topics' }),
     ]);
   },
@@ -24,8 +26,11 @@ const COLUMNS = [
   { label: 'State', by: (row) => row.state, cell: state },
   { label: 'Partitions', number: true, by: (row) => row.partitions, cell: (row) => String(row.partitions) },
   { label: 'Lag', number: true, by: (row) => row.lag, cell: (row) => (row.is_writable ? '' : String(row.lag ?? 'unknown')) },
-  { label: 'Errors', cell: (row) => row.errors.length > 0 && text(row.errors.join('; ')) },
 ];
+
+function problems(mirror) {
+  return [...mirror.problems, ...mirror.topics.flatMap((topic) => topic.errors)].slice(0, PROBLEMS_MAX);
+}
 
 function standing(mirror) {
   if (mirror.state === 'ended') return 'ended';
