@@ -20,6 +20,9 @@ const CONTROLLER_PORT_OFFSET: u16 = 100;
 const METRICS_PORT_OFFSET: u16 = 200;
 const REGISTRY_PORT_OFFSET: u16 = 300;
 const REGISTRY_PORT_DEFAULT: u16 = 8081;
+/// Below the ports that the system assigns. Another socket could get one of those while its node is not running.
+const FREE_PORTS: std::ops::Range<u16> = 10_000..20_000;
+const FREE_PORT_ATTEMPTS: usize = 100;
 
 /// The cluster stored in one directory.
 #[derive(Debug)]
@@ -260,7 +263,9 @@ fn choose_ports(count: u16, first: u16) -> std::io::Result<Vec<Ports>> {
     // Keep all listeners open until the last port is chosen, so that the ports are distinct.
     let mut held = Vec::new();
     let mut free = || -> std::io::Result<u16> {
-        let listener = TcpListener::bind("localhost:0")?;
+        let random = |_| TcpListener::bind((Ipv4Addr::LOCALHOST, rand::random_range(FREE_PORTS))).ok();
+        let listener =
+            (0..FREE_PORT_ATTEMPTS).find_map(random).map_or_else(|| TcpListener::bind("localhost:0"), Ok)?;
         let port = listener.local_addr()?.port();
         held.push(listener);
         Ok(port)
