@@ -30,7 +30,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Limit for a round of the group sync that another broker waits for.
 pub(crate) const SYNC_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// What all mirrors need of the broker.
+/// The broker services that all mirrors share.
 #[derive(Debug)]
 pub(crate) struct Host {
     pub(crate) node: Arc<Node>,

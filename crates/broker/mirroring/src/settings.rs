@@ -26,7 +26,7 @@ const VALUE_BYTES_MAX: usize = 4_000;
 const PATTERNS_MAX: usize = 200;
 const SYNC_MS: std::ops::RangeInclusive<u64> = 100..=3_600_000;
 
-/// What a mirror copies besides topics and groups.
+/// The kinds of data that a mirror copies besides topics and groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Schemas,

@@ -1,4 +1,4 @@
-//! What a mirror asks of a source that is an Ottla cluster, and how that cluster responds.
+//! A mirror's private requests to a source that is an Ottla cluster, and their handlers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

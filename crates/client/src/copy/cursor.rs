@@ -35,7 +35,7 @@ pub struct Position {
     pub fills_gaps: bool,
 }
 
-/// What one response has for a partition.
+/// One partition's part of a fetch response.
 #[derive(Clone, Debug)]
 pub struct Chunk {
     /// Complete batches, possibly none. The first may start before `offsets`.

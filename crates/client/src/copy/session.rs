@@ -9,7 +9,7 @@ use super::Key;
 
 const PARTITION_BYTES_MAX: i32 = 4 << 20;
 
-/// What the broker was told about a partition.
+/// A partition's state in the broker's fetch session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Asked {
     pub(super) serial: u64,
