@@ -155,8 +155,9 @@ impl LogCleaner {
         let (now, monotonic) = (pace.now(), pace.monotonic());
         let logs = self.logs.open_logs();
         let mut state = self.state.lock();
+        let failed = logs.iter().filter(|log| state.failed_logs.contains_key(log.partition()));
         let ids: HashMap<&TopicPartition, Uuid> =
-            logs.iter().map(|log| (log.partition(), log.topic_id())).collect();
+            failed.map(|log| (log.partition(), log.topic_id())).collect();
         // A deleted topic's failure must not affect a new topic with the same name.
         state.failed_logs.retain(|partition, aside| ids.get(partition) == Some(&aside.topic_id));
         let mut best: Option<(&Arc<ManagedLog>, Candidate)> = None;

@@ -70,12 +70,14 @@ impl Files {
         location: &Arc<LogLocation>,
         now: Millis,
     ) -> Result<Vec<Segment>, StorageError> {
-        let of = |base_offset: &Offset| {
+        // Collecting results would reserve room for four segments, and most logs of a large node have one.
+        let mut segments = Vec::with_capacity(self.logs.len());
+        for base_offset in &self.logs {
             let path = location.path(*base_offset, LOG_SUFFIX);
             let len = location.fs.file_len(&path).map_err(|error| StorageError::io(&path, error))?;
-            Ok(Segment::existing(location, *base_offset, len, now))
-        };
-        self.logs.iter().map(of).collect()
+            segments.push(Segment::existing(location, *base_offset, len, now));
+        }
+        Ok(segments)
     }
 
     pub(super) fn has_indexes(&self, segment: &Segment) -> bool {

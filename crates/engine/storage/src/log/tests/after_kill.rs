@@ -19,6 +19,14 @@ fn reopen(fs: &SimFs, log: &Log) -> Log {
     open_after_kill(&fs.crash_of_process(), log.config(), hint(Offset(0), Offset(0), false))
 }
 
+#[test]
+fn a_recovered_log_keeps_no_memory_for_further_segments() {
+    let fs = disk();
+    let mut log = new_log(&fs, &LogConfig::default());
+    log.append_as_leader(&BatchOf::default().valid(), LeaderEpoch(1), NOW).unwrap();
+    assert_eq!(reopen(&fs, &log).stored.as_ref().unwrap().segments.capacity(), 1);
+}
+
 /// Many more batches than an index buffers entries.
 const BATCHES: i64 = 1_500;
 
