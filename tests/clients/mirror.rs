@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 use tests::broker_process::BrokerProcess;
 use tests::cluster::Cluster;
 use tests::oracle::Oracle;
-use tests::proxy::Proxy;
+use tests::ports::free_ports;
+use tests::proxy::{Link, Proxy, UNIDENTIFIED};
 use tests::tool::Tool;
 use tests::wait::{until, within};
 
@@ -166,8 +167,14 @@ fn producers_and_a_group_move_one_at_a_time() {
 #[test]
 #[ignore = "tier 2: needs java"]
 fn a_streams_application_loses_no_copied_input_in_a_failover() {
-    let (kafka, broker) = (Oracle::start(&GROUPS), BrokerProcess::start(&GROUPS));
-    let (source, target) = (kafka.address().to_string(), broker.address().to_string());
+    let broker = BrokerProcess::start(&GROUPS);
+    // The Java clients have numbers in their ids, so only the mirror and the commands have 100 ms of round trip.
+    let proxy = Proxy::start(([127, 0, 0, 1], free_ports(1)).into());
+    proxy.set(UNIDENTIFIED, Link { delay_ms: 50, ..Link::default() });
+    let advertised = format!("advertised.listeners=PLAINTEXT://{}", proxy.address());
+    let kafka = Oracle::start(&[&GROUPS[..], &[&advertised]].concat());
+    proxy.set_target(kafka.address());
+    let (source, target) = (proxy.address().to_string(), broker.address().to_string());
     let state = tempfile::tempdir().unwrap();
     let application = |brokers: &str| {
         let program = Tool::java_member_in(state.path(), "WordCount.java")

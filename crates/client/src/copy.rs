@@ -14,7 +14,7 @@ mod settings;
 
 use std::sync::Arc;
 
-pub use batches::{has_holes, map_producer_ids, placeholder, visit_records};
+pub use batches::{DECOMPRESSED_BYTES_MAX, has_holes, map_producer_ids, placeholder, visit_records};
 pub use compare::{Comparison, compare};
 pub use cursor::{Chunk, CopyError, Position};
 pub use reader::{CopyReader, Fetched, are_gaps};

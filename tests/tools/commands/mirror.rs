@@ -1,6 +1,7 @@
 //! `ottla mirror` between Ottla clusters.
 
 mod access;
+mod logs;
 mod moving;
 
 use std::io::Write as _;

@@ -16,7 +16,6 @@ use tokio::time::sleep;
 
 use crate::local_log::{self, Verdict, headers};
 use crate::running::{Led, Running};
-use crate::source::Source;
 use crate::steps::REPORTS_MAX;
 use crate::update::{Change, Done, StepReport};
 
@@ -82,7 +81,7 @@ async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Res
         .map_err(|error| local_log::failed(&error))?
         .ok_or("its last records are not committed yet")?;
     let (start, end) = (local.log_start_offset.0, local.log_end_offset.0);
-    let common = common_end(&source, led, &local, failover).await?;
+    let common = common_end(running, led, &local, failover).await?;
 
     let mut kept = common;
     let config = local_log::config(running.node(), led);
@@ -104,11 +103,12 @@ async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Res
 
 /// Returns the offset up to which both logs are the same, or 0 if they have nothing in common.
 async fn common_end(
-    source: &Source,
+    running: &Running,
     led: &Led,
     local: &PartitionOffsets,
     failover: Option<StopPoint>,
 ) -> Result<i64, String> {
+    let source = Arc::clone(&running.definition().source);
     let (there, end) = (source.bounds(&led.state, led.index()).await?, local.log_end_offset.0);
     let copied = failover.map_or(end, |stop| stop.offset.min(end));
     let (mut low, high) = (there.start.max(local.log_start_offset.0), copied.min(there.end));
@@ -117,7 +117,7 @@ async fn common_end(
     if high <= low {
         return Ok(if is_trusted { high } else { 0 });
     }
-    match probe(source, led, high - 1, high).await? {
+    match probe(running, led, high - 1, high).await? {
         (Verdict::Same, _) => return Ok(high),
         (Verdict::Unknown, _) if is_trusted => return Ok(high),
         _ => {}
@@ -125,7 +125,7 @@ async fn common_end(
     let (mut common, mut differs) = (0, high - 1);
     while low < differs {
         let middle = low + (differs - low) / 2;
-        match probe(source, led, middle, high).await? {
+        match probe(running, led, middle, high).await? {
             (Verdict::Same, batch_end) => (common, low) = (batch_end, batch_end),
             _ => differs = middle,
         }
@@ -134,7 +134,7 @@ async fn common_end(
 }
 
 /// Judges the local batch that has `offset`, and returns its end. One that ends after `limit` differs.
-async fn probe(source: &Source, led: &Led, offset: i64, limit: i64) -> Result<(Verdict, i64), String> {
+async fn probe(running: &Running, led: &Led, offset: i64, limit: i64) -> Result<(Verdict, i64), String> {
     let local = local_log::read(led, offset, 1).await?;
     let Some(batch) = headers(&local).next().filter(|batch| batch.base_offset.0 < limit) else {
         return Ok((Verdict::Unknown, offset));
@@ -143,9 +143,11 @@ async fn probe(source: &Source, led: &Led, offset: i64, limit: i64) -> Result<(V
     if offsets.end > limit {
         return Ok((Verdict::Different, offsets.end));
     }
+    let source = Arc::clone(&running.definition().source);
     let there = source.read(&led.state, led.index(), offsets.end - 1, PROBE_BYTES).await?;
     if there.offsets.end < offsets.end {
         return Err(format!("the source has not returned offset {}", offsets.end - 1));
     }
+    let _memory = local_log::reserve_decoding(running, &[&local, &there.batches]).await;
     file_work::run(move || Ok((local_log::judge(&local, &there.batches, &offsets)?, offsets.end))).await
 }

@@ -4,14 +4,14 @@ mod partition;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use client::copy::{CopyReader, Fetched, Key};
 use metadata::MirrorStep;
 use network::file_work;
 use network::memory::{Account, Kind};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::running::Running;
 use crate::source::Source;
@@ -22,6 +22,8 @@ const MAINTENANCE_INTERVAL: Duration = Duration::from_millis(500);
 const FETCH_BYTES_MAX: usize = 32 << 20;
 /// How long the next fetch waits for a partition whose followers or disk are far behind. After that it continues without it.
 const COMMIT_WAIT_MAX: Duration = Duration::from_millis(250);
+/// A job that finishes no partition for this long is trapped by a disk. By then, other callers of that disk get errors instead of waiting.
+const STUCK_AFTER: Duration = Duration::from_secs(12);
 
 type Partitions = BTreeMap<Key, PartitionCopy>;
 
@@ -41,11 +43,8 @@ pub(crate) async fn run(running: Arc<Running>) {
     loop {
         if copier.maintenance_at <= Instant::now() {
             copier.maintenance_at = Instant::now() + MAINTENANCE_INTERVAL;
-            copier
-                .work(|partitions, running| {
-                    partitions.iter_mut().map(|(key, copy)| (key.clone(), copy.maintain(running))).collect()
-                })
-                .await;
+            let all = copier.partitions.keys().map(|key| (key.clone(), ())).collect();
+            copier.work(all, |copy, running, ()| copy.maintain(running)).await;
         }
         let bytes_max = copier.fetch_bytes_max();
         tokio::select! {
@@ -128,28 +127,43 @@ impl Copier {
         let bytes: usize =
             fetched.iter().filter_map(|it| it.result.as_ref().ok()).map(|chunk| chunk.batches.len()).sum();
         let reserved = self.memory.reservation(Kind::RemoteReads).with_allocated(bytes);
-        self.work(move |partitions, running| {
-            let _reserved = reserved;
-            let take = |fetched: Fetched| {
-                Some((fetched.key.clone(), partitions.get_mut(&fetched.key)?.take(running, fetched)))
-            };
-            fetched.into_iter().filter_map(take).collect()
-        })
-        .await;
+        let fetched = fetched.into_iter().map(|it| (it.key.clone(), it)).collect();
+        self.work(fetched, PartitionCopy::take).await;
+        drop(reserved);
         self.running.copied_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
         if let Some(rate) = self.running.definition().settings.bytes_per_second.filter(|_| bytes > 0) {
-            sleep(Duration::from_secs_f64(bytes as f64 / rate as f64)).await;
+            let resumes_at = Instant::now() + Duration::from_secs_f64(bytes as f64 / rate as f64);
+            // A low rate can ask for hours, during which it may be raised.
+            while Instant::now() < resumes_at
+                && self.running.definition().settings.bytes_per_second == Some(rate)
+            {
+                sleep_until(resumes_at.min(Instant::now() + MAINTENANCE_INTERVAL)).await;
+            }
         }
     }
 
-    /// Runs `work` where it may block on the disk, and carries out its orders.
-    async fn work(
+    /// Runs `step` for each input where it may block on the disk, and carries out the orders. If a disk traps that job, all partitions
+    /// start again from their log ends without it.
+    async fn work<T: Send + 'static>(
         &mut self,
-        work: impl FnOnce(&mut Partitions, &Running) -> Vec<(Key, Order)> + Send + 'static,
+        inputs: Vec<(Key, T)>,
+        step: fn(&mut PartitionCopy, &Running, T) -> Order,
     ) {
         let (mut partitions, running) = (std::mem::take(&mut self.partitions), Arc::clone(&self.running));
-        let (orders, partitions) =
-            file_work::run(move || (work(&mut partitions, &running), partitions)).await;
+        let watch = Arc::new(JobWatch::default());
+        let watched = Arc::clone(&watch);
+        let job = file_work::run(move || {
+            let inputs = inputs.into_iter().take_while(|_| watched.may_continue());
+            let orders = inputs.filter_map(|(key, input)| {
+                partitions.get_mut(&key).map(|copy| step(copy, &running, input)).map(|order| (key, order))
+            });
+            (orders.collect::<Vec<_>>(), partitions)
+        });
+        let Some((orders, partitions)) = watch.finish(job).await else {
+            tracing::warn!(mirror = %self.running.name, "a disk does not respond; continuing the mirror on the other disks");
+            *self = Self::new(Arc::clone(&self.running));
+            return self.follow_metadata();
+        };
         self.partitions = partitions;
         let deadline = Instant::now() + COMMIT_WAIT_MAX;
         for (key, order) in orders {
@@ -162,6 +176,36 @@ impl Copier {
                         self.reader.hold(&key, Instant::now() + MAINTENANCE_INTERVAL);
                     }
                 }
+            }
+        }
+    }
+}
+
+/// Follows the progress of a blocking job, which cannot be cancelled.
+#[derive(Default)]
+struct JobWatch {
+    steps: AtomicUsize,
+    is_abandoned: AtomicBool,
+}
+
+impl JobWatch {
+    /// The job calls this before each step.
+    fn may_continue(&self) -> bool {
+        self.steps.fetch_add(1, Ordering::Relaxed);
+        !self.is_abandoned.load(Ordering::Relaxed)
+    }
+
+    /// Waits for the job, or abandons it if it is stuck.
+    async fn finish<T>(&self, job: impl Future<Output = T>) -> Option<T> {
+        let (mut job, mut seen) = (std::pin::pin!(job), 1);
+        loop {
+            if let Ok(done) = timeout(STUCK_AFTER, &mut job).await {
+                return Some(done);
+            }
+            let steps = self.steps.load(Ordering::Relaxed);
+            if std::mem::replace(&mut seen, steps) == steps {
+                self.is_abandoned.store(true, Ordering::Relaxed);
+                return None;
             }
         }
     }

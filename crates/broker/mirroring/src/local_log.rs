@@ -5,15 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use client::copy::{compare, has_holes};
-use model::{BatchHeader, Batches, LeaderEpoch, Offset};
+use client::copy::{DECOMPRESSED_BYTES_MAX, compare, has_holes};
+use model::{BatchHeader, Batches, Compression, LeaderEpoch, Offset};
 use network::file_work;
+use network::memory::{Account, Kind, Reservation};
 use node::clock;
 use replication::{FetchIsolation, ReadRequest};
 use storage::log::LogConfig;
 use tokio::time::sleep;
 
-use crate::running::Led;
+use crate::running::{Led, Running};
 
 const REMOTE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 const REMOTE_POLLS_MAX: usize = 400;
@@ -52,6 +53,21 @@ pub(crate) async fn read(led: &Led, offset: i64, bytes_max: usize) -> Result<Byt
         sleep(REMOTE_POLL_INTERVAL).await;
     }
     Err(failed(&"remote storage does not respond"))
+}
+
+/// Returns an empty reservation, and the most memory that it takes to decode `batches` one at a time.
+pub(crate) fn decoding_memory(running: &Running, batches: &[&Bytes]) -> (Reservation, usize) {
+    let mut all = batches.iter().flat_map(|batches| headers(batches));
+    let is_plain = all.all(|it| it.attributes.compression().is_ok_and(|codec| codec == Compression::None));
+    let account = Account::new(running.node().connections.budget());
+    (account.reservation(Kind::Decompression), if is_plain { 0 } else { DECOMPRESSED_BYTES_MAX })
+}
+
+/// Waits until the budget has room to decode `batches`.
+pub(crate) async fn reserve_decoding(running: &Running, batches: &[&Bytes]) -> Reservation {
+    let (mut memory, bytes) = decoding_memory(running, batches);
+    memory.grow(bytes, bytes).await;
+    memory
 }
 
 pub(crate) fn failed(error: &dyn std::fmt::Display) -> String {

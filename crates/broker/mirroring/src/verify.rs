@@ -198,6 +198,7 @@ async fn records(running: &Running, led: &Led, from: i64, until: Option<i64>) ->
         }
         let offsets = next..ends.into_iter().flatten().fold(until, i64::min);
         next = offsets.end;
+        let _memory = local_log::reserve_decoding(running, &[&here, &there.batches]).await;
         let comparison = file_work::run(move || compare(&here, &there.batches, &offsets)).await?;
         match (comparison.difference, comparison.one_sided) {
             (Some(offset), _) => return differs(format!("the record at offset {offset} differs")),

@@ -9,7 +9,8 @@ use model::{
     ProducerEpoch, ProducerId, Record, Records, TimestampType, decompress,
 };
 
-const DECOMPRESSED_BYTES_MAX: usize = 64 << 20;
+/// The largest batch that [`visit_records`] decodes.
+pub const DECOMPRESSED_BYTES_MAX: usize = 64 << 20;
 const HEADERS_MAX: usize = 100_000;
 
 /// Returns the batches with their producer ids replaced. They are copied only if an id changes.

@@ -70,3 +70,30 @@ fn credentials_stay_secret_and_only_copied_acls_are_deleted() {
     let shown = shown.map(|line| west.says(&as_admin(line))).concat() + &target.broker.log().concat();
     assert!(!shown.contains(PASSWORD));
 }
+
+#[test]
+fn a_client_certificate_outlives_its_file() {
+    let certificates = Certificates::new();
+    let keystore = format!("ssl.keystore.location={}", certificates.issue("broker", "/CN=broker"));
+    let truststore = format!("ssl.truststore.location={}", certificates.ca_cert());
+    let (_source, east) =
+        start(&["listeners=SSL://127.0.0.1:0", "ssl.client.auth=required", &keystore, &truststore]);
+    let (target, west) = start(&[]);
+    let properties = |name: &str, identity: &str| {
+        let file = certificates.path(name);
+        std::fs::write(&file, format!("security.protocol=SSL\n{truststore}\n{identity}")).unwrap();
+        file.display().to_string()
+    };
+    let identity = certificates.issue("mirror", "/CN=mirror");
+    let (admin, anonymous) = (properties("admin", &keystore), properties("anonymous", ""));
+    let mirror = properties("mirror", &format!("ssl.keystore.location={identity}"));
+    east.says(&format!("topic create t -n 1 --config {admin}"));
+    west.refuses(&format!("mirror create m --from {} --from-config {anonymous}", east.0), "certificate");
+    west.mirror(&east, &format!("--from-config {mirror}"));
+
+    std::fs::remove_file(identity).unwrap();
+    let _target = target.broker.kill_and_restart();
+    east.says(&format!("produce t --value a --config {admin}"));
+    west.await_output("consume t", "a\n");
+    assert!(!west.says("mirror describe m -o json").contains("PRIVATE KEY"));
+}

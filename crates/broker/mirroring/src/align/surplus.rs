@@ -89,7 +89,10 @@ pub(super) async fn save(
         let mut rest = batches;
         while !rest.is_empty() {
             let selection = Arc::clone(&selection);
+            let memory = local_log::reserve_decoding(running, &[&rest]).await;
             let (converted, count, after) = file_work::run(move || convert(&rest, &selection, index)).await?;
+            // Producers need that share, so it is not held while the write waits for other brokers.
+            drop(memory);
             for batch in converted {
                 let written =
                     running.host.writer.write(|image| Ok(unmirrored_topic(image, name)), |_| 0, &batch).await;

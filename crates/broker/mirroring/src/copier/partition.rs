@@ -181,7 +181,7 @@ impl PartitionCopy {
                 });
             }
             Stage::Verifying => {
-                self.verify(&chunk)?;
+                self.verify(running, &chunk)?;
                 let known: usize = headers(&chunk.batches)
                     .take_while(|it| it.base_offset.0 < self.end)
                     .map(|it| it.size())
@@ -202,12 +202,14 @@ impl PartitionCopy {
     }
 
     /// Checks the last local batch against `chunk`, which was fetched from its last offset.
-    fn verify(&mut self, chunk: &Chunk) -> Result<(), Fault> {
+    fn verify(&mut self, running: &Running, chunk: &Chunk) -> Result<(), Fault> {
         let local = local_log::try_read(&self.led, self.end - 1, 1, FetchIsolation::LogEnd)
             .map_err(Fault::Retry)?
             .unwrap_or_default();
         let last = headers(&local).next();
         let offsets = last.map_or(self.end, |last| last.base_offset.0)..self.end;
+        let (memory, bytes) = local_log::decoding_memory(running, &[&local, &chunk.batches]);
+        let _memory = memory.with_allocated(bytes);
         match local_log::judge(&local, &chunk.batches, &offsets).map_err(Fault::Failed)? {
             Verdict::Same => self.has_diverged = false,
             Verdict::Unknown if !self.has_diverged => {}
@@ -267,7 +269,9 @@ impl PartitionCopy {
         start: i64,
     ) -> Result<PartitionOffsets, Fault> {
         if offsets.log_start_offset < offsets.log_end_offset {
-            self.led.partition.delete_records(Some(offsets.log_end_offset), clock::now())?;
+            // An abandoned job can get here late, when its successor has appended past `start`.
+            let before = offsets.log_end_offset.min(Offset(start));
+            self.led.partition.delete_records(Some(before), clock::now())?;
         }
         if self.end > 0 {
             let (partition, from) = (self.led.partition.id(), self.end);

@@ -1,6 +1,7 @@
 //! A topic that moves between this cluster and a second one, by switchover, failover and failback, while producers write to both.
 //!
-//! In the end all replicas in both clusters are equal, and each acknowledged record is in the topic or was saved by a failback.
+//! In the end all replicas in both clusters are equal, and each acknowledged record is in the topic or was saved by a failback, unless it was
+//! deleted or replaced.
 
 mod operator;
 mod producers;
@@ -11,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use client::admin::groups;
-use futures_util::future::join_all;
+use futures_util::future::{OptionFuture, join_all};
 use model::ErrorCode;
 
 use super::{FinalCheck, Workload};
@@ -20,7 +21,7 @@ use crate::clients::Client;
 use crate::convergence::read_whole;
 use crate::ledger::{Ledger, Policy};
 use crate::plan::settings;
-use crate::random::pick;
+use crate::random::{one_in, pick};
 use crate::world::{World, eventually};
 
 const PARTITIONS: i32 = 2;
@@ -41,22 +42,39 @@ struct Clusters {
     uncommitted: RefCell<BTreeSet<u64>>,
     /// Without a failover, nothing may be truncated.
     may_fail_over: Cell<bool>,
+    is_compacted: bool,
+    /// The records with shared keys, which each replica compacts away at its own pace.
+    replaceable: RefCell<BTreeSet<u64>>,
+    /// By partition, the highest offset before which either cluster was asked to delete.
+    trimmed: [Cell<i64>; PARTITIONS as usize],
 }
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
-    world
-        .create_topic(TOPIC, PARTITIONS, settings(&[("internal.segment.bytes", pick(&["9000", "1000000"]))]))
-        .await;
+    let (is_compacted, trims) = (one_in(3), one_in(2));
+    let mut configs = settings(&[("internal.segment.bytes", pick(&["9000", "1000000"]))]);
+    if is_compacted {
+        configs.extend(settings(&[
+            ("cleanup.policy", "compact,delete"),
+            ("min.cleanable.dirty.ratio", "0.01"),
+            ("segment.ms", "2000"),
+        ]));
+    }
+    world.create_topic(TOPIC, PARTITIONS, configs).await;
     let clusters = Clusters {
         brokers: [world.plan.brokers.clone(), second_cluster::start(&world)],
         world,
         acknowledged: RefCell::default(),
         uncommitted: RefCell::default(),
         may_fail_over: Cell::new(pick(&[true, true, false])),
+        is_compacted,
+        replaceable: RefCell::default(),
+        trimmed: Default::default(),
     };
     operator::create(&clusters).await;
     Box::pin(async move {
-        tokio::join!(operator::run(&clusters), producers::run(&clusters, 0), producers::run(&clusters, 1));
+        let producers = join_all([0, 1].map(|side| producers::run(&clusters, side)));
+        let trims = OptionFuture::from(trims.then(|| operator::trim(&clusters)));
+        tokio::join!(operator::run(&clusters), producers, trims);
         Box::pin(async move { Box::pin(clusters.check()).await }) as FinalCheck
     })
 }
@@ -69,6 +87,7 @@ impl Clusters {
     async fn check(&self) {
         let agreed = async || {
             let source = operator::settle(self).await?;
+            operator::repeat_trims(self, source).await?;
             Ok((source, self.agreed_contents(&[0, 1], TOPIC, PARTITIONS).await?))
         };
         let (source, contents) = eventually("equal logs in both clusters", agreed).await;
@@ -84,7 +103,9 @@ impl Clusters {
         for (id, place) in &*self.acknowledged.borrow() {
             let found = contents.get(place);
             assert!(
-                found == Some(&(*id, true)) || saved.contains(id),
+                found == Some(&(*id, true))
+                    || saved.contains(id)
+                    || place.1 < self.trimmed[place.0 as usize].get(),
                 "record {id} of {TOPIC} is lost: {place:?} has {found:?}"
             );
         }
@@ -115,7 +136,9 @@ impl Clusters {
         topic: &'static str,
         partitions: i32,
     ) -> Result<Contents, String> {
-        let ledger = Ledger::new(topic, partitions, Policy::KeepAll);
+        let is_compacted = self.is_compacted && topic == TOPIC;
+        let ledger =
+            Ledger::new(topic, partitions, if is_compacted { Policy::Compaction } else { Policy::KeepAll });
         let read = async |index: i32| {
             let mut agreed = None;
             for side in sides {
@@ -126,8 +149,12 @@ impl Clusters {
                     let whole = read_whole(&cluster, *replica, &ledger, index)
                         .await
                         .map_err(|error| format!("{name}: {error}"))?;
-                    let own: Contents =
+                    let mut own: Contents =
                         whole.records.iter().map(|it| ((index, it.offset), (it.id, it.is_visible))).collect();
+                    let replaceable = self.replaceable.borrow();
+                    own.retain(|_, (id, is_visible)| {
+                        !is_compacted || *is_visible && !replaceable.contains(id)
+                    });
                     let first = agreed.get_or_insert_with(|| own.clone());
                     if own != *first {
                         return Err(format!("{name} has {own:?}, and the first replica {first:?}"));

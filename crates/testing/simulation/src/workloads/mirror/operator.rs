@@ -1,10 +1,12 @@
 //! The operator. A change whose response is lost may still take effect, so each decision follows from what the clusters report.
 
 use client::admin::mirrors::{self, Action, Change, Connection};
+use client::admin::offsets::{self, OffsetSpec, Wanted};
+use client::admin::topics;
 use client::{ClientError, Cluster};
 use tracing::info;
 
-use super::{Clusters, TOPIC};
+use super::{Clusters, PARTITIONS, TOPIC};
 use crate::plan::{BROKER_PORT, host, join, settings};
 use crate::random::{one_in, pause, pick};
 use crate::world::eventually;
@@ -78,6 +80,38 @@ fn next_action(clusters: &Clusters, target: usize, state: &str) -> Option<Action
     let switchover =
         Action::Promote { timeout_ms: pick(&[500, 10_000]), reverse: Some(connection(clusters, target)) };
     is_copying.then(|| pick(&[switchover, Action::Forward { is_on: state == "mirroring" }]))
+}
+
+/// Deletes records in either cluster. The read-only one refuses.
+pub(super) async fn trim(clusters: &Clusters) {
+    while clusters.world.is_active() {
+        pause(1_000..=8_000).await;
+        let (side, partition, kept) = (pick(&[0, 1]), rand::random_range(0..PARTITIONS), pick(&[0, 5, 30]));
+        let result = delete_records(clusters, side, partition, |end| (end - kept).max(0)).await;
+        info!("cluster {side}: trimming partition {partition}: {result:?}");
+    }
+}
+
+/// Completes the deletions that a failover has left in only one cluster.
+pub(super) async fn repeat_trims(clusters: &Clusters, source: usize) -> Result<(), String> {
+    for (partition, trimmed) in (0..).zip(&clusters.trimmed).filter(|(_, trimmed)| trimmed.get() > 0) {
+        let deleted = delete_records(clusters, source, partition, |end| end.min(trimmed.get())).await;
+        deleted.map_err(|error| error.to_string())?;
+    }
+    Ok(())
+}
+
+async fn delete_records(
+    clusters: &Clusters,
+    side: usize,
+    partition: i32,
+    choose: impl FnOnce(i64) -> i64,
+) -> Result<i64, ClientError> {
+    let (cluster, trimmed) = (clusters.client(side).cluster(), &clusters.trimmed[partition as usize]);
+    let end = [Wanted::new(TOPIC, partition, OffsetSpec::Latest)];
+    let before = choose(offsets::list(&cluster, &end, false).await?.remove(0).1?.offset);
+    trimmed.set(trimmed.get().max(before));
+    topics::delete_records(&cluster, &[(TOPIC.to_owned(), partition, before)]).await.remove(0).map(|_| before)
 }
 
 /// Fails until one cluster mirrors the other. Returns the source.

@@ -37,10 +37,16 @@ async fn write(clusters: &Clusters, side: usize, partition: i32) {
     let (world, client) = (&clusters.world, clusters.client(side));
     while world.is_active() {
         let identity = new_identity(&client).await;
-        'producer: for sequence in 0.. {
+        let mut sequence = 0;
+        'producer: loop {
             let (id, mut batch) = (world.new_id(), new_batch(identity, sequence));
             push(&mut batch, id, id, false, 0);
-            let request = produce_request(TOPIC, partition, batch.build());
+            while clusters.is_compacted && one_in(2) {
+                let other = world.new_id();
+                clusters.replaceable.borrow_mut().insert(other);
+                push(&mut batch, other, u64::MAX, false, 0);
+            }
+            let (count, request) = (batch.records_count(), produce_request(TOPIC, partition, batch.build()));
             let offset = loop {
                 match send(&client.cluster(), partition, &request).await {
                     Ok(offset) => break offset,
@@ -48,7 +54,7 @@ async fn write(clusters: &Clusters, side: usize, partition: i32) {
                     Err(error) if error.code() == Some(ErrorCode::PolicyViolation) => break 'producer,
                     Err(error) if error.code() == Some(ErrorCode::OutOfOrderSequenceNumber) => {
                         assert!(
-                            clusters.may_fail_over.get(),
+                            clusters.may_fail_over.get() || clusters.trimmed[partition as usize].get() > 0,
                             "{TOPIC}-{partition} refuses the next batch of {identity:?}: {error}"
                         );
                         break 'producer;
@@ -60,6 +66,7 @@ async fn write(clusters: &Clusters, side: usize, partition: i32) {
                 "cluster {side} has record {id} of {identity:?} at offset {offset} of {TOPIC}-{partition}"
             );
             clusters.acknowledged.borrow_mut().insert(id, (partition, offset));
+            sequence += count;
             pause(50..=500).await;
             if !world.is_active() {
                 return;
