@@ -177,6 +177,7 @@ start() { "$@" & running+=($!); }
 start install_tools
 ! has python || start install_python_packages "$here/clients/requirements.txt" "$cache/venv"
 ! has python || start install_python_packages "$here/clients/moto/requirements.txt" "$cache/moto"
+! has python || start install_python_packages "$here/tables/requirements.txt" "$cache/lake"
 ! has node || start install_node_clients
 ! has node || start install_web_linters
 ! has go || start build_go_clients

@@ -26,6 +26,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("balancer", &["model"]),
     ("schema-formats", &[]),
     ("schema-store", &["security", "schema-formats"]),
+    ("table-format", &["config", "model", "schema-formats"]),
     ("storage", &["model", "platform", "timebase", "log-config", "supervisor"]),
     ("remote-store", &["model", "protocol", "storage", "supervisor"]),
     ("metadata", &["config-resource", "model", "protocol", "security"]),
@@ -81,6 +82,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("log-maintenance", &["metric-catalog", "node", "membership"]),
     ("self-balancing", &["metric-catalog", "node", "membership"]),
     ("mirroring", &["metric-catalog", "node", "groups", "share", "client"]),
+    ("tables", &["metric-catalog", "node", "registry", "client"]),
     ("groups", &["metric-catalog", "node"]),
     ("monitoring", &["metric-catalog", "node"]),
     ("registry", &["metric-catalog", "node"]),
@@ -103,6 +105,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "log-maintenance",
             "self-balancing",
             "mirroring",
+            "tables",
             "discovery",
             "groups",
             "monitoring",
@@ -220,6 +223,8 @@ fn layers_do_not_reach_upwards_even_indirectly() {
                 (_, "server") => false,
                 // It is a client of another cluster.
                 (_, "mirroring") if used == "client" => false,
+                // It shares the bodies of its API, and the decoding of batches.
+                (_, "tables") if used == "client" => false,
                 (_, "data-plane") if used == "registry" => true,
                 (_, "registry") if used == "groups" => true,
                 ("engine" | "broker", _) => used == "client" || layer(used) == "tools",

@@ -9,6 +9,7 @@ mod compare;
 mod embedded;
 mod layering;
 mod registry;
+mod tables;
 
 /// Consumer groups, share groups and transactions.
 mod coordinators {

@@ -74,6 +74,14 @@ impl Tool {
         tool.args(["-B", "-m", &format!("tests.faults.{module}")])
     }
 
+    /// A module of `tests/tables`, which starts its own nodes. It has its own Python packages, because Iceberg needs an older DuckDB.
+    #[must_use]
+    pub fn tables(module: &str) -> Self {
+        let mut tool = Self::with_limit(cache().join("lake/bin/python"), FAULTS_LIMIT_S);
+        tool.command.env("OTTLA_BIN", binary()).current_dir(tests_dir().join(".."));
+        tool.args(["-B", "-m", &format!("tests.tables.{module}")])
+    }
+
     /// A script of `tests/clients/node`, run with the pinned kafkajs.
     #[must_use]
     pub fn node(script: &str) -> Self {

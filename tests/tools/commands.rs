@@ -20,6 +20,7 @@ mod scaling;
 mod schemas;
 mod spellings;
 mod sql;
+mod table;
 mod tokens;
 mod topics;
 mod undelete;

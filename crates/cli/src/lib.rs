@@ -142,6 +142,9 @@ enum Verb {
     /// Keep a live copy of another cluster, for disaster recovery or migration
     #[command(alias = "mirrors", disable_help_flag = true)]
     Mirror(Rest),
+    /// Keep a topic as an Apache Iceberg table
+    #[command(alias = "tables", disable_help_flag = true)]
+    Table(Rest),
     /// Manage named connection profiles
     #[command(alias = "profiles", disable_help_flag = true)]
     Profile(Rest),
@@ -324,6 +327,7 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::Bench(_)) => command("bench"),
         Some(Verb::Import(_)) => command("import"),
         Some(Verb::Mirror(_)) => command("mirror"),
+        Some(Verb::Table(_)) => command("table"),
         Some(Verb::Profile(_)) => command("profile"),
         Some(Verb::Acl(verb)) => acl::run(&verb),
         Some(Verb::Tls(verb)) => tls::run(&verb),

@@ -20,6 +20,7 @@ pub mod quorum;
 pub mod quotas;
 pub mod shares;
 pub mod streams;
+pub mod tables;
 pub mod termination;
 pub mod topic_by_id;
 pub mod topics;

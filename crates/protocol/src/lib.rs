@@ -18,6 +18,7 @@ pub mod records;
 pub mod request;
 pub mod schema;
 pub mod schema_registry;
+pub mod tables;
 pub mod unclean_election;
 pub mod wire;
 

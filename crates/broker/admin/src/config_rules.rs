@@ -36,13 +36,10 @@ impl ConfigRules for KeyRules {
                 let after =
                     |name: &str| overrides.iter().find(|(key, _)| *key == name).map(|(_, value)| *value);
                 config::validate_tiered_before(|name| before.and_then(|before| before.get(name)), after)?;
-                internal_topics::check_settings(
-                    &self.config,
-                    image,
-                    &resource.name,
-                    &overrides.iter().copied().collect(),
-                )?;
+                let settings = overrides.iter().copied().collect();
+                internal_topics::check_settings(&self.config, image, &resource.name, &settings)?;
                 config::validate_topic_configs(&self.config, &dynamic, overrides)?;
+                node::table_topics::check_settings(&self.config, image, &resource.name, &settings)?;
                 check_schema_validation(&self.config, &dynamic, &resource.name, before, overrides)
             }
             ConfigResourceKind::Group => config::validate_group_configs(&self.config, overrides),
@@ -76,7 +73,8 @@ impl ConfigRules for KeyRules {
     }
 
     fn check_growth(&self, image: &MetadataImage, topic: &str) -> Result<(), ApiError> {
-        internal_topics::check_growth(image, topic)
+        internal_topics::check_growth(image, topic)?;
+        node::table_topics::check_growth(&self.config, image, topic)
     }
 
     fn topic_rules(&self, image: &MetadataImage, topic: &str) -> TopicRules {

@@ -65,7 +65,7 @@ pub async fn listen(
     }
 }
 
-async fn open(host: &str, port: u16) -> io::Result<(TcpListener, SocketAddr)> {
+pub(crate) async fn open(host: &str, port: u16) -> io::Result<(TcpListener, SocketAddr)> {
     let socket: StdListener = listener::open(host, port, BACKLOG).await?;
     let address = socket.local_addr()?;
     Ok((TcpListener::from_std(socket)?, address))

@@ -15,7 +15,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use config::listeners::host_and_port;
-use config::{BROKER, ClientAuth, Config, HttpEndpoint, Listener, TlsConfig};
+use config::{BROKER, ClientAuth, Config, HttpEndpoint, Listener, Origin, TlsConfig};
 use connection_auth::{HttpAuthenticator, ListenerSecurity};
 use network::limits::Share;
 use network::listener::accept_loop;
@@ -27,7 +27,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::bind::{BoundListener, HttpBindError, listen};
+use crate::bind::{BoundListener, HttpBindError, listen, open};
 use browsers::BrowserGuard;
 
 /// The bound listeners, before they serve requests.
@@ -63,7 +63,8 @@ impl EndpointListeners {
     /// An explicitly configured address cannot be bound.
     pub async fn open(config: &Config) -> Result<Self, HttpBindError> {
         let mut opened = Self::default();
-        for settings in HttpEndpoint::ALL.into_iter().filter(|_| config.has_role(BROKER)) {
+        for settings in HttpEndpoint::ALL.into_iter().filter(|it| config.has_role(BROKER) && !it.is_on_demand)
+        {
             let (Some((host, port)), Some(security)) =
                 (settings.address(config), settings.security_listener(config))
             else {
@@ -82,53 +83,108 @@ impl EndpointListeners {
         Ok(opened)
     }
 
-    /// Returns the URL of every endpoint by its name, or `None` for one that is not served.
+    /// Returns the URL of every endpoint that opens at startup by its name, or `None` for one that is not served.
     pub fn urls(&self, config: &Config, kafka: &[BoundListener]) -> BTreeMap<&'static str, Option<String>> {
         let url = |name| self.0.iter().find(|it| it.settings.name == name).map(|it| it.url(config, kafka));
-        HttpEndpoint::ALL.iter().map(|settings| (settings.name, url(settings.name))).collect()
+        HttpEndpoint::ALL.iter().filter(|it| !it.is_on_demand).map(|it| (it.name, url(it.name))).collect()
     }
 
     /// Starts accepting connections. `security` has the setup of each Kafka listener by its name.
     pub fn serve(
-        self,
-        node: &Node,
+        mut self,
+        node: &Arc<Node>,
         services: &[Arc<dyn Service>],
         security: &BTreeMap<Arc<str>, ListenerSecurity>,
         kafka: &[BoundListener],
         connections: &TaskTracker,
     ) {
-        for EndpointListener { settings, socket, host, address, security: listener } in self.0 {
+        for settings in HttpEndpoint::ALL.into_iter().filter(|_| node.config.has_role(BROKER)) {
             let mut endpoints = services.iter().filter_map(|service| Arc::clone(service).endpoint());
-            let endpoint = endpoints.find(|endpoint| endpoint.spec().name == settings.name);
-            let (Some(endpoint), Some(security)) = (endpoint, security.get(&*listener.name)) else {
+            let Some(endpoint) = endpoints.find(|endpoint| endpoint.spec().name == settings.name) else {
                 continue;
             };
-            let mut hosts = node.config.get_list(settings.hosts_key);
-            hosts.extend(kafka.iter().map(|bound| bound.host.to_string()).chain([host]));
-            let shared = Arc::new(Shared {
-                settings,
-                name: settings.name.into(),
-                endpoint,
-                authenticator: HttpAuthenticator::new(security, settings.name),
-                browsers: BrowserGuard::new(hosts, address.ip().is_loopback()),
-                shutdown: node.shutdown.clone(),
-            });
-            let gate = node.connections.gate(&shared.name, Share::Common);
-            let (shutdown, connections) = (shared.shutdown.clone(), connections.clone());
-            let accept = accept_loop(socket, gate, move |socket, peer, slot| {
-                Task::isolated("http-connection").spawn(connections.track_future(connection::serve(
-                    Arc::clone(&shared),
-                    socket,
-                    peer,
-                    slot,
-                )));
-            });
-            Task::critical("http-listener").spawn(async move { shutdown.run_until_cancelled(accept).await });
+            let bound = self.0.extract_if(.., |it| it.settings.name == settings.name).next();
+            let address = settings.address(&node.config).filter(|_| bound.is_some() || settings.is_on_demand);
+            let listener = settings.security_listener(&node.config);
+            let setup = listener.as_ref().and_then(|listener| security.get(&*listener.name));
+            let (Some(address), Some(setup), Some(listener)) = (address, setup, listener) else {
+                endpoint.opened(Err(format!("{} is none", settings.address_key)));
+                continue;
+            };
+            let authenticator = HttpAuthenticator::new(setup, settings.name);
+            let (node, kafka, connections) = (Arc::clone(node), kafka.to_vec(), connections.clone());
+            let shutdown = node.shutdown.clone();
+            let serve = async move {
+                let bound = match bound {
+                    Some(bound) => bound,
+                    None => {
+                        endpoint.demanded().await;
+                        let opened =
+                            EndpointListener::open_late(&node.config, settings, address, listener).await;
+                        let url = opened
+                            .as_ref()
+                            .map(|it| it.url(&node.config, &kafka))
+                            .map_err(ToString::to_string);
+                        match &url {
+                            Ok(url) => tracing::info!(url, "serving the {}", settings.name),
+                            Err(error) => tracing::warn!(error, "failed to serve the {}", settings.name),
+                        }
+                        endpoint.opened(url);
+                        let Ok(opened) = opened else { return };
+                        opened
+                    }
+                };
+                bound.accept(&node, (endpoint, authenticator), &kafka, connections).await;
+            };
+            Task::critical("http-listener").spawn(shutdown.run_until_cancelled_owned(Box::pin(serve)));
         }
     }
 }
 
 impl EndpointListener {
+    /// Binds a listener that opens on demand. Clients ask the broker for its URL, so any port can replace a default that is in use.
+    async fn open_late(
+        config: &Config,
+        settings: HttpEndpoint,
+        (host, port): (String, u16),
+        security: Listener,
+    ) -> Result<Self, HttpBindError> {
+        let mut opened = open(&host, port).await;
+        if opened.is_err() && matches!(config.origin(settings.address_key), Origin::Default | Origin::Place) {
+            opened = open(&host, 0).await;
+        }
+        let failed =
+            |source| HttpBindError { key: settings.address_key, address: host_and_port(&host, port), source };
+        let (socket, address) = opened.map_err(failed)?;
+        Ok(Self { settings, socket, host, address, security })
+    }
+
+    async fn accept(
+        self,
+        node: &Node,
+        (endpoint, authenticator): (Arc<dyn Endpoint>, HttpAuthenticator),
+        kafka: &[BoundListener],
+        connections: TaskTracker,
+    ) {
+        let Self { settings, socket, host, address, .. } = self;
+        let mut hosts = node.config.get_list(settings.hosts_key);
+        hosts.extend(kafka.iter().map(|bound| bound.host.to_string()).chain([host]));
+        let shared = Arc::new(Shared {
+            settings,
+            name: settings.name.into(),
+            endpoint,
+            authenticator,
+            browsers: BrowserGuard::new(hosts, address.ip().is_loopback()),
+            shutdown: node.shutdown.clone(),
+        });
+        let gate = node.connections.gate(&shared.name, Share::Common);
+        let serve = move |socket, peer, slot| {
+            let served = connection::serve(Arc::clone(&shared), socket, peer, slot);
+            Task::isolated("http-connection").spawn(connections.track_future(served));
+        };
+        accept_loop(socket, gate, serve).await;
+    }
+
     fn url(&self, config: &Config, kafka: &[BoundListener]) -> String {
         let (ip, name) = (self.address.ip(), &*self.security.name);
         let needs_certificate =

@@ -13,6 +13,7 @@ mod registry;
 mod replicas;
 mod requests;
 mod resources;
+mod tables;
 mod tiered;
 mod traffic;
 
@@ -24,6 +25,7 @@ pub use registry::*;
 pub use replicas::*;
 pub use requests::*;
 pub use resources::*;
+pub use tables::*;
 pub use tiered::*;
 pub use traffic::*;
 
@@ -60,6 +62,7 @@ pub fn all() -> impl Iterator<Item = &'static Metric> {
         RESOURCES,
         REGISTRY,
         MIRRORS,
+        TABLES,
     ];
     lists.into_iter().flatten().copied()
 }

@@ -9,8 +9,8 @@ use crate::update::SettingChanges;
 
 /// The starts of settings that depend on a cluster's hardware. A new topic takes the source's if it can, and they are not synced.
 const INITIAL_ONLY: [&str; 3] = ["min.insync.replicas", "remote.", "local.retention."];
-/// The starts of settings that are never copied. The source's could weaken this cluster's durability, or name its brokers or topics.
-const LOCAL: [&str; 3] = ["flush.", "internal.", "ottla.import."];
+/// The starts of settings that are never copied. The source's could weaken this cluster's durability, or name its brokers, topics or tables.
+const LOCAL: [&str; 4] = ["flush.", "internal.", "ottla.import.", config::table::PREFIX];
 
 fn starts_with_any(key: &str, starts: &[&str]) -> bool {
     starts.iter().any(|start| key.starts_with(start))

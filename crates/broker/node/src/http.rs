@@ -20,6 +20,14 @@ pub trait Endpoint: fmt::Debug + Send + Sync {
 
     /// Builds the response to a request that the listener refuses itself, in the API's error format.
     fn error(&self, status: u16, message: &str) -> Response;
+
+    /// Completes when a listener that [opens on demand](config::HttpEndpoint::is_on_demand) is needed.
+    fn demanded(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
+    /// Receives the URL of such a listener, or the reason why it has not opened.
+    fn opened(&self, _url: Result<String, String>) {}
 }
 
 /// What the listener enforces for an [`Endpoint`].

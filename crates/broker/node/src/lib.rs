@@ -41,6 +41,7 @@ pub mod schema_validation;
 pub mod service;
 pub mod shards;
 pub mod slot_timer;
+pub mod table_topics;
 pub mod topic_writer;
 pub mod topics;
 

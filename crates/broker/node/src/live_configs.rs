@@ -20,6 +20,7 @@ use crate::client_quotas::ClientQuotas;
 use crate::delegation_tokens::DelegationTokens;
 use crate::internal_topics;
 use crate::peers::Peers;
+use crate::table_topics;
 use crate::topics::{may_be_tiered, may_validate_schemas};
 
 /// The configuration of this broker and of its topics, as of the current image.
@@ -120,6 +121,7 @@ impl TopicConfigs for LiveConfigs {
         config.schema_validation =
             config.schema_validation.filter(|_| may_validate_schemas(&self.config, topic));
         internal_topics::force_log_config(&self.config, topic, &mut config);
+        config.hold = table_topics::hold(&self.config, &image, topic);
         config.writers = writers(&image, topic);
         if matches!(config.writers, Writers::MirrorCopies | Writers::MirrorAborts) {
             // The source's log start offset decides what is deleted, so a copy outlasts the loss of its source.

@@ -155,23 +155,36 @@ impl Chunk {
         self.bytes.is_empty()
     }
 
-    /// Visits the records at and after `from`, without markers and aborted transactions. Returns the position
-    /// after the last whole batch, or `None` if there is none.
-    pub fn replay(mut self, from: Offset, visit: &mut dyn FnMut(Entry<'_>)) -> Option<Position> {
+    /// Returns the whole batches, each with its bytes unless it is a marker or belongs to an aborted transaction.
+    #[must_use]
+    pub fn into_batches(mut self) -> Vec<(BatchHeader, Option<Bytes>)> {
         self.aborted.sort_unstable_by_key(|(first_offset, _)| std::cmp::Reverse(*first_offset));
-        let (mut aborting, mut plain, mut position) = (HashSet::new(), Vec::new(), None);
+        let (mut aborting, mut batches) = (HashSet::new(), Vec::new());
         for (header, batch) in Batches::new(&self.bytes).map_while(Result::ok) {
             while let Some((_, producer)) = self.aborted.pop_if(|(first, _)| *first <= header.last_offset()) {
                 aborting.insert(producer);
             }
+            let is_aborted = header.attributes.is_transactional() && aborting.contains(&header.producer_id);
             if header.attributes.is_control() {
                 let end = EndTxnMarker::of_batch(&header, batch).ok().flatten();
                 if end.is_some_and(|end| end.marker == TransactionMarker::Abort) {
                     aborting.remove(&header.producer_id);
                 }
-            } else if !(header.attributes.is_transactional() && aborting.contains(&header.producer_id))
-                && visit_batch((&header, batch), from, &mut plain, visit).is_none()
-            {
+            }
+            batches.push((
+                header,
+                (!is_aborted && !header.attributes.is_control()).then(|| self.bytes.slice_ref(batch)),
+            ));
+        }
+        batches
+    }
+
+    /// Visits the records at and after `from`, without markers and aborted transactions. Returns the position
+    /// after the last whole batch, or `None` if there is none.
+    pub fn replay(self, from: Offset, visit: &mut dyn FnMut(Entry<'_>)) -> Option<Position> {
+        let (mut plain, mut position) = (Vec::new(), None);
+        for (header, batch) in self.into_batches() {
+            if batch.is_some_and(|batch| visit_batch((&header, &batch), from, &mut plain, visit).is_none()) {
                 visit(Entry::Unreadable { base_offset: header.base_offset });
             }
             position =

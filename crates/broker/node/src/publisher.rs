@@ -12,7 +12,8 @@ use std::time::Duration;
 use config::{CordonedLogDirs, keys};
 use controller::ImagePublisher;
 use metadata::{
-    ConfigResourceKind, METADATA_VERSION, MetadataDelta, MetadataImage, MetadataVersion, Mirror, TopicImage,
+    ConfigResourceKind, METADATA_VERSION, MetadataDelta, MetadataImage, MetadataVersion, Mirror, TableState,
+    TopicImage,
 };
 use model::BrokerId;
 use network::file_work;
@@ -119,6 +120,9 @@ impl BrokerPublisher {
             match resource.kind {
                 ConfigResourceKind::Topic => self.replicas.update_config(&resource.name),
                 ConfigResourceKind::Broker if Mirror::is_stored_in(resource) => {}
+                ConfigResourceKind::Broker if let Some(name) = TableState::name_in(resource) => {
+                    image.table(name).inspect(|state| self.replicas.update_config(&state.topic));
+                }
                 ConfigResourceKind::Broker => {
                     self.live.listeners_changed.notify_one();
                     self.replicas.update_all_configs();

@@ -15,6 +15,7 @@ use node::service::{Service, ServiceRegistry};
 use registry::{Registry, Validator};
 use self_balancing::Balancing;
 use share::Share;
+use tables::Tables;
 use tiering::Tiering;
 use transactions::Transactions;
 
@@ -42,6 +43,7 @@ impl Services {
         let registry = Registry::new(node, &(groups.clone() as _));
         let balancing = Balancing::new(node, &membership);
         let mirroring = Mirroring::new(node, &groups, &share);
+        let tables = Tables::new(node, &registry);
         let mut all: Vec<Arc<dyn Service>> = vec![
             membership.clone(),
             Records::new(node, &transactions, Validator::new(node, &registry), mirroring.forwarder()),
@@ -54,6 +56,7 @@ impl Services {
             Admin::new(&groups, &share),
             registry,
             mirroring,
+            tables,
             monitoring.clone(),
         ];
         all.extend(Tiering::open(node)?.map(|tiering| tiering as _));

@@ -27,6 +27,17 @@ pub(super) async fn may_expire(
     Ok(is_led_here && has_same_retention(&node.live.log_config(&id.topic), config))
 }
 
+/// Returns the offset before which retention may delete records now, which is less than `wanted` while a table needs them.
+pub(super) async fn releasable(
+    partition: &Arc<Partition>,
+    epoch: LeaderEpoch,
+    wanted: Offset,
+) -> Result<Offset, Failure> {
+    let (partition, now) = (Arc::clone(partition), clock::now());
+    Ok(file_work::run(move || partition.with_log(epoch, now, |log, _| Ok(log.releasable(wanted, now))))
+        .await?)
+}
+
 /// Raises the log start offset to `to` and waits until that is durable. Earlier records can then be deleted.
 pub(super) async fn raise(partition: &Arc<Partition>, to: Offset) -> Result<(), Failure> {
     let partition = Arc::clone(partition);

@@ -8,6 +8,7 @@ use protocol::diagnostics::{self, DIAGNOSTICS_API_KEY};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::mirroring::{self, MIRRORING_API_KEY};
 use protocol::schema_registry::{self, SCHEMA_REGISTRY_API_KEY, Support};
+use protocol::tables::{self, TABLES_API_KEY};
 use tokio::sync::OnceCell;
 use transport::peer::{PeerClient, PeerError, PeerOptions};
 
@@ -48,6 +49,8 @@ pub(super) struct Node {
     has_balancing: OnceCell<()>,
     /// The same for the Mirroring API.
     has_mirroring: OnceCell<()>,
+    /// The same for the Tables API.
+    has_tables: OnceCell<()>,
 }
 
 impl Node {
@@ -69,6 +72,7 @@ impl Node {
             has_diagnostics: OnceCell::new(),
             has_balancing: OnceCell::new(),
             has_mirroring: OnceCell::new(),
+            has_tables: OnceCell::new(),
         }
     }
 
@@ -181,6 +185,11 @@ impl Node {
             let check = || Box::pin(self.check_private_api(api.name, ask, is_supported));
             self.has_mirroring.get_or_try_init(check).await?;
             theirs = Some((mirroring::VERSION, mirroring::VERSION));
+        } else if api.key == TABLES_API_KEY {
+            let check =
+                || Box::pin(self.check_private_api(api.name, tables::ask_for_support, tables::is_supported));
+            self.has_tables.get_or_try_init(check).await?;
+            theirs = Some((tables::VERSION, tables::VERSION));
         }
         let (min, max) = theirs.unwrap_or((0, -1));
         let client = if call_options.lane == Lane::Quick { &self.quick } else { &self.waiting };

@@ -20,6 +20,8 @@ pub struct HttpEndpoint {
     pub security_key: &'static Key<Option<String>>,
     /// Further host names by which unauthenticated callers may reach the endpoint.
     pub hosts_key: &'static Key<Vec<String>>,
+    /// The listener opens only once its service has something to serve.
+    pub is_on_demand: bool,
 }
 
 impl HttpEndpoint {
@@ -28,8 +30,16 @@ impl HttpEndpoint {
         address_key: keys::OTTLA_REGISTRY_LISTENER,
         security_key: keys::OTTLA_REGISTRY_SECURITY_LISTENER_NAME,
         hosts_key: keys::OTTLA_REGISTRY_ALLOWED_HOSTS,
+        is_on_demand: false,
     };
-    pub const ALL: [Self; 1] = [Self::REGISTRY];
+    pub const CATALOG: Self = Self {
+        name: "catalog",
+        address_key: keys::OTTLA_TABLE_LISTENER,
+        security_key: keys::OTTLA_TABLE_SECURITY_LISTENER_NAME,
+        hosts_key: keys::OTTLA_TABLE_ALLOWED_HOSTS,
+        is_on_demand: true,
+    };
+    pub const ALL: [Self; 2] = [Self::REGISTRY, Self::CATALOG];
 
     /// Returns the host and port, or `None` if the endpoint is disabled.
     #[must_use]

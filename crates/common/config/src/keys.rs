@@ -53,6 +53,7 @@ mod security;
 mod server;
 mod share;
 mod sockets;
+mod tables;
 mod tiered;
 pub mod topic;
 mod transactions;
@@ -70,6 +71,7 @@ pub use security::*;
 pub use server::*;
 pub use share::*;
 pub use sockets::*;
+pub use tables::*;
 pub use tiered::*;
 pub use transactions::*;
 
@@ -89,6 +91,7 @@ static BROKER_TABLES: &[(&str, &[ConfigKey])] = &[
     ("Metrics and console", metrics::METRICS),
     ("Schema registry", registry::REGISTRY),
     ("Tiered storage", tiered::TIERED),
+    ("Iceberg tables", tables::TABLES),
     ("Internal", internal::INTERNAL),
 ];
 

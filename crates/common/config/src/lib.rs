@@ -38,6 +38,7 @@ mod rules;
 mod sasl;
 mod secret;
 mod security_keys;
+pub mod table;
 mod text;
 mod tls;
 mod topic_config;

@@ -59,6 +59,7 @@ pub fn topic_log_config(
         tiered: topic.tiered(),
         schema_validation: topic.schema_validation(),
         writers: log_config::Writers::Everyone,
+        hold: None,
     }
 }
 
@@ -144,7 +145,7 @@ impl<'a> TopicConfig<'a> {
         }
     }
 
-    fn text(&self, key: &TopicKey<String>) -> String {
+    pub(crate) fn text(&self, key: &TopicKey<String>) -> String {
         self.value(key).to_string()
     }
 

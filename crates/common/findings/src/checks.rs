@@ -174,6 +174,20 @@ checks! {
             "10m",
             "Mirror {{ $labels.mirror }} of cluster {{ $labels.kafka_cluster }} has {{ $value }} problems"
         );
+    TABLE_FAILING = "KafkaTableFailing", Degraded, Partitions,
+        "Remove the cause that `ottla table describe TABLE` gives. A stopped table also needs `ottla table resume TABLE`.",
+        alert(
+            "max by (kafka_cluster, table) (ottla_table_state{state=~\"retrying|stopped|resuming\"}) > 0",
+            "10m",
+            "Table {{ $labels.table }} of cluster {{ $labels.kafka_cluster }} is not being written"
+        );
+    TABLE_INCOMPLETE = "KafkaTableIncomplete", Warning, Partitions,
+        "`ottla table describe TABLE` shows the latest invalid record and lost range. Kept records have their reason in the column `_kafka_error`.",
+        alert(
+            "max by (kafka_cluster, table) (increase(ottla_table_invalid_records_total[10m]) + increase(ottla_table_lost_offsets_total[10m])) > 0",
+            "1m",
+            "Table {{ $labels.table }} of cluster {{ $labels.kafka_cluster }} has met invalid or deleted records"
+        );
     ISR_FLAPPING = "KafkaInSyncReplicasFlap", Warning, Partitions,
         "Check the network, disks and load of the followers that the leader's log names.",
         alert(

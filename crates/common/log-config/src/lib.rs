@@ -3,6 +3,7 @@
 //! `config` computes these values and `storage` uses them. With the types here, neither depends on the other.
 
 use model::{Compression, Millis, clamp};
+use std::sync::Arc;
 
 /// Log settings, with the names and defaults of Kafka's topic configuration (see `kafka-configs.sh`).
 #[derive(Clone, Debug, PartialEq)]
@@ -43,6 +44,17 @@ pub struct LogConfig {
     pub schema_validation: Option<SchemaValidation>,
     /// Not used by the log itself, only by its owner.
     pub writers: Writers,
+    /// `None` unless the topic has a table.
+    pub hold: Option<Arc<Hold>>,
+}
+
+/// Makes retention and compaction wait for a reader inside the cluster.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Hold {
+    /// By partition, the first offset that the reader still needs. It needs all of a partition that is not listed.
+    pub offsets: Vec<i64>,
+    /// The longest wait, in milliseconds.
+    pub ms: i64,
 }
 
 /// Who may append to a topic. Only a mirror restricts that.
@@ -170,6 +182,7 @@ impl Default for LogConfig {
             tiered: None,
             schema_validation: None,
             writers: Writers::Everyone,
+            hold: None,
         }
     }
 }

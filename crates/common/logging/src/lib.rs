@@ -40,6 +40,7 @@ const SERVER_CRATES: &[&str] = &[
     "records",
     "registry",
     "share",
+    "tables",
     "tiering",
     "transactions",
     "web",

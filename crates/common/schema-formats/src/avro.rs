@@ -15,6 +15,7 @@ mod parse;
 mod print;
 mod report;
 mod rules;
+mod shape;
 mod short;
 mod types;
 mod unions;
@@ -26,6 +27,7 @@ use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
 use crate::json::Json;
 use crate::layout::Layout;
+use crate::shape::{Expansion, Shape};
 use crate::source::{Dependency, Strictness};
 use crate::value::Visitor;
 
@@ -70,6 +72,10 @@ impl Schema {
 
     pub(crate) fn layout(&self) -> Layout {
         layout::layout(&self.0)
+    }
+
+    pub(crate) fn shape(&self) -> Shape {
+        shape::shape(&self.0, self.0.root, &mut Expansion::default())
     }
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), PayloadError> {

@@ -24,16 +24,19 @@ mod scalar_rules;
 mod shape;
 mod uri;
 mod validation;
+mod values;
 
 use crate::comparison::{Comparison, Policy};
 use crate::error::{PayloadError, SchemaError};
 use crate::json::Json;
 use crate::layout::Layout;
+use crate::shape::{Expansion, Shape};
 use crate::source::{Dependency, Strictness};
 use graph::Graph;
 use number::Decimal;
 pub(crate) use pattern::Patterns;
 pub(crate) use payload::decode;
+pub use payload::visit_json;
 use validation::Verdict;
 
 #[derive(Debug)]
@@ -87,6 +90,10 @@ impl Schema {
 
     pub(crate) fn layout(&self) -> Layout {
         layout::layout(&self.graph)
+    }
+
+    pub(crate) fn shape(&self) -> Shape {
+        values::shape(&self.graph, &[graph::ROOT], &mut Expansion::default())
     }
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), PayloadError> {

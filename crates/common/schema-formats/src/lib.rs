@@ -16,11 +16,13 @@ mod json_schema;
 pub mod layout;
 mod protobuf;
 mod schema;
+pub mod shape;
 mod source;
 pub mod value;
 mod varint;
 
 pub use comparison::{Comparison, Difference, Policy};
 pub use error::{PayloadError, SchemaError};
+pub use json_schema::visit_json;
 pub use schema::{ENCODED_BYTES_MAX, Schema};
 pub use source::{Dependency, Format, Rendering, SCHEMA_BYTES_MAX, Source, Strictness};

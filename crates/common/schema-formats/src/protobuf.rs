@@ -27,6 +27,7 @@ mod normalize;
 mod options;
 mod print;
 mod serialize;
+mod shape;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -44,6 +45,7 @@ use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
 use crate::json::Json;
 use crate::layout::Layout;
+use crate::shape::{Expansion, Shape};
 use crate::source::{Dependency, Strictness};
 use crate::value::Visitor;
 
@@ -141,6 +143,10 @@ impl Schema {
     pub(crate) fn layout(&self, message_path: &[u32]) -> Layout {
         let message = self.message(message_path);
         message.map_or(Layout::Value(Vec::new()), |message| layout::layout(&message.descriptor))
+    }
+
+    pub(crate) fn shape(&self, message_path: &[u32]) -> Result<Shape, PayloadError> {
+        Ok(shape::message(&self.types, self.message(message_path)?, &mut Expansion::default()))
     }
 
     pub(crate) fn validate(&self, message_path: &[u32], payload: &[u8]) -> Result<(), PayloadError> {

@@ -4,6 +4,7 @@ use crate::comparison::{Comparison, Difference, Policy};
 use crate::error::{PayloadError, SchemaError};
 use crate::json::Json;
 use crate::layout::Layout;
+use crate::shape::Shape;
 use crate::source::{Format, Rendering, Source, Strictness};
 use crate::value::{JsonText, JsonWriter, Visitor};
 use crate::{avro, json_schema, protobuf};
@@ -176,6 +177,18 @@ impl Schema {
             Parsed::Avro(schema) => schema.layout(),
             Parsed::Json(schema) => schema.layout(),
             Parsed::Protobuf(schema) => schema.layout(message_path),
+        }
+    }
+
+    /// Returns the full type of the payloads.
+    ///
+    /// # Errors
+    /// There is no Protobuf message at this path.
+    pub fn shape(&self, message_path: &[u32]) -> Result<Shape, PayloadError> {
+        match &self.0 {
+            Parsed::Avro(schema) => Ok(schema.shape()),
+            Parsed::Json(schema) => Ok(schema.shape()),
+            Parsed::Protobuf(schema) => schema.shape(message_path),
         }
     }
 

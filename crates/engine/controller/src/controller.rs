@@ -497,6 +497,7 @@ mod mirrors;
 mod observing;
 mod quorum;
 mod snapshots;
+mod tables;
 #[cfg(test)]
 pub(crate) mod tests;
 mod voters;

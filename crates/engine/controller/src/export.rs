@@ -65,6 +65,8 @@ pub enum ExportError {
          topics, run `ottla mirror delete {0}`, and stop them"
     )]
     HasMirror(Arc<str>),
+    #[error("{} has Iceberg tables, and Apache Kafka does not start with such a directory: move it elsewhere, or remove it", .0.display())]
+    HasLocalTables(PathBuf),
     #[error(
         "the cluster has SCRAM users, which Apache Kafka cannot store below metadata.version 3.5-IV2: start the nodes, raise it with \
          kafka-features.sh upgrade, and stop them"
@@ -109,6 +111,9 @@ impl MetadataExport {
         }
         if let Some((name, _)) = state.image.mirrors().next() {
             return Err(ExportError::HasMirror(Arc::clone(name)));
+        }
+        if fs.exists(&dir.join(metadata::LOCAL_TABLES_DIR)) {
+            return Err(ExportError::HasLocalTables(dir.join(metadata::LOCAL_TABLES_DIR)));
         }
         if !Compatibility::of(&state.image).has_scram() && state.image.scram_credentials().next().is_some() {
             return Err(ExportError::ScramUnsupported);

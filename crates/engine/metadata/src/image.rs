@@ -16,6 +16,7 @@ pub(crate) mod move_terms;
 pub(crate) mod node_state;
 pub(crate) mod records;
 pub(crate) mod scram;
+pub(crate) mod table;
 pub(crate) mod topic;
 
 use std::collections::BTreeMap;

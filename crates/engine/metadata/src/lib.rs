@@ -29,6 +29,7 @@ pub use image::move_terms::{MoveReason, MoveTerms};
 pub use image::node_state::{NodeState, node_state_record};
 pub use image::records::{topic_config_records, topic_records};
 pub use image::scram::ScramCredential;
+pub use image::table::{LOCAL_TABLES_DIR, TableState, TableTotals};
 pub use image::topic::{
     LeaderRecoveryState, PLACED_BY_OPERATOR_TAG, PartitionImage, TopicImage, effective_min_isr,
 };

@@ -5,6 +5,7 @@ use protocol::diagnostics::DIAGNOSTICS_API_KEY;
 use protocol::header::begin_response;
 use protocol::mirroring::MIRRORING_API_KEY;
 use protocol::schema_registry::SCHEMA_REGISTRY_API_KEY;
+use protocol::tables::TABLES_API_KEY;
 use protocol::wire::Result;
 use protocol::{ApiKey, Decoder, Encoder, Message as _, RequestHeader, ResponseHeader};
 
@@ -22,11 +23,13 @@ pub enum ApiId {
     Diagnostics,
     Balancing,
     Mirroring,
+    Tables,
 }
 
 impl ApiId {
     pub fn all() -> impl Iterator<Item = Self> {
-        let private = [Self::SchemaRegistry, Self::Diagnostics, Self::Balancing, Self::Mirroring];
+        let private =
+            [Self::SchemaRegistry, Self::Diagnostics, Self::Balancing, Self::Mirroring, Self::Tables];
         ApiKey::ALL.iter().copied().map(Self::Kafka).chain(private)
     }
 
@@ -38,6 +41,7 @@ impl ApiId {
             DIAGNOSTICS_API_KEY => Some(Self::Diagnostics),
             BALANCING_API_KEY => Some(Self::Balancing),
             MIRRORING_API_KEY => Some(Self::Mirroring),
+            TABLES_API_KEY => Some(Self::Tables),
             _ => ApiKey::from_code(code).map(Self::Kafka),
         }
     }
@@ -59,6 +63,7 @@ impl ApiId {
             Self::Diagnostics => PRIVATE_INDEX + 1,
             Self::Balancing => PRIVATE_INDEX + 2,
             Self::Mirroring => PRIVATE_INDEX + 3,
+            Self::Tables => PRIVATE_INDEX + 4,
         }
     }
 
@@ -70,6 +75,7 @@ impl ApiId {
             Self::Diagnostics => "Diagnostics",
             Self::Balancing => "Balancing",
             Self::Mirroring => "Mirroring",
+            Self::Tables => "Tables",
         }
     }
 

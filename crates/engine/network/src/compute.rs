@@ -61,6 +61,7 @@ pub struct JobOptions {
 #[derive(Debug)]
 pub struct ComputePool {
     lanes: [LaneState; Lane::ALL.len()],
+    cores: usize,
 }
 
 #[derive(Debug)]
@@ -78,7 +79,12 @@ impl ComputePool {
             waiting: AtomicUsize::new(0),
             busy_micros: AtomicU64::new(0),
         };
-        Arc::new(Self { lanes: [lane(cores.max(LIGHT_SLOTS_MIN)), lane(cores.max(1))] })
+        Arc::new(Self { lanes: [lane(cores.max(LIGHT_SLOTS_MIN)), lane(cores.max(1))], cores: cores.max(1) })
+    }
+
+    #[must_use]
+    pub fn cores(&self) -> usize {
+        self.cores
     }
 
     /// Abandons every job at its next turn.

@@ -16,6 +16,8 @@
 //!   start offset. For each of them, and for the `unfinished` and `superseded` ones, update to
 //!   `DeleteStarted`, call [`RemoteStore::delete`], and update to `DeleteFinished`.
 //! - **Orphans**: [`RemoteStore::remove_orphans`] removes the objects of segments that are [`RemotePartition::is_abandoned`].
+//!
+//! [`FileStore`] offers the same kinds of store to Iceberg tables.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
 
@@ -23,6 +25,7 @@ mod address;
 mod cache;
 mod error;
 mod faults;
+mod files;
 mod indexes;
 mod metadata_record;
 mod objects;
@@ -40,6 +43,7 @@ mod walk;
 pub use address::AddressError;
 pub use error::RemoteError;
 pub use faults::{Faults, FaultyStore};
+pub use files::{FileStore, S3Access, Upload};
 pub use metadata_record::{
     PartitionDeleteState, RecordError, RemoteEvent, RemoteMetadataRecord, SegmentUpdate,
 };

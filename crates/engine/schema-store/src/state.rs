@@ -114,6 +114,12 @@ impl State {
         version.map(Arc::as_ref)
     }
 
+    /// Returns the latest live version of a subject in the default context.
+    #[must_use]
+    pub fn latest(&self, subject: &str) -> Option<&Version> {
+        self.index.latest(&Subject::new(DEFAULT_CONTEXT, subject), false).map(Arc::as_ref)
+    }
+
     /// Returns whether a live or soft-deleted version of a subject in the default context has this schema. If the subject is an
     /// alias, its target in that context counts too. It neither allocates nor locks.
     #[must_use]

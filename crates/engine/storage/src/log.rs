@@ -23,6 +23,7 @@ mod copies;
 mod damaged;
 mod flushing;
 mod gaps;
+mod hold;
 mod journaled;
 mod padding;
 mod producers;
@@ -39,7 +40,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 
-pub use log_config::{CleanupPolicy, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig, Writers};
+pub use log_config::{
+    CleanupPolicy, Hold, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig, Writers,
+};
 use model::{LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 
 use crate::epoch_cache::LeaderEpochCache;
@@ -103,6 +106,8 @@ pub struct Log {
     is_checkpointed: bool,
     /// Tiered storage state, if segments are copied to remote storage.
     tiered: Option<Tiered>,
+    /// The offset that a deletion first had to wait for, and since when. See [`Log::releasable`].
+    held: Option<(Offset, Millis)>,
 }
 
 impl Log {
@@ -224,6 +229,7 @@ impl Log {
             is_closed: false,
             side_files_are_hints: false,
             may_pad: true,
+            held: None,
             is_checkpointed: true,
             tiered,
         };

@@ -56,7 +56,7 @@ impl Fault {
     fn applies_to(self, world: &World) -> bool {
         match self {
             Self::Network(fault) => world.nodes.len() > 1 || fault == NetworkFault::BadClientLink,
-            Self::StoreErrors => world.plan.is_tiered,
+            Self::StoreErrors => world.plan.is_tiered || world.plan.has_tables,
             Self::Disk(DiskFault::Full) => !world.restores_topics.get(),
             _ => true,
         }

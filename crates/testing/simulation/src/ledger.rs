@@ -89,6 +89,10 @@ impl Ledger {
         log.latest.insert(sent.key, id);
     }
 
+    pub(crate) fn sent(&self, partition: i32, id: u64) -> Sent {
+        self.log(partition).sent[&id]
+    }
+
     /// Records where a producer was told, or a consumer saw, that a record is.
     pub(crate) fn place(&self, partition: i32, offset: i64, id: u64) {
         let (name, may_shrink) = (format!("{}-{partition}", self.topic), self.may_shrink(partition));

@@ -1,4 +1,4 @@
-//! The part of S3 that tiered storage uses for small objects, on a machine of its own. Requests and responses can fail.
+//! The part of S3 that tiered storage and tables use for small objects, on a machine of its own. Requests and responses can fail.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,6 +40,11 @@ impl ObjectStore {
                 .unwrap();
         });
         store
+    }
+
+    /// Reads an object by its URL, without a request.
+    pub(crate) fn read(&self, url: &str) -> Option<Bytes> {
+        self.objects.lock().get(url.strip_prefix("s3://bucket/")?).cloned()
     }
 
     fn apply(&self, method: &Method, uri: &Uri, headers: &HeaderMap, body: Bytes) -> Response {

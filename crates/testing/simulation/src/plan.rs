@@ -17,6 +17,7 @@ pub(crate) struct Plan {
     pub(crate) quorum: Quorum,
     pub(crate) log_dirs: Vec<&'static str>,
     pub(crate) is_tiered: bool,
+    pub(crate) has_tables: bool,
     /// Faults come one at a time and last long, and writes must resume in time.
     pub(crate) checks_availability: bool,
     /// The settings that vary between runs.
@@ -81,6 +82,7 @@ impl Plan {
             controllers,
             log_dirs: if one_in(3) { vec!["/disk/a", "/disk/b"] } else { vec!["/disk/a"] },
             is_tiered: one_in(if checks_availability { 40 } else { 4 }),
+            has_tables: !checks_availability && one_in(4),
             checks_availability,
             tuning: settings(&tuning),
         }
@@ -95,6 +97,7 @@ impl Plan {
             quorum: Quorum::Static,
             log_dirs: vec!["/disk/a"],
             is_tiered: false,
+            has_tables: false,
             checks_availability: false,
             tuning: self.tuning.clone(),
         }
@@ -147,6 +150,10 @@ impl Plan {
         {
             all.insert(format!("{topic}.replication.factor"), replicas.clone());
             all.insert(format!("{topic}.num.partitions"), "2".to_owned());
+        }
+        if self.has_tables {
+            let storage = "s3://bucket/tables?region=here&endpoint=http://store:80&allow_http=true";
+            all.extend(settings(&[("ottla.table.storage", storage), ("ottla.table.listener", "none")]));
         }
         if self.is_tiered {
             all.extend(settings(&[

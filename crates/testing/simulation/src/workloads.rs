@@ -12,6 +12,7 @@ mod queue;
 mod quorum;
 mod records;
 mod schemas;
+mod tables;
 mod transactions;
 
 use std::rc::Rc;
@@ -47,6 +48,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         groups::prepare if one_in(5 * scale);
         queue::prepare if one_in(5 * scale);
         records::plain if chosen.is_empty() || one_in(3 * scale);
+        tables::prepare if world.plan.has_tables;
         lossy::prepare if world.plan.brokers.len() > 1 && !world.plan.checks_availability && one_in(3);
         offsets::prepare if one_in(3 * scale);
         schemas::prepare if one_in(5 * scale);

@@ -178,6 +178,7 @@ fn decode_response<R: Message>(frame: &Bytes, api_key: i16, version: i16) -> pro
         protocol::diagnostics::DIAGNOSTICS_API_KEY,
         protocol::balancing::BALANCING_API_KEY,
         protocol::mirroring::MIRRORING_API_KEY,
+        protocol::tables::TABLES_API_KEY,
     ];
     let of_private_api = i16::from(private_apis.contains(&api_key));
     let header_version =

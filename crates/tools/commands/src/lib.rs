@@ -43,6 +43,7 @@ mod share;
 mod spellings;
 mod sql;
 mod streams;
+mod table;
 mod throttle;
 mod token;
 mod topic;
@@ -66,7 +67,7 @@ use ui::Output;
 pub use ui::{Column, Failure, Outcome, col, escape};
 pub use words::with_units;
 
-const NOUNS: [&str; 25] = [
+const NOUNS: [&str; 26] = [
     "topic",
     "produce",
     "consume",
@@ -92,6 +93,7 @@ const NOUNS: [&str; 25] = [
     "profile",
     "import",
     "mirror",
+    "table",
 ];
 
 /// Returns `name` as a static string if it is a known noun.
@@ -131,6 +133,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "profile" => verbs(noun, &arguments, profile::run),
         "import" => verb(noun, &arguments, import::run),
         "mirror" => verbs(noun, &arguments, mirror::run),
+        "table" => verbs(noun, &arguments, table::run),
         _ => {
             let failure = Failure::usage(format!("unknown command: ottla {noun}"));
             Outcome::report(failure, noun, Output::Table)
@@ -169,6 +172,7 @@ pub fn command(noun: &str) -> Option<Command> {
         "profile" => profile::ProfileVerb::augment_subcommands(command),
         "import" => import::ImportArgs::augment_args(command),
         "mirror" => mirror::MirrorVerb::augment_subcommands(command),
+        "table" => table::TableVerb::augment_subcommands(command),
         _ => return None,
     })
 }

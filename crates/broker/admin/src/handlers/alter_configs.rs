@@ -36,6 +36,8 @@ async fn alter(context: RequestContext, request: AlterConfigsRequest) -> AlterCo
             return Err(ApiError::new(ErrorCode::InvalidRequest, message));
         }
         config_permissions::check_change(&context, resource.resource_type, &resource.resource_name)?;
+        let values = resource.configs.iter().map(|config| (&*config.name, config.value.as_deref()));
+        config_permissions::check_export(&context, &resource.resource_name, values)?;
         check_names(resource.configs.iter().map(|config| &config.name))?;
         if let Some(error) = not_yet
             .remove(&*resource.resource_name)

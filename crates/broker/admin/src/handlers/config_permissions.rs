@@ -1,6 +1,8 @@
 //! Authorizes access to configurations. Topics and groups have their own ACLs; all other resources use the
 //! cluster's.
 
+use config::keys::topic::OTTLA_TABLE_MODE;
+use config::table;
 use metadata::ConfigResourceKind;
 use model::{ApiError, ErrorCode};
 use node::context::{RequestContext, denial};
@@ -28,4 +30,19 @@ pub(super) fn check_change(context: &RequestContext, kind: i8, name: &str) -> Re
     let is_allowed = context.may_also(operation, ResourceType::Cluster, CLUSTER_NAME);
     // No message, as in Kafka.
     if is_allowed { Ok(()) } else { Err(ErrorCode::ClusterAuthorizationFailed.into()) }
+}
+
+/// A table exports its topic's records, so enabling one takes permission to read them. `settings` are the names and values to be set.
+pub(super) fn check_export<'a>(
+    context: &RequestContext,
+    topic: &str,
+    mut settings: impl Iterator<Item = (&'a str, Option<&'a str>)>,
+) -> Result<(), ApiError> {
+    let enables =
+        settings.any(|(name, value)| name == OTTLA_TABLE_MODE.name() && value.is_some_and(table::is_on));
+    if !enables || context.may_also(Operation::Read, ResourceType::Topic, topic) {
+        return Ok(());
+    }
+    let message = format!("Enabling a table exports the records of {topic}, and needs Read on that topic.");
+    Err(ApiError::new(ErrorCode::TopicAuthorizationFailed, message))
 }

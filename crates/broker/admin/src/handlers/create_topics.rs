@@ -28,6 +28,7 @@ use protocol::messages::create_topics::{
 use protocol::{Decoder, Str};
 use security::acl::{Operation, ResourceType};
 
+use super::config_permissions::check_export;
 use super::mutation_quota::MutationQuota;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 2..=7;
@@ -53,7 +54,8 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
     let mut refused: HashMap<usize, ApiError> = HashMap::new();
     let mut wanted = Vec::new();
     for (index, topic) in request.topics.iter().enumerate() {
-        match check(topic, &twice, &is_allowed) {
+        let values = topic.configs.iter().map(|config| (&*config.name, config.value.as_deref()));
+        match check(topic, &twice, &is_allowed).and_then(|()| check_export(&context, &topic.name, values)) {
             Ok(()) => wanted.push(new_topic(topic)),
             Err(error) => drop(refused.insert(index, error)),
         }

@@ -87,6 +87,16 @@ const MIRRORING_PERMISSIONS: &[Permission] = &[
     permission(Operation::ClusterAction, ResourceType::Cluster, Refused).when("between nodes"),
 ];
 
+/// The permissions of Ottla's private Tables API and of the Iceberg catalog. They apply to the table's topic.
+const TABLES_PERMISSIONS: &[Permission] = &[
+    permission(Operation::Read, ResourceType::Topic, PerResource).when("to enable, preview or load a table"),
+    permission(Operation::AlterConfigs, ResourceType::Topic, PerResource)
+        .when("to enable, flush or resume it"),
+    permission(Operation::Delete, ResourceType::Topic, PerResource).when("to drop it"),
+    permission(Operation::Describe, ResourceType::Topic, Hidden),
+    permission(Operation::ClusterAction, ResourceType::Cluster, Refused).when("between nodes"),
+];
+
 macro_rules! table {
     ($($($api:ident)|+ => [$($operation:ident $type:ident $on_denial:ident $($condition:literal)?),*];)*) => {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if
@@ -98,6 +108,7 @@ macro_rules! table {
                 ApiId::Diagnostics => DIAGNOSTICS_PERMISSIONS,
                 ApiId::Balancing => BALANCING_PERMISSIONS,
                 ApiId::Mirroring => MIRRORING_PERMISSIONS,
+                ApiId::Tables => TABLES_PERMISSIONS,
                 $(ApiId::Kafka($(ApiKey::$api)|+) => const { &[$(
                     permission(Operation::$operation, ResourceType::$type, $on_denial)$(.when($condition))?
                 ),*] },)*

@@ -93,6 +93,7 @@ fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsRespon
     protocol::diagnostics::announce_support(request, &mut response);
     protocol::balancing::announce_support(request, &mut response);
     protocol::mirroring::announce_support(request, &mut response);
+    protocol::tables::announce_support(request, &mut response);
     context.node.report_cut_off(&request.unknown_tags, &mut response.unknown_tags);
     response
 }

@@ -83,8 +83,11 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
             model::Uuid::generate(rand::random)
         },
         endpoints,
-        features: [metadata::supported_features(config.feature_levels()), vec![metadata::Mirror::feature()]]
-            .concat(),
+        features: [
+            metadata::supported_features(config.feature_levels()),
+            vec![metadata::Mirror::feature(), metadata::TableState::feature()],
+        ]
+        .concat(),
         rack: config.get_optional_str(keys::BROKER_RACK).map(Arc::from),
         log_dirs: log_manager.dirs().iter().filter(|dir| !dir.is_offline()).map(|dir| dir.id()).collect(),
         previous_epoch: log_manager.previous_broker_epoch().map(BrokerEpoch),

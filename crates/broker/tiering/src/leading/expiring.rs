@@ -25,13 +25,26 @@ impl LeaderPass<'_> {
             Some(_) => self.committed_bytes_from(end, offsets.high_watermark).await?,
             None => 0,
         };
-        let expired = log.expired(&Retention {
+        let mut expired = log.expired(&Retention {
             retention_ms: Some(config.retention_ms).filter(|ms| is_limited && *ms >= 0),
             retention_bytes,
             now,
             log_start_offset: offsets.log_start_offset,
             local_only_bytes,
         });
+        if let Some(wanted) = expired.log_start_offset.filter(|_| config.hold.is_some())
+            && let up_to = log_start::releasable(self.partition, self.epoch, wanted).await?
+            && up_to < wanted
+        {
+            let log_start_offset = up_to.max(offsets.log_start_offset);
+            expired = log.expired(&Retention {
+                retention_ms: None,
+                retention_bytes: None,
+                now,
+                log_start_offset,
+                local_only_bytes,
+            });
+        }
         match expired.log_start_offset {
             // A new leader's high watermark may still be too low, and the log cannot start above it.
             Some(start) if start > offsets.high_watermark => Ok(()),

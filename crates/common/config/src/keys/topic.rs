@@ -169,6 +169,37 @@ config_keys! {
     /// effect on other topics.
     OTTLA_REGISTRY_PROTECT = "ottla.registry.protect",
         boolean().default("true").per_entity().low().internal();
+    /// Whether the topic is copied to an Iceberg table: off; append, with a row per record; or upsert, with a row per key.
+    OTTLA_TABLE_MODE = "ottla.table.mode",
+        string().default("off").one_of(&["off", "append", "upsert"]).per_entity().medium().internal();
+    /// The table's name. The default is the topic's, with _ for . and -.
+    OTTLA_TABLE_NAME = "ottla.table.name", string().default("").per_entity().low().internal();
+    /// How values become columns: schema, by the id in each record; latest, by the subject's latest schema, or as JSON text without
+    /// one; string; or bytes.
+    OTTLA_TABLE_VALUE = "ottla.table.value",
+        string().default("schema").one_of(&["schema", "latest", "string", "bytes"]).per_entity().medium().internal();
+    /// How keys become the column _kafka_key. The choices are those of ottla.table.value.
+    OTTLA_TABLE_KEY = "ottla.table.key",
+        string().default("bytes").one_of(&["schema", "latest", "string", "bytes"]).per_entity().low().internal();
+    /// The table's partitioning, such as `day(_kafka_time), bucket(16, id)`, or none. The default is day(_kafka_time) for an
+    /// append table, and none for upserts.
+    OTTLA_TABLE_PARTITION_BY = "ottla.table.partition.by", string().default("").per_entity().low().internal();
+    /// With debezium, the row is the field `after` of a change event, and a delete event counts as a tombstone.
+    OTTLA_TABLE_UNWRAP = "ottla.table.unwrap",
+        string().default("none").one_of(&["none", "debezium"]).per_entity().low().internal();
+    /// Interval between the table's commits. An idle topic makes none.
+    OTTLA_TABLE_COMMIT_MS = "ottla.table.commit.ms", long().default("60000").at_least(100).per_entity().medium().internal();
+    /// Where a new table starts in the topic: earliest or latest.
+    OTTLA_TABLE_FROM = "ottla.table.from",
+        string().default("earliest").one_of(&["earliest", "latest"]).per_entity().low().internal();
+    /// What the table does with a record that it cannot convert: keep its bytes, skip it, or stop.
+    OTTLA_TABLE_INVALID = "ottla.table.invalid",
+        string().default("keep").one_of(&["keep", "skip", "stop"]).per_entity().medium().internal();
+    /// How long a snapshot of the table stays readable after the next one.
+    OTTLA_TABLE_SNAPSHOT_RETENTION_MS = "ottla.table.snapshot.retention.ms",
+        long().default("86400000").at_least(0).per_entity().low().internal();
+    /// The longest time for which retention and compaction wait for the table.
+    OTTLA_TABLE_HOLD_MS = "ottla.table.hold.ms", long().default("86400000").at_least(0).per_entity().low().internal();
     /// Id of the topic that `ottla import` copies into this one. DescribeConfigs returns it only when asked for it by name,
     /// so that tools which mirror settings do not send it to Apache Kafka.
     OTTLA_IMPORT_SOURCE_TOPIC_ID = "ottla.import.source.topic.id",

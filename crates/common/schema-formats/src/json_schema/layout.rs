@@ -26,7 +26,7 @@ pub(super) fn layout(graph: &Graph) -> Layout {
 }
 
 /// Returns a subschema, and those that it refers to or combines.
-fn applying(graph: &Graph, id: NodeId) -> impl Iterator<Item = &Node> {
+pub(super) fn applying(graph: &Graph, id: NodeId) -> impl Iterator<Item = &Node> {
     let (mut found, mut at) = (vec![id], 0);
     while let Some(&next) = found.get(at) {
         at += 1;
@@ -39,7 +39,7 @@ fn applying(graph: &Graph, id: NodeId) -> impl Iterator<Item = &Node> {
     found.into_iter().map(move |id| &graph.nodes[id])
 }
 
-fn types(graph: &Graph, id: NodeId) -> Vec<ValueType> {
+pub(super) fn types(graph: &Graph, id: NodeId) -> Vec<ValueType> {
     let mut types = Vec::new();
     for node in applying(graph, id) {
         let listed = node.values.iter().flatten().chain(&node.constant).map(|json| type_of_value(json));

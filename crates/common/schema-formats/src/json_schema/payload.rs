@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::error::PayloadError;
 use crate::json::Json;
+use crate::value::{Event, Scalar, Visitor, Walked, emit, outcome};
 
 /// Maximum estimated memory of a parsed payload, apart from its strings.
 const TREE_BYTES_MAX: usize = 128 << 20;
@@ -16,12 +17,50 @@ pub(super) fn parse(payload: &[u8]) -> Result<Value, PayloadError> {
     serde_json::from_slice(payload).map_err(|error| PayloadError(format!("not valid JSON: {error}")))
 }
 
-/// Returns the payload on one line, with its order of members and its digits.
-pub(crate) fn decode(payload: &[u8]) -> Result<String, PayloadError> {
+fn parse_exactly(payload: &[u8]) -> Result<Json, PayloadError> {
     check_size(payload)?;
     let text = str::from_utf8(payload).map_err(|error| PayloadError(format!("not valid JSON: {error}")))?;
-    let json = Json::parse(text).map_err(|error| PayloadError(format!("not valid JSON: {error}")))?;
-    Ok(json.to_string())
+    Json::parse(text).map_err(|error| PayloadError(format!("not valid JSON: {error}")))
+}
+
+/// Returns the payload on one line, with its order of members and its digits.
+pub(crate) fn decode(payload: &[u8]) -> Result<String, PayloadError> {
+    parse_exactly(payload).map(|json| json.to_string())
+}
+
+/// Passes the values of JSON text to `visitor`, until it stops. A number is a [`Scalar::Long`] if it is written as an integer.
+///
+/// # Errors
+/// The text is not JSON, or has too many values.
+pub fn visit_json(payload: &[u8], visitor: &mut dyn Visitor) -> Result<(), PayloadError> {
+    outcome(walk(&parse_exactly(payload)?, visitor)).map_err(PayloadError)
+}
+
+fn walk(json: &Json, visitor: &mut dyn Visitor) -> Walked {
+    let scalar = match json {
+        Json::Array(items) => {
+            emit(visitor, Event::StartArray)?;
+            items.iter().try_for_each(|item| walk(item, visitor))?;
+            return emit(visitor, Event::EndArray);
+        }
+        Json::Object(members) => {
+            emit(visitor, Event::StartObject)?;
+            members.iter().try_for_each(|(name, value)| {
+                emit(visitor, Event::Key(name)).and_then(|()| walk(value, visitor))
+            })?;
+            return emit(visitor, Event::EndObject);
+        }
+        Json::Null => Scalar::Null,
+        Json::Bool(value) => Scalar::Bool(*value),
+        Json::String(text) => Scalar::String(text),
+        Json::Number(digits) => match digits.parse() {
+            Ok(integer) => Scalar::Long(integer),
+            Err(_) => Scalar::Double(
+                json.as_f64().filter(|number| number.is_finite()).ok_or("a number is too large")?,
+            ),
+        },
+    };
+    emit(visitor, Event::Scalar(scalar))
 }
 
 /// Refuses a payload whose tree would be too large. A tree can take a hundred times the memory of its text.

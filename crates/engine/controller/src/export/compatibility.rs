@@ -1,8 +1,8 @@
 //! The Apache Kafka releases that can read a cluster's metadata, and the records to omit for them.
 
 use metadata::{
-    ConfigResourceKind, METADATA_VERSION, MetadataImage, MetadataRecord, MetadataVersion, NodeState,
-    SHARE_VERSION, STREAMS_VERSION,
+    ConfigResourceKind, METADATA_VERSION, MetadataImage, MetadataRecord, MetadataVersion, SHARE_VERSION,
+    STREAMS_VERSION,
 };
 
 use crate::adoption::REMOTE_STORAGE;
@@ -50,9 +50,8 @@ impl Compatibility {
                     && config.value.as_deref().is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
                 !is_tiered && !["ottla.", "confluent."].iter().any(|prefix| config.name.starts_with(prefix))
             }
-            Some(ConfigResourceKind::Broker) => [NodeState::resource(), metadata::Mirror::resource()]
-                .iter()
-                .all(|hidden| *config.resource_name != *hidden.name),
+            // Node states, mirrors and tables are stored under such names.
+            Some(ConfigResourceKind::Broker) => !config.resource_name.starts_with("ottla."),
             Some(ConfigResourceKind::Group) => self.has_group_configs(),
             _ => true,
         }
@@ -111,7 +110,7 @@ mod tests {
         assert!(allows(25, Kind::Group, "ottla.share.order", "key"));
         assert!(!allows(21, Kind::Group, "consumer.session.timeout.ms", "50000"));
         assert!(allows(33, Kind::Broker, "min.insync.replicas", "2"));
-        let maintenance = NodeState::Maintenance { since: model::Millis(0) };
+        let maintenance = metadata::NodeState::Maintenance { since: model::Millis(0) };
         assert!(
             !with_levels(&[]).allows(&metadata::node_state_record(model::BrokerId(1), Some(&maintenance)))
         );

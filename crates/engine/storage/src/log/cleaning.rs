@@ -100,6 +100,10 @@ impl Log {
         now: Millis,
     ) -> Result<Option<Candidate>, StorageError> {
         let last_stable_offset = self.first_unstable_offset(high_watermark).unwrap_or(high_watermark);
+        let sealed_end = self.stored.as_ref().map_or(Offset::ZERO, |stored| stored.active().base_offset);
+        let released = self.releasable(sealed_end, now);
+        let last_stable_offset =
+            if released < sealed_end { last_stable_offset.min(released) } else { last_stable_offset };
         let location = Arc::clone(&self.location);
         let Some(tombstones) = self.tombstones(|| cleaned_up_to) else { return Ok(None) };
         tombstones.close_end(&location)?;

@@ -105,7 +105,13 @@ impl Log {
             up_to: Offset(i64::MAX),
             counts_from_append: false,
         };
-        let (mut expired, new_start) = self.expired(limits, high_watermark, now)?;
+        let (mut expired, mut new_start) = self.expired(limits, high_watermark, now)?;
+        if expired.segments() > 0
+            && let up_to = self.releasable(new_start, now)
+            && up_to < new_start
+        {
+            (expired, new_start) = self.expired(Limits { up_to, ..limits }, high_watermark, now)?;
+        }
         if expired.segments() == 0 {
             return Ok(local);
         }

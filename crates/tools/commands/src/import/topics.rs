@@ -184,11 +184,9 @@ async fn make(
 ) -> Result<PreparedTopic, Failure> {
     let replicas = i16::try_from(replica_count(there).clamp(1, brokers.max(1))).ok();
     let partitions = i32::try_from(there.partitions.len()).unwrap_or(i32::MAX);
-    let (of_brokers, configs) = settings
-        .own
-        .clone()
-        .into_iter()
-        .partition(|(key, _)| BROKER_SPECIFIC_SETTINGS.contains(&key.as_str()));
+    let (of_brokers, configs) = settings.own.clone().into_iter().partition(|(key, _)| {
+        BROKER_SPECIFIC_SETTINGS.contains(&key.as_str()) || key.starts_with(config::table::PREFIX)
+    });
     let mut topic = NewTopic {
         name: there.name.to_string(),
         partitions: Some(partitions),

@@ -165,9 +165,9 @@ fn size_retention_keeps_at_least_the_limit() {
     let mut log = log_of(&fs, &[1, 1, 1, 1, 1], &keep(3 * bytes + 1));
     assert_eq!(retain(&mut log, END, 1 << 40), (1, 0, 1), "four are just enough");
     let config = log.config().clone();
-    log.update_config(LogConfig { retention_bytes: 2 * bytes, ..config });
+    log.update_config(LogConfig { retention_bytes: 2 * bytes, ..config.clone() });
     assert_eq!(retain(&mut log, END, 1 << 40), (2, 0, 3));
-    log.update_config(LogConfig { retention_bytes: -1, ..config });
+    log.update_config(LogConfig { retention_bytes: -1, ..config.clone() });
     assert_eq!(retain(&mut log, END, 1 << 40), (0, 0, 3));
     log.update_config(LogConfig { retention_bytes: 0, ..config });
     assert_eq!(retain(&mut log, END, 1 << 40), (2, 0, 5), "the active one too");

@@ -82,9 +82,21 @@ export const topic = {
   every: 10,
   draw: (data, { keep }) => [
     el('p', { class: 'quiet' }, data.records !== null && `${plural(data.records, 'record')} · `, data.bytes !== null && `${size(data.bytes)} in all replicas · `, `Id ${data.id}`),
+    ...data.tables.flatMap(iceberg),
     table(keep, 'partitions', PARTITIONS, data.partition_list),
   ],
 };
+
+/** Describes one of a topic's Iceberg tables. @param {any} report */
+function iceberg(report) {
+  const kind = report.error ? 'warning' : report.state === 'running' ? 'good' : 'idle';
+  const lag = report.lag_ms === null ? 'unknown' : duration(report.lag_ms);
+  const figures = ` ${plural(report.rows, 'row')} in ${plural(report.files, 'file')} · Lag ${lag} · ${plural(report.invalid_records, 'invalid record')}`;
+  return [
+    el('p', null, 'Iceberg table ', text(`${report.namespace}.${report.name}`), ' ', mark(kind, report.state), figures),
+    ...[report.error, ...report.notes].filter(Boolean).map((problem) => el('p', { class: 'quiet' }, text(problem))),
+  ];
+}
 
 /** Counts a partition's records by their offsets. @param {{ start: number | null, end: number | null }} row */
 function records({ start, end }) {

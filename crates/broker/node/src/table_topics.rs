@@ -1,0 +1,72 @@
+//! The rules for topics that have an Iceberg table. They are here, because `admin` and the logs enforce them.
+
+use std::sync::Arc;
+
+use config::Config;
+use config::table::TableSettings;
+use metadata::{ConfigImage, ConfigResource, MetadataImage, TableState};
+use model::{ApiError, ErrorCode};
+use storage::log::Hold;
+
+use crate::topics::may_be_tiered;
+
+/// Returns `None` unless the topic's table is enabled.
+#[must_use]
+pub fn settings(config: &Config, image: &MetadataImage, topic: &str) -> Option<TableSettings> {
+    TableSettings::of(config, topic, image.configs(&ConfigResource::topic(topic))?).ok()?
+}
+
+/// Returns the offsets that the topic's table still needs. A table that has not committed yet needs all of them.
+pub(crate) fn hold(config: &Config, image: &MetadataImage, topic: &str) -> Option<Arc<Hold>> {
+    let settings = settings(config, image, topic)?;
+    let topic_id = image.topic(topic)?.id.to_string();
+    let state = image.table(&settings.name).filter(|state| state.topic_id == topic_id);
+    Some(Arc::new(Hold {
+        offsets: state.map(|state| state.offsets).unwrap_or_default(),
+        ms: settings.hold_ms,
+    }))
+}
+
+/// Checks the settings with which a topic is created, or to which they are changed.
+///
+/// # Errors
+/// They enable a table that could not run.
+pub fn check_settings(
+    config: &Config,
+    image: &MetadataImage,
+    topic: &str,
+    after: &ConfigImage,
+) -> Result<(), ApiError> {
+    let refusal = |message: String| ApiError::new(ErrorCode::InvalidConfig, message);
+    let Some(after) = TableSettings::of(config, topic, after).map_err(refusal)? else { return Ok(()) };
+    let (name, mode) = (&after.name, after.mode());
+    if settings(config, image, topic).is_some_and(|before| (&before.name, before.mode()) == (name, mode)) {
+        return Ok(());
+    }
+    let older = image.brokers().find(|broker| !TableState::is_supported_by(broker));
+    Err(refusal(match (image.table(name), older) {
+        _ if !may_be_tiered(topic) => {
+            format!("Topic {topic} holds the brokers' own state, and cannot have a table.")
+        }
+        (_, Some(broker)) => format!("Broker {} runs a release without tables. Upgrade it first.", broker.id),
+        (Some(state), _) if state.topic != topic => {
+            format!("Table {name} belongs to topic {}. Choose another ottla.table.name.", state.topic)
+        }
+        (Some(state), _) if state.mode != mode && !state.is_dropping => format!(
+            "Table {name} has mode {}. Run `ottla table drop {name}` first, or choose another ottla.table.name.",
+            state.mode
+        ),
+        _ => return Ok(()),
+    }))
+}
+
+/// # Errors
+/// The topic has an upsert table, which relies on the order of each key's records.
+pub fn check_growth(config: &Config, image: &MetadataImage, topic: &str) -> Result<(), ApiError> {
+    let Some(settings) = settings(config, image, topic).filter(|it| it.is_upsert) else { return Ok(()) };
+    let message = format!(
+        "Topic {topic} has the upsert table {}, and more partitions would reorder the records of a key. Use a new topic.",
+        settings.name
+    );
+    Err(ApiError::new(ErrorCode::PolicyViolation, message))
+}

@@ -1,0 +1,253 @@
+//! Serves the private Tables API: authorizes each operation, and audits changes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use client::admin::tables::{self, Action, PreviewRequest};
+use metadata::TableState;
+use model::{ApiError, ErrorCode};
+use node::api::{Api, ApiId, Listeners};
+use node::authorization::audit::{Change, Entry};
+use node::caller::{Caller, CallerAccess};
+use node::clock;
+use node::context::denial;
+use node::newest_image::synchronize;
+use protocol::tables::{TablesRequest, TablesResponse, VERSION, operation};
+use security::acl::{CLUSTER_NAME, Operation, ResourceType};
+use supervisor::Task;
+
+use crate::history::{EARLIEST, LATEST, SNAPSHOT};
+use crate::host::{NodeCall, decode, encode};
+use crate::{Tables, directory, preview};
+
+/// The name of the API in the audit log and in logged denials.
+pub(crate) const API: &str = "Tables";
+/// After this long without a controller, a broker answers from the metadata that it has.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
+const MESSAGE_CHARS_MAX: usize = 4_000;
+/// Tries at a change that the owner's commits overtake.
+const CHANGE_TRIES: usize = 5;
+/// A user's request is parsed before its topic is known, and so before it is authorized.
+const USER_BODY_BYTES_MAX: usize = 64 << 10;
+
+pub(crate) fn declare(tables: &Arc<Tables>) -> Api {
+    let api = Api::of(tables, ApiId::Tables, VERSION..=VERSION, |context, input| {
+        context.answer_later(input, |context, request: TablesRequest| async move {
+            let is_node = context.authorization.is_none();
+            match Box::pin(Arc::clone(&context.service).serve(
+                request,
+                Caller::of(&context),
+                context.on_controller,
+                is_node,
+            ))
+            .await
+            {
+                Ok(body) => TablesResponse { body, ..TablesResponse::default() },
+                Err(ApiError { code, message }) => {
+                    let error_message = message.map(|text| format!("{text:.MESSAGE_CHARS_MAX$}").into());
+                    TablesResponse { error_code: code.code(), error_message, ..TablesResponse::default() }
+                }
+            }
+        })
+    });
+    api.on(Listeners::All).inline()
+}
+
+fn refusal(message: String) -> ApiError {
+    ApiError::new(ErrorCode::InvalidRequest, message)
+}
+
+impl Tables {
+    /// `allows_all` is set for the node's own requests, which have no principal.
+    async fn serve(
+        self: Arc<Self>,
+        request: TablesRequest,
+        caller: Caller,
+        on_controller: bool,
+        allows_all: bool,
+    ) -> Result<Bytes, ApiError> {
+        let (node, body) = (&self.host.node, &request.body);
+        let require = |operation, resource: (ResourceType, &str)| {
+            if allows_all || CallerAccess::new(node, &caller, API).allows(operation, resource) {
+                Ok(())
+            } else {
+                Err(denial(resource.0))
+            }
+        };
+        if request.operation == operation::NODE {
+            require(Operation::ClusterAction, (ResourceType::Cluster, CLUSTER_NAME))?;
+            return self.serve_node(decode(body)?).await;
+        } else if on_controller {
+            return Err(ApiError::new(ErrorCode::UnsupportedEndpointType, "Send this request to a broker."));
+        } else if body.len() > USER_BODY_BYTES_MAX {
+            return Err(refusal(format!("The body has more than {USER_BODY_BYTES_MAX} bytes.")));
+        }
+        // The caller may just have made a change through another broker.
+        drop(synchronize(node, CATCH_UP_TIMEOUT).await);
+        match request.operation {
+            operation::DESCRIBE => {
+                let name: Option<String> = decode(body)?;
+                let mut entries = self.visible(&caller);
+                entries.retain(|entry| {
+                    name.as_ref().is_none_or(|name| entry.name == *name || *entry.topic == **name)
+                });
+                encode(&Box::pin(self.describe(entries)).await)
+            }
+            operation::PREVIEW => {
+                let request: PreviewRequest = decode(body)?;
+                require(Operation::Read, (ResourceType::Topic, &request.topic))?;
+                encode(&Box::pin(preview::preview(&self.host, request)).await?)
+            }
+            // It runs to its end even if the client disconnects, so that it is always audited.
+            operation::CHANGE => {
+                let changed = Task::isolated("table-request")
+                    .spawn(Arc::clone(&self).change(decode(body)?, caller))
+                    .await;
+                encode(
+                    &changed
+                        .map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))??,
+                )
+            }
+            other => Err(ApiError::new(
+                ErrorCode::UnsupportedVersion,
+                format!("This broker does not know operation {other}."),
+            )),
+        }
+    }
+
+    fn visible(&self, caller: &Caller) -> Vec<directory::Entry> {
+        let (access, mut entries) = (
+            CallerAccess::new(&self.host.node, caller, API),
+            self.directory.entries(&self.host.node.image()),
+        );
+        entries
+            .retain(|entry| access.allows_quietly(Operation::Describe, (ResourceType::Topic, &entry.topic)));
+        entries
+    }
+
+    async fn serve_node(&self, call: NodeCall) -> Result<Bytes, ApiError> {
+        let controller = &self.host.node.controller;
+        match call {
+            NodeCall::Status => encode(&self.directory.statuses()),
+            NodeCall::Wake(table) => {
+                self.wake(&table).await;
+                encode(&())
+            }
+            NodeCall::Swap { .. } if !controller.is_active() => Err(ErrorCode::NotController.into()),
+            NodeCall::Swap { table, base, state } => {
+                controller
+                    .swap_table(
+                        &table,
+                        base.as_ref().map(|(id, version)| (&**id, *version)),
+                        state.as_deref(),
+                    )
+                    .await?;
+                encode(&controller.image().offset().0)
+            }
+        }
+    }
+
+    /// Begins a round of a table that this broker owns, once it has the metadata that the caller had.
+    async fn wake(&self, table: &str) {
+        drop(synchronize(&self.host.node, CATCH_UP_TIMEOUT).await);
+        self.directory.reconcile(&self.host);
+        self.directory.wake(table);
+    }
+
+    async fn change(self: Arc<Self>, change: tables::Change, caller: Caller) -> Result<(), ApiError> {
+        let (node, name) = (&self.host.node, &change.table);
+        let entry = self.visible(&caller).into_iter().find(|entry| entry.name == *name);
+        let entry = entry.ok_or_else(|| {
+            ApiError::new(ErrorCode::ResourceNotFound, format!("There is no table {name:.249}."))
+        })?;
+        let operation =
+            if change.action == Action::Drop { Operation::Delete } else { Operation::AlterConfigs };
+        let resource = (ResourceType::Topic, &*entry.topic);
+        let (is_allowed, reason) = CallerAccess::new(node, &caller, API).decide(operation, resource);
+        let (outcome, description) = match &change.action {
+            _ if !is_allowed => (Err(denial(ResourceType::Topic)), None),
+            Action::Flush => (Ok(()), None),
+            Action::Resume { from } => {
+                let description = format!(
+                    "resume table {name}{}",
+                    from.as_ref().map(|from| format!(" from {from:.20}")).unwrap_or_default()
+                );
+                (
+                    Box::pin(self.edit(&entry, &|state| resumed(state, from.as_deref()))).await,
+                    Some(description),
+                )
+            }
+            Action::Drop if entry.is_enabled => {
+                (Err(refusal(format!("Table {name} is enabled. Disable it first."))), None)
+            }
+            Action::Drop => (
+                Box::pin(self.edit(&entry, &|state| Ok(TableState { is_dropping: true, ..state }))).await,
+                Some(format!("drop table {name}")),
+            ),
+            _ => (Err(ErrorCode::UnsupportedVersion.into()), None),
+        };
+        if let Some(audit) = &node.live.audit {
+            let mut entry = {
+                let access = CallerAccess::new(node, &caller, API);
+                let (event, error) = (
+                    access.event(operation, resource, is_allowed, reason),
+                    outcome.as_ref().err().map(|it| it.code.name()),
+                );
+                let entry = description
+                    .map(|description| Entry::of_change(clock::now(), &event, Change { description, error }));
+                if entry.is_none() {
+                    audit.note(&event);
+                }
+                entry
+            };
+            if entry.is_some() {
+                audit.changes.push(&mut entry).await;
+            }
+        }
+        match entry.owner.filter(|_| outcome.is_ok()) {
+            Some(owner) if owner == node.node_id => self.wake(name).await,
+            // Otherwise the owner begins at its next interval.
+            Some(owner) => drop(Box::pin(self.host.call::<()>(owner, &NodeCall::Wake(name.clone()))).await),
+            None => {}
+        }
+        outcome
+    }
+
+    async fn edit(
+        &self,
+        entry: &directory::Entry,
+        edit: &(dyn Fn(TableState) -> Result<TableState, ApiError> + Sync),
+    ) -> Result<(), ApiError> {
+        let (node, name) = (&self.host.node, &entry.name);
+        for _ in 0..CHANGE_TRIES {
+            let state = node
+                .image()
+                .table(name)
+                .filter(|state| entry.state.as_ref().is_some_and(|authorized| authorized.id == state.id));
+            let state = state.ok_or_else(|| refusal(format!("Table {name} has not been created.")))?;
+            match self.host.swap(name, Some(&state), Some(edit(state.clone())?)).await {
+                Err(error) if error.code == ErrorCode::InvalidUpdateVersion => {
+                    drop(synchronize(node, CATCH_UP_TIMEOUT).await);
+                }
+                outcome => return outcome.map(drop),
+            }
+        }
+        Err(ApiError::new(
+            ErrorCode::InvalidUpdateVersion,
+            format!("Table {name} keeps changing. Try again."),
+        ))
+    }
+}
+
+fn resumed(state: TableState, from: Option<&str>) -> Result<TableState, ApiError> {
+    match from {
+        _ if state.stop.is_none() => Err(refusal("The table is not stopped.".to_owned())),
+        None | Some(EARLIEST | LATEST | SNAPSHOT) => {
+            Ok(TableState { stop: None, resume: Some(from.unwrap_or_default().to_owned()), ..state })
+        }
+        Some(other) => {
+            Err(refusal(format!("A table cannot resume from {other:.20}. Use earliest, latest or snapshot.")))
+        }
+    }
+}

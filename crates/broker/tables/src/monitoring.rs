@@ -1,0 +1,62 @@
+//! The metrics and health findings of the tables that this broker owns.
+
+use std::sync::Arc;
+
+use client::admin::tables::TableReport;
+use findings::{Finding, checks};
+use metric_catalog::families::Families;
+use metric_catalog::{Collector, catalog};
+use model::clamp;
+use node::clock;
+use node::service::RECENT;
+use timebase::Now;
+
+use crate::Tables;
+use crate::report::summary;
+
+/// Returns the report of each enabled table, and when it last met an invalid record or a gap.
+fn owned(tables: &Tables) -> Vec<(TableReport, Option<i64>)> {
+    let (node, statuses) = (&tables.host.node, tables.directory.statuses());
+    let entries = tables.directory.entries(&node.image()).into_iter();
+    let entries =
+        entries.filter(|it| it.owner == Some(node.node_id) && (it.is_enabled || it.rival.is_some()));
+    let report = |entry: crate::directory::Entry| {
+        let status = statuses.get(&entry.name).filter(|_| entry.rival.is_none());
+        (summary(&entry, status), status.and_then(|status| status.incident_ms))
+    };
+    entries.map(report).collect()
+}
+
+pub(crate) fn findings(tables: &Tables) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (TableReport { name, state, error, notes, .. }, incident_ms) in owned(tables) {
+        let subject = format!("table {name}");
+        let failing = error.map(|error| {
+            checks::TABLE_FAILING.finding(&subject, format!("Table {name} is {state}: {error}"))
+        });
+        let is_recent = incident_ms.is_some_and(|at| clock::now().0 - at < clamp::millis_i64(RECENT));
+        let incomplete = is_recent.then(|| {
+            checks::TABLE_INCOMPLETE.finding(&subject, format!("Table {name}: {}", notes.join("; ")))
+        });
+        findings.extend(failing.into_iter().chain(incomplete).map(|finding| finding.with("TABLE", &name)));
+    }
+    findings
+}
+
+#[derive(Debug)]
+pub(crate) struct TableCollector(pub(crate) Arc<Tables>);
+
+impl Collector for TableCollector {
+    fn collect(&mut self, _: Now, families: &mut Families) {
+        for (report, _) in owned(&self.0) {
+            let name = &*report.name;
+            families.set(catalog::TABLE_STATE, &[name, &report.state], 1_u64);
+            let Some(lag_ms) = report.lag_ms else { continue };
+            families.set(catalog::TABLE_LAG, &[name], clamp::timeout(lag_ms).as_secs_f64());
+            families.set(catalog::TABLE_ROWS, &[name], report.rows);
+            families.set(catalog::TABLE_FILES, &[name], report.files);
+            families.set(catalog::TABLE_INVALID, &[name], report.invalid_records);
+            families.set(catalog::TABLE_LOST, &[name], report.lost_offsets);
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! The loop of a table's owner.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::keys;
+use config::table::{TableSettings, check_name};
+use metadata::{TableState, TopicImage};
+use node::newest_image::newest_image;
+use node::{clock, table_topics};
+use remote_store::FileStore;
+use schema_formats::framing::SchemaId;
+use table_format::KeyIndex;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::directory::Runner;
+use crate::host::{Fault, Host};
+use crate::resources::IndexMemory;
+use crate::source;
+use crate::table::Table;
+
+/// The least time between two rounds, however often a flush is requested.
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+/// How often a table that does not run checks whether it should.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const BACKOFF_MIN: Duration = Duration::from_millis(250);
+const BACKOFF_MAX: Duration = Duration::from_secs(30);
+/// Rounds that fail within this time after a success are only logged at debug level.
+const WARN_AFTER: Duration = Duration::from_secs(30);
+const ERROR_CHARS_MAX: usize = 1_000;
+
+/// What an owner keeps between rounds. It saves work, and is dropped after any failure.
+#[derive(Default)]
+pub(crate) struct Cache {
+    pub(crate) table: Option<Table>,
+    /// With the id of the snapshot that it describes.
+    pub(crate) index: Option<(Option<i64>, KeyIndex)>,
+    pub(crate) index_memory: Option<IndexMemory>,
+    /// The last round has committed.
+    pub(crate) is_proven: bool,
+}
+
+/// When maintenance last ran.
+pub(crate) struct Schedule {
+    /// The time of the last sweep or of the takeover, and the table's commit then.
+    pub(crate) swept: (Instant, Option<u64>),
+    /// Maintenance has failed, and rests until then.
+    pub(crate) resumes_at: Instant,
+}
+
+/// One round of a table that has a state.
+pub(crate) struct Round<'a> {
+    pub(crate) runner: &'a Runner,
+    pub(crate) host: &'a Host,
+    pub(crate) store: Arc<FileStore>,
+    pub(crate) state: TableState,
+    pub(crate) cache: &'a mut Cache,
+}
+
+pub(crate) async fn run(runner: Arc<Runner>) {
+    let mut schedule = Schedule { swept: (Instant::now(), None), resumes_at: Instant::now() };
+    let (mut cache, mut backoff, mut failing_since, mut is_doubtful) =
+        (Cache::default(), BACKOFF_MIN, None, false);
+    loop {
+        let started = Instant::now();
+        let outcome = Box::pin(round(&runner, &mut cache, &mut schedule, is_doubtful)).await;
+        is_doubtful = false;
+        let next = match outcome {
+            Ok(pause) => {
+                (runner.status.lock().error, backoff, failing_since) = (None, BACKOFF_MIN, None);
+                started + pause
+            }
+            // Outdated metadata can look like a history that disagrees, so the round is repeated with the newest.
+            Err(Fault::Stop(_)) => {
+                (cache, is_doubtful) = (Cache::default(), newest_image(&runner.host.node).await.is_ok());
+                Instant::now() + BACKOFF_MIN
+            }
+            Err(Fault::Retry(error)) => {
+                let error: String = error.chars().take(ERROR_CHARS_MAX).collect();
+                if failing_since
+                    .get_or_insert(Some(started))
+                    .take_if(|since| since.elapsed() >= WARN_AFTER)
+                    .is_some()
+                {
+                    tracing::warn!(table = runner.name, error, "failed to write a table; will retry");
+                } else {
+                    tracing::debug!(table = runner.name, error, "a round of a table has failed");
+                }
+                (runner.status.lock().error, cache, backoff) =
+                    (Some(error), Cache::default(), (backoff * 2).min(BACKOFF_MAX));
+                Instant::now() + backoff
+            }
+        };
+        sleep(PAUSE_MIN).await;
+        drop(timeout_at(next, runner.wake.notified()).await);
+    }
+}
+
+/// Returns the time from the start of this round to the next. With `may_stop`, a [`Fault::Stop`] stops the table.
+async fn round(
+    runner: &Runner,
+    cache: &mut Cache,
+    schedule: &mut Schedule,
+    may_stop: bool,
+) -> Result<Duration, Fault> {
+    let (host, image) = (&*runner.host, runner.host.node.image());
+    let settings =
+        table_topics::settings(&host.node.config, &image, &runner.topic).filter(|it| it.name == runner.name);
+    let (state, enabled) = (image.table(&runner.name), image.topic(&runner.topic).cloned().zip(settings));
+    drop(image);
+    let store = host
+        .store(state.as_ref().map_or_else(|| host.local_broker(), |state| Ok(state.local_broker))?)
+        .await?;
+    runner.status.lock().is_read_only = store.is_read_only();
+    let state = match (state, &enabled) {
+        _ if store.is_read_only() => return Ok(BACKOFF_MAX),
+        (Some(state), _) if *state.topic == *runner.topic => state,
+        (None, Some((topic, settings))) => create(runner, &store, topic, settings).await?,
+        _ => return Ok(POLL_INTERVAL),
+    };
+    let mut round = Round { runner, host, store, state, cache };
+    if round.state.is_dropping {
+        return Box::pin(round.drop_table()).await.map(|()| POLL_INTERVAL);
+    }
+    let Some((topic, settings)) = enabled.filter(|_| round.state.stop.is_none()) else {
+        return Ok(POLL_INTERVAL);
+    };
+    match Box::pin(round.advance(&topic, &settings, schedule)).await {
+        Err(Fault::Stop(reason)) if may_stop => {
+            *round.cache = Cache::default();
+            let stop = Some(reason.chars().take(ERROR_CHARS_MAX).collect());
+            round.store_state(TableState { stop, resume: None, ..round.state.clone() }).await?;
+            tracing::warn!(table = runner.name, reason, "stopped a table");
+            Ok(POLL_INTERVAL)
+        }
+        advanced => {
+            advanced.map(|()| if round.state.is_behind { Duration::ZERO } else { settings.commit_interval })
+        }
+    }
+}
+
+async fn create(
+    runner: &Runner,
+    store: &FileStore,
+    topic: &TopicImage,
+    settings: &TableSettings,
+) -> Result<TableState, Fault> {
+    let (host, name) = (&runner.host, &runner.name);
+    let namespace = host.node.config.get_str(keys::OTTLA_TABLE_NAMESPACE);
+    check_name(keys::OTTLA_TABLE_NAMESPACE, &namespace)?;
+    // In the form of a UUID.
+    let id = SchemaId::Guid(rand::random()).to_string();
+    let state = TableState {
+        location: format!("{}/{namespace}/{name:.200}-{id:.13}", store.base()),
+        id,
+        namespace,
+        topic: topic.name.to_string(),
+        topic_id: topic.id.to_string(),
+        mode: settings.mode().to_owned(),
+        local_broker: host.local_broker()?,
+        is_external: host.setting(keys::OTTLA_TABLE_CATALOG_URI).is_some(),
+        complete_ms: clock::now().0,
+        ..TableState::default()
+    };
+    let state = host
+        .swap(name, None, Some(state))
+        .await
+        .map_err(|error| format!("failed to create the table: {error}"))?
+        .unwrap_or_default();
+    tracing::info!(table = name, topic = state.topic, location = state.location, "created a table");
+    Ok(state)
+}
+
+impl Round<'_> {
+    /// Commits the topic's new records, if there are any, and maintains the table.
+    async fn advance(
+        &mut self,
+        topic: &Arc<TopicImage>,
+        settings: &TableSettings,
+        schedule: &mut Schedule,
+    ) -> Result<(), Fault> {
+        if self.state.mode != settings.mode() {
+            return Err(Fault::Stop(format!(
+                "its mode is {}; set ottla.table.mode to that, or drop the table",
+                self.state.mode
+            )));
+        }
+        let started_ms = clock::now().0;
+        let ends = source::ends(&self.host.node, topic).await;
+        let is_idle = self.state.offsets.iter().map(|offset| Ok(*offset)).eq(ends.iter().cloned())
+            && self.state.topic_id == topic.id.to_string()
+            && self.state.resume.is_none()
+            && !self.state.is_behind;
+        if is_idle {
+            self.runner.status.lock().complete_ms = started_ms;
+        } else {
+            Box::pin(self.append(topic, settings, &ends, started_ms)).await?;
+        }
+        Box::pin(self.maintain(settings, schedule, !is_idle)).await;
+        Ok(())
+    }
+
+    /// Fails if anyone else has changed the state since this round read it.
+    pub(crate) async fn store_state(&mut self, state: TableState) -> Result<(), Fault> {
+        if state != self.state {
+            let stored = self.host.swap(&self.runner.name, Some(&self.state), Some(state)).await;
+            self.state = stored
+                .map_err(|error| format!("failed to store the table's state: {error}"))?
+                .unwrap_or_default();
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,121 @@
+//! Reads a topic like a `read_committed` consumer, from this broker's logs or from their leaders.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::time::Duration;
+
+use bytes::Bytes;
+use metadata::TopicImage;
+use model::{ApiError, BatchHeader, ErrorCode, LeaderEpoch, Offset, TopicPartition};
+use network::file_work;
+use node::log_tail::{self, FETCH_VERSION, Tail, fetch_request};
+use node::{Node, clock};
+use protocol::messages::fetch::FetchRequest;
+use replication::FetchIsolation;
+use table_format::Position;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::host::Host;
+
+const READ_COMMITTED: i8 = 1;
+const OFFSETS_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a read waits for records that must exist. They may have to come from remote storage.
+const WAIT_MAX: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Batches, with the bytes of those whose records are visible.
+pub(crate) type Batches = VecDeque<(BatchHeader, Option<Bytes>)>;
+
+fn partitions(topic: &TopicImage) -> Vec<TopicPartition> {
+    (0..)
+        .zip(&topic.partitions)
+        .map(|(partition, _)| TopicPartition { topic: topic.name.clone(), partition })
+        .collect()
+}
+
+/// Returns the last stable offset of each partition.
+pub(crate) async fn ends(node: &Node, topic: &TopicImage) -> Vec<Result<i64, ErrorCode>> {
+    let ends = timeout(OFFSETS_TIMEOUT, node.end_offsets.stable(partitions(topic))).await.unwrap_or_default();
+    partitions(topic)
+        .iter()
+        .map(|id| ends.get(id).copied().unwrap_or(Err(ErrorCode::RequestTimedOut)).map(|end| end.0))
+        .collect()
+}
+
+/// Returns the offsets from the log start to the high watermark of each partition.
+pub(crate) async fn ranges(node: &Node, topic: &TopicImage) -> Vec<Result<Range<Offset>, ErrorCode>> {
+    let mut ranges =
+        timeout(OFFSETS_TIMEOUT, node.end_offsets.ranges(partitions(topic))).await.unwrap_or_default();
+    partitions(topic).iter().map(|id| ranges.remove(id).unwrap_or(Err(ErrorCode::RequestTimedOut))).collect()
+}
+
+/// Returns the batches at `position`, or `None` if the log no longer has the records before it. It waits for one if the position is below `end`.
+pub(crate) async fn read(
+    host: &Host,
+    topic: &TopicImage,
+    index: i32,
+    position: Position,
+    end: i64,
+) -> Result<Option<Batches>, ApiError> {
+    let from = log_tail::Position {
+        next: Offset(position.next_offset),
+        last_epoch: LeaderEpoch(position.leader_epoch),
+    };
+    let deadline = Instant::now() + WAIT_MAX;
+    loop {
+        let batches = match read_once(host, topic, index, from).await? {
+            Tail::Batches(chunk) => chunk.into_batches(),
+            Tail::Diverged => return Ok(None),
+            Tail::OutOfRange(_) if position.next_offset > end => return Ok(None),
+            // The start of the log has just passed it, which the next round finds.
+            Tail::OutOfRange(_) => return Err(ErrorCode::OffsetOutOfRange.into()),
+        };
+        if !batches.is_empty() || position.next_offset >= end {
+            return Ok(Some(batches.into()));
+        } else if Instant::now() >= deadline {
+            return Err(ApiError::new(
+                ErrorCode::RequestTimedOut,
+                format!("its leader returns nothing at offset {}", from.next),
+            ));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn read_once(
+    host: &Host,
+    topic: &TopicImage,
+    index: i32,
+    from: log_tail::Position,
+) -> Result<Tail, ApiError> {
+    let (node, image) = (&host.node, host.node.image());
+    let partition = image
+        .topic_by_id(topic.id)
+        .and_then(|topic| topic.partition(index))
+        .ok_or(ErrorCode::UnknownTopicId)?;
+    let (leader, epoch) = (partition.leader.ok_or(ErrorCode::LeaderNotAvailable)?, partition.leader_epoch);
+    if leader == node.node_id {
+        let local = node
+            .replicas
+            .topic_by_id(topic.id)
+            .and_then(|topic| topic.partition(index))
+            .ok_or(ErrorCode::NotLeaderOrFollower)?;
+        let request = from.read_request(epoch, FetchIsolation::TxnCommitted);
+        return Ok(file_work::run(move || Tail::of_read(local.read(request, clock::now()))).await?);
+    }
+    let client = host.leaders.broker(&image, leader).ok_or(ErrorCode::BrokerNotAvailable)?;
+    let request = FetchRequest {
+        isolation_level: READ_COMMITTED,
+        ..fetch_request(topic, vec![from.fetch_partition(index, epoch)])
+    };
+    let response = client.send(FETCH_VERSION, &request).await;
+    let response = response.map_err(|error| ApiError::new(ErrorCode::NetworkException, error.to_string()))?;
+    // A client that exceeds its quota gets no partitions.
+    let data = response
+        .responses
+        .into_iter()
+        .flat_map(|topic| topic.partitions)
+        .next()
+        .ok_or(ErrorCode::ThrottlingQuotaExceeded)?;
+    Ok(Tail::of_fetch(data)?)
+}

@@ -1,0 +1,249 @@
+//! Builds a snapshot from the current one and a change of files.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use crate::attempt::{Attempt, METADATA};
+use crate::checkpoint::Checkpoint;
+use crate::convert::Converter;
+use crate::evolution::Columns;
+use crate::maintenance::{expired_snapshots, manifests_to_rewrite};
+use crate::manifest::{Content, DataFile, FileInfo, Manifest, ManifestWriter, write_list};
+use crate::metadata::{COLUMN_KEYS, Commit, Snapshot, TableMetadata};
+use crate::partition::Specs;
+use crate::sink::Sink;
+
+/// What one commit does to a table.
+#[derive(Debug)]
+pub struct Change {
+    attempt: Attempt,
+    added: Vec<DataFile>,
+    removed: HashSet<Arc<str>>,
+    /// The columns, the specs and the default spec that the added files need. `None` for a compaction.
+    layout: Option<(Columns, Specs, i32)>,
+    pub checkpoint: Checkpoint,
+    /// Describes the offsets that were deleted before the table had them.
+    pub gaps: Vec<String>,
+}
+
+impl Change {
+    /// Adds the complete files of `sink`, which has the rows of `converter`.
+    #[must_use]
+    pub fn of_records(sink: Sink, converter: Converter, checkpoint: Checkpoint) -> Self {
+        Self {
+            layout: Some((converter.columns, converter.specs, converter.spec.id)),
+            ..Self::of_compaction(sink, &[], checkpoint)
+        }
+    }
+
+    /// Replaces files by the complete ones of `sink`.
+    #[must_use]
+    pub fn of_compaction(sink: Sink, replaced: &[FileInfo], checkpoint: Checkpoint) -> Self {
+        let (attempt, added) = sink.into_files();
+        let checkpoint = Checkpoint { commit: attempt.number, ..checkpoint };
+        let removed = replaced.iter().map(|file| Arc::clone(&file.url)).collect();
+        Self { attempt, added, removed, layout: None, checkpoint, gaps: Vec::new() }
+    }
+
+    #[must_use]
+    pub fn attempt(&self) -> &Attempt {
+        &self.attempt
+    }
+
+    /// Returns whether the change, which was made for `before`, can be committed to `after` instead: it only appends, and another engine's
+    /// commits have left the checkpoint and the layout alone.
+    #[must_use]
+    pub fn still_applies(&self, before: &TableMetadata, after: &TableMetadata) -> bool {
+        let Ok(last) = after.checkpoint() else { return false };
+        self.operation() == "append"
+            && last.as_ref().is_none_or(|last| !after.is_rolled_back(last))
+            && (before.checkpoint(), before.columns(), before.specs().all)
+                == (Ok(last), after.columns(), after.specs().all)
+    }
+
+    fn operation(&self) -> &'static str {
+        match () {
+            () if self.layout.is_none() => "replace",
+            () if self.added.iter().any(|file| file.info.content != Content::Data) => "overwrite",
+            () => "append",
+        }
+    }
+}
+
+/// A snapshot whose manifests are being written. The caller passes each group of [`Self::next_rewrite`] to [`Self::rewrite`].
+#[derive(Debug)]
+pub struct Draft {
+    table: Arc<TableMetadata>,
+    change: Arc<Change>,
+    columns: Columns,
+    is_schema_new: bool,
+    specs: Specs,
+    snapshot: Snapshot,
+    manifests: Vec<Arc<Manifest>>,
+    rewrites: Vec<Vec<Arc<Manifest>>>,
+}
+
+/// A commit whose files must be uploaded first.
+#[derive(Debug)]
+pub struct Prepared {
+    pub files: Vec<(String, Bytes)>,
+    pub commit: Commit,
+    /// Those of the new snapshot.
+    pub manifests: Vec<Arc<Manifest>>,
+}
+
+impl Draft {
+    /// `manifests` are those of the current snapshot.
+    pub fn new(
+        table: Arc<TableMetadata>,
+        manifests: &[Arc<Manifest>],
+        change: Arc<Change>,
+        (now_ms, random): (i64, u64),
+    ) -> Result<Self, String> {
+        let current = table.columns()?;
+        let (mut columns, specs) = match &change.layout {
+            Some((columns, specs, _)) => (columns.clone(), specs.clone()),
+            None => (current.clone(), table.specs()),
+        };
+        let is_schema_new = columns.schema != current.schema;
+        if is_schema_new {
+            columns.schema.id = table.schemas.iter().map(|schema| schema.id + 1).max().unwrap_or(0);
+        }
+        let snapshot_id = (random >> 1).cast_signed().max(1);
+        let snapshot = Snapshot {
+            snapshot_id,
+            parent_snapshot_id: table.current_snapshot().map(|snapshot| snapshot.snapshot_id),
+            sequence_number: table.last_sequence_number + 1,
+            // Engines refuse a history whose times go backwards.
+            timestamp_ms: now_ms.max(table.last_updated_ms),
+            manifest_list: change.attempt.url(METADATA, &format!("snap-{snapshot_id}.avro")),
+            summary: BTreeMap::new(),
+            schema_id: Some(columns.schema.id),
+        };
+        let is_writable =
+            |id| specs.all.iter().any(|spec| spec.id == id && spec.transforms(&columns.schema).is_some());
+        let (manifests, rewrites) = manifests_to_rewrite(manifests, &change.removed, is_writable);
+        Ok(Self { table, change, columns, is_schema_new, specs, snapshot, manifests, rewrites })
+    }
+
+    /// Returns manifests that are replaced by one.
+    pub fn next_rewrite(&mut self) -> Option<Vec<Arc<Manifest>>> {
+        self.rewrites.pop()
+    }
+
+    /// Merges manifests, given their files. Returns the new file.
+    pub fn rewrite(&mut self, group: &[(Arc<Manifest>, Bytes)]) -> Result<(String, Bytes), String> {
+        let (first, _) = group.first().ok_or("there is no manifest to rewrite")?;
+        let change = Arc::clone(&self.change);
+        self.write_manifest((first.spec_id, first.has_deletes), |writer| {
+            group.iter().try_for_each(|(manifest, file)| writer.copy(manifest, file, &change.removed))
+        })
+    }
+
+    fn write_manifest(
+        &mut self,
+        (spec_id, has_deletes): (i32, bool),
+        fill: impl FnOnce(&mut ManifestWriter<'_>) -> Result<(), String>,
+    ) -> Result<(String, Bytes), String> {
+        let spec = self
+            .specs
+            .all
+            .iter()
+            .find(|spec| spec.id == spec_id)
+            .ok_or_else(|| format!("the table has no partition spec {spec_id}"))?;
+        let mut writer = ManifestWriter::new(&self.columns.schema, spec, has_deletes, &self.snapshot)?;
+        fill(&mut writer)?;
+        let url = self
+            .change
+            .attempt
+            .url(METADATA, &format!("{}-m{}.avro", self.snapshot.snapshot_id, self.manifests.len()));
+        let (manifest, file) = writer.finish(url.clone())?;
+        self.manifests.push(Arc::new(manifest));
+        Ok((url, file.into()))
+    }
+
+    /// Writes the manifests of the added files and the manifest list, and expires the snapshots that were replaced over `retention_ms` ago.
+    pub fn finish(mut self, retention_ms: i64) -> Result<Prepared, String> {
+        let (change, mut files) = (Arc::clone(&self.change), Vec::new());
+        let mut added: BTreeMap<(i32, bool), Vec<&DataFile>> = BTreeMap::new();
+        for file in &change.added {
+            added
+                .entry((file.info.partition.spec_id, file.info.content != Content::Data))
+                .or_default()
+                .push(file);
+        }
+        for (kind, added) in added {
+            files.push(
+                self.write_manifest(kind, |writer| added.into_iter().try_for_each(|file| writer.add(file)))?,
+            );
+        }
+        files
+            .push((self.snapshot.manifest_list.clone(), write_list(&self.snapshot, &self.manifests)?.into()));
+
+        let mut properties =
+            Checkpoint { sequence_number: self.snapshot.sequence_number, ..change.checkpoint.clone() }
+                .properties();
+        self.snapshot.summary = self.counts().chain(properties.clone()).collect();
+        self.snapshot.summary.insert("operation".to_owned(), change.operation().to_owned());
+        self.snapshot
+            .summary
+            .extend((!change.gaps.is_empty()).then(|| ("ottla.gaps".to_owned(), change.gaps.join("; "))));
+        let keys = serde_json::json!(self.columns.keys).to_string();
+        properties.extend(
+            (self.table.properties.get(COLUMN_KEYS) != Some(&keys)).then(|| (COLUMN_KEYS.to_owned(), keys)),
+        );
+        let commit = Commit {
+            schema: self.is_schema_new.then_some((self.columns.schema, self.columns.last_id)),
+            default_spec_id: change.layout.as_ref().map_or(self.table.default_spec_id, |(.., id)| *id),
+            expired: expired_snapshots(&self.table, self.snapshot.timestamp_ms, retention_ms),
+            specs: self.specs,
+            snapshot: self.snapshot,
+            properties,
+        };
+        Ok(Prepared { files, commit, manifests: self.manifests })
+    }
+
+    /// Returns the usual counts of a snapshot's summary.
+    fn counts(&self) -> impl Iterator<Item = (String, String)> + use<> {
+        let mut counts: BTreeMap<String, u64> = BTreeMap::new();
+        let all = self.manifests.iter().flat_map(|manifest| &manifest.files).map(|file| ("total", file));
+        let names =
+            ["data-files", "delete-files", "records", "position-deletes", "equality-deletes", "files-size"];
+        let mut sums: BTreeMap<&str, [u64; 6]> = [("total", [0; 6]), ("added", [0; 6])].into();
+        for (scope, file) in all.chain(self.change.added.iter().map(|file| ("added", &file.info))) {
+            let sums = sums.entry(scope).or_default();
+            for (at, amount) in [
+                (usize::from(file.content != Content::Data), 1),
+                (2 + file.content as usize, file.rows),
+                (5, file.bytes),
+            ] {
+                sums[at] = sums[at].saturating_add(amount);
+            }
+        }
+        for (scope, sums) in sums {
+            let named = names.iter().zip(sums).filter(|(_, sum)| *sum > 0 || scope == "total");
+            counts.extend(named.map(|(name, sum)| (format!("{scope}-{name}"), sum)));
+        }
+        counts.into_iter().map(|(name, sum)| (name, sum.to_string()))
+    }
+}
+
+impl Prepared {
+    /// Returns the metadata after the commit, with the URL and content of its file. `file` is the URL of `table`, if it is stored.
+    pub fn apply(
+        &self,
+        table: &TableMetadata,
+        file: Option<&str>,
+        attempt: &Attempt,
+    ) -> Result<(TableMetadata, String, Bytes), String> {
+        let next = table.apply(&self.commit, file);
+        let json = serde_json::to_vec(&next).map_err(|error| error.to_string())?;
+        let url = attempt.url(
+            METADATA,
+            &format!("{:05}-{}.metadata.json", attempt.number, self.commit.snapshot.snapshot_id),
+        );
+        Ok((next, url, json.into()))
+    }
+}

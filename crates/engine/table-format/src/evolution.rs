@@ -1,0 +1,272 @@
+//! Grows a table's schema into the union of the schemas that it meets, and binds each of them to its columns.
+//!
+//! A column remembers the *keys* of the fields that it has taken: `.name` for a name or alias, `#Message:3` for a Protobuf number, and
+//! `$_kafka_key` for Ottla's own columns. A field takes the first column that has one of its keys and can hold its type. Otherwise it gets
+//! a new one. Columns are never dropped, so a binding stays valid.
+
+use std::collections::{BTreeMap, HashSet};
+
+use hashbrown::HashMap;
+use schema_formats::shape::{Member, Shape};
+
+use crate::schema::{DECIMAL_DIGITS_MAX, Field, Primitive, Schema, Type};
+
+/// The start of the names of Ottla's own columns.
+const OWN_PREFIX: &str = "_kafka_";
+/// The names of Iceberg's metadata columns.
+const RESERVED: [&str; 6] = ["_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id"];
+/// Limit for a table's fields, including nested ones.
+pub(crate) const FIELDS_MAX: i32 = 5_000;
+const NAME_CHARS_MAX: usize = 250;
+/// The field id that stands for the row itself.
+pub(crate) const ROW: i32 = 0;
+
+/// A table's schema, with what its evolution must remember.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Columns {
+    pub(crate) schema: Schema,
+    pub(crate) last_id: i32,
+    /// By field id. A column without an entry has its name as its key.
+    pub(crate) keys: BTreeMap<i32, Vec<String>>,
+}
+
+/// Where the values of a [`Shape`] go.
+#[derive(Debug)]
+pub(crate) struct Binding {
+    pub(crate) id: i32,
+    pub(crate) target: Target,
+}
+
+#[derive(Debug)]
+pub(crate) enum Target {
+    Scalar,
+    Json,
+    Struct(Members),
+    Union(Members),
+    List(Box<Binding>),
+    /// The field id of the keys, and the values.
+    Map(i32, Box<Binding>),
+}
+
+/// The members of a struct or union, by their names in the source.
+#[derive(Debug)]
+pub(crate) struct Members {
+    list: Vec<(String, Binding)>,
+    positions: HashMap<String, usize>,
+}
+
+impl Members {
+    /// Returns a member and its position, which is usually `guess`.
+    pub(crate) fn find(&self, name: &str, guess: usize) -> Option<(usize, &Binding)> {
+        let is_guessed = self.list.get(guess).is_some_and(|(known, _)| known == name);
+        let position = if is_guessed { guess } else { *self.positions.get(name)? };
+        Some((position, &self.list[position].1))
+    }
+}
+
+/// A field that needs a column.
+struct Wanted<'a> {
+    name: String,
+    /// The most reliable first.
+    keys: Vec<String>,
+    shape: &'a Shape,
+}
+
+impl<'a> Wanted<'a> {
+    fn of(member: &'a Member, is_branch: bool) -> Self {
+        let number = member.number.iter().map(|(message, number)| format!("#{message}:{number}"));
+        let names = [&member.name].into_iter().chain(&member.aliases).map(|name| format!(".{name}"));
+        let name = if is_branch { member.name.rsplit('.').next().unwrap_or_default() } else { &member.name };
+        // Engines take a period for the path of a nested column.
+        let name: String =
+            name.trim_matches(['[', ']']).replace('.', "_").chars().take(NAME_CHARS_MAX).collect();
+        let name = if name.is_empty() { "_".to_owned() } else { name };
+        Self { name, keys: number.chain(names).collect(), shape: &member.shape }
+    }
+
+    /// Returns whether a column with these keys belongs to another field of the same Protobuf message.
+    fn is_rival_of(&self, keys: &[String]) -> bool {
+        let own = &self.keys[0];
+        let message = own.rsplit_once(':').filter(|_| own.starts_with('#')).map(|(message, _)| message);
+        message.is_some()
+            && !keys.contains(own)
+            && keys.iter().any(|key| key.rsplit_once(':').map(|it| it.0) == message)
+    }
+}
+
+impl Columns {
+    /// Binds one of Ottla's own columns.
+    pub(crate) fn bind_own(&mut self, name: &str, shape: &Shape) -> Binding {
+        let wanted = Wanted { name: name.to_owned(), keys: vec![format!("${name}")], shape };
+        self.bind_top(&[wanted]).swap_remove(0)
+    }
+
+    /// Binds a record's value. The members of a struct are columns, and anything else is the column `value`.
+    pub(crate) fn bind_value(&mut self, shape: &Shape) -> Binding {
+        let Shape::Struct(members) = shape else {
+            let member = Member::new("value", shape.clone());
+            return self.bind_top(&[Wanted::of(&member, false)]).swap_remove(0);
+        };
+        let wanted: Vec<Wanted<'_>> = members.iter().map(|member| Wanted::of(member, false)).collect();
+        Binding { id: ROW, target: Target::Struct(named(members, self.bind_top(&wanted))) }
+    }
+
+    fn bind_top(&mut self, wanted: &[Wanted<'_>]) -> Vec<Binding> {
+        let mut fields = std::mem::take(&mut self.schema.fields);
+        let known = fields.len();
+        let bindings = self.bind_fields(&mut fields, wanted, true);
+        if fields.len() > known {
+            fields.sort_by_key(|field| self.keys_of(field).iter().any(|key| key.starts_with('$')));
+        }
+        self.schema.fields = fields;
+        bindings
+    }
+
+    fn keys_of(&self, field: &Field) -> Vec<String> {
+        let mark = if field.name.starts_with(OWN_PREFIX) { '$' } else { '.' };
+        self.keys.get(&field.id).cloned().unwrap_or_else(|| vec![format!("{mark}{}", field.name)])
+    }
+
+    /// Returns the position in `fields` of each wanted field that has a column there.
+    fn match_fields(&self, fields: &[Field], wanted: &[Wanted<'_>]) -> Vec<Option<usize>> {
+        let keys: Vec<Vec<String>> = fields.iter().map(|field| self.keys_of(field)).collect();
+        let mut by_key: HashMap<&str, Vec<usize>> = HashMap::new();
+        for (position, keys) in keys.iter().enumerate() {
+            keys.iter().for_each(|key| by_key.entry(key).or_default().push(position));
+        }
+        let (mut chosen, mut is_taken) = (vec![None; wanted.len()], vec![false; fields.len()]);
+        // A field's own name or number comes before another field's alias.
+        for key_count in [1, usize::MAX] {
+            for (wanted, chosen) in wanted.iter().zip(&mut chosen).filter(|(_, chosen)| chosen.is_none()) {
+                let mut candidates = wanted
+                    .keys
+                    .iter()
+                    .take(key_count)
+                    .filter_map(|key| by_key.get(&**key))
+                    .flatten()
+                    .copied();
+                *chosen = candidates.find(|at| {
+                    !is_taken[*at] && fits(&fields[*at].kind, wanted.shape) && !wanted.is_rival_of(&keys[*at])
+                });
+                chosen.inspect(|at| is_taken[*at] = true);
+            }
+        }
+        chosen
+    }
+
+    fn bind_fields(&mut self, fields: &mut Vec<Field>, wanted: &[Wanted<'_>], is_top: bool) -> Vec<Binding> {
+        // Most engines ignore case.
+        let mut names: HashSet<String> = fields.iter().map(|field| field.name.to_lowercase()).collect();
+        names.extend(RESERVED.iter().filter(|_| is_top).map(|name| (*name).to_owned()));
+        let mut bindings = Vec::with_capacity(wanted.len());
+        for (wanted, chosen) in wanted.iter().zip(self.match_fields(fields, wanted)) {
+            let position = chosen.unwrap_or_else(|| {
+                let is_reserved =
+                    is_top && wanted.name.starts_with(OWN_PREFIX) && !wanted.keys[0].starts_with('$');
+                let numbered = (2..).map(|number| format!("{}_{number}", wanted.name));
+                let mut choices = (!is_reserved).then(|| wanted.name.clone()).into_iter().chain(numbered);
+                let name = choices.find(|name| names.insert(name.to_lowercase())).unwrap_or_default();
+                let id = self.next_id();
+                self.keys.insert(id, Vec::new());
+                fields.push(Field::optional(id, &name, self.new_type(wanted.shape)));
+                fields.len() - 1
+            });
+            let field = &mut fields[position];
+            let mut keys = self.keys_of(field);
+            let added: Vec<String> = wanted.keys.iter().filter(|key| !keys.contains(key)).cloned().collect();
+            keys.extend(added);
+            self.keys.insert(field.id, keys);
+            bindings.push(self.bind_type(field.id, &mut field.kind, wanted.shape));
+        }
+        bindings
+    }
+
+    fn next_id(&mut self) -> i32 {
+        self.last_id += 1;
+        self.last_id
+    }
+
+    /// Returns a type that [fits](fits) the shape. Its structs are empty until they are bound.
+    fn new_type(&mut self, shape: &Shape) -> Type {
+        match (shape, primitive(shape)) {
+            (_, Some(primitive)) => Type::Primitive(primitive),
+            (Shape::List(element), _) => Type::List {
+                element_id: self.next_id(),
+                element: self.new_type(element).into(),
+                element_required: false,
+            },
+            (Shape::Map(key, value), _) => Type::Map {
+                key_id: self.next_id(),
+                value_id: self.next_id(),
+                key: self.new_type(key).into(),
+                value: self.new_type(value).into(),
+                value_required: false,
+            },
+            _ => Type::Struct { fields: Vec::new() },
+        }
+    }
+
+    fn bind_type(&mut self, id: i32, kind: &mut Type, shape: &Shape) -> Binding {
+        let target = match (kind, shape) {
+            (Type::List { element_id, element, .. }, Shape::List(shape)) => {
+                Target::List(self.bind_type(*element_id, element, shape).into())
+            }
+            (Type::Map { key_id, value_id, value, .. }, Shape::Map(_, shape)) => {
+                Target::Map(*key_id, self.bind_type(*value_id, value, shape).into())
+            }
+            (Type::Struct { fields }, Shape::Struct(members) | Shape::Union(members)) => {
+                let is_union = matches!(shape, Shape::Union(_));
+                let wanted: Vec<Wanted<'_>> =
+                    members.iter().map(|member| Wanted::of(member, is_union)).collect();
+                let members = named(members, self.bind_fields(fields, &wanted, false));
+                if is_union { Target::Union(members) } else { Target::Struct(members) }
+            }
+            (kind, _) => {
+                if let Type::Primitive(known) = kind {
+                    *known = primitive(shape).and_then(|wanted| known.widened(wanted)).unwrap_or(*known);
+                }
+                if *shape == Shape::Json { Target::Json } else { Target::Scalar }
+            }
+        };
+        Binding { id, target }
+    }
+}
+
+fn named(members: &[Member], bindings: Vec<Binding>) -> Members {
+    let names = || members.iter().map(|member| member.name.clone());
+    Members { list: names().zip(bindings).collect(), positions: names().zip(0..).collect() }
+}
+
+/// Returns whether a column can hold the shape, after a promotion or with more fields if necessary.
+fn fits(kind: &Type, shape: &Shape) -> bool {
+    match (kind, shape) {
+        (Type::Primitive(known), _) => primitive(shape).and_then(|wanted| known.widened(wanted)).is_some(),
+        (Type::Struct { .. }, Shape::Struct(_) | Shape::Union(_)) => true,
+        (Type::List { element, .. }, Shape::List(shape)) => fits(element, shape),
+        (Type::Map { key, value, .. }, Shape::Map(keys, values)) => {
+            primitive(keys).is_some_and(|wanted| **key == Type::Primitive(wanted)) && fits(value, values)
+        }
+        _ => false,
+    }
+}
+
+fn primitive(shape: &Shape) -> Option<Primitive> {
+    Some(match *shape {
+        Shape::Boolean => Primitive::Boolean,
+        Shape::Int => Primitive::Int,
+        Shape::Long => Primitive::Long,
+        Shape::Float => Primitive::Float,
+        Shape::Double => Primitive::Double,
+        Shape::Decimal { precision, scale } if precision <= DECIMAL_DIGITS_MAX => {
+            Primitive::Decimal { precision, scale }
+        }
+        Shape::Date => Primitive::Date,
+        Shape::Time => Primitive::Time,
+        Shape::Timestamp { is_local: true } => Primitive::Timestamp,
+        Shape::Timestamp { is_local: false } => Primitive::Timestamptz,
+        Shape::Uuid => Primitive::Uuid,
+        Shape::String | Shape::Json | Shape::Decimal { .. } => Primitive::String,
+        Shape::Bytes => Primitive::Binary,
+        Shape::List(_) | Shape::Map(..) | Shape::Struct(_) | Shape::Union(_) => return None,
+    })
+}

@@ -1,0 +1,118 @@
+//! Converts a payload's scalars to the cells of a column. Nothing is rounded, except that times keep whole microseconds.
+
+use std::io::Write as _;
+
+use schema_formats::value::Scalar;
+
+use crate::rows::Cell;
+use crate::schema::Primitive;
+use crate::tree::{INT_DIGITS, LONG_DIGITS, decimal_bytes};
+
+const MICROSECOND_NS: i128 = 1_000;
+const SECOND_NS: u128 = 1_000_000_000;
+const DAY_MICROS: i64 = 86_400_000_000;
+
+/// Returns `None` if the column cannot hold the value. `scratch` receives bytes that the payload lacks.
+pub(crate) fn cell<'a>(
+    primitive: Primitive,
+    scalar: Scalar<'a>,
+    scratch: &'a mut Vec<u8>,
+) -> Option<Cell<'a>> {
+    let micros = |count: i128, unit_ns: i64| {
+        i64::try_from(count.checked_mul(unit_ns.into())?.div_euclid(MICROSECOND_NS)).ok()
+    };
+    scratch.clear();
+    Some(match (primitive, scalar) {
+        (Primitive::String, Scalar::String(text)) => Cell::Bytes(text.as_bytes()),
+        (Primitive::Binary, Scalar::Bytes(bytes)) => Cell::Bytes(bytes),
+        (Primitive::Boolean, Scalar::Bool(value)) => Cell::Bool(value),
+        (Primitive::Int, _) => Cell::Int(integer(scalar)?.try_into().ok()?),
+        (Primitive::Long, _) => Cell::Long(integer(scalar)?.try_into().ok()?),
+        (Primitive::Float, Scalar::Float(number)) => Cell::Float(number),
+        (Primitive::Double, Scalar::Float(number)) => Cell::Double(number.into()),
+        (Primitive::Double, Scalar::Double(number)) => Cell::Double(number),
+        // JSON Schema's `number` is a double, however it is written.
+        (Primitive::Double, Scalar::Long(number)) => Cell::Double(number as f64),
+        (Primitive::Date, Scalar::Date(days)) => Cell::Int(days),
+        (Primitive::Time, Scalar::TimeOfDay { count, unit_ns }) => {
+            Cell::Long(micros(count.into(), unit_ns).filter(|micros| (0..DAY_MICROS).contains(micros))?)
+        }
+        (Primitive::Timestamp | Primitive::Timestamptz, Scalar::Timestamp { count, unit_ns }) => {
+            Cell::Long(micros(count, unit_ns)?)
+        }
+        (Primitive::Decimal { precision, .. }, Scalar::Decimal(number)) => {
+            decimal(signed(number.unscaled())?, precision, scratch)?
+        }
+        (Primitive::Decimal { precision, scale: 0 }, Scalar::Long(number)) => {
+            decimal(number, precision, scratch)?
+        }
+        (Primitive::Uuid, Scalar::Bytes(bytes)) if bytes.len() == 16 => Cell::Bytes(bytes),
+        (Primitive::Uuid, Scalar::String(text)) => {
+            let is_valid = text.split('-').map(str::len).eq([8, 4, 4, 4, 12]) && !text.contains('+');
+            scratch.extend(
+                u128::from_str_radix(&text.replace('-', ""), 16).ok().filter(|_| is_valid)?.to_be_bytes(),
+            );
+            Cell::Bytes(scratch)
+        }
+        (Primitive::String, _) => {
+            write_text(scalar, scratch)?;
+            Cell::Bytes(scratch)
+        }
+        _ => return None,
+    })
+}
+
+/// Parses the key of a map, which a visitor receives as text.
+pub(crate) fn of_key(primitive: Primitive, text: &str) -> Option<Scalar<'_>> {
+    match primitive {
+        Primitive::String => Some(Scalar::String(text)),
+        Primitive::Boolean => text.parse().ok().map(Scalar::Bool),
+        _ => text.parse().ok().map(Scalar::Long),
+    }
+}
+
+fn integer(scalar: Scalar<'_>) -> Option<i128> {
+    match scalar {
+        Scalar::Int(number) => Some(number.into()),
+        Scalar::Long(number) => Some(number),
+        // JSON Schema counts 1.0 as an integer. Above 2^53, the double may not be the number that was written.
+        Scalar::Double(number) if number.fract() == 0.0 && number.abs() < (1_u64 << 53) as f64 => {
+            Some(number as i128)
+        }
+        _ => None,
+    }
+}
+
+/// Writes a value whose type Iceberg lacks.
+fn write_text(scalar: Scalar<'_>, out: &mut Vec<u8>) -> Option<()> {
+    match scalar {
+        Scalar::Decimal(number) => write!(out, "{number}").ok(),
+        // A Protobuf enum's number that its schema does not name.
+        Scalar::Int(number) => write!(out, "{number}").ok(),
+        Scalar::Duration { ns } => {
+            let (sign, ns) = (if ns < 0 { "-" } else { "" }, ns.unsigned_abs());
+            let seconds = format!("{}.{:09}", ns / SECOND_NS, ns % SECOND_NS);
+            write!(out, "{sign}{}s", seconds.trim_end_matches('0').trim_end_matches('.')).ok()
+        }
+        _ => None,
+    }
+}
+
+/// Reads big-endian two's complement.
+pub(crate) fn signed(bytes: &[u8]) -> Option<i128> {
+    let (first, rest) = bytes.split_first()?;
+    rest.iter().try_fold(i128::from(first.cast_signed()), |number, byte| {
+        number.checked_mul(256)?.checked_add((*byte).into())
+    })
+}
+
+fn decimal(unscaled: i128, precision: usize, scratch: &mut Vec<u8>) -> Option<Cell<'_>> {
+    (unscaled.unsigned_abs() < 10_u128.pow(precision as u32)).then(|| match precision {
+        ..=INT_DIGITS => Cell::Int(unscaled as i32),
+        _ if precision <= LONG_DIGITS => Cell::Long(unscaled as i64),
+        _ => {
+            scratch.extend(&unscaled.to_be_bytes()[16 - decimal_bytes(precision)..]);
+            Cell::Bytes(scratch)
+        }
+    })
+}

@@ -1,0 +1,188 @@
+//! Iceberg's schemas, as they are written in a table's metadata.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+pub(crate) const DECIMAL_DIGITS_MAX: usize = 38;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Schema {
+    #[serde(rename = "schema-id", default)]
+    pub(crate) id: i32,
+    pub(crate) fields: Vec<Field>,
+    /// Members that Ottla only passes on.
+    #[serde(flatten)]
+    pub(crate) other: Map<String, Value>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Field {
+    pub(crate) id: i32,
+    pub(crate) name: String,
+    pub(crate) required: bool,
+    #[serde(rename = "type")]
+    pub(crate) kind: Type,
+    #[serde(flatten)]
+    pub(crate) other: Map<String, Value>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "lowercase", rename_all_fields = "kebab-case")]
+pub(crate) enum Type {
+    Struct {
+        fields: Vec<Field>,
+    },
+    List {
+        element_id: i32,
+        element: Box<Type>,
+        element_required: bool,
+    },
+    Map {
+        key_id: i32,
+        key: Box<Type>,
+        value_id: i32,
+        value: Box<Type>,
+        value_required: bool,
+    },
+    #[serde(untagged)]
+    Primitive(Primitive),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(crate) enum Primitive {
+    Boolean,
+    Int,
+    Long,
+    Float,
+    Double,
+    Decimal {
+        precision: usize,
+        scale: usize,
+    },
+    Date,
+    Time,
+    Timestamp,
+    Timestamptz,
+    String,
+    Uuid,
+    Binary,
+    /// Only another engine adds such a column.
+    Fixed(u16),
+}
+
+const NAMES: [(Primitive, &str); 12] = [
+    (Primitive::Boolean, "boolean"),
+    (Primitive::Int, "int"),
+    (Primitive::Long, "long"),
+    (Primitive::Float, "float"),
+    (Primitive::Double, "double"),
+    (Primitive::Date, "date"),
+    (Primitive::Time, "time"),
+    (Primitive::Timestamp, "timestamp"),
+    (Primitive::Timestamptz, "timestamptz"),
+    (Primitive::String, "string"),
+    (Primitive::Uuid, "uuid"),
+    (Primitive::Binary, "binary"),
+];
+
+impl Field {
+    pub(crate) fn optional(id: i32, name: &str, kind: Type) -> Self {
+        Self { id, name: name.to_owned(), required: false, kind, other: Map::new() }
+    }
+}
+
+impl Schema {
+    /// Finds a column that is in no list or map. The names in `path` are joined by periods.
+    pub(crate) fn find(&self, path: &str) -> Option<&Field> {
+        let (mut fields, mut found) = (&self.fields[..], None);
+        for name in path.split('.') {
+            let field = fields.iter().find(|field| field.name == name)?;
+            (fields, found) = (field.kind.fields(), Some(field));
+        }
+        found
+    }
+
+    /// Returns the type of a column that is in no list or map.
+    pub(crate) fn primitive(&self, id: i32) -> Option<Primitive> {
+        fn search(fields: &[Field], id: i32) -> Option<Primitive> {
+            fields.iter().find_map(|field| match &field.kind {
+                Type::Primitive(primitive) => (field.id == id).then_some(*primitive),
+                nested => search(nested.fields(), id),
+            })
+        }
+        search(&self.fields, id)
+    }
+}
+
+impl Type {
+    fn fields(&self) -> &[Field] {
+        if let Self::Struct { fields } = self { fields } else { &[] }
+    }
+}
+
+impl fmt::Display for Type {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Primitive(primitive) => primitive.fmt(f),
+            Self::List { element, .. } => write!(f, "list<{element}>"),
+            Self::Map { key, value, .. } => write!(f, "map<{key}, {value}>"),
+            Self::Struct { fields } => {
+                let fields: Vec<String> =
+                    fields.iter().map(|field| format!("{}: {}", field.name, field.kind)).collect();
+                write!(f, "struct<{}>", fields.join(", "))
+            }
+        }
+    }
+}
+
+impl Primitive {
+    /// Returns the type that holds the values of both, if Iceberg can promote each to it.
+    pub(crate) fn widened(self, other: Self) -> Option<Self> {
+        match (self, other) {
+            _ if self == other => Some(self),
+            (Self::Int, Self::Long) | (Self::Long, Self::Int) => Some(Self::Long),
+            (Self::Float, Self::Double) | (Self::Double, Self::Float) => Some(Self::Double),
+            (Self::Decimal { precision, scale }, Self::Decimal { precision: wider, scale: same })
+                if scale == same =>
+            {
+                Some(Self::Decimal { precision: precision.max(wider), scale })
+            }
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Primitive {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Decimal { precision, scale } => write!(f, "decimal({precision}, {scale})"),
+            Self::Fixed(bytes) => write!(f, "fixed[{bytes}]"),
+            _ => f.write_str(NAMES.iter().find(|(known, _)| known == self).map_or("", |(_, name)| name)),
+        }
+    }
+}
+
+impl From<Primitive> for String {
+    fn from(primitive: Primitive) -> Self {
+        primitive.to_string()
+    }
+}
+
+impl TryFrom<String> for Primitive {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let decimal = || {
+            let (precision, scale) = text.strip_prefix("decimal(")?.strip_suffix(')')?.split_once(',')?;
+            let precision =
+                precision.trim().parse().ok().filter(|digits| (1..=DECIMAL_DIGITS_MAX).contains(digits))?;
+            Some(Self::Decimal { precision, scale: scale.trim().parse().ok()? })
+        };
+        let fixed = || text.strip_prefix("fixed[")?.strip_suffix(']')?.parse().ok().map(Self::Fixed);
+        let named = NAMES.iter().find(|(_, name)| *name == text).map(|(primitive, _)| *primitive);
+        named.or_else(decimal).or_else(fixed).ok_or_else(|| format!("unsupported column type {text:.80}"))
+    }
+}

@@ -1,0 +1,241 @@
+//! Encodes rows as Parquet files. One file is open at a time, and its bytes leave in pieces as each row group is complete.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use parquet::basic::{Compression, ZstdLevel};
+use parquet::column::writer::ColumnWriter;
+use parquet::data_type::{ByteArray, FixedLenByteArray};
+use parquet::errors::ParquetError;
+use parquet::file::properties::{EnabledStatistics, WriterProperties};
+use parquet::file::writer::SerializedFileWriter;
+use parquet::schema::types::SchemaDescriptor;
+
+use crate::attempt::{Attempt, DATA};
+use crate::bounds::Metrics;
+use crate::convert::Batch;
+use crate::index::KeyIndex;
+use crate::manifest::{Content, DataFile, FileInfo};
+use crate::partition::Partition;
+use crate::rows::{Column, Rows, Values, field_id};
+
+/// A file is closed once it has this size.
+pub(crate) const FILE_BYTES: u64 = 128 << 20;
+/// The encoder keeps the metadata of each column of each row group until the file is closed.
+const COLUMN_CHUNKS_MAX: usize = 20_000;
+/// A column whose distinct values take more is stored without a dictionary.
+const DICTIONARY_BYTES: usize = 256 << 10;
+
+/// The next bytes of a file.
+#[derive(Debug)]
+pub struct Piece {
+    pub url: Arc<str>,
+    pub bytes: Bytes,
+    pub is_last: bool,
+}
+
+/// A row's file, and its position there.
+pub(crate) type Location = (Arc<str>, u64);
+
+#[derive(Debug)]
+pub struct Sink {
+    attempt: Attempt,
+    open: Option<OpenFile>,
+    /// Rows that compaction has collected for the next row group.
+    pub(crate) collected: Option<(Partition, Rows)>,
+    pieces: Vec<Piece>,
+    files: Vec<DataFile>,
+    written_bytes: u64,
+}
+
+#[derive(Debug)]
+struct OpenFile {
+    info: FileInfo,
+    schema: Arc<SchemaDescriptor>,
+    writer: SerializedFileWriter<Vec<u8>>,
+    metrics: Vec<Option<Metrics>>,
+}
+
+pub(crate) fn failed(error: impl std::fmt::Display) -> String {
+    format!("failed to encode a Parquet file: {error}")
+}
+
+impl Sink {
+    #[must_use]
+    pub fn new(attempt: Attempt) -> Self {
+        Self { attempt, open: None, collected: None, pieces: Vec::new(), files: Vec::new(), written_bytes: 0 }
+    }
+
+    /// Returns the number of complete files, and the size of all pieces so far.
+    #[must_use]
+    pub fn written(&self) -> (usize, u64) {
+        (self.files.len(), self.written_bytes)
+    }
+
+    pub(crate) fn into_files(self) -> (Attempt, Vec<DataFile>) {
+        (self.attempt, self.files)
+    }
+
+    /// Returns the bytes that must be uploaded next. The pieces of a file are consecutive.
+    pub fn take_pieces(&mut self) -> Vec<Piece> {
+        std::mem::take(&mut self.pieces)
+    }
+
+    /// Writes each partition of a batch as a row group. An upsert table's `index` learns of the new rows and tombstones.
+    pub fn write_batch(&mut self, batch: Batch, index: Option<&mut KeyIndex>) -> Result<(), String> {
+        let Batch { rows, partitions, mut groups, keys } = batch;
+        let mut index = index;
+        if let Some(index) = &mut index {
+            index.drop_replaced(&rows, &keys, &mut groups);
+        }
+        let mut split: Vec<Rows> = Vec::new();
+        if partitions.len() == 1 && !groups.contains(&None) {
+            split.push(rows);
+        } else {
+            split.resize_with(partitions.len(), || Rows::new(&rows.schema));
+            rows.distribute(&groups, &mut split);
+        }
+        // The open file continues first, and the largest partition stays open.
+        let mut split: Vec<(Partition, Rows)> = partitions.into_iter().zip(split).collect();
+        split.sort_by_key(|(partition, rows)| {
+            (self.open.as_ref().is_none_or(|open| open.info.partition != *partition), rows.count)
+        });
+        split
+            .into_iter()
+            .try_for_each(|(partition, rows)| self.write_data(&partition, rows, index.as_deref_mut()))
+    }
+
+    pub(crate) fn write_data(
+        &mut self,
+        partition: &Partition,
+        rows: Rows,
+        index: Option<&mut KeyIndex>,
+    ) -> Result<(), String> {
+        if rows.count == 0 {
+            return Ok(());
+        }
+        let location = self.prepare(Content::Data, partition, &rows.schema)?;
+        if let Some(index) = index {
+            index.add_rows(&rows, partition, &location)?;
+        }
+        self.write_row_group(rows)
+    }
+
+    pub(crate) fn write_deletes(&mut self, partition: &Partition, rows: Rows) -> Result<(), String> {
+        self.prepare(Content::PositionDeletes, partition, &rows.schema)?;
+        self.write_row_group(rows)
+    }
+
+    /// Opens a file unless the open one can take such rows. Returns the location of the next row.
+    fn prepare(
+        &mut self,
+        content: Content,
+        partition: &Partition,
+        schema: &Arc<SchemaDescriptor>,
+    ) -> Result<Location, String> {
+        let fits = |open: &OpenFile| {
+            (open.info.content, &open.info.partition) == (content, partition)
+                && open.info.bytes < FILE_BYTES
+                && open.writer.flushed_row_groups().len() * schema.num_columns() < COLUMN_CHUNKS_MAX
+                && open.schema.root_schema() == schema.root_schema()
+        };
+        if let Some(open) = self.open.as_ref().filter(|open| fits(open)) {
+            return Ok((Arc::clone(&open.info.url), open.info.rows));
+        }
+        self.close()?;
+        let url: Arc<str> = self
+            .attempt
+            .url(DATA, &format!("{:05}-{:016x}.parquet", self.files.len(), fingerprint(schema)))
+            .into();
+        let properties = WriterProperties::builder()
+            .set_compression(Compression::ZSTD(ZstdLevel::default()))
+            .set_statistics_enabled(EnabledStatistics::Chunk)
+            .set_offset_index_disabled(true)
+            .set_dictionary_page_size_limit(DICTIONARY_BYTES);
+        let writer =
+            SerializedFileWriter::new(Vec::new(), schema.root_schema_ptr(), properties.build().into())
+                .map_err(failed)?;
+        let info =
+            FileInfo { url: Arc::clone(&url), content, partition: partition.clone(), rows: 0, bytes: 0 };
+        let metrics = schema.columns().iter().map(|column| Metrics::of(column)).collect();
+        self.open = Some(OpenFile { info, schema: Arc::clone(schema), writer, metrics });
+        Ok((url, 0))
+    }
+
+    fn write_row_group(&mut self, rows: Rows) -> Result<(), String> {
+        let Some(open) = &mut self.open else { return Ok(()) };
+        let mut group = open.writer.next_row_group().map_err(failed)?;
+        for (column, metrics) in rows.columns.into_iter().zip(&mut open.metrics) {
+            metrics.iter_mut().for_each(|metrics| metrics.add(&column));
+            let mut writer =
+                group.next_column().map_err(failed)?.ok_or("a row has more columns than its file")?;
+            write_column(writer.untyped(), column).and_then(|_| writer.close()).map_err(failed)?;
+        }
+        group.close().map_err(failed)?;
+        let bytes = Bytes::from(std::mem::take(open.writer.inner_mut()));
+        open.info.rows += rows.count as u64;
+        open.info.bytes += bytes.len() as u64;
+        self.written_bytes += bytes.len() as u64;
+        self.pieces.push(Piece { url: Arc::clone(&open.info.url), bytes, is_last: false });
+        Ok(())
+    }
+
+    /// Completes the open file.
+    pub fn close(&mut self) -> Result<(), String> {
+        let Some(OpenFile { mut info, writer, metrics, .. }) = self.open.take() else { return Ok(()) };
+        let bytes = Bytes::from(writer.into_inner().map_err(failed)?);
+        info.bytes += bytes.len() as u64;
+        self.written_bytes += bytes.len() as u64;
+        self.pieces.push(Piece { url: Arc::clone(&info.url), bytes, is_last: true });
+        self.files.push(DataFile::new(info, &metrics.into_iter().flatten().collect::<Vec<_>>()));
+        Ok(())
+    }
+}
+
+/// Identifies a file's columns. It is part of the file's name, so that compaction can choose files without opening them.
+fn fingerprint(schema: &SchemaDescriptor) -> u64 {
+    let columns = schema
+        .columns()
+        .iter()
+        .map(|it| (field_id(it), it.path().string(), it.physical_type(), it.type_precision()));
+    twox_hash::XxHash3_64::oneshot(format!("{:?}", columns.collect::<Vec<_>>()).as_bytes())
+}
+
+/// Returns the [`fingerprint`] in the name of a file that Ottla wrote.
+pub(crate) fn fingerprint_in(url: &str) -> Option<&str> {
+    Some(Attempt::of_file(url)?.1.strip_suffix(".parquet")?.rsplit_once('-')?.1)
+}
+
+fn write_column(writer: &mut ColumnWriter<'_>, column: Column) -> Result<usize, ParquetError> {
+    let (definitions, repetitions) = (Some(&column.definitions[..]), Some(&column.repetitions[..]));
+    let arrays = |data: Vec<u8>, ends: Vec<usize>| {
+        let (data, mut start) = (Bytes::from(data), 0);
+        ends.into_iter().map(move |end| ByteArray::from(data.slice(std::mem::replace(&mut start, end)..end)))
+    };
+    match (writer, column.values) {
+        (ColumnWriter::BoolColumnWriter(it), Values::Bool(all)) => {
+            it.write_batch(&all, definitions, repetitions)
+        }
+        (ColumnWriter::Int32ColumnWriter(it), Values::Int(all)) => {
+            it.write_batch(&all, definitions, repetitions)
+        }
+        (ColumnWriter::Int64ColumnWriter(it), Values::Long(all)) => {
+            it.write_batch(&all, definitions, repetitions)
+        }
+        (ColumnWriter::FloatColumnWriter(it), Values::Float(all)) => {
+            it.write_batch(&all, definitions, repetitions)
+        }
+        (ColumnWriter::DoubleColumnWriter(it), Values::Double(all)) => {
+            it.write_batch(&all, definitions, repetitions)
+        }
+        (ColumnWriter::ByteArrayColumnWriter(it), Values::Bytes { data, ends }) => {
+            it.write_batch(&arrays(data, ends).collect::<Vec<_>>(), definitions, repetitions)
+        }
+        (ColumnWriter::FixedLenByteArrayColumnWriter(it), Values::Bytes { data, ends }) => it.write_batch(
+            &arrays(data, ends).map(FixedLenByteArray::from).collect::<Vec<_>>(),
+            definitions,
+            repetitions,
+        ),
+        _ => Err(ParquetError::General("a column has another type than its file".to_owned())),
+    }
+}

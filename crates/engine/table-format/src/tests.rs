@@ -1,0 +1,290 @@
+//! A table in memory, through its whole life. `tests/tables` reads real tables with other engines.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use config::table::{Decoding, OnInvalid, TableSettings};
+use model::Record;
+use schema_formats::Schema;
+use schema_formats::framing::SchemaId;
+use schema_formats::shape::{Member, Shape};
+
+use crate::maintenance::{Sweep, files_to_compact};
+use crate::*;
+
+const MINUTE_MS: i64 = 60_000;
+const RETENTION_MS: i64 = 20 * MINUTE_MS;
+
+struct NoSchemas;
+
+impl Schemas for NoSchemas {
+    fn get(&self, _: SchemaId) -> Result<Arc<Schema>, String> {
+        Err("no schema".to_owned())
+    }
+
+    fn latest(&self, _: &str) -> Option<SchemaId> {
+        None
+    }
+}
+
+struct Lake {
+    is_upsert: bool,
+    table: Arc<TableMetadata>,
+    manifests: Vec<Arc<Manifest>>,
+    files: BTreeMap<String, Bytes>,
+    /// Gives offsets and random numbers.
+    counter: i64,
+    now_ms: i64,
+}
+
+impl Lake {
+    fn new(is_upsert: bool) -> Self {
+        let table = Arc::new(TableMetadata::new("id", "file:///t", 0).unwrap());
+        Self { is_upsert, table, manifests: Vec::new(), files: BTreeMap::new(), counter: 0, now_ms: 0 }
+    }
+
+    fn next(&mut self) -> i64 {
+        self.counter += 1;
+        self.counter
+    }
+
+    fn converter(&self) -> Converter {
+        let settings = TableSettings {
+            name: "t".to_owned(),
+            is_upsert: self.is_upsert,
+            key: Decoding::Bytes,
+            value: Decoding::String,
+            partitioning: Vec::new(),
+            unwraps_debezium: false,
+            commit_interval: std::time::Duration::ZERO,
+            starts_at_end: false,
+            on_invalid: OnInvalid::Stop,
+            snapshot_retention_ms: RETENTION_MS,
+            hold_ms: 0,
+        };
+        Converter::new(&self.table, "t", settings, Box::new(NoSchemas)).unwrap()
+    }
+
+    fn checkpoint(&self) -> Checkpoint {
+        let first = Checkpoint { positions: vec![Position::NONE], ..Checkpoint::default() };
+        self.table.checkpoint().unwrap().unwrap_or(first)
+    }
+
+    fn sink(&mut self) -> Sink {
+        Sink::new(Attempt::new("file:///t", self.checkpoint().commit + 1, self.next() as u64))
+    }
+
+    fn upload(&mut self, sink: &mut Sink) {
+        sink.close().unwrap();
+        for piece in sink.take_pieces() {
+            let file = self.files.entry(piece.url.to_string()).or_default();
+            *file = [&file[..], &piece.bytes].concat().into();
+        }
+    }
+
+    fn live_files(&self) -> Vec<FileInfo> {
+        self.manifests.iter().flat_map(|manifest| manifest.files.clone()).collect()
+    }
+
+    fn open(&self, info: &FileInfo) -> (ParquetFile, Span) {
+        let bytes = self.files[&*info.url].clone();
+        let footer = ParquetFile::footer_range(info, &bytes).unwrap();
+        let file = ParquetFile::new(info.clone(), &bytes[footer.start as usize..footer.end as usize]);
+        (file.unwrap(), Span { start: 0, bytes })
+    }
+
+    /// Rebuilds the index from the files, as after a takeover.
+    fn index(&self) -> Option<KeyIndex> {
+        let mut files = self.is_upsert.then(|| self.live_files())?;
+        files.sort_by_key(|file| file.content == Content::Data);
+        let mut index = KeyIndex::new(&self.table, &self.converter(), &files).unwrap();
+        for (file, span) in files.iter().map(|info| self.open(info)) {
+            (0..file.row_groups()).for_each(|group| file.index(group, span.clone(), &mut index).unwrap());
+        }
+        Some(index)
+    }
+
+    /// Uploads the data files of records, which are keys with or without a value.
+    fn convert(&mut self, records: &[(u8, bool)]) -> Change {
+        let (mut converter, mut sink, mut index) = (self.converter(), self.sink(), self.index());
+        for (key, has_value) in records {
+            let (key, value) = (Some(&[*key][..]), has_value.then_some(&b"v"[..]));
+            let record =
+                Record { offset_delta: 0, timestamp_delta: 0, key, value, headers: Default::default() };
+            converter.push(Origin { partition: 0, offset: self.next(), timestamp_ms: 0 }, &record).unwrap();
+        }
+        for batch in converter.take_batches() {
+            sink.write_batch(batch, index.as_mut()).unwrap();
+        }
+        index.iter_mut().for_each(|index| index.write_deletes(&mut sink, usize::MAX).unwrap());
+        self.upload(&mut sink);
+        Change::of_records(sink, converter, self.checkpoint())
+    }
+
+    fn compact(&mut self) {
+        let mut index = self.index();
+        let replaced = files_to_compact(&self.table, &self.manifests, index.as_ref());
+        if replaced.is_empty() {
+            return;
+        }
+        let mut sink = self.sink();
+        for (file, span) in replaced.iter().filter(|it| it.content == Content::Data).map(|it| self.open(it)) {
+            for group in 0..file.row_groups() {
+                file.copy(group, span.clone(), (&mut sink, usize::MAX), index.as_mut()).unwrap();
+            }
+        }
+        sink.flush_collected(index.as_mut()).unwrap();
+        if let Some(index) = &mut index {
+            index.replace_files(&replaced);
+            index.write_deletes(&mut sink, usize::MAX).unwrap();
+        }
+        self.upload(&mut sink);
+        self.commit(Change::of_compaction(sink, &replaced, self.checkpoint()));
+    }
+
+    fn commit(&mut self, change: Change) {
+        let inputs = (self.now_ms, 2 * self.next() as u64);
+        let mut draft =
+            Draft::new(Arc::clone(&self.table), &self.manifests, Arc::new(change), inputs).unwrap();
+        while let Some(group) = draft.next_rewrite() {
+            let group: Vec<_> =
+                group.iter().map(|it| (Arc::clone(it), self.files[&it.url].clone())).collect();
+            self.files.extend([draft.rewrite(&group).unwrap()]);
+        }
+        let prepared = draft.finish(RETENTION_MS).unwrap();
+        self.files.extend(prepared.files);
+        self.table = Arc::new(self.table.apply(&prepared.commit, None));
+        self.manifests = self.load(self.table.current_snapshot().unwrap());
+    }
+
+    fn append(&mut self, records: &[(u8, bool)]) {
+        self.now_ms += MINUTE_MS;
+        let change = self.convert(records);
+        self.commit(change);
+    }
+
+    fn load(&self, snapshot: &Snapshot) -> Vec<Arc<Manifest>> {
+        let list = Manifest::list("list", &self.files[&snapshot.manifest_list]).unwrap();
+        let load = |manifest: Manifest| {
+            let file = &self.files[&manifest.url];
+            Arc::new(manifest.load(file).unwrap())
+        };
+        list.into_iter().map(load).collect()
+    }
+
+    /// Returns the number of files that it leaves alone.
+    fn sweep(&mut self) -> usize {
+        let mut sweep = Sweep::new(&self.table, self.files.keys().cloned().collect(), 0);
+        for snapshot in &self.table.snapshots {
+            sweep.keep(&snapshot.manifest_list);
+            for manifest in self.load(snapshot) {
+                sweep.keep(&manifest.url);
+                manifest.files.iter().for_each(|file| sweep.keep(&file.url));
+            }
+        }
+        let (garbage, others) = sweep.finish();
+        garbage.iter().for_each(|url| drop(self.files.remove(url)));
+        others
+    }
+
+    fn stored_rows(&self) -> u64 {
+        self.live_files().iter().filter(|file| file.content == Content::Data).map(|file| file.rows).sum()
+    }
+}
+
+#[test]
+fn files_and_snapshots_stay_bounded() {
+    let mut lake = Lake::new(false);
+    for commit in 1..=240 {
+        lake.append(&[(0, true)]);
+        lake.compact();
+        if commit % 40 == 0 {
+            lake.sweep();
+            assert_eq!(lake.stored_rows(), commit);
+            let counts = [lake.live_files().len(), lake.manifests.len(), lake.table.snapshots.len()];
+            assert!(counts.iter().all(|count| *count < 30) && lake.files.len() < 120, "{counts:?}");
+        }
+    }
+}
+
+#[test]
+fn an_upsert_table_has_one_row_for_each_live_key() {
+    let (mut lake, mut live, mut random) = (Lake::new(true), BTreeSet::new(), 1_u32);
+    for _ in 0..40 {
+        let mut record = || {
+            random = random.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
+            ((random >> 28) as u8, random >> 20 & 3 != 0)
+        };
+        let records: Vec<_> = (0..8).map(|_| record()).collect();
+        for (key, has_value) in &records {
+            _ = if *has_value { live.insert(*key) } else { live.remove(key) };
+        }
+        lake.append(&records);
+        lake.compact();
+        let index = lake.index().unwrap();
+        assert_eq!(
+            (index.keys(), (lake.stored_rows() - index.deleted_rows()) as usize),
+            (live.len(), live.len())
+        );
+    }
+    assert!(lake.stored_rows() < 80 && lake.live_files().len() < 16);
+}
+
+#[test]
+fn the_files_of_an_attempt_are_garbage_only_once_another_has_taken_its_number() {
+    let mut lake = Lake::new(false);
+    lake.append(&[(0, true)]);
+    lake.files.insert("file:///t/data/foreign.parquet".to_owned(), Bytes::new());
+    let before = lake.files.clone();
+    drop(lake.convert(&[(1, true)]));
+    let doubtful = lake.files.keys().find(|url| !before.contains_key(*url)).unwrap().clone();
+    assert_eq!((lake.sweep(), lake.files.contains_key(&doubtful)), (1, true));
+    lake.append(&[(1, true)]);
+    assert_eq!((lake.sweep(), lake.files.contains_key(&doubtful)), (1, false));
+    assert!(before.keys().all(|url| lake.files.contains_key(url)));
+}
+
+#[test]
+fn a_rollback_is_noticed_and_a_change_does_not_apply_after_another() {
+    let mut lake = Lake::new(false);
+    lake.append(&[(0, true)]);
+    let (first, late) = (Arc::clone(&lake.table), lake.convert(&[(1, true)]));
+    lake.append(&[(1, true)]);
+    assert!(late.still_applies(&first, &first) && !late.still_applies(&first, &lake.table));
+
+    let mut json = serde_json::to_value(&*lake.table).unwrap();
+    json["current-snapshot-id"] = first.current_snapshot().unwrap().snapshot_id.into();
+    let rolled_back = TableMetadata::parse(json).unwrap();
+    assert!(rolled_back.is_rolled_back(&lake.checkpoint()) && !lake.table.is_rolled_back(&lake.checkpoint()));
+    assert_eq!(rolled_back.checkpoint_of_snapshot(), first.checkpoint().unwrap());
+}
+
+#[test]
+fn a_cut_manifest_is_an_error() {
+    let mut lake = Lake::new(false);
+    lake.append(&[(0, true)]);
+    let list = &lake.files[&lake.table.snapshots[0].manifest_list];
+    let file = &lake.files[&lake.manifests[0].url];
+    for length in (0..file.len()).rev().take(600) {
+        assert!(Manifest::list("list", list).unwrap().remove(0).load(&file[..length]).is_err(), "{length}");
+    }
+}
+
+#[test]
+fn the_columns_are_the_same_whichever_schema_comes_first() {
+    let shape = |members: &[(&str, Shape)]| {
+        Shape::Struct(members.iter().map(|(name, of)| Member::new(name, of.clone())).collect())
+    };
+    let decimal = |precision| Shape::Decimal { precision, scale: 2 };
+    let old = shape(&[("a", Shape::Int), ("b", Shape::Double), ("c", decimal(5)), ("gone", Shape::Date)]);
+    let new = shape(&[("a", Shape::Long), ("b", Shape::Float), ("c", decimal(20)), ("added", Shape::Uuid)]);
+    let union = |shapes: [&Shape; 2]| {
+        let mut columns = Lake::new(false).table.columns().unwrap();
+        shapes.into_iter().for_each(|shape| drop(columns.bind_value(shape)));
+        columns.schema.fields.iter().map(|it| format!("{} {}", it.name, it.kind)).collect::<BTreeSet<_>>()
+    };
+    let columns = union([&old, &new]);
+    assert_eq!(columns, union([&new, &old]));
+    assert!(columns.len() == 7 && columns.contains("a long") && columns.contains("b double"), "{columns:?}");
+}

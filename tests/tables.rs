@@ -1,0 +1,15 @@
+//! Iceberg tables, as PyIceberg and DuckDB read them. `docs/testing.md` lists the runs on demand.
+
+use tests::tool::Tool;
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn both_readers_return_the_values_of_all_formats() {
+    Tool::tables("values").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn each_committed_record_is_in_the_table_once_after_kills_and_lost_responses() {
+    Tool::tables("exactly_once").succeeds();
+}
