@@ -25,7 +25,7 @@ use share::StartOffsets;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::running::{Definition, Running, SYNC_TIMEOUT};
-use crate::source::{self, REQUEST_TIMEOUT};
+use crate::source::{self, REQUEST_TIMEOUT, Source};
 use crate::status;
 use crate::update::Coverage;
 use recovery_point::{Outcome, RecoveryPoint};
@@ -147,8 +147,9 @@ async fn round(
 /// Lists the mirrored groups, and creates the topic for their offsets.
 async fn list(running: &Running, definition: &Definition) -> Result<Vec<Group>, String> {
     let source = &definition.source;
-    source.metadata(&source.groups, Topics::None).await?;
+    check_coordinators(source).await?;
     let listed = groups::list(&source.groups, &[]).await.map_err(|error| source::failed(&error))?;
+    check_coordinators(source).await?;
     let selected =
         listed.iter().filter(|group| definition.settings.selects_group(&group.group_id)).map(|group| Group {
             id: (&*group.group_id).into(),
@@ -173,6 +174,19 @@ async fn list(running: &Running, definition: &Definition) -> Result<Vec<Group>, 
         node.image().topic(CONSUMER_OFFSETS).ok_or_else(|| format!("{CONSUMER_OFFSETS} is being created"))?;
     }
     Ok(selected)
+}
+
+/// A listing silently lacks the groups that have no coordinator, and a recovery point would then claim their offsets.
+async fn check_coordinators(source: &Source) -> Result<(), String> {
+    let metadata = source.metadata(&source.groups, Topics::Named(&[CONSUMER_OFFSETS])).await?;
+    let mut shards = metadata.topic(CONSUMER_OFFSETS).into_iter().flat_map(|topic| &topic.partitions);
+    match shards.find(|shard| shard.leader.and_then(|id| metadata.broker(id)).is_none()) {
+        Some(shard) => Err(format!(
+            "the source cannot list all groups: {CONSUMER_OFFSETS}-{} has no leader",
+            shard.index
+        )),
+        None => Ok(()),
+    }
 }
 
 /// Fills in the groups' offsets, and removes the groups that may not be read. Returns a problem for each of those.
