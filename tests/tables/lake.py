@@ -5,6 +5,7 @@ import importlib.util
 import json
 import math
 import subprocess
+import urllib.error
 import urllib.request
 import uuid
 from pathlib import Path
@@ -106,11 +107,11 @@ def assert_same(found: list[Any], expected: list[Any], what: str) -> None:
     assert len(found) == len(expected), f"{what}: {len(found)} rows instead of {len(expected)}"
 
 
-def await_http(url: str, method: str = "GET") -> None:
+def await_http(url: str) -> None:
     def responds() -> bool:
         try:
-            return urllib.request.urlopen(urllib.request.Request(url, method=method), timeout=5).status == 200
-        except OSError:
-            return False
+            return urllib.request.urlopen(url, timeout=5).status == 200
+        except OSError as error:
+            return isinstance(error, urllib.error.HTTPError) and error.code == 403
 
     until(responds, 120, f"{url} responds")

@@ -4,6 +4,7 @@ Needs java and mvn.
 """
 
 import contextlib
+import os
 import subprocess
 import tempfile
 import threading
@@ -24,7 +25,7 @@ SETTINGS = [
     "spark.sql.shuffle.partitions=1",
     "spark.sql.extensions=org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
 ]
-OPENED = ["sun.nio.ch", "java.nio", "java.lang", "java.lang.invoke", "java.util", "java.net"]
+OPENED = ["sun.nio.ch", "sun.util.calendar", "java.nio", "java.lang", "java.lang.invoke", "java.util", "java.net"]
 MAINTENANCE = [
     "rewrite_data_files(table => '{}', options => map('rewrite-all', 'true'))",
     "rewrite_manifests('{}')",
@@ -42,7 +43,7 @@ def spark(catalogs: dict[str, Lake]) -> Iterator[Callable[[str], str]]:
     options = [*(f"-D{it}" for it in settings), *(f"--add-opens=java.base/{it}=ALL-UNNAMED" for it in OPENED), "-XX:TieredStopAtLevel=1"]
     with tempfile.TemporaryDirectory() as dir, open(Path(dir, "log"), "w") as log:
         command = ["java", *options, "-Xmx1g", "-cp", jars("spark"), str(HERE / "spark/Sql.java")]
-        with subprocess.Popen(command, cwd=dir, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:
+        with subprocess.Popen(command, cwd=dir, env=os.environ | {"SPARK_LOCAL_IP": "127.0.0.1"}, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:
 
             def sql(statement: str) -> str:
                 assert process.stdin and process.stdout
@@ -72,6 +73,11 @@ def check(lake: Lake, catalog: str, sql: Callable[[str], str]) -> None:
         assert totals == f"[[{len(records)},{sum(at[1] for at, _ in records)}]]", totals
 
 
+def call(sql: Callable[[str], str], statement: str) -> None:
+    """Tries twice, because a compaction may follow the last flush."""
+    assert not sql(statement).startswith("error") or not (answer := sql(statement)).startswith("error"), answer
+
+
 def maintain(lake: Lake, sql: Callable[[str], str]) -> None:
     """Each procedure runs beside Ottla's commits, where it may lose the race, and then between two of them."""
     stop = threading.Event()
@@ -89,7 +95,7 @@ def maintain(lake: Lake, sql: Callable[[str], str]) -> None:
             stop.set()
             writer.join()
             lake.ottla("table", "flush", table)
-            until(lambda it=statement: not sql(it).startswith("error"), 120, statement)  # type: ignore[misc]
+            call(sql, statement)
             write(lake, range(20, 40))
             check(lake, "other", sql)
 
@@ -98,7 +104,7 @@ def roll_back(lake: Lake, sql: Callable[[str], str]) -> None:
     snapshot = lake.catalog().load_table("ottla.events").current_snapshot().snapshot_id
     write(lake, range(5))
     lake.ottla("table", "flush", "events")
-    until(lambda: not sql(f"CALL other.system.rollback_to_snapshot('ottla.events', {snapshot})").startswith("error"), 60, "the rollback")
+    call(sql, f"CALL other.system.rollback_to_snapshot('ottla.events', {snapshot})")
     write(lake, range(5))
     until(lambda: lake.report("events")["state"] == "stopped", 60, "the table stops")
     lake.ottla("table", "resume", "events", "--from", "snapshot")
@@ -114,7 +120,7 @@ def main() -> None:
             for topic, mode in TOPICS.items():
                 lake.ottla("topic", "create", topic, "-n", "1")
                 lake.ottla("table", "enable", topic, f"mode={mode}", "value=string", "commit.ms=500")
-                write(lake, range(50))
+            write(lake, range(50))
         sql = stack.enter_context(spark(lakes))
         for name, lake in lakes.items():
             check(lake, name, sql)

@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+from pyarrow.fs import S3FileSystem
+
 from ..faults.nodes import free_ports
 from .lake import await_http
 
@@ -43,9 +45,10 @@ def s3_store(is_seaweedfs: bool) -> Iterator[int]:
             names = ["s3.port", "s3.port.grpc", *(f"{part}.port{kind}" for part in ("master", "volume", "filer") for kind in ("", ".grpc"))]
             command = [CACHE / "seaweedfs/bin/weed", "server", "-s3", f"-dir={dir}", "-ip=127.0.0.1", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=256"]
             command += [f"-{name}={number}" for name, number in zip(names, [port, *others])]
-        # Without credentials, SeaweedFS accepts everyone.
-        with running(*command, AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY=""):
-            await_http(f"http://127.0.0.1:{port}/lake", "PUT")
+        # SeaweedFS takes the environment's credentials as its only user.
+        with running(*command):
+            await_http(f"http://127.0.0.1:{port}")
+            S3FileSystem(endpoint_override=f"http://127.0.0.1:{port}", region="us-east-1", allow_bucket_creation=True).create_dir("lake")
             yield port
 
 

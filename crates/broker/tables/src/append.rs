@@ -14,9 +14,9 @@ use node::clock;
 use table_format::{Change, Converter, KeyIndex, Origin, Position, Sink};
 use tokio::time::Instant;
 
+use crate::fault::Fault;
 use crate::history::History;
-use crate::host::Fault;
-use crate::owner::Round;
+use crate::round::Round;
 use crate::source::{self, Batches};
 use crate::uploader::Uploader;
 
@@ -118,9 +118,7 @@ impl Pipeline {
 
     fn finish(&mut self) -> Result<(), String> {
         self.write_batches()?;
-        self.index
-            .iter_mut()
-            .try_for_each(|index| index.write_deletes(&mut self.sink, self.row_group_bytes))?;
+        self.index.iter_mut().try_for_each(|index| self.sink.write_deletes(index, self.row_group_bytes))?;
         self.sink.close()
     }
 }

@@ -16,7 +16,7 @@ use tokio::sync::{Notify, Semaphore};
 
 use crate::api::API;
 use crate::host::Host;
-use crate::table::FILE_BYTES_MAX;
+use crate::resources::FILE_BYTES_MAX;
 
 const JSON: &str = "application/json";
 static SPEC: EndpointSpec = EndpointSpec {

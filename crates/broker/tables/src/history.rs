@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use table_format::{Checkpoint, Position, TableMetadata};
 
-use crate::host::Fault;
+use crate::fault::Fault;
 
 /// The values of `ottla table resume --from`.
 pub(crate) const EARLIEST: &str = "earliest";

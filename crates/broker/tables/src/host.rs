@@ -11,7 +11,7 @@ use network::peer::PeerPool;
 use node::Node;
 use protocol::tables::{TablesRequest, TablesResponse, VERSION, operation};
 use registry::Registry;
-use remote_store::{FileStore, RemoteError};
+use remote_store::FileStore;
 use schema_formats::Schema;
 use schema_formats::framing::SchemaId;
 use serde::de::DeserializeOwned;
@@ -25,26 +25,6 @@ use crate::rest::RestCatalog;
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(15);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Why a round has failed.
-#[derive(Debug)]
-pub(crate) enum Fault {
-    Retry(String),
-    /// An operator must decide how the table continues.
-    Stop(String),
-}
-
-impl From<String> for Fault {
-    fn from(error: String) -> Self {
-        Self::Retry(error)
-    }
-}
-
-impl From<RemoteError> for Fault {
-    fn from(error: RemoteError) -> Self {
-        Self::Retry(error.to_string())
-    }
-}
 
 #[derive(Serialize, Deserialize)]
 pub(crate) enum NodeCall {

@@ -10,14 +10,12 @@ use node::newest_image::newest_image;
 use node::{clock, table_topics};
 use remote_store::FileStore;
 use schema_formats::framing::SchemaId;
-use table_format::KeyIndex;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::directory::Runner;
-use crate::host::{Fault, Host};
-use crate::resources::IndexMemory;
+use crate::fault::Fault;
+use crate::round::{Cache, Round, Schedule};
+use crate::runner::Runner;
 use crate::source;
-use crate::table::Table;
 
 /// The least time between two rounds, however often a flush is requested.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -28,34 +26,6 @@ const BACKOFF_MAX: Duration = Duration::from_secs(30);
 /// Rounds that fail within this time after a success are only logged at debug level.
 const WARN_AFTER: Duration = Duration::from_secs(30);
 const ERROR_CHARS_MAX: usize = 1_000;
-
-/// What an owner keeps between rounds. It saves work, and is dropped after any failure.
-#[derive(Default)]
-pub(crate) struct Cache {
-    pub(crate) table: Option<Table>,
-    /// With the id of the snapshot that it describes.
-    pub(crate) index: Option<(Option<i64>, KeyIndex)>,
-    pub(crate) index_memory: Option<IndexMemory>,
-    /// The last round has committed.
-    pub(crate) is_proven: bool,
-}
-
-/// When maintenance last ran.
-pub(crate) struct Schedule {
-    /// The time of the last sweep or of the takeover, and the table's commit then.
-    pub(crate) swept: (Instant, Option<u64>),
-    /// Maintenance has failed, and rests until then.
-    pub(crate) resumes_at: Instant,
-}
-
-/// One round of a table that has a state.
-pub(crate) struct Round<'a> {
-    pub(crate) runner: &'a Runner,
-    pub(crate) host: &'a Host,
-    pub(crate) store: Arc<FileStore>,
-    pub(crate) state: TableState,
-    pub(crate) cache: &'a mut Cache,
-}
 
 pub(crate) async fn run(runner: Arc<Runner>) {
     let mut schedule = Schedule { swept: (Instant::now(), None), resumes_at: Instant::now() };
@@ -197,17 +167,6 @@ impl Round<'_> {
             Box::pin(self.append(topic, settings, &ends, started_ms)).await?;
         }
         Box::pin(self.maintain(settings, schedule, !is_idle)).await;
-        Ok(())
-    }
-
-    /// Fails if anyone else has changed the state since this round read it.
-    pub(crate) async fn store_state(&mut self, state: TableState) -> Result<(), Fault> {
-        if state != self.state {
-            let stored = self.host.swap(&self.runner.name, Some(&self.state), Some(state)).await;
-            self.state = stored
-                .map_err(|error| format!("failed to store the table's state: {error}"))?
-                .unwrap_or_default();
-        }
         Ok(())
     }
 }

@@ -11,7 +11,8 @@ use node::table_topics;
 use table_format::{Converter, Position, TableMetadata};
 
 use crate::append::{convert, needs_registry};
-use crate::host::{Fault, Host};
+use crate::fault::Fault;
+use crate::host::Host;
 use crate::source;
 
 const RECORDS: i64 = 100;

@@ -9,8 +9,9 @@ use metadata::MetadataImage;
 use model::BrokerId;
 use node::{clock, table_topics};
 
-use crate::directory::{Entry, Status};
+use crate::directory::Entry;
 use crate::host::NodeCall;
+use crate::runner::Status;
 use crate::{Tables, source};
 
 /// Describes a table without its lag. `status` is `None` if its owner has not reported it.

@@ -12,8 +12,10 @@ use network::memory::{Account, Kind, Reservation};
 use node::Node;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::host::Fault;
+use crate::fault::Fault;
 
+/// Limit for a metadata file, manifest or manifest list.
+pub(crate) const FILE_BYTES_MAX: u64 = 64 << 20;
 /// With more memory, there are more slots instead of larger ones.
 const SLOT_BYTES: usize = 64 << 20;
 /// So that one slow table does not delay all others.

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use url::Url;
 use url::form_urlencoded::Serializer;
 
-use crate::table::FILE_BYTES_MAX;
+use crate::resources::FILE_BYTES_MAX;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const TOKEN_LIFETIME_DEFAULT_S: u64 = 3_600;

@@ -16,33 +16,14 @@ use table_format::{
     Attempt, Change, Content, Draft, FileInfo, KeyIndex, Manifest, Prepared, Snapshot, TableMetadata,
 };
 
-use crate::host::{Fault, Host};
-use crate::owner::Round;
+use crate::fault::Fault;
+use crate::host::Host;
+use crate::resources::FILE_BYTES_MAX;
+use crate::round::{Round, Table};
 use crate::uploader::CONCURRENCY;
 
-/// Limit for a metadata file, manifest or manifest list.
-pub(crate) const FILE_BYTES_MAX: u64 = 64 << 20;
 /// Tries at a commit that another engine's commits overtake.
 const COMMIT_TRIES: usize = 4;
-
-#[derive(Clone)]
-pub(crate) struct Table {
-    pub(crate) metadata: Arc<TableMetadata>,
-    /// The URL of the metadata, unless the table is new.
-    pub(crate) file: Option<String>,
-    /// Those of the current snapshot.
-    pub(crate) manifests: Vec<Arc<Manifest>>,
-}
-
-impl Table {
-    pub(crate) fn files(&self) -> impl Iterator<Item = &FileInfo> {
-        self.manifests.iter().flat_map(|manifest| &manifest.files)
-    }
-
-    pub(crate) fn snapshot_id(&self) -> Option<i64> {
-        self.metadata.current_snapshot().map(|snapshot| snapshot.snapshot_id)
-    }
-}
 
 /// Runs a few of the jobs at a time, and returns their results in order.
 pub(crate) async fn all<T>(jobs: Vec<BoxFuture<'_, Result<T, Fault>>>) -> Result<Vec<T>, Fault> {

@@ -16,9 +16,10 @@ use table_format::{
 };
 use tokio::time::Instant;
 
-use crate::host::Fault;
-use crate::owner::{Cache, Round, Schedule};
-use crate::table::{FILE_BYTES_MAX, all, load_manifest, manifest_list};
+use crate::fault::Fault;
+use crate::resources::FILE_BYTES_MAX;
+use crate::round::{Cache, Round, Schedule};
+use crate::table::{all, load_manifest, manifest_list};
 use crate::uploader::Uploader;
 
 const COMPACTIONS_PER_ROUND: usize = 4;
@@ -178,7 +179,7 @@ impl Round<'_> {
             sink.flush_collected(index.as_mut())?;
             if let Some(index) = &mut index {
                 index.replace_files(&replaced);
-                index.write_deletes(&mut sink, bytes_max)?;
+                sink.write_deletes(index, bytes_max)?;
             }
             sink.close()?;
             Ok::<_, String>((sink.take_pieces(), Change::of_compaction(sink, &replaced, last), index))

@@ -12,19 +12,20 @@ use schema_formats::{Format, Schema, visit_json};
 
 use crate::debezium::{self, Unwrapper};
 use crate::evolution::{Binding, Columns};
-use crate::index::{KEY_HASH_COLUMN, KeyHash};
-use crate::metadata::TableMetadata;
+use crate::metadata::{OFFSET_COLUMN, PARTITION_COLUMN, TableMetadata};
 use crate::partition::{Partition, Spec, Specs, Transform};
 use crate::rows::Rows;
 use crate::shred::RowWriter;
 use crate::tree::Tree;
 
-pub(crate) const PARTITION_COLUMN: &str = "_kafka_partition";
-pub(crate) const OFFSET_COLUMN: &str = "_kafka_offset";
+pub(crate) const KEY_HASH_COLUMN: &str = "_kafka_key_hash";
 /// A batch is full when its partitions have this many columns together, because each becomes a file.
 const FILE_COLUMNS_MAX: usize = 20_000;
 const SOURCES_MAX: usize = 1_024;
 const REASON_CHARS_MAX: usize = 300;
+
+/// The 128-bit XXH3 hash of a key.
+pub(crate) type KeyHash = [u8; 16];
 
 /// The schema registry, with everything that was registered before the records were read.
 pub trait Schemas: Send + Sync {

@@ -8,18 +8,15 @@ use std::sync::Arc;
 
 use hashbrown::HashMap;
 
-use crate::convert::Converter;
+use crate::convert::{Converter, KEY_HASH_COLUMN, KeyHash};
 use crate::manifest::{Content, FileInfo};
 use crate::metadata::TableMetadata;
 use crate::partition::Partition;
 use crate::rows::{Cell, Column, Rows, field_id};
-use crate::sink::{Location, Sink, failed};
 use crate::tree::position_deletes;
 
-pub(crate) const KEY_HASH_COLUMN: &str = "_kafka_key_hash";
-
-/// The 128-bit XXH3 hash of a key.
-pub(crate) type KeyHash = [u8; 16];
+/// A row's file, and its position there.
+pub(crate) type Location = (Arc<str>, u64);
 /// A file's number in the index, and a row's position there.
 type Slot = (u32, u32);
 
@@ -203,8 +200,12 @@ impl KeyIndex {
         }
     }
 
-    /// Writes a delete file for each partition that has unwritten deletes, in row groups of `bytes_max`.
-    pub fn write_deletes(&mut self, sink: &mut Sink, bytes_max: usize) -> Result<(), String> {
+    /// Passes the unwritten deletes to `write`, sorted, by partition and in groups of `bytes_max`.
+    pub(crate) fn drain_deletes(
+        &mut self,
+        bytes_max: usize,
+        mut write: impl FnMut(&Partition, Rows) -> Result<(), String>,
+    ) -> Result<(), String> {
         let mut order: Vec<(&Partition, &str, u32)> =
             self.files.iter().map(|(number, it)| (&it.partition, &*it.url, *number)).collect();
         order.sort_unstable();
@@ -212,7 +213,7 @@ impl KeyIndex {
         let mut deletes = std::mem::take(&mut self.unwritten);
         deletes.retain_mut(|(number, _)| ranks.get(number).map(|rank| *number = *rank).is_some());
         deletes.sort_unstable();
-        let schema = position_deletes().map_err(failed)?;
+        let schema = position_deletes().map_err(|error| error.to_string())?;
         for deletes in deletes.chunk_by(|left, right| order[left.0 as usize].0 == order[right.0 as usize].0) {
             let mut rows = Rows::new(&schema);
             for (done, (rank, position)) in (1..).zip(deletes) {
@@ -221,7 +222,7 @@ impl KeyIndex {
                 rows.bytes += rows.columns[1].push(0, 0, Some(Cell::Long((*position).into())));
                 rows.count += 1;
                 if rows.bytes >= bytes_max || done == deletes.len() {
-                    sink.write_deletes(partition, std::mem::replace(&mut rows, Rows::new(&schema)))?;
+                    write(partition, std::mem::replace(&mut rows, Rows::new(&schema)))?;
                 }
             }
         }

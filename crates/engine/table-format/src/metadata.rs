@@ -6,11 +6,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::checkpoint::Checkpoint;
-use crate::convert::{OFFSET_COLUMN, PARTITION_COLUMN};
 use crate::evolution::Columns;
 use crate::partition::{Spec, Specs};
 use crate::schema::Schema;
 
+pub(crate) const PARTITION_COLUMN: &str = "_kafka_partition";
+pub(crate) const OFFSET_COLUMN: &str = "_kafka_offset";
 /// The property that tells Ottla's table from another one of the same name.
 const TABLE_ID: &str = "ottla.table-id";
 /// The property with [`Columns::keys`].

@@ -14,7 +14,7 @@ use parquet::schema::types::SchemaDescriptor;
 use crate::attempt::{Attempt, DATA};
 use crate::bounds::Metrics;
 use crate::convert::Batch;
-use crate::index::KeyIndex;
+use crate::index::{KeyIndex, Location};
 use crate::manifest::{Content, DataFile, FileInfo};
 use crate::partition::Partition;
 use crate::rows::{Column, Rows, Values, field_id};
@@ -33,9 +33,6 @@ pub struct Piece {
     pub bytes: Bytes,
     pub is_last: bool,
 }
-
-/// A row's file, and its position there.
-pub(crate) type Location = (Arc<str>, u64);
 
 #[derive(Debug)]
 pub struct Sink {
@@ -56,7 +53,7 @@ struct OpenFile {
     metrics: Vec<Option<Metrics>>,
 }
 
-pub(crate) fn failed(error: impl std::fmt::Display) -> String {
+fn failed(error: impl std::fmt::Display) -> String {
     format!("failed to encode a Parquet file: {error}")
 }
 
@@ -121,9 +118,12 @@ impl Sink {
         self.write_row_group(rows)
     }
 
-    pub(crate) fn write_deletes(&mut self, partition: &Partition, rows: Rows) -> Result<(), String> {
-        self.prepare(Content::PositionDeletes, partition, &rows.schema)?;
-        self.write_row_group(rows)
+    /// Writes a delete file for each partition that has unwritten deletes, in row groups of `bytes_max`.
+    pub fn write_deletes(&mut self, index: &mut KeyIndex, bytes_max: usize) -> Result<(), String> {
+        index.drain_deletes(bytes_max, |partition, rows| {
+            self.prepare(Content::PositionDeletes, partition, &rows.schema)?;
+            self.write_row_group(rows)
+        })
     }
 
     /// Opens a file unless the open one can take such rows. Returns the location of the next row.

@@ -117,7 +117,7 @@ impl Lake {
         for batch in converter.take_batches() {
             sink.write_batch(batch, index.as_mut()).unwrap();
         }
-        index.iter_mut().for_each(|index| index.write_deletes(&mut sink, usize::MAX).unwrap());
+        index.iter_mut().for_each(|index| sink.write_deletes(index, usize::MAX).unwrap());
         self.upload(&mut sink);
         Change::of_records(sink, converter, self.checkpoint())
     }
@@ -137,7 +137,7 @@ impl Lake {
         sink.flush_collected(index.as_mut()).unwrap();
         if let Some(index) = &mut index {
             index.replace_files(&replaced);
-            index.write_deletes(&mut sink, usize::MAX).unwrap();
+            sink.write_deletes(index, usize::MAX).unwrap();
         }
         self.upload(&mut sink);
         self.commit(Change::of_compaction(sink, &replaced, self.checkpoint()));

@@ -150,6 +150,20 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} of cluster {{ $labels.kafka_cluster }} has {{ $value }} problems"
           action: "Remove the cause, or exclude what it concerns with `ottla mirror set MIRROR`."
+      - alert: KafkaTableFailing
+        expr: "max by (kafka_cluster, table) (ottla_table_state{state=~\"retrying|stopped|resuming\"}) > 0"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Table {{ $labels.table }} of cluster {{ $labels.kafka_cluster }} is not being written"
+          action: "Remove the cause that `ottla table describe TABLE` gives. A stopped table also needs `ottla table resume TABLE`."
+      - alert: KafkaTableIncomplete
+        expr: "max by (kafka_cluster, table) (increase(ottla_table_invalid_records_total[10m]) + increase(ottla_table_lost_offsets_total[10m])) > 0"
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Table {{ $labels.table }} of cluster {{ $labels.kafka_cluster }} has met invalid or deleted records"
+          action: "`ottla table describe TABLE` shows the latest invalid record and lost range. Kept records have their reason in the column `_kafka_error`."
       - alert: KafkaInSyncReplicasFlap
         expr: "changes(kafka_server_replicamanager_isrshrinks_total[30m]) > 10"
         for: 0m

@@ -1,0 +1,73 @@
+//! The state of a round, and what it leaves to the next. The modules `append`, `table` and `upkeep` have its steps.
+
+use std::sync::Arc;
+
+use metadata::TableState;
+use remote_store::FileStore;
+use table_format::{FileInfo, KeyIndex, Manifest, TableMetadata};
+use tokio::time::Instant;
+
+use crate::fault::Fault;
+use crate::host::Host;
+use crate::resources::IndexMemory;
+use crate::runner::Runner;
+
+#[derive(Clone)]
+pub(crate) struct Table {
+    pub(crate) metadata: Arc<TableMetadata>,
+    /// The URL of the metadata, unless the table is new.
+    pub(crate) file: Option<String>,
+    /// Those of the current snapshot.
+    pub(crate) manifests: Vec<Arc<Manifest>>,
+}
+
+impl Table {
+    pub(crate) fn files(&self) -> impl Iterator<Item = &FileInfo> {
+        self.manifests.iter().flat_map(|manifest| &manifest.files)
+    }
+
+    pub(crate) fn snapshot_id(&self) -> Option<i64> {
+        self.metadata.current_snapshot().map(|snapshot| snapshot.snapshot_id)
+    }
+}
+
+/// What an owner keeps between rounds. It saves work, and is dropped after any failure.
+#[derive(Default)]
+pub(crate) struct Cache {
+    pub(crate) table: Option<Table>,
+    /// With the id of the snapshot that it describes.
+    pub(crate) index: Option<(Option<i64>, KeyIndex)>,
+    pub(crate) index_memory: Option<IndexMemory>,
+    /// The last round has committed.
+    pub(crate) is_proven: bool,
+}
+
+/// When maintenance last ran.
+pub(crate) struct Schedule {
+    /// The time of the last sweep or of the takeover, and the table's commit then.
+    pub(crate) swept: (Instant, Option<u64>),
+    /// Maintenance has failed, and rests until then.
+    pub(crate) resumes_at: Instant,
+}
+
+/// One round of a table that has a state.
+pub(crate) struct Round<'a> {
+    pub(crate) runner: &'a Runner,
+    pub(crate) host: &'a Host,
+    pub(crate) store: Arc<FileStore>,
+    pub(crate) state: TableState,
+    pub(crate) cache: &'a mut Cache,
+}
+
+impl Round<'_> {
+    /// Fails if anyone else has changed the state since this round read it.
+    pub(crate) async fn store_state(&mut self, state: TableState) -> Result<(), Fault> {
+        if state != self.state {
+            let stored = self.host.swap(&self.runner.name, Some(&self.state), Some(state)).await;
+            self.state = stored
+                .map_err(|error| format!("failed to store the table's state: {error}"))?
+                .unwrap_or_default();
+        }
+        Ok(())
+    }
+}
