@@ -1,4 +1,4 @@
-"""Hangs one of a broker's two disks, and checks that writes resume and that the broker recovers with its disk. Needs root.
+"""Hangs one of a broker's two disks, and checks that writes and a mirror resume, and that the broker recovers with its disk. Needs root.
 
 The disk's image lies on a file system that is frozen, so its device completes no write, like a stalled cloud volume.
 """
@@ -14,12 +14,12 @@ import traceback
 from collections.abc import Iterator
 from pathlib import Path
 
-from confluent_kafka import KafkaError, Producer
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from .disk import Disk, enter_private_mount_namespace
 from .nodes import OTTLA, Cluster, until
 
-NODE, PARTITIONS = 2, 4
+NODE, PARTITIONS, MIRRORED = 2, 4, 12
 FREEZE_SECONDS_MAX = 150
 
 
@@ -62,8 +62,37 @@ def write_until(stop: threading.Event, bootstrap: str, target: tuple[str, int], 
         producer.flush()
 
 
-def check(cluster: TwoDisks, device: Disk, stop: threading.Event) -> None:
+def write_to_source(stop: threading.Event, source: Cluster) -> None:
+    producer = Producer({"bootstrap.servers": source.bootstrap, "log_level": 0})
+    while not stop.wait(0.2):
+        for index in range(MIRRORED):
+            producer.produce("mirrored", b"record", partition=index)
+
+
+def await_copy(source: Cluster, cluster: Cluster) -> None:
+    """Waits until the mirror has the records that the source has now."""
+
+    def end(of: Cluster, index: int) -> int:
+        with contextlib.closing(Consumer({"bootstrap.servers": of.bootstrap, "group.id": "ends", "log_level": 0})) as consumer:
+            return consumer.get_watermark_offsets(TopicPartition("mirrored", index), 10)[1]
+
+    behind = {index: end(source, index) for index in range(MIRRORED)}
+
+    def has_caught_up() -> bool:
+        for index in [index for index, offset in behind.items() if end(cluster, index) >= max(offset, 1)]:
+            del behind[index]
+        return not behind
+
+    until(has_caught_up, 60, "the mirror copies every partition")
+
+
+def check(cluster: TwoDisks, source: Cluster, device: Disk, stop: threading.Event) -> None:
     cluster.start()
+    source.create_topic("mirrored", [[0]] * MIRRORED)
+    subprocess.run([OTTLA, "mirror", "create", "main", "--from", source.bootstrap, "--bootstrap-server", cluster.bootstrap], check=True)
+    threading.Thread(target=write_to_source, args=(stop, source), daemon=True).start()
+    until(lambda: len(cluster.partitions("mirrored")) == MIRRORED and cluster.is_in_sync(), 60, "the mirror has its topic")
+    await_copy(source, cluster)
     cluster.create_topic("led", [[NODE, 0, 1]] * PARTITIONS)
     cluster.create_topic("followed", [[0, NODE, 1]] * PARTITIONS)
     targets = [(topic, index) for topic in ("led", "followed") for index in range(PARTITIONS)]
@@ -84,6 +113,7 @@ def check(cluster: TwoDisks, device: Disk, stop: threading.Event) -> None:
         print(f"the leaderships moved after {moved_at - hung_at:.1f} s")
         until(lambda: min(written_at.values()) > moved_at, 30, "every partition takes writes again")
         assert is_in_isr() == is_healthy, "the other directory must keep replicating"
+        await_copy(source, cluster)
         doctor = subprocess.run([OTTLA, "doctor", "--bootstrap-server", cluster.bootstrap], capture_output=True, text=True, check=False)
         assert str(cluster.second_dir) in doctor.stdout and "/dev/loop" in doctor.stdout, doctor.stdout + doctor.stderr
     until(cluster.is_in_sync, 120, "the replicas have rejoined")
@@ -101,8 +131,9 @@ def main() -> None:
             undo.callback(device.unmount)
             undo.callback(Disk(device.path / "disk", "ext4").unmount)
             undo.callback(cluster.kill)
+            source = undo.enter_context(Cluster())
             undo.callback(stop.set)
-            check(cluster, device, stop)
+            check(cluster, source, device, stop)
             cluster.keep = False
     except BaseException:  # noqa: BLE001
         traceback.print_exc()

@@ -156,7 +156,7 @@ def debezium(lake: Lake) -> None:
     key_schemas = [json.dumps(record(("id", "int"), name="Key") | {"doc": doc}) for doc in "ab"]
     keys = [AvroSerializer(lake.registry(), schema) for schema in key_schemas]
     lake.ottla("table", "enable", "changes", "mode=upsert", "unwrap=debezium", "key=schema")
-    commits = [[(1, "r", "a"), (2, "c", "b"), (3, "c", "c")], [(1, "u", "d"), (2, "u", "e"), (2, "u", "f"), (2, "d", None), (4, "c", "g"), (4, "d", None)]]
+    commits: list[list[Any]] = [[(1, "r", "a"), (2, "c", "b"), (3, "c", "c")], [(1, "u", "d"), (2, "u", "e"), (2, "u", "f"), (2, "d", None), (4, "c", "g"), (4, "d", None)]]
     for key, changes in zip(keys, commits):
         events = [encode({"before": {"id": id, "name": "old"}, "after": name and {"id": id, "name": name}, "op": op}) for id, op, name in changes]
         write(lake, "changes", events, key=[key({"id": id}, SerializationContext("changes", MessageField.KEY)) for id, *_ in changes])

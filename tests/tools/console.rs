@@ -19,6 +19,7 @@ mod queues;
 mod schemas;
 mod search;
 mod sessions;
+mod tables;
 mod terminal;
 
 use serde_json::{Value, json};

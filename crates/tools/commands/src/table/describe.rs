@@ -52,7 +52,7 @@ pub(super) async fn describe(session: &Session, name: &str) -> Result<Outcome, F
         ("rows", count(report.rows)),
         ("files", format!("{}, {}", count(report.files), size(report.bytes))),
         ("lag", lag(&report) + &behind),
-        ("invalid", format!("{} records", count(report.invalid_records))),
+        ("invalid", count(report.invalid_records)),
         ("lost", format!("{} offsets", count(report.lost_offsets))),
     ];
     let problems = report
