@@ -120,6 +120,11 @@ impl Ledger {
         self.policy == Policy::Retention || self.log(partition).deletable_before > 0
     }
 
+    /// Returns the number of offsets that DeleteRecords may have deleted, in all partitions.
+    pub(crate) fn deletable_offsets(&self) -> i64 {
+        (0..self.partitions).map(|partition| self.log(partition).deletable_before).sum()
+    }
+
     /// Returns the offset after the last record that is known.
     pub(crate) fn end(&self, partition: i32) -> i64 {
         self.log(partition).ids.last_key_value().map_or(0, |(offset, _)| offset + 1)

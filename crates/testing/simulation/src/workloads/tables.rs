@@ -17,7 +17,7 @@ use super::{FinalCheck, Workload};
 use crate::alarms;
 use crate::clients::number;
 use crate::convergence::read_whole;
-use crate::ledger::{Ledger, Policy};
+use crate::ledger::Ledger;
 use crate::random::{pause, pick};
 use crate::world::{World, eventually};
 
@@ -91,9 +91,10 @@ async fn check(world: &World, ledger: &Ledger, is_upsert: bool) {
     let (report, rows, log) = eventually("the table", has_caught_up).await;
     assert_eq!((report.rows, report.invalid_records), (rows.len() as u64, 0), "{report:?}");
     // A full disk ends the hold, and DeleteRecords ignores it.
-    let is_held = !alarms::is_damage_expected()
-        && (ledger.policy == Policy::Retention || !(0..ledger.partitions).any(|it| ledger.may_shrink(it)));
-    assert!(report.lost_offsets == 0 || !is_held, "{report:?}");
+    assert!(
+        report.lost_offsets as i64 <= ledger.deletable_offsets() || alarms::is_damage_expected(),
+        "{report:?}"
+    );
     let ids: BTreeSet<u64> = rows.values().map(|(id, key)| if is_upsert { *key } else { *id }).collect();
     assert!(ids.len() == rows.len(), "table {topic} has a record or key twice: {rows:?}");
     for (place, (id, _)) in &rows {

@@ -135,7 +135,13 @@ pub(super) async fn end(clusters: &Clusters, target: usize) {
     clusters.client(target).retry(async |cluster| change(cluster, target, Action::Failover).await).await;
     let is_over = async || match states(clusters).await? {
         [None, None] => Ok(()),
-        states => Err(format!("the topic's states are {states:?}")),
+        states => {
+            // A switchover that was delayed in the network can have reversed the mirror just before.
+            if states[1 - target].is_some() {
+                drop(change(&clusters.client(1 - target).cluster(), 1 - target, Action::Failover).await);
+            }
+            Err(format!("the topic's states are {states:?}"))
+        }
     };
     eventually("the last failover", is_over).await;
 }
