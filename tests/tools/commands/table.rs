@@ -127,17 +127,17 @@ fn retention_and_compaction_wait_through_an_outage_but_not_beyond_their_limit() 
         ("short", "retention.ms=1", 0),
         ("expired", "retention.ms=1", 600_000),
         ("compacted", compacted, 600_000),
+        ("impatient", compacted, 0),
     ] {
         lake.says(&format!("topic create {topic} -n 1 --set {policy}"));
         lake.says(&format!("table enable {topic} value=bytes hold.ms={hold_ms}"));
     }
-    lake.says(&format!("topic create control -n 1 --set {compacted}"));
     let outage = Outage::begin(store.path());
-    for topic in ["expired", "compacted", "short", "control"] {
+    for topic in ["expired", "compacted", "short", "impatient"] {
         (0..3).for_each(|_| lake.tool(&format!("produce {topic} --key k --value v")).succeeds());
     }
     let count = |topic: &str| lake.tool(&format!("consume {topic}")).run().stdout.lines().count();
-    until("what nothing holds is deleted", || count("short") == 0 && count("control") < 3);
+    until("what nothing holds is deleted", || count("short") == 0 && count("impatient") < 3);
     lake.refuses("table flush expired --wait 1s", "has not caught up");
     assert_eq!((count("expired"), count("compacted")), (3, 3));
 
@@ -147,6 +147,11 @@ fn retention_and_compaction_wait_through_an_outage_but_not_beyond_their_limit() 
         [[3, 0, 0], [3, 0, 0], [0, 0, 3]]
     );
     assert!(lake.says("table describe short").contains("offsets 0 to 2 of partition 0 were deleted"));
+    assert!(lake.totals("impatient")[0] < 3);
+    let was_compacted =
+        |table: &str| lake.says(&format!("table describe {table}")).contains("was compacted after offset 0");
+    until("the gap is reported", || was_compacted("impatient"));
+    assert!(!was_compacted("compacted"));
     until("the records are released", || count("expired") == 0 && count("compacted") < 3);
 }
 

@@ -141,6 +141,7 @@ impl Round<'_> {
             settings.starts_at_end,
         )?;
         let (before, mut remainder) = (history.checkpoint.clone(), Remainder::default());
+        history.had_caught_up = before.commit > 0 && !self.state.is_behind && self.state.resume.is_none();
         history.checkpoint.positions.resize(ends.len().max(before.positions.len()), Position::NONE);
         let logs = logs(ends, source::ranges(&host.node, topic).await, &mut remainder);
         if let Some(error) =
@@ -245,6 +246,7 @@ impl Round<'_> {
                     continue;
                 }
             };
+            history.check_compaction(index, batches.iter().map(|(header, _)| header));
             let timestamp = batches.back().map_or(0, |(header, _)| header.max_timestamp);
             bytes_left = bytes_left.saturating_sub(batches.iter().map(|(header, _)| header.size()).sum());
             while !batches.is_empty()

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use model::BatchHeader;
 use table_format::{Checkpoint, Position, TableMetadata};
 
 use crate::fault::Fault;
@@ -21,6 +22,8 @@ pub(crate) struct History {
     pub(crate) gaps: Vec<String>,
     /// Partitions without a position start at their end.
     pub(crate) starts_at_end: bool,
+    /// The table has committed, and left nothing for this round.
+    pub(crate) had_caught_up: bool,
     table: String,
     choice: Option<String>,
 }
@@ -38,6 +41,7 @@ impl History {
             .map_err(|error| Fault::Stop(format!("{error}; restore them, or drop the table")))?;
         let mut history = Self {
             starts_at_end: starts_at_end && last.is_none(),
+            had_caught_up: false,
             checkpoint: last.clone().unwrap_or_default(),
             gaps: Vec::new(),
             table: table.to_owned(),
@@ -91,6 +95,26 @@ impl History {
                 self.gaps.extend((self.gaps.len() < GAPS_MAX).then_some(gap));
             }
             _ => {}
+        }
+    }
+
+    /// Records a gap if the batches at a partition's position lack offsets. Only a backfill expects that, because compaction waits for
+    /// the table.
+    pub(crate) fn check_compaction<'a>(
+        &mut self,
+        index: usize,
+        mut headers: impl Iterator<Item = &'a BatchHeader>,
+    ) {
+        let from = self.checkpoint.positions[index].next_offset;
+        let mut next = from;
+        let has_hole = headers.any(|header| {
+            let expected = std::mem::replace(&mut next, header.next_offset().0);
+            header.base_offset.0 > expected || header.records_count <= header.last_offset_delta
+        });
+        if self.had_caught_up && has_hole && self.gaps.len() < GAPS_MAX {
+            self.gaps.push(format!(
+                "partition {index} was compacted after offset {from} before the table had those records"
+            ));
         }
     }
 
