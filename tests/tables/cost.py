@@ -102,9 +102,10 @@ def many_commits(lake: Lake, commits: int) -> None:
             for _ in range(40):
                 producer.produce("often", json.dumps({"at": time.time()}))
                 time.sleep(0.05)
-        stored = [path.stat().st_size for path in Path(report["location"].removeprefix("file://")).rglob("*.*") if path.exists()]
+            producer.flush(30)
+        stored = sum(len(files) for *_, files in os.walk(report["location"].removeprefix("file://")))
         metadata = Path(report["metadata_file"].removeprefix("file://")).stat().st_size
-        print(f"after {target} commits: {report['files']} data files, metadata of {metadata // 1000} kB; {len(stored)} files stored, of {sum(stored) // 1000} kB")
+        print(f"after {target} commits: {report['files']} data files, metadata of {metadata // 1000} kB; {stored} files stored")
 
 
 def main() -> None:
