@@ -113,7 +113,7 @@ pub(crate) fn may_lack_deletions(
 ) -> bool {
     config.cleanup_policy.compact
         && now_ms.saturating_sub(since_ms) > config.delete_retention_ms
-        && has_holes(batches, offset)
+        && has_holes(headers(batches), offset)
 }
 
 #[cfg(test)]

@@ -246,7 +246,7 @@ impl Round<'_> {
                     continue;
                 }
             };
-            history.check_compaction(index, batches.iter().map(|(header, _)| header));
+            history.check_compaction(index, batches.iter().map(|(header, _)| *header));
             let timestamp = batches.back().map_or(0, |(header, _)| header.max_timestamp);
             bytes_left = bytes_left.saturating_sub(batches.iter().map(|(header, _)| header.size()).sum());
             while !batches.is_empty()

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use client::copy::has_holes;
 use model::BatchHeader;
 use table_format::{Checkpoint, Position, TableMetadata};
 
@@ -100,18 +101,9 @@ impl History {
 
     /// Records a gap if the batches at a partition's position lack offsets. Only a backfill expects that, because compaction waits for
     /// the table.
-    pub(crate) fn check_compaction<'a>(
-        &mut self,
-        index: usize,
-        mut headers: impl Iterator<Item = &'a BatchHeader>,
-    ) {
+    pub(crate) fn check_compaction(&mut self, index: usize, headers: impl Iterator<Item = BatchHeader>) {
         let from = self.checkpoint.positions[index].next_offset;
-        let mut next = from;
-        let has_hole = headers.any(|header| {
-            let expected = std::mem::replace(&mut next, header.next_offset().0);
-            header.base_offset.0 > expected || header.records_count <= header.last_offset_delta
-        });
-        if self.had_caught_up && has_hole && self.gaps.len() < GAPS_MAX {
+        if self.had_caught_up && self.gaps.len() < GAPS_MAX && has_holes(headers, from) {
             self.gaps.push(format!(
                 "partition {index} was compacted after offset {from} before the table had those records"
             ));

@@ -62,10 +62,10 @@ pub fn placeholder(from: i64, to: i64) -> Option<Bytes> {
     Some(Bytes::copy_from_slice(&header.encode()))
 }
 
-/// Returns whether compaction has removed a record between offset `from` and the end of `batches`.
+/// Returns whether compaction has removed a record between offset `from` and the last of these batches.
 #[must_use]
-pub fn has_holes(batches: &[u8], mut from: i64) -> bool {
-    Batches::new(batches).map_while(Result::ok).any(|(header, _)| {
+pub fn has_holes(mut headers: impl Iterator<Item = BatchHeader>, mut from: i64) -> bool {
+    headers.any(|header| {
         let is_whole = header.base_offset.0 <= from
             && i64::from(header.records_count) > i64::from(header.last_offset_delta);
         from = header.next_offset().0;
@@ -126,6 +126,7 @@ mod tests {
             builder.push(5, Some(b"k"), Some(b"v"), &[]);
             builder.build()
         };
+        let has_holes = |batches: &[u8], from| has_holes(Batches::new(batches).map(|it| it.unwrap().0), from);
         assert!(!has_holes(&[batch(3), batch(4)].concat(), 3) && !has_holes(&[], 3));
         assert!(has_holes(&batch(4), 3) && has_holes(&[batch(3), batch(5)].concat(), 3));
         assert!(has_holes(&placeholder(3, 4).unwrap(), 3));
