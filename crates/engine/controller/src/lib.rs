@@ -50,7 +50,6 @@ pub use commands::move_replicas::PlannedMove;
 pub use commands::raise_internal_topics::{InternalTopic, without_leaving_additions};
 pub use commands::reassign_partitions::{Reassignment, requested_throttle};
 pub use commands::register_broker::BrokerRegistration;
-pub use commands::restored_broker::restored_incarnation_id;
 pub use commands::update_features::{FeatureUpdate, UpgradeType};
 pub use config_rules::ConfigRules;
 pub use configured_voters::VoterMismatch;

@@ -16,7 +16,9 @@ pub use delta::{MetadataDelta, TopicDelta};
 pub use features::{
     FEATURES, Feature, FeatureLevels, KRAFT_VERSION, feature, initial_levels, supported_features,
 };
-pub use image::broker::{BrokerImage, Endpoint, FeatureRange};
+pub use image::broker::{
+    BrokerImage, Endpoint, FeatureRange, is_restored_incarnation, restored_incarnation_id,
+};
 pub use image::client_quota::{QuotaEntity, QuotaValues};
 pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{DeletedTopic, distrust_in_deleted_topics, forget_topics, remove_topic};

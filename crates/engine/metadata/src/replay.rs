@@ -299,7 +299,7 @@ impl Replay {
     fn distrust_in_deleted_topics(&mut self, record: &NoOpRecord) {
         let Some(broker) = outdated_broker(record) else { return };
         for (id, deleted) in &self.image.deleted_topics.clone() {
-            let changed = deleted.without_outdated(broker, |other| self.image.broker(other).is_some());
+            let changed = deleted.without_outdated(broker, |other| self.image.broker(other).map(Arc::as_ref));
             self.image.deleted_topics.insert_mut(*id, Arc::new(changed));
         }
     }

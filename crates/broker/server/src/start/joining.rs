@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use config::{BROKER, Config, keys};
-use controller::{BrokerRegistration, restored_incarnation_id};
+use controller::BrokerRegistration;
 use membership::registration::register;
 use model::{BrokerEpoch, BrokerId};
 use network::compute::ComputePool;
@@ -78,7 +78,7 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
     BrokerRegistration {
         id: BrokerId(config.node_id()),
         incarnation_id: if log_manager.is_restored() {
-            restored_incarnation_id(model::Uuid::generate(rand::random))
+            metadata::restored_incarnation_id(model::Uuid::generate(rand::random))
         } else {
             model::Uuid::generate(rand::random)
         },

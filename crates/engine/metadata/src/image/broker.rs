@@ -48,7 +48,30 @@ pub struct FeatureRange {
     pub max_supported_version: i16,
 }
 
+/// Start of the incarnation id of a process whose log directories are copies; it reads `restored` in base64. The id is stored with
+/// the registration, and controllers of earlier versions accept it like any other.
+const RESTORED_PREFIX: [u8; 6] = [0xad, 0xeb, 0x2d, 0xa2, 0xb7, 0x9d];
+
+/// Turns a random incarnation id into one that tells the controller that the broker's log directories are copies.
+#[must_use]
+pub fn restored_incarnation_id(mut random: Uuid) -> Uuid {
+    random.0[..RESTORED_PREFIX.len()].copy_from_slice(&RESTORED_PREFIX);
+    random
+}
+
+/// Returns whether [`restored_incarnation_id`] made this id.
+#[must_use]
+pub fn is_restored_incarnation(incarnation_id: Uuid) -> bool {
+    incarnation_id.0.starts_with(&RESTORED_PREFIX)
+}
+
 impl BrokerImage {
+    /// Returns whether the broker's current process started on log directories that are copies.
+    #[must_use]
+    pub fn is_restored(&self) -> bool {
+        is_restored_incarnation(self.incarnation_id)
+    }
+
     #[must_use]
     pub fn endpoint(&self, listener_name: &str) -> Option<&Endpoint> {
         self.endpoints.iter().find(|endpoint| &*endpoint.listener_name == listener_name)

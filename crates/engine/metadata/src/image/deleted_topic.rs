@@ -15,6 +15,7 @@ use model::{BrokerId, Millis, Uuid};
 use protocol::records::metadata::no_op_record::NoOpRecord;
 use protocol::records::metadata::remove_topic_record::RemoveTopicRecord;
 
+use super::broker::BrokerImage;
 use super::topic::TopicImage;
 use crate::MetadataRecord;
 use config_resource::ConfigImage;
@@ -38,17 +39,21 @@ pub struct DeletedTopic {
 }
 
 impl DeletedTopic {
-    /// Returns the topic with `broker` neither in sync, eligible nor leading. It stays where no other such replica `is_registered`,
-    /// because it may have the only files.
-    pub(crate) fn without_outdated(
+    /// Returns the topic with `broker` neither in sync, eligible nor leading, even where it was the only such replica: one that was
+    /// out of sync is probably newer than the backup. It stays only if all other replicas are unregistered, or outdated as well.
+    pub(crate) fn without_outdated<'a>(
         &self,
         broker: BrokerId,
-        is_registered: impl Fn(BrokerId) -> bool,
+        registration_of: impl Fn(BrokerId) -> Option<&'a BrokerImage>,
     ) -> Self {
         let mut topic = TopicImage::clone(&self.topic);
         for partition in &mut topic.partitions {
-            let members = || partition.isr.iter().chain(&partition.elr);
-            if members().any(|id| *id == broker) && members().any(|id| *id != broker && is_registered(*id)) {
+            let is_member = |id: BrokerId| partition.isr.contains(&id) || partition.elr.contains(&id);
+            let mut others =
+                partition.replicas.iter().filter(|id| **id != broker).filter_map(|id| registration_of(*id));
+            if partition.replicas.contains(&broker)
+                && others.any(|other| is_member(other.id) || !other.is_restored())
+            {
                 let partition = Arc::make_mut(partition);
                 partition.isr.retain(|id| *id != broker);
                 partition.elr.retain(|id| *id != broker);

@@ -1,5 +1,6 @@
 //! Brokers that were restored from a backup, and replicas whose log could not be opened.
 
+use metadata::restored_incarnation_id;
 use model::{BrokerEpoch, BrokerId, Millis, Uuid};
 
 use super::{World, broker};
@@ -7,7 +8,6 @@ use crate::commands::assign_replicas_to_dirs::{self, DirectoryAssignment};
 use crate::commands::create_topics::NewTopic;
 use crate::commands::register_broker::BrokerRegistration;
 use crate::commands::{delete_topics, undelete_topic};
-use crate::restored_incarnation_id;
 use crate::test_rules::TestRules;
 
 /// Returns a cluster with one partition on `replicas` and `min.insync.replicas=2`.
@@ -138,6 +138,23 @@ fn an_undeleted_topic_waits_for_a_fenced_replica_instead_of_a_backup() {
     assert!(!world.image.broker(BrokerId(2)).unwrap().is_active());
     world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
     assert_eq!(world.image.topic("kept").unwrap().partitions[0].isr, [BrokerId(2)]);
+}
+
+#[test]
+fn a_backup_that_was_the_last_member_leads_an_undeleted_topic_only_if_all_replicas_were_restored() {
+    for (restored_ids, isr) in [(&[1][..], &[][..]), (&[2, 1], &[BrokerId(1)])] {
+        let mut world = World::of("kept", &[1, 2]);
+        let topic_id = world.image.topic("kept").unwrap().id;
+        world.restarts(2, None);
+        assert_eq!(world.image.topic("kept").unwrap().partitions[0].isr, [BrokerId(1)]);
+        world
+            .run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id]))
+            .remove(0)
+            .unwrap();
+        restored_ids.iter().for_each(|id| _ = world.register(&restored(*id)).unwrap());
+        world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+        assert_eq!(world.image.topic("kept").unwrap().partitions[0].isr, isr);
+    }
 }
 
 #[test]
