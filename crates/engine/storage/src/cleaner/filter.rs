@@ -17,8 +17,8 @@ use std::collections::HashMap;
 use model::batch::{CRC_FROM, MAGIC, crc};
 use model::compression::{Compression, DECOMPRESSED_BYTES_MAX, compress, decompress};
 use model::{
-    Attributes, BATCH_HEADER_LEN, BatchHeader, EndTxnMarker, LOG_OVERHEAD, Millis, Offset, ProducerId,
-    Record, Records, TimestampType,
+    Attributes, BATCH_HEADER_LEN, BatchHeader, EndTxnMarker, LOG_OVERHEAD, LeaderEpoch, Millis, Offset,
+    ProducerId, Record, Records, TimestampType,
 };
 
 use super::newest::Newest;
@@ -32,6 +32,8 @@ const RETRY_MS: i64 = 60_000;
 /// The filter's parameters for one run on a log.
 #[derive(Debug)]
 pub(crate) struct FilterRules {
+    /// The epoch at the log start offset, and then that of the last batch.
+    pub(crate) leader_epoch: Option<LeaderEpoch>,
     pub(crate) now: Millis,
     pub(crate) delete_retention_ms: i64,
     /// Tombstones and markers from this offset on are retained past their horizon.
@@ -128,8 +130,12 @@ impl<'a> Filter<'a> {
         batch: &[u8],
         keep_header: bool,
     ) -> Result<Verdict<'_>, String> {
+        // A new replica learns from the batches where each leader epoch begins. If that were too late, it would as the leader let a
+        // former leader keep records that were never committed.
+        let begins_epoch = Some(header.partition_leader_epoch) > self.rules.leader_epoch;
+        self.rules.leader_epoch = self.rules.leader_epoch.max(Some(header.partition_leader_epoch));
         let mut scratch = std::mem::take(&mut self.scratch);
-        let decided = self.decide(header, batch, keep_header, &mut scratch);
+        let decided = self.decide(header, batch, keep_header || begins_epoch, &mut scratch);
         self.scratch = scratch;
         Ok(match decided? {
             Decision::Removed => Verdict::Removed,

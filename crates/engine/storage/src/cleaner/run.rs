@@ -86,8 +86,15 @@ impl<'a> Run<'a> {
             TopicCompression::Codec { codec, level } => Some((codec, level)),
         };
         let delete_retention_ms = config.delete_retention_ms;
-        let rules =
-            FilterRules { now: self.now, delete_retention_ms, held_from, last_of_producers, level_of };
+        let leader_epoch = self.log.lock().map(|log| log.epoch_for_offset(log.log_start_offset()))?;
+        let rules = FilterRules {
+            leader_epoch,
+            now: self.now,
+            delete_retention_ms,
+            held_from,
+            last_of_producers,
+            level_of,
+        };
         let mut filter = Filter::new(rules, &newest, Transactions::new(aborted));
         let count = segments.partition_point(|segment| segment.base_offset < end_offset);
         let segments = segments.get(..count).unwrap_or_default();

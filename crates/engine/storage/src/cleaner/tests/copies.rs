@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use model::{Compression, Millis, Offset, TransactionMarker};
+use model::{Compression, LeaderEpoch, Millis, Offset, TransactionMarker};
 use timebase::Monotonic;
 
 use super::crashes::images;
@@ -142,6 +142,26 @@ fn a_log_inherits_the_removals_of_the_log_that_it_was_copied_from() {
     let end = follower.log.lock().unwrap().log_end_offset();
     let restarted = World::on(follower.fs.crash(0), compacted(), follower.options);
     assert!(is_protected(&restarted) && admits(&restarted, copy_at(end.0 - 1)));
+}
+
+#[test]
+fn a_copy_of_a_compacted_log_knows_where_each_leader_epoch_ends() {
+    let mut leader = World::new(compacted());
+    leader.write(&[(1, Some(1))], Compression::None);
+    leader.leader_epoch = LeaderEpoch(2);
+    (0..3).for_each(|value| _ = leader.write(&[(2, Some(value))], Compression::None));
+    (0..2).for_each(|_| {
+        leader.write(&[(2, Some(9))], Compression::None);
+        compact_after(&mut leader, 0);
+    });
+    let follower = World::new(compacted());
+    let mut copy = follower.log.lock().unwrap();
+    let original = leader.log.lock().unwrap();
+    while copy.log_end_offset() < original.log_end_offset() {
+        let batches = contents(&original, copy.log_end_offset(), 1 << 20);
+        copy.append_as_follower(batches.into(), follower.now()).unwrap();
+    }
+    assert_eq!(copy.end_offset_for_epoch(LeaderEpoch(1)), (LeaderEpoch(1), Offset(1)));
 }
 
 #[test]

@@ -85,6 +85,7 @@ pub(super) struct World {
     pub(super) flushes: bool,
     pub(super) commits: bool,
     pub(super) last_marker_at: i64,
+    pub(super) leader_epoch: LeaderEpoch,
 }
 
 pub(super) const PRODUCERS: i64 = 4;
@@ -110,6 +111,7 @@ impl World {
             flushes: true,
             commits: true,
             last_marker_at: 0,
+            leader_epoch: LeaderEpoch(1),
         }
     }
 
@@ -155,7 +157,7 @@ impl World {
         let ids = (ProducerId(producer), ProducerEpoch(epoch + i16::from(has_epochs)));
         let version = if has_epochs { 2 } else { 0 };
         self.last_marker_at = self.now().0;
-        let info = self.log.lock().unwrap().append_marker(ids, (end, version), LeaderEpoch(1), self.now());
+        let info = self.log.lock().unwrap().append_marker(ids, (end, version), self.leader_epoch, self.now());
         self.history.end_transaction(producer, marker, info.unwrap().base_offset);
         self.settle();
     }
@@ -174,7 +176,7 @@ impl World {
         }
         let batch = valid(builder.build());
         let mut log = self.log.lock().unwrap();
-        let base = log.append_as_leader(&batch, LeaderEpoch(1), now).unwrap().base_offset;
+        let base = log.append_as_leader(&batch, self.leader_epoch, now).unwrap().base_offset;
         drop(log);
         for (index, (key, value)) in records.iter().enumerate() {
             let (offset, timestamp) = (base.0 + index as i64, now.0 + index as i64);
