@@ -4,6 +4,9 @@
 //! A declaration's doc comment is the key's description. Each key is also a typed constant
 //! ([`Key`](crate::Key)), so that code can neither misspell it nor read it as the wrong type.
 
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
 use super::key::ConfigKey;
 
 /// Declares a table of keys as `TABLE for Scope`, then each key as `/// doc` followed by
@@ -112,7 +115,9 @@ pub fn topic_keys() -> impl Iterator<Item = &'static ConfigKey> {
 
 #[must_use]
 pub fn broker_key(name: &str) -> Option<&'static ConfigKey> {
-    broker_keys().find(|key| key.name == name)
+    static BY_NAME: LazyLock<BTreeMap<&str, &ConfigKey>> =
+        LazyLock::new(|| broker_keys().map(|key| (key.name, key)).collect());
+    BY_NAME.get(name).copied()
 }
 
 #[must_use]

@@ -44,6 +44,8 @@ impl Controller {
         let mut balance = Ticker::every(options.leader_imbalance_check_interval.unwrap_or(Duration::MAX));
         let mut internal = Ticker::every(INTERNAL_TOPICS_INTERVAL);
         let mut tokens = Ticker::every(options.expired_tokens_check_interval);
+        // Spares an idle cluster the search for partitions without a leader.
+        let mut all_led_at = None;
         loop {
             tokio::time::sleep(interval).await;
             if !self.is_active() {
@@ -55,7 +57,12 @@ impl Controller {
             if balance.advance_and_check(interval) {
                 self.balance_leaders().await;
             }
-            self.elect_uncleanly().await;
+            let image = self.image();
+            if all_led_at != Some(image.offset()) {
+                let mut partitions = image.topics().flat_map(|topic| &topic.partitions);
+                all_led_at = partitions.all(|it| it.leader.is_some()).then_some(image.offset());
+                self.elect_uncleanly().await;
+            }
             if tokens.advance_and_check(interval) {
                 self.remove_expired_delegation_tokens().await;
             }

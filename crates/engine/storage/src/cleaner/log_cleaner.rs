@@ -190,6 +190,9 @@ impl LogCleaner {
     /// Returns the log's candidate and its minimum dirty ratio, or `None` if the log is not compacted or has
     /// nothing to compact. First rolls an overdue active segment, which a later scan finds once it is synced.
     fn candidate(&self, log: &Arc<ManagedLog>, now: Millis) -> Option<(Candidate, f64)> {
+        if !log.lock().ok()?.config().cleanup_policy.compact {
+            return None;
+        }
         let cleaned_up_to = log.dir().cleaned_up_to(log.partition());
         let high_watermark = log.high_watermark();
         let mut locked = log.lock().ok()?;

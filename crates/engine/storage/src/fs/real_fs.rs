@@ -126,8 +126,7 @@ impl Fs for RealFs {
         };
         let file = self.with_descriptor(|| platform::file::open_without_access_times(&options, path))?;
         let descriptor = self.cache.descriptor();
-        let has_large_pages = how != Open::Read && large_folios::are_used_for(&file);
-        let (was_truncated, is_direct, maps) = Default::default();
+        let (was_truncated, is_direct, maps, has_large_pages) = Default::default();
         Ok(Arc::new(RealFile {
             maps,
             map_cache: Arc::clone(&self.maps),
@@ -259,7 +258,8 @@ struct RealFile {
     was_truncated: AtomicBool,
     /// `O_DIRECT` is set.
     is_direct: AtomicBool,
-    has_large_pages: bool,
+    /// Looked up on first use, because most files are never appended to.
+    has_large_pages: OnceLock<bool>,
     is_ephemeral: bool,
 }
 
@@ -440,7 +440,9 @@ impl File for RealFile {
 
     fn large_page_bytes(&self) -> Option<u64> {
         // Larger folios save little more.
-        self.has_large_pages.then_some(ZEROS.0.len() as u64)
+        self.has_large_pages
+            .get_or_init(|| large_folios::are_used_for(&self.file))
+            .then_some(ZEROS.0.len() as u64)
     }
 
     fn set_inode_marker(&self) {
