@@ -1,8 +1,8 @@
 //! Makes logs durable: group commit, one thread per log directory.
 //!
 //! In each round, the thread takes all logs that requested a flush since the last round, syncs each distinct
-//! file once, and notifies the logs. There is no timer: the longer a round takes, the more appends the next
-//! one covers.
+//! file once, and notifies the logs. The longer a round takes, the more appends the next one covers. A round
+//! is delayed only where the disk's limits make that faster (`journal/policy.rs`).
 //!
 //! The files of a round are synced concurrently (`sync_pool.rs`), so that they share commits of the file
 //! system's journal. Small unflushed tails are instead copied into a single file (`journal.rs`). A second
@@ -28,6 +28,7 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 use supervisor::Task;
+use timebase::Monotonic;
 
 use crate::boot_marker;
 use crate::fault::Fault;
@@ -274,8 +275,14 @@ impl fmt::Debug for Flusher {
 
 impl Shared {
     fn run(self: &Arc<Self>) {
-        while let Some(targets) = self.next_round() {
-            if Task::isolated("flush").catch(|| self.flush(&targets)).is_none() {
+        while self.await_request() {
+            let started = self.fs.now();
+            let delay = self.journal.lock().round_delay();
+            if let Some(delay) = delay {
+                thread::sleep(delay);
+            }
+            let targets = self.take_queue();
+            if Task::isolated("flush").catch(|| self.flush(&targets, started)).is_none() {
                 let error = io::Error::other("the flusher panicked");
                 self.take_offline(&error);
                 self.fail(targets, &error);
@@ -283,17 +290,11 @@ impl Shared {
         }
     }
 
-    /// Waits for requests. Returns `None` once the flusher is dropped and the queue is empty.
-    fn next_round(&self) -> Option<Vec<Arc<dyn FlushTarget>>> {
+    /// Waits for a request. Returns `false` once the flusher is dropped and the queue is empty.
+    fn await_request(&self) -> bool {
         let mut queue = self.queue.lock();
-        while queue.targets.is_empty() {
-            if queue.stopping {
-                return None;
-            }
-            self.work.wait(&mut queue);
-        }
-        queue.queued.clear();
-        Some(queue.targets.drain(..).collect())
+        self.work.wait_while(&mut queue, |queue| queue.targets.is_empty() && !queue.stopping);
+        !queue.targets.is_empty()
     }
 
     fn take_queue(&self) -> Vec<Arc<dyn FlushTarget>> {
@@ -302,12 +303,12 @@ impl Shared {
         queue.targets.drain(..).collect()
     }
 
-    fn flush(self: &Arc<Self>, targets: &[Arc<dyn FlushTarget>]) {
+    fn flush(self: &Arc<Self>, targets: &[Arc<dyn FlushTarget>], started: Monotonic) {
         if self.is_offline() {
             return targets.iter().for_each(|target| target.failed(&offline()));
         }
         let handles = with_handles(targets);
-        let (mut written, started) = (Written::default(), self.fs.now());
+        let mut written = Written::default();
         let synced = self.fs.observe_flush(&mut || {
             written = self.sync(&handles)?;
             Ok(())

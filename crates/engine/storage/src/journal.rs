@@ -155,6 +155,11 @@ impl Journal {
         tail.len >= self.sizes.large_tail && tail.last_batch_len > self.sizes.large_tail / 2
     }
 
+    /// Returns how long the next round waits for more appends.
+    pub(crate) fn round_delay(&self) -> Option<Duration> {
+        self.policy.round_delay()
+    }
+
     /// Records how long a round with these tails took.
     pub(crate) fn observe_round<'a>(&mut self, tails: impl Iterator<Item = &'a Tail>, duration: Duration) {
         let mut round = Round { duration, ..Round::default() };

@@ -16,6 +16,9 @@ const STEADY_WINDOWS_MIN: u32 = 4;
 const STEADY_WINDOWS_MAX: u32 = 64;
 /// The other way must take at most this share of the time per byte.
 const SWITCH_BELOW: f64 = 0.9;
+/// A direct round costs a commit of the file system's journal and two requests per log, however few bytes it has. So it first waits
+/// for the rest of a producer's requests.
+const DIRECT_ROUND_DELAY: Duration = Duration::from_millis(4);
 
 /// One flush round, or the sum of several.
 #[derive(Clone, Copy, Debug, Default)]
@@ -30,6 +33,7 @@ pub(crate) struct Round {
 #[derive(Debug)]
 pub(crate) struct Policy {
     journals_large: bool,
+    was_last_round_large: bool,
     window: Round,
     phase: Phase,
     steady_windows: u32,
@@ -49,6 +53,7 @@ impl Default for Policy {
     fn default() -> Self {
         Self {
             journals_large: true,
+            was_last_round_large: false,
             window: Round::default(),
             phase: NEW_PHASE,
             steady_windows: STEADY_WINDOWS_MIN,
@@ -61,7 +66,15 @@ impl Policy {
         self.journals_large
     }
 
+    /// Returns how long the next round waits for more appends. That time counts as part of the round.
+    pub(crate) fn round_delay(&self) -> Option<Duration> {
+        (!self.journals_large && self.was_last_round_large).then_some(DIRECT_ROUND_DELAY)
+    }
+
     pub(crate) fn observe(&mut self, round: Round) {
+        if round.bytes > 0 {
+            self.was_last_round_large = round.large_bytes > round.bytes / 2;
+        }
         self.window.duration += round.duration;
         self.window.bytes += round.bytes;
         self.window.large_bytes += round.large_bytes;
@@ -129,6 +142,19 @@ mod tests {
         journaled_percent(policy, (2, 6), 100);
         assert!(journaled_percent(policy, (2, 6), 100) > 90, "requests are the limit");
         assert!(journaled_percent(policy, (2, 2), 100) > 90, "a tie changes nothing");
+    }
+
+    #[test]
+    fn only_direct_rounds_of_large_tails_are_delayed() {
+        let policy = &mut Policy::default();
+        let round = |large_bytes| Round { duration: Duration::from_millis(8), bytes: 100, large_bytes };
+        while policy.journals_large() {
+            assert_eq!(policy.round_delay(), None);
+            policy.observe(round(100));
+        }
+        assert_eq!(policy.round_delay(), Some(DIRECT_ROUND_DELAY));
+        policy.observe(round(0));
+        assert_eq!((policy.journals_large(), policy.round_delay()), (false, None));
     }
 
     #[test]

@@ -36,7 +36,13 @@ impl Stored {
         now: Millis,
     ) -> [&'static [u8]; 2] {
         let end = self.active().size + bytes;
-        let zeros_to = self.add_page(file, bytes, config, now);
+        let zeros_to = file.large_page_bytes().and_then(|page| {
+            let pace = self.padding.pace(bytes, now);
+            if pace >= BUSY_PAGES_MIN * page / 2 {
+                self.allocate_ahead(file, end + END_MARK.len() as u64, page, config);
+            }
+            self.add_page(bytes, page, pace, config)
+        });
         let up_to = |all: &'static [u8], from: u64, to: u64| {
             &all[..usize::try_from(to.saturating_sub(from)).map_or(all.len(), |len| len.min(all.len()))]
         };
@@ -44,36 +50,40 @@ impl Stored {
         [mark, up_to(&ZEROS.0, end + mark.len() as u64, zeros_to.unwrap_or(0))]
     }
 
-    /// If the log is busy and this append starts a new large page, returns the end of that page. Also
-    /// allocates disk space ahead.
-    fn add_page(&mut self, file: &dyn File, bytes: u64, config: &LogConfig, now: Millis) -> Option<u64> {
-        let best = file.large_page_bytes()?;
-        let between_syncs = self.unflushed_bytes.max(self.last_flush_bytes);
-        let allowed = between_syncs.min(self.padding.pace(bytes, now)) / BUSY_PAGES_MIN;
-        let page = [best, best / 2].into_iter().find(|page| *page <= allowed)?;
+    /// Allocates disk space if the page that has position `end` lacks it. Even a log that is synced too often for padding gains:
+    /// its syncs then change less of the file system's metadata.
+    fn allocate_ahead(&mut self, file: &dyn File, end: u64, page: u64, config: &LogConfig) {
         let (position, limit) = (self.active().size, clamp::unsigned(config.segment_bytes));
-        let marked = position + END_MARK.len() as u64;
+        let (page_end, step) = (end.next_multiple_of(page).min(limit), ALLOCATED_PAGES * page);
+        // A file sized by `preallocate` keeps its length, as in Apache Kafka.
+        if page_end <= self.padding.end || position < step || end >= limit || config.file_bytes() > 0 {
+            return;
+        }
+        let to = (page_end + step).min(limit);
+        self.file_len = self.file_len.max(to);
+        match run_blocking(|| file.allocate(position, to)) {
+            Ok(()) => self.padding.grow(to),
+            // Leave the last free space to records. If the disk has a problem, the write will report it.
+            Err(_) => {
+                self.forget_zeros();
+                drop(run_blocking(|| file.set_len(position)));
+            }
+        }
+    }
+
+    /// If the log is busy and this append starts a new large page, returns the end of that page.
+    fn add_page(&mut self, bytes: u64, best: u64, pace: u64, config: &LogConfig) -> Option<u64> {
+        let allowed = self.unflushed_bytes.max(self.last_flush_bytes).min(pace) / BUSY_PAGES_MIN;
+        let page = [best, best / 2].into_iter().find(|page| *page <= allowed)?;
+        let (marked, limit) =
+            (self.active().size + END_MARK.len() as u64, clamp::unsigned(config.segment_bytes));
         if marked + bytes <= marked.next_multiple_of(page) || marked + bytes >= limit {
             return None;
         }
-        let (page_end, step) = ((marked + bytes).next_multiple_of(page).min(limit), ALLOCATED_PAGES * best);
-        // A file sized by `preallocate` keeps its length, as in Apache Kafka.
-        if config.file_bytes() > 0 {
-            return Some(page_end);
+        let page_end = (marked + bytes).next_multiple_of(page).min(limit);
+        if config.file_bytes() == 0 {
+            self.padding.grow(page_end);
         }
-        if page_end > self.padding.end && position >= step {
-            let to = (page_end + step).min(limit);
-            self.file_len = self.file_len.max(to);
-            match run_blocking(|| file.allocate(position, to)) {
-                Ok(()) => self.padding.grow(to),
-                // Leave the last free space to records. If the disk has a problem, the write will report it.
-                Err(_) => {
-                    self.forget_zeros();
-                    drop(run_blocking(|| file.set_len(position)));
-                }
-            }
-        }
-        self.padding.grow(page_end);
         Some(page_end)
     }
 
