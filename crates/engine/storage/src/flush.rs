@@ -26,6 +26,7 @@ use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use model::{Offset, TopicPartition, Uuid};
 use parking_lot::{Condvar, Mutex};
 use supervisor::Task;
 use timebase::Monotonic;
@@ -158,6 +159,25 @@ impl Flusher {
         let addresses: Vec<usize> = targets.iter().map(address_of).collect();
         self.shared.settle(targets);
         self.shared.settling.wait_until_settled(&addresses, gives_up);
+    }
+
+    /// Keeps the journal from restoring what a log has just lost from `end` on. Nothing may be appended to the log meanwhile. Does nothing
+    /// while the journal is full, or is still that of an earlier process. Blocks on disk I/O.
+    ///
+    /// # Errors
+    /// The disk has failed, and the directory is offline.
+    pub(crate) fn note_truncation(
+        &self,
+        partition: &TopicPartition,
+        topic_id: Uuid,
+        end: Offset,
+    ) -> io::Result<()> {
+        let written = self.shared.journal.lock().write_end(partition, topic_id, end);
+        let synced = written.and_then(|written| {
+            self.shared.settle(written.to_settle);
+            written.file.map_or(Ok(()), |file| file.sync_data())
+        });
+        synced.inspect_err(|error| self.take_offline(error))
     }
 
     /// Starts using the journal in `dir`. It must no longer hold data from an earlier process.

@@ -32,6 +32,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use model::{Offset, TopicPartition, Uuid};
+
 use crate::fault::Fault;
 use crate::flush_target::{FlushHandle, FlushTarget, Tail, address_of};
 use crate::fs::{File, Fs, JournalSizes, Open};
@@ -196,7 +198,47 @@ impl Journal {
         if tails.is_empty() {
             return Ok(written);
         }
-        let frame_len = frame::padded_len(tails_len);
+        let written = self.write_frame(tails, written)?;
+        for index in &written.journaled {
+            let target = &targets[*index].0;
+            if self.known.insert(address_of(target)) {
+                self.members.push(Arc::downgrade(target));
+            }
+        }
+        Ok(written)
+    }
+
+    /// Writes an empty tail at a log's `end`, which keeps replay from restoring the log's earlier tails beyond it.
+    ///
+    /// # Errors
+    /// Same as [`Self::write`].
+    pub(crate) fn write_end(
+        &mut self,
+        partition: &TopicPartition,
+        topic_id: Uuid,
+        end: Offset,
+    ) -> io::Result<Written> {
+        // Without a file there are no tails. An empty tail reads nothing, so any file serves as its source.
+        let Some(file) = self.files.iter().find_map(|it| it.file.clone()) else {
+            return Ok(Written::default());
+        };
+        let partition = partition.clone();
+        let tail = Tail {
+            partition,
+            topic_id,
+            from: end,
+            epoch_before: None,
+            file,
+            position: 0,
+            len: 0,
+            last_batch_len: 0,
+        };
+        self.write_frame(vec![(0, &tail)], Written::default())
+    }
+
+    /// Writes `tails`, each with its target's index, and adds the result to `written`.
+    fn write_frame(&mut self, mut tails: Vec<(usize, &Tail)>, mut written: Written) -> io::Result<Written> {
+        let frame_len = frame::padded_len(tails.iter().map(|(_, tail)| frame::encoded_len(tail)).sum());
         let end = self.writer.position() + frame_len as u64;
         if end > self.full_at()
             && let Some(to_settle) = self.turn()
@@ -215,12 +257,6 @@ impl Journal {
                 // A full disk is reported by the logs' own writes, not by their copies.
                 tracing::warn!(log_dir = %self.dir.display(), %error, "failed to write the flush journal");
                 written.journaled.clear();
-            }
-        }
-        for index in &written.journaled {
-            let target = &targets[*index].0;
-            if self.known.insert(address_of(target)) {
-                self.members.push(Arc::downgrade(target));
             }
         }
         Ok(written)

@@ -1,13 +1,13 @@
 //! Restores batches from the flush journal that a crash removed from the log's files.
 //!
-//! The journal records appends only, so it may hold batches that were truncated or deleted since. Replay therefore only ever
+//! Nothing is removed from the journal, so it may hold batches that were truncated or deleted since. Replay therefore only ever
 //! extends the log's own files, which a truncation syncs, and takes a batch only if all of these hold:
 //!
 //! - No later tail starts at or before it. That would prove that the batch was truncated.
 //! - Its tail continues this log: the leader epochs agree at the record before the tail and wherever the two overlap.
 //!
-//! The result is a log that this replica once had, with every durable record. At worst the last truncation is undone, and
-//! the next fetch repeats it.
+//! The result is a log that this replica once had, with every durable record. A truncation journals an empty tail at the new
+//! end. If the journal could not take that, the truncation may be undone, and a follower's next fetch repeats it.
 
 use model::batch::{Batches, check_crc};
 use model::{LeaderEpoch, Millis, Offset};

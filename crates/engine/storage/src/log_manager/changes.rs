@@ -8,8 +8,8 @@
 //! |---|---|
 //! | log start advances (DeleteRecords, following the leader) | log start checkpoint, then the acknowledgement. It may lie in batches that only the journal has. |
 //! | retention | log start checkpoint, then the segments are renamed (`log/retention.rs`) |
-//! | truncation | checkpoints lowered, and the log start checkpointed if no record remains; then the files are cut and synced; then appends |
-//! | restart at another offset (follower, import, truncation before the start) | checkpoints lowered, log start checkpoint, then the files are replaced and synced |
+//! | truncation | checkpoints lowered, and the log start checkpointed if no record remains; then the files are cut and synced; then the new end is journaled; then appends |
+//! | restart at another offset (follower, import, truncation before the start) | checkpoints lowered, log start checkpoint, then the files are replaced and synced; a lower end is journaled |
 //! | restart after remote storage | as a restart, with the producer snapshot and epochs; then the recovery point is raised to the first segment |
 //! | first batch contains the log start offset | the empty segment is replaced; the checkpoints stay, and the next flush syncs the files |
 //! | append after a gap | files synced, then the recovery point is raised past the gap (`gaps.rs`) |
@@ -60,11 +60,23 @@ impl ManagedLog {
             self.log_start_written(self.durable_start(end));
             self.lock().map_err(gone)?.truncate_to(offset)
         };
-        if is_shortened && Offset(0) < start && end <= start {
+        let truncated = if is_shortened && Offset(0) < start && end <= start {
             // Only deleted records remain. The new ones start at `end`, which may lie below the checkpointed start.
-            return self.dir().store_log_start_while(self.dir().fs(), self.partition(), end, truncate);
+            self.dir().store_log_start_while(self.dir().fs(), self.partition(), end, truncate)?
+        } else {
+            self.dir().lower_offsets_while(self.dir().fs(), self.partition(), end, truncate)?
+        };
+        if is_shortened {
+            self.note_truncation()?;
         }
-        self.dir().lower_offsets_while(self.dir().fs(), self.partition(), end, truncate)
+        Ok(truncated)
+    }
+
+    /// A follower would repeat a truncation that a crash has undone, but a mirror's leader would not.
+    fn note_truncation(&self) -> Result<(), StorageError> {
+        let end = self.lock().map_err(gone)?.log_end_offset();
+        let noted = self.dir().flusher().note_truncation(self.partition(), self.topic_id(), end);
+        noted.map_err(|error| StorageError::io(self.dir().path(), error))
     }
 
     /// Durably discards all records and restarts the log at `offset`, which may lie before or after them. Nothing may be
@@ -96,7 +108,7 @@ impl ManagedLog {
     ) -> Result<T, StorageError> {
         let structure = self.structure();
         // The checkpoint entries of a deleted log may belong to its successor.
-        drop(self.lock().map_err(gone)?);
+        let is_shortened = start < self.lock().map_err(gone)?.log_end_offset();
         let result = self.dir().store_log_start_while(self.dir().fs(), self.partition(), start, || {
             self.limit_high_watermark(start);
             self.log_start_written(start);
@@ -106,6 +118,9 @@ impl ManagedLog {
             log.note_remote_gap();
             result.and_then(|result| log.sync_files().map(|()| result))
         })?;
+        if is_shortened {
+            self.note_truncation()?;
+        }
         drop(structure);
         // After a failure no record counts as durable, and `maintain` retries.
         self.checkpoint_gaps();

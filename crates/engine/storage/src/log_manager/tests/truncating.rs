@@ -61,6 +61,29 @@ fn log_regrown_to_the_same_offset_is_checkpointed_again() {
 }
 
 #[test]
+fn the_journal_does_not_undo_a_truncation_or_a_restart() {
+    for is_restart in [false, true] {
+        let fs = SimFs::new();
+        fs.set_flushes_manually(true);
+        let (logs, tp) = (open(&fs, &["/a"]), partition("orders", 0));
+        let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+        let log = logs.get_or_create(&tp, id(7), config.clone(), NOW).unwrap();
+        (0..3).for_each(|_| append_and_flush(&log));
+        let kept = if is_restart { Offset(0) } else { log.lock().unwrap().log_end_offset() };
+        append_and_flush(&log);
+        assert!(fs.exists(Path::new("/a/.flush-journal.0")));
+        if is_restart {
+            log.restart_at(kept, NOW).unwrap();
+        } else {
+            log.truncate_to(kept).unwrap();
+        }
+        let logs = open(&fs.only_synced(), &["/a"]);
+        let log = logs.get_or_create(&tp, id(7), config, NOW).unwrap();
+        assert_eq!(log.lock().unwrap().log_end_offset(), kept);
+    }
+}
+
+#[test]
 fn truncated_segment_of_a_new_log_does_not_return_behind_a_gap() {
     let fs = SimFs::new();
     fs.set_flushes_manually(true);
