@@ -5,26 +5,29 @@ use std::time::Duration;
 
 use client::Topics;
 use client::admin::configs::ResourceKind;
-use client::admin::quorum;
+use client::admin::{partitions, quorum};
 use futures_util::future::{join_all, select_all};
 use model::{BatchBuilder, BrokerId};
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
-use tokio::time::sleep;
+use protocol::messages::produce::ProduceRequest;
+use tokio::time::{sleep, timeout};
+use tracing::info;
 use virtual_os::elapsed;
 
 use crate::clients::{PRODUCE_VERSION, connect, produce, produce_request, push};
-use crate::convergence;
 use crate::faults::DiskFault::Hung;
-use crate::faults::Fault;
 use crate::faults::NetworkFault::{
     BrokenLink, Firewall, Isolation, OneWayLoss, SilentConnections, SlowLinks,
 };
 use crate::faults::ProcessFault::{Kill, Pause, PowerCut, Stop};
+use crate::faults::{Fault, active_controller};
+use crate::nodes::Node;
 use crate::plan::Settings;
-use crate::random::shuffled;
-use crate::world::World;
+use crate::random::{one_in, pause, pick, shuffled};
+use crate::world::{World, eventually};
+use crate::{convergence, history};
 
 const TOPIC: &str = "probes";
 const PARTITIONS: i32 = 3;
@@ -33,8 +36,10 @@ const OUTAGE_MAX: Duration = Duration::from_secs(17);
 const FAULT_TIME: Duration = Duration::from_secs(20);
 /// Below the session timeout, for faults that need not wait for it.
 const SHORT_OUTAGE_MAX: Duration = Duration::from_secs(6);
-const FAULTS: [Fault; 14] = [
+const FAULTS: [Fault; 15] = [
     Fault::Disk(Hung),
+    // It comes with reassignments.
+    Fault::Process(Kill),
     Fault::Process(Kill),
     Fault::Process(Stop),
     Fault::Process(PowerCut),
@@ -53,30 +58,94 @@ const FAULTS: [Fault; 14] = [
 
 pub(crate) async fn check(world: &World) {
     world.create_topic(TOPIC, PARTITIONS, Settings::new()).await;
-    for fault in shuffled(FAULTS.to_vec()).into_iter().take(8) {
+    for fault in shuffled(FAULTS.to_vec()).into_iter().take(5) {
         convergence::cluster(world).await;
+        let victim = choose_victim(world).await;
+        if matches!(fault, Fault::Process(PowerCut | Pause) | Fault::Network(Isolation | Firewall))
+            && one_in(2)
+        {
+            restart(victim).await;
+        }
         let probes = (0..PARTITIONS).map(|partition| Box::pin(probe(world, partition, fault)));
-        let faulty = async { tokio::join!(fault.inject(world, FAULT_TIME), check_health(world, fault)) };
+        let strike = fault.inject(world, Some(victim.id), FAULT_TIME);
+        let faulty = async { tokio::join!(strike, check_health(world, fault)) };
         tokio::select! {
             _ = faulty => {}
             _ = join_all(world.plan.brokers.iter().map(|broker| watch(world, *broker, fault))) => {}
             _ = select_all(probes) => {}
             () = probe_metadata(world, fault) => {}
+            () = move_partitions(world), if fault == Fault::Process(Kill) => {}
+        }
+        if fault == Fault::Process(Kill) {
+            // The last move may still be on its way.
+            sleep(Duration::from_secs(2)).await;
+            eventually("three replicas", async || restore_replicas(world).await).await;
         }
     }
 }
 
+async fn choose_victim(world: &World) -> &Node {
+    let active = if one_in(2) { active_controller(world).await } else { None };
+    // Nothing fails over without the only controller.
+    let nodes: Vec<_> = world.nodes.iter().filter(|node| world.plan.controllers != [node.id]).collect();
+    nodes.iter().find(|node| Some(node.id) == active).copied().unwrap_or_else(|| pick(&nodes))
+}
+
+/// Kills a node, and returns while it is starting again or catching up.
+async fn restart(node: &Node) {
+    node.is_held.set(true);
+    node.kill();
+    pause(2_000..=6_000).await;
+    node.start();
+    drop(
+        timeout(Duration::from_secs(2), history::after_events(node.machine, rand::random_range(1..=30)))
+            .await,
+    );
+    node.is_held.set(false);
+}
+
+/// Keeps reassigning the partitions, once the broker that is down has left their ISRs. No choice of replicas may stop the writes.
+async fn move_partitions(world: &World) {
+    sleep(SHORT_OUTAGE_MAX).await;
+    loop {
+        let mut replicas = shuffled(world.plan.brokers.clone());
+        replicas.truncate(rand::random_range(2..=replicas.len()));
+        let change = (TOPIC.to_owned(), rand::random_range(0..PARTITIONS), Some(replicas));
+        info!(?change, "a partition moves");
+        drop(partitions::reassign(&world.client().cluster(), &[change]).await);
+        pause(0..=pick(&[50, 1_000])).await;
+    }
+}
+
+async fn restore_replicas(world: &World) -> Result<(), String> {
+    let (cluster, brokers) = (world.client().cluster(), &world.plan.brokers);
+    let replicas_of =
+        |index| brokers.iter().cycle().skip(index as usize).take(3).copied().collect::<Vec<_>>();
+    let topic = cluster.topic(TOPIC).await.map_err(|error| error.to_string())?;
+    let is_restored = |it: &client::Partition| it.replicas.iter().map(|id| id.0).eq(replicas_of(it.index));
+    let changes: Vec<_> =
+        (0..PARTITIONS).map(|index| (TOPIC.to_owned(), index, Some(replicas_of(index)))).collect();
+    partitions::reassign(&cluster, &changes).await.map_err(|error| error.to_string())?;
+    if topic.partitions.iter().all(is_restored) { Ok(()) } else { Err(format!("{topic:?}")) }
+}
+
 /// Writes to all brokers, like a client that always knows the leader.
 async fn probe(world: &World, partition: i32, fault: Fault) {
-    let is_short = matches!(fault, Fault::Process(Kill | Stop) | Fault::Network(SlowLinks));
+    let is_short =
+        matches!(fault, Fault::Process(Kill | Stop) | Fault::Network(SlowLinks | SilentConnections));
     let outage_max = if is_short { SHORT_OUTAGE_MAX } else { OUTAGE_MAX };
     let written_at = Cell::new(elapsed());
     let write_to = async |broker: &i32| {
-        let cluster = connect(&[*broker], Duration::from_millis(1_500));
+        // A commit takes up to three round trips.
+        let timeout_ms: u16 = if fault == Fault::Network(SlowLinks) { 3_000 } else { 1_500 };
+        let cluster = connect(&[*broker], Duration::from_millis(timeout_ms.into()));
         loop {
             let mut batch = BatchBuilder::new();
             push(&mut batch, 0, 0, false, 0);
-            let request = produce_request(TOPIC, partition, batch.build());
+            let request = ProduceRequest {
+                timeout_ms: timeout_ms.into(),
+                ..produce_request(TOPIC, partition, batch.build())
+            };
             if produce(&cluster, BrokerId(*broker), PRODUCE_VERSION, &request).await.is_ok() {
                 written_at.set(elapsed());
             }
@@ -127,12 +196,16 @@ async fn probe_metadata(world: &World, fault: Fault) {
     tokio::join!(join_all(brokers.iter().map(change_through)), judge);
 }
 
-/// A fault of one node fences at most one broker. Slow links and silent connections fence none, and slow links cause no election.
+/// A fault of one node fences at most one broker. Slow links and silent connections fence none and shrink no ISR, and slow links cause no election.
 async fn watch(world: &World, broker: i32, fault: Fault) {
     let fenced_max = usize::from(!matches!(fault, Fault::Network(SlowLinks | SilentConnections)));
     let (cluster, mut first_epoch) = (connect(&[broker], Duration::from_secs(2)), None);
     loop {
-        if let Ok(metadata) = cluster.metadata(Topics::None).await {
+        if let Ok(metadata) = cluster.metadata(Topics::All).await {
+            let mut partitions =
+                metadata.topics.iter().filter(|it| &*it.name == TOPIC).flat_map(|topic| &topic.partitions);
+            let shrunk = partitions.find(|it| fenced_max == 0 && it.isr.len() < it.replicas.len());
+            assert!(shrunk.is_none(), "{fault:?} has shrunk the ISR of {shrunk:?}");
             let fenced = world.plan.brokers.len() - metadata.brokers.len();
             assert!(fenced <= fenced_max, "{fault:?} has fenced {fenced} brokers");
         }

@@ -1,6 +1,7 @@
 //! What the workloads need on top of the `client` crate: retries, and produce and fetch requests that they control in full.
 
 use std::cell::RefCell;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +20,8 @@ use crate::random::{millis, one_in, pause, pick, shuffled};
 /// The last versions that name topics.
 pub(crate) const PRODUCE_VERSION: i16 = 12;
 const FETCH_VERSION: i16 = 12;
+/// Short, so that the workloads resume soon after a fault. It is often below a broker's own timeout.
+const REQUEST_TIMEOUT_MS: RangeInclusive<u64> = 500..=2_000;
 
 pub(crate) struct Client {
     brokers: Vec<i32>,
@@ -27,7 +30,10 @@ pub(crate) struct Client {
 
 impl Client {
     pub(crate) fn new(brokers: &[i32]) -> Self {
-        Self { brokers: brokers.to_vec(), cluster: RefCell::new(connect(brokers, millis(1_600..=3_000))) }
+        Self {
+            brokers: brokers.to_vec(),
+            cluster: RefCell::new(connect(brokers, millis(REQUEST_TIMEOUT_MS))),
+        }
     }
 
     pub(crate) fn cluster(&self) -> Arc<Cluster> {
@@ -38,7 +44,7 @@ impl Client {
     pub(crate) async fn recover(&self, operation: &str, error: &ClientError) {
         debug!("{operation} failed: {error}");
         pause(50..=400).await;
-        self.cluster.replace(connect(&self.brokers, millis(1_600..=3_000)));
+        self.cluster.replace(connect(&self.brokers, millis(REQUEST_TIMEOUT_MS)));
     }
 
     /// Repeats an operation until it succeeds.
@@ -91,6 +97,21 @@ pub(crate) fn produce_request(topic: &str, index: i32, batch: Bytes) -> ProduceR
     let data = PartitionProduceData { index, records: Records::Bytes(batch), ..Default::default() };
     let topic = TopicProduceData { name: topic.into(), partition_data: vec![data], ..Default::default() };
     ProduceRequest { acks: -1, timeout_ms: 1_500, topic_data: vec![topic], ..Default::default() }
+}
+
+/// Returns a partition's leader, and keeps its epoch in `latest`. Like real clients, it never returns to an earlier leader.
+pub(crate) async fn latest_leader(
+    cluster: &Cluster,
+    (topic, partition): (&str, i32),
+    latest: &mut i32,
+) -> Result<BrokerId, ClientError> {
+    let leader = cluster.leader(topic, partition).await?;
+    let epoch = cluster.topic(topic).await?.partitions[partition as usize].leader_epoch.0;
+    if epoch < *latest {
+        return Err(ClientError::Invalid(format!("leader epoch {epoch} is out of date")));
+    }
+    *latest = epoch;
+    Ok(leader)
 }
 
 /// Returns the offset of the request's only batch.

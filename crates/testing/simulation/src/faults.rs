@@ -4,11 +4,11 @@ mod disks;
 mod network;
 mod processes;
 
+use std::hash::RandomState;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use client::admin::quorum;
-use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 use tracing::info;
 use virtual_os::elapsed;
@@ -18,8 +18,12 @@ pub(crate) use network::NetworkFault;
 pub(crate) use processes::ProcessFault;
 
 use crate::nodes::Node;
-use crate::random::{millis, one_in, pick, shuffled};
+use crate::plan::{Focus, Quorum};
+use crate::random::{millis, one_in, pause, pick, shuffled};
 use crate::world::World;
+use crate::{convergence, history};
+
+const AMBUSH_WAIT_MAX: Duration = Duration::from_secs(4);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
@@ -35,21 +39,86 @@ pub(crate) async fn inject(world: &World) {
     let all = ProcessFault::ALL.map(Fault::Process).into_iter().chain(DiskFault::ALL.map(Fault::Disk));
     let all = all.chain(NetworkFault::ALL.map(Fault::Network)).chain([Fault::ClockStep, Fault::StoreErrors]);
     let rarity = pick(&[3, 8]);
-    let mut chosen: Vec<Fault> = all.filter(|fault| fault.applies_to(world) && one_in(rarity)).collect();
+    let mut chosen: Vec<Fault> = all.filter(|_| one_in(rarity)).collect();
     chosen.extend([0, 1].map(|_| Fault::Process(pick(&ProcessFault::SEVERE))));
+    match world.plan.focus {
+        Focus::Metadata | Focus::LossyElections => chosen.extend([Fault::Process(ProcessFault::Rotation); 3]),
+        // One replica falls behind, or diverges.
+        Focus::Compaction | Focus::Deletions => chosen.extend([
+            Fault::Process(ProcessFault::Kill),
+            Fault::Process(ProcessFault::Rotation),
+            Fault::Network(NetworkFault::Isolation),
+        ]),
+        Focus::Undelete => chosen.push(Fault::Process(ProcessFault::Rotation)),
+        _ => {}
+    }
+    chosen.retain(|fault| fault.applies_to(world));
     info!(faults = ?chosen);
-    let (end, longest_ms) = (elapsed() + millis(30_000..=50_000), pick(&[1_500, 5_000, 10_000]));
-    let series = async |_| {
+    // A replica misses a tombstone only if it is away for several rounds of compaction.
+    let longest_ms =
+        if world.plan.focus == Focus::Compaction { 12_000 } else { pick(&[1_500, 5_000, 10_000]) };
+    let end = elapsed() + millis(40_000..=60_000);
+    let duration = || pick(&[millis(0..=500), millis(0..=longest_ms), millis(longest_ms / 2..=longest_ms)]);
+    let series = async {
+        let selection = RandomState::new();
         while elapsed() < end {
-            let duration =
-                pick(&[millis(0..=500), millis(0..=longest_ms), millis(longest_ms / 2..=longest_ms)]);
-            pick(&chosen).inject(world, duration).await;
-            world.await_writes(pick(&[0, 5, 30])).await;
+            if one_in(2) {
+                ambush(world, &selection, pick(&chosen), duration()).await;
+            } else {
+                world.await_writes(pick(&[10, 40])).await;
+                pick(&chosen).inject(world, choose_victim(world).await, duration()).await;
+            }
+            allow_next_disk_loss(world).await;
         }
     };
-    join_all((0..rand::random_range(1..=2)).map(series)).await;
+    // Mostly absent: a cluster that is nearly always down does little that a fault could interrupt.
+    let overlapping = async {
+        let is_present = one_in(4);
+        while is_present && elapsed() < end {
+            pick(&chosen).inject(world, None, duration()).await;
+            world.await_writes(pick(&[10, 40])).await;
+        }
+    };
+    tokio::join!(series, overlapping);
     // Whatever has a timestamp from before a step back would otherwise stay young for minutes.
     virtual_os::step_wall_clock(world.clock_lag_ms.get());
+}
+
+/// Strikes a node just after it has logged something unusual, with a power cut or with `fault`.
+async fn ambush(world: &World, selection: &RandomState, fault: Fault, duration: Duration) {
+    let Ok(Ok(machine)) = timeout(AMBUSH_WAIT_MAX, history::after_rare_event(selection.clone())).await else {
+        return;
+    };
+    let victim = world.nodes.iter().find(|node| node.machine == machine).map(|node| node.id);
+    pause(0..=pick(&[0, 20, 300, 1_500])).await;
+    let cuts = [ProcessFault::PowerCut, ProcessFault::PowerCutOfAll].map(Fault::Process);
+    pick(&[cuts[0], cuts[1], fault]).inject(world, victim, duration).await;
+}
+
+/// Lets a run that focuses on the metadata lose another disk, if the cluster soon recovers from the last loss.
+async fn allow_next_disk_loss(world: &World) {
+    let plan = &world.plan;
+    // Neither a deleted topic nor a flipped bit shows in the health checks.
+    let is_observable = !world.restores_topics.get() && !world.has_flipped_bit.get();
+    if plan.focus == Focus::Metadata
+        && plan.quorum == Quorum::Static
+        && is_observable
+        && world.is_disk_loss_claimed.get()
+    {
+        let starts = || {
+            world
+                .nodes
+                .iter()
+                .map(|node| node.process().filter(|_| !node.is_held.get()))
+                .collect::<Option<Vec<_>>>()
+        };
+        pause(1_000..=1_000).await;
+        let before = starts();
+        let has_converged = timeout(Duration::from_secs(8), convergence::cluster(world)).await.is_ok();
+        // A dedicated controller may still be catching up.
+        pause(1_000..=1_000).await;
+        world.is_disk_loss_claimed.set(!has_converged || before.is_none() || before != starts());
+    }
 }
 
 impl Fault {
@@ -62,18 +131,10 @@ impl Fault {
         }
     }
 
-    /// Strikes nodes that no other fault holds.
-    pub(crate) async fn inject(self, world: &World, duration: Duration) {
-        let preferred = if one_in(if world.plan.checks_availability { 2 } else { 3 }) {
-            active_controller(world).await
-        } else {
-            None
-        };
-        // Nothing fails over without the only controller.
-        let is_spared = |node: &Node| world.plan.checks_availability && world.plan.controllers == [node.id];
-        let free = world.nodes.iter().filter(|node| !node.is_held.get() && !is_spared(node));
-        let mut nodes: Vec<&Node> = shuffled(free.collect());
-        nodes.sort_by_key(|node| Some(node.id) != preferred);
+    /// Strikes nodes that no other fault holds, first of all `victim`.
+    pub(crate) async fn inject(self, world: &World, victim: Option<i32>, duration: Duration) {
+        let mut nodes: Vec<&Node> = shuffled(world.nodes.iter().filter(|node| !node.is_held.get()).collect());
+        nodes.sort_by_key(|node| Some(node.id) != victim);
         nodes.truncate(if let Self::Process(fault) = self { fault.nodes_max() } else { 1 });
         let Some(node) = nodes.first() else { return };
         let ids: Vec<i32> = nodes.iter().map(|node| node.id).collect();
@@ -100,7 +161,12 @@ impl Fault {
     }
 }
 
-async fn active_controller(world: &World) -> Option<i32> {
+/// Returns the active controller, or more often no node in particular.
+async fn choose_victim(world: &World) -> Option<i32> {
+    if one_in(3) { active_controller(world).await } else { None }
+}
+
+pub(crate) async fn active_controller(world: &World) -> Option<i32> {
     let cluster = world.client().cluster();
     Some(timeout(Duration::from_millis(200), quorum::describe(&cluster)).await.ok()?.ok()?.0.leader_id)
 }

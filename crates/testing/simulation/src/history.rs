@@ -3,6 +3,7 @@
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
+use std::hash::{BuildHasher as _, RandomState};
 use std::io::Write as _;
 
 use parking_lot::Mutex;
@@ -11,6 +12,8 @@ use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 use virtual_os::Machine;
+
+use crate::random::one_in;
 
 /// Begins a line with a log statement's location, and the number of its events.
 pub(crate) const MARK: &str = "mark ";
@@ -26,6 +29,9 @@ static LINES: Mutex<String> = Mutex::new(String::new());
 static MARKS: Mutex<BTreeMap<(&str, u32), u32>> = Mutex::new(BTreeMap::new());
 /// Who waits for how many more events of which machine.
 static WAITERS: Mutex<Vec<(Machine, u32, oneshot::Sender<()>)>> = Mutex::new(Vec::new());
+
+/// Who waits for a rare event, and the key that selects the statements which count.
+static AMBUSH: Mutex<Option<(RandomState, oneshot::Sender<Machine>)>> = Mutex::new(None);
 
 /// Records all events from now on, and makes any panic end the process.
 pub(crate) fn begin() {
@@ -52,6 +58,22 @@ pub(crate) fn after_events(machine: Machine, count: u32) -> oneshot::Receiver<()
     let (sender, receiver) = oneshot::channel();
     WAITERS.lock().push((machine, count, sender));
     receiver
+}
+
+/// Resolves when any machine logs a rare event, and returns that machine. `selection` selects half of the log statements, and
+/// the `n`th event of a statement counts with a probability of 1/`n`.
+pub(crate) fn after_rare_event(selection: RandomState) -> oneshot::Receiver<Machine> {
+    let (sender, receiver) = oneshot::channel();
+    *AMBUSH.lock() = Some((selection, sender));
+    receiver
+}
+
+fn spring_ambush(source: Machine, location: (&str, u32), count: u32) {
+    let selection = AMBUSH.lock().as_ref().map(|(selection, _)| selection.hash_one(location));
+    if selection.is_some_and(|hash| hash.is_multiple_of(2)) && one_in(count) {
+        let due = AMBUSH.lock().take();
+        due.into_iter().for_each(|(_, sender)| sender.send(source).unwrap_or_default());
+    }
 }
 
 fn count_event(source: Machine) {
@@ -104,6 +126,9 @@ impl Subscriber for Recorder {
         crate::alarms::check(*metadata.level(), &line.0);
         if let Some(process) = virtual_os::current_process().filter(|_| *metadata.level() <= Level::INFO) {
             count_event(process.machine());
+            if !location.0.contains("/faults") {
+                spring_ambush(process.machine(), location, count);
+            }
         }
     }
 

@@ -18,10 +18,45 @@ pub(crate) struct Plan {
     pub(crate) log_dirs: Vec<&'static str>,
     pub(crate) is_tiered: bool,
     pub(crate) has_tables: bool,
-    /// Faults come one at a time and last long, and writes must resume in time.
-    pub(crate) checks_availability: bool,
+    pub(crate) focus: Focus,
     /// The settings that vary between runs.
     tuning: Settings,
+}
+
+/// The feature whose workloads a run has for certain. It has few others, which makes it short.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Focus {
+    /// None: all workloads are likely.
+    Mixed,
+    /// Faults come one at a time and last long, and writes must resume in time.
+    Availability,
+    Deletions,
+    Compaction,
+    Undelete,
+    Metadata,
+    LossyElections,
+}
+
+impl Focus {
+    /// Returns a random one that a cluster of this size can have.
+    fn choose(brokers: usize, controllers: usize) -> Self {
+        let mut all = vec![Self::Mixed, Self::Deletions, Self::Undelete];
+        if brokers > 1 {
+            all.extend([Self::Availability, Self::Deletions, Self::LossyElections]);
+            all.extend([Self::Availability, Self::Compaction, Self::Compaction]);
+        }
+        all.extend((controllers > 1).then_some(Self::Metadata));
+        pick(&all)
+    }
+
+    /// Returns `true` in one of `count` mixed runs, and less often in the others.
+    pub(crate) fn allows_one_in(self, count: u32) -> bool {
+        one_in(match self {
+            Self::Mixed => count,
+            Self::Availability => 16 * count,
+            _ => 6 * count,
+        })
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,11 +81,12 @@ impl Plan {
             (1..=4, 3..=5),
         ]);
         let (brokers, controllers): (Vec<i32>, Vec<i32>) = (brokers.collect(), controllers.collect());
-        let checks_availability = brokers.len() > 1 && one_in(4);
+        let focus = Focus::choose(brokers.len(), controllers.len());
+        let checks_availability = focus == Focus::Availability;
         let mut tuning = vec![
             ("log.retention.check.interval.ms", pick(&["500", "3000"])),
             ("log.segment.delete.delay.ms", pick(&["0", "1000", "60000"])),
-            ("log.cleaner.backoff.ms", pick(&["200", "2000"])),
+            ("log.cleaner.backoff.ms", pick(&["200", "1000"])),
             ("log.flush.offset.checkpoint.interval.ms", pick(&["1000", "60000"])),
             ("log.flush.start.offset.checkpoint.interval.ms", pick(&["1000", "60000"])),
             ("log.index.interval.bytes", pick(&["100", "4096"])),
@@ -63,6 +99,8 @@ impl Plan {
             ("offsets.topic.segment.bytes", pick(&["1048576", "104857600"])),
             ("ottla.balance.enable", pick(&["false", "false", "true"])),
             ("ottla.scrub.interval.ms", pick(&["5000", "20000"])),
+            // The workloads' topics have their own, and internal topics must ignore it.
+            ("log.retention.ms", pick(&["604800000", "604800000", "5000"])),
         ];
         if one_in(4) {
             tuning.push(("ottla.flush.journal.dir", "/disk/journal"));
@@ -80,10 +118,14 @@ impl Plan {
             },
             brokers,
             controllers,
-            log_dirs: if one_in(3) { vec!["/disk/a", "/disk/b"] } else { vec!["/disk/a"] },
-            is_tiered: one_in(if checks_availability { 40 } else { 4 }),
-            has_tables: !checks_availability && one_in(4),
-            checks_availability,
+            log_dirs: if one_in(if focus == Focus::Compaction { 2 } else { 3 }) {
+                vec!["/disk/a", "/disk/b"]
+            } else {
+                vec!["/disk/a"]
+            },
+            is_tiered: focus.allows_one_in(3),
+            has_tables: !checks_availability && focus.allows_one_in(3),
+            focus,
             tuning: settings(&tuning),
         }
     }
@@ -98,9 +140,13 @@ impl Plan {
             log_dirs: vec!["/disk/a"],
             is_tiered: false,
             has_tables: false,
-            checks_availability: false,
+            focus: Focus::Mixed,
             tuning: self.tuning.clone(),
         }
+    }
+
+    pub(crate) fn checks_availability(&self) -> bool {
+        self.focus == Focus::Availability
     }
 
     pub(crate) fn nodes(&self) -> Vec<i32> {

@@ -31,6 +31,8 @@ impl Run {
             .env(CHILD_SEED, seed.to_string());
         // The object store accepts any credentials. Without these, nodes would look for an instance role.
         command.envs([("AWS_ACCESS_KEY_ID", "simulated"), ("AWS_SECRET_ACCESS_KEY", "simulated")]);
+        // For the bugs that `tests/bugs/switches.py` has put behind switches.
+        command.envs(std::env::var("BUGS").map(|names| ("BUGS", names)));
         let output = virtual_os::without_address_randomization(&mut command).output().unwrap();
         let mut history = String::from_utf8_lossy(&output.stdout).into_owned();
         if !output.status.success() && !history.contains(FAILED) {
@@ -61,7 +63,8 @@ impl Run {
     }
 
     pub(crate) fn command(&self) -> String {
-        format!("SEED={} cargo test -p simulation one_seed -- --nocapture", self.seed)
+        let profile = if cfg!(debug_assertions) { "" } else { " --release" };
+        format!("SEED={} cargo test{profile} -p simulation one_seed -- --nocapture", self.seed)
     }
 }
 

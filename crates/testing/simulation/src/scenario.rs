@@ -40,7 +40,7 @@ async fn play(world: Rc<World>) {
     pause(0..=3_000).await;
 
     world.phase.set(Phase::Faults);
-    if world.plan.checks_availability {
+    if world.plan.checks_availability() {
         availability::check(&world).await;
     } else {
         faults::inject(&world).await;

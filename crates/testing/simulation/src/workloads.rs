@@ -20,6 +20,7 @@ use std::rc::Rc;
 use futures_util::future::LocalBoxFuture;
 use tracing::info;
 
+use crate::plan::Focus::{Compaction, Deletions, LossyElections, Metadata, Undelete};
 use crate::plan::Quorum;
 use crate::random::one_in;
 use crate::world::World;
@@ -38,26 +39,28 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
             }
         )*};
     }
-    // Runs that check availability are long, and so have less load.
-    let scale = if world.plan.checks_availability { 16 } else { 1 };
+    let (plan, focus) = (&world.plan, world.plan.focus);
+    let by_chance = |count| focus.allows_one_in(count);
+    let is_mostly = |other| focus == other && !one_in(3);
+    let may_disturb = !plan.checks_availability();
     choose! {
-        records::compacted if one_in(2 * scale);
-        records::trimmed if one_in(2 * scale);
-        records::tiered if world.plan.is_tiered;
-        transactions::prepare if one_in(2 * scale);
-        groups::prepare if one_in(5 * scale);
-        queue::prepare if one_in(5 * scale);
-        records::plain if chosen.is_empty() || one_in(3 * scale);
-        tables::prepare if world.plan.has_tables;
-        lossy::prepare if world.plan.brokers.len() > 1 && !world.plan.checks_availability && one_in(3);
-        offsets::prepare if one_in(3 * scale);
-        schemas::prepare if one_in(5 * scale);
-        metadata::topics if one_in(3 * scale);
-        metadata::settings if one_in(2 * scale);
-        mirror::prepare if !world.plan.checks_availability && one_in(4);
-        quorum::prepare if world.plan.quorum != Quorum::Static;
-        administration::undelete if one_in(3 * scale);
-        administration::moves if !world.plan.checks_availability && one_in(2);
+        records::compacted if is_mostly(Compaction) || by_chance(2);
+        records::trimmed if focus == Deletions || is_mostly(Undelete) || by_chance(2);
+        records::tiered if plan.is_tiered;
+        transactions::prepare if is_mostly(Compaction) || is_mostly(Undelete) || by_chance(2);
+        groups::prepare if by_chance(4);
+        queue::prepare if by_chance(4);
+        records::plain if chosen.is_empty() || by_chance(3);
+        tables::prepare if plan.has_tables;
+        lossy::prepare if focus == LossyElections || plan.brokers.len() > 1 && may_disturb && by_chance(3);
+        offsets::prepare if by_chance(2);
+        schemas::prepare if by_chance(4);
+        metadata::topics if is_mostly(Metadata) || by_chance(3);
+        metadata::settings if focus == Metadata || by_chance(2);
+        mirror::prepare if may_disturb && by_chance(3);
+        quorum::prepare if plan.quorum != Quorum::Static;
+        administration::undelete if focus == Undelete || by_chance(3);
+        administration::moves if is_mostly(Compaction) || may_disturb && by_chance(2);
     }
     info!(workloads = ?chosen.iter().map(|(name, _)| name).collect::<Vec<_>>());
     chosen

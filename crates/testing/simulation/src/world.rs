@@ -31,6 +31,9 @@ pub(crate) struct World {
     /// How far the wall clock is behind the latest time that it has shown.
     pub(crate) clock_lag_ms: Cell<i64>,
     pub(crate) has_lost_disk: Cell<bool>,
+    /// The cluster may not have recovered from that loss.
+    pub(crate) is_disk_loss_claimed: Cell<bool>,
+    pub(crate) has_flipped_bit: Cell<bool>,
     /// A workload has lowered a partition's replication factor.
     pub(crate) has_two_replicas: Cell<bool>,
     /// A workload restores deleted topics, whose files a full disk would remove.
@@ -59,6 +62,8 @@ impl World {
             phase: Cell::new(Phase::Setup),
             clock_lag_ms: Cell::new(0),
             has_lost_disk: Cell::new(false),
+            is_disk_loss_claimed: Cell::new(false),
+            has_flipped_bit: Cell::new(false),
             has_two_replicas: Cell::new(false),
             restores_topics: Cell::new(false),
             deleted_topics: RefCell::default(),
@@ -70,9 +75,15 @@ impl World {
         Client::new(&self.plan.brokers)
     }
 
-    /// Returns `true` at most once in a run, and only while every partition has three replicas.
+    /// Returns whether the cluster must survive the loss of a disk, which takes three replicas of every partition.
     pub(crate) fn claim_disk_loss(&self) -> bool {
-        self.plan.replicas() == 3 && !self.has_two_replicas.get() && !self.has_lost_disk.replace(true)
+        self.plan.replicas() == 3 && !self.has_two_replicas.get() && self.claim_any_disks()
+    }
+
+    /// Returns whether no earlier fault has left the cluster without a disk.
+    pub(crate) fn claim_any_disks(&self) -> bool {
+        self.has_lost_disk.set(true);
+        !self.is_disk_loss_claimed.replace(true)
     }
 
     /// Returns whether workloads begin new operations.
@@ -104,8 +115,9 @@ impl World {
         name: &str,
         partitions: i32,
         replicas: Option<i16>,
-        configs: Settings,
+        mut configs: Settings,
     ) {
+        configs.entry("retention.ms".to_owned()).or_insert_with(|| "604800000".to_owned());
         let configs = configs.into_iter().collect();
         let topic = [NewTopic {
             name: name.to_owned(),

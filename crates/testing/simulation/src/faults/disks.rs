@@ -53,7 +53,7 @@ impl DiskFault {
         disk.fs.set_cold(self == Slow);
         node.may_fail.set(matches!(self, Full | Failing));
         // Long enough for the node to notice, at times.
-        let is_long = self == Hung && !world.plan.checks_availability && one_in(2);
+        let is_long = self == Hung && !world.plan.checks_availability() && one_in(2);
         sleep(duration + Duration::from_secs(if is_long { 10 } else { 0 })).await;
         // The node may have exited, which leaves it with another view of the disk.
         let disk = node.disk.borrow().clone();
@@ -94,6 +94,7 @@ fn flip_bit(world: &World, disk: &Disk) -> Option<()> {
         return None;
     }
     alarms::expect_damage();
+    world.has_flipped_bit.set(true);
     let at = if one_in(3) { 8 } else { rand::random_range(BATCH_HEADER_LEN..header.size()) };
     info!(at, "a bit flips in {}", path.display());
     disk.fs.flip_bits(&path, at, 1 << rand::random_range(0..7)).ok()

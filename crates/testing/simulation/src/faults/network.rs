@@ -18,7 +18,7 @@ pub(crate) enum NetworkFault {
     BrokenLink,
     /// Other nodes cannot connect to the node, or it cannot connect to them, on one port or both.
     Firewall,
-    /// Round trips take 260 ms.
+    /// Round trips take 260 or 700 ms.
     SlowLinks,
     /// Loss and delay.
     BadLinks,
@@ -63,7 +63,10 @@ impl NetworkFault {
                 ];
                 (one_way(), Link { blocked_ports: Some(pick(&ports)), ..Link::default() })
             }
-            SlowLinks => (both_ways(&others), Link { delay: Duration::from_millis(130), ..Link::default() }),
+            SlowLinks => (
+                both_ways(&others),
+                Link { delay: Duration::from_millis(pick(&[130, 350])), ..Link::default() },
+            ),
             BadLinks => (both_ways(&others), bad()),
             BadClientLink => (vec![pick(&both_ways(&[world.clients]))], pick(&[cut, bad()])),
             SilentConnections => {

@@ -26,9 +26,10 @@ pub(crate) enum ProcessFault {
     Stop,
     Pause,
     PowerCut,
+    PowerCutOfAll,
     /// At a rare moment, as are all below.
     TimedPowerCut,
-    PowerCutOfAll,
+    TimedPowerCutOfAll,
     /// A node returns, and loses its power while it recovers or catches up. So may the others.
     PowerCutInRecovery,
     /// One node is down. Then all others are, and it returns with only some of them, of which one may have lost its disk.
@@ -42,13 +43,14 @@ pub(crate) enum ProcessFault {
 use ProcessFault::*;
 
 impl ProcessFault {
-    pub(super) const ALL: [Self; 10] = [
+    pub(super) const ALL: [Self; 11] = [
         Kill,
         Stop,
         Pause,
         PowerCut,
-        TimedPowerCut,
         PowerCutOfAll,
+        TimedPowerCut,
+        TimedPowerCutOfAll,
         PowerCutInRecovery,
         Rotation,
         CopiedDisks,
@@ -56,11 +58,11 @@ impl ProcessFault {
     ];
     /// Every run has two of these.
     pub(super) const SEVERE: [Self; 5] =
-        [TimedPowerCut, PowerCutOfAll, PowerCutInRecovery, Rotation, CopiedDisks];
+        [TimedPowerCut, TimedPowerCutOfAll, PowerCutInRecovery, Rotation, CopiedDisks];
 
     pub(super) fn nodes_max(self) -> usize {
         match self {
-            PowerCutOfAll | Rotation | CopiedDisks => usize::MAX,
+            PowerCutOfAll | TimedPowerCutOfAll | Rotation | CopiedDisks => usize::MAX,
             PowerCutInRecovery => pick(&[1, usize::MAX]),
             SwappedAddresses => 2,
             Kill | Stop | Pause | PowerCut | TimedPowerCut => 1,
@@ -73,7 +75,7 @@ impl ProcessFault {
             Kill => node.kill(),
             Stop => stop(node).await,
             Pause => node.process().into_iter().for_each(Process::pause),
-            PowerCut => node.cut_power(),
+            PowerCut | PowerCutOfAll => nodes.iter().for_each(|node| node.cut_power()),
             PowerCutInRecovery => {
                 pick(&[Node::kill, Node::cut_power])(node);
                 sleep(duration).await;
@@ -83,15 +85,22 @@ impl ProcessFault {
             Rotation => {
                 let loss =
                     (nodes.len() > 1 && one_in(2)).then(|| Loss::prepare(world, last, !one_in(3))).flatten();
-                cut_first_then_others(world, nodes, duration).await;
+                // A paused node returns with its memory, in which it may still be a leader.
+                if nodes.len() > 1 && one_in(3) {
+                    node.process().into_iter().for_each(Process::pause);
+                } else {
+                    node.cut_power();
+                }
+                cut_others_later(world, nodes, duration).await;
                 loss.into_iter().for_each(|loss| loss.apply(last));
             }
             CopiedDisks
                 if nodes.len() == world.nodes.len()
                     && !world.restores_topics.get()
-                    && !world.has_lost_disk.replace(true) =>
+                    && world.claim_any_disks() =>
             {
-                cut_first_then_others(world, nodes, duration).await;
+                node.cut_power();
+                cut_others_later(world, nodes, duration).await;
                 alarms::expect_copy();
                 let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
                 for (index, node) in nodes.iter().enumerate() {
@@ -101,16 +110,26 @@ impl ProcessFault {
                     node.start();
                     pause(0..=1_000).await;
                 }
-                return eventually("unclean elections", async || elect_missing_leaders(world).await).await;
+                let is_settled = async || {
+                    elect_missing_leaders(world).await?;
+                    // The brokers may not have learned yet that the last registration has left a partition without a leader.
+                    sleep(Duration::from_secs(2)).await;
+                    elect_missing_leaders(world).await
+                };
+                return eventually("unclean elections", is_settled).await;
             }
-            TimedPowerCut | PowerCutOfAll | CopiedDisks => cut_at_rare_moment(world, nodes, 3).await,
+            TimedPowerCut | TimedPowerCutOfAll | CopiedDisks => cut_at_rare_moment(world, nodes, 3).await,
             SwappedAddresses => {
                 nodes.iter().for_each(|node| node.cut_power());
                 node.machine.swap_addresses(last.machine);
             }
         }
-        if nodes.len() > 2 && (self == Rotation || one_in(3)) {
+        if nodes.len() > 2 && (self == Rotation || one_in(2)) {
             pause(0..=1_000).await;
+            node.process().into_iter().for_each(Process::resume);
+            // A head start lets the first node lead, before it has compared its logs with any other's.
+            node.start();
+            pause(0..=pick(&[0, 1_500])).await;
             nodes.iter().filter(|node| node.id != nodes[1].id).for_each(|node| node.start());
             return world.await_writes(10).await;
         }
@@ -119,9 +138,8 @@ impl ProcessFault {
     }
 }
 
-/// Cuts the power of the first node, and that of the others once they have moved ahead of it.
-async fn cut_first_then_others(world: &World, nodes: &[&Node], duration: Duration) {
-    nodes[0].cut_power();
+/// Cuts the power of all nodes but the first, once they have moved ahead of it.
+async fn cut_others_later(world: &World, nodes: &[&Node], duration: Duration) {
     sleep(duration).await;
     world.await_writes(10).await;
     cut_at_rare_moment(world, &nodes[nodes.len().min(2) - 1..], 3).await;

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use client::admin::balancing::{self, NodeChange, Throttle};
+use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::{deleted_topics, partitions, topic_by_id, topics};
 use client::{ClientError, Cluster, Topics};
 use model::BrokerId;
@@ -12,6 +13,7 @@ use protocol::messages::alter_replica_log_dirs::{
 use tracing::info;
 
 use super::{FinalCheck, Workload, without_final_check};
+use crate::clients::Client;
 use crate::ledger::Policy;
 use crate::random::{pause, pick, shuffled};
 use crate::world::{World, eventually};
@@ -64,12 +66,14 @@ async fn restore(cluster: &Cluster, names: &[&str]) -> Result<(), ClientError> {
 pub(super) async fn moves(world: Rc<World>) -> Workload {
     without_final_check(async move {
         let client = world.client();
+        limit_moves_between_dirs(&client, pick(&[None, Some("1500")])).await;
         while world.is_active() {
             if let Err(error) = Box::pin(move_something(&world, &client.cluster())).await {
                 client.recover("a move", &error).await;
             }
             pause(200..=1_500).await;
         }
+        limit_moves_between_dirs(&client, None).await;
         let finished = async || {
             let cluster = world.client().cluster();
             for broker in &world.plan.brokers {
@@ -85,6 +89,14 @@ pub(super) async fn moves(world: Rc<World>) -> Workload {
         };
         eventually("reassignments", finished).await;
     })
+}
+
+async fn limit_moves_between_dirs(client: &Client, bytes_per_second: Option<&str>) {
+    let change = if bytes_per_second.is_some() { Change::Set } else { Change::Delete };
+    let key = "replica.alter.log.dirs.io.max.bytes.per.second".to_owned();
+    let changes =
+        [(Resource::new(ResourceKind::Broker, ""), vec![(key, change, bytes_per_second.map(str::to_owned))])];
+    client.retry(async |cluster| configs::alter(cluster, &changes, false).await.remove(0).1).await;
 }
 
 async fn move_something(world: &World, cluster: &Cluster) -> Result<(), ClientError> {

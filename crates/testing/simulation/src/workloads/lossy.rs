@@ -1,5 +1,6 @@
 //! A topic whose unclean elections lose records. Its replicas must still end up identical, and a reader must learn of each loss.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -10,12 +11,13 @@ use model::{BatchBuilder, ErrorCode};
 use protocol::messages::produce::ProduceRequest;
 use tracing::{debug, info};
 
+use super::records::compaction;
 use super::{FinalCheck, Workload};
 use crate::alarms::LOSSY_TOPIC as TOPIC;
 use crate::clients::{PRODUCE_VERSION, number, produce, produce_request, push};
 use crate::convergence::read_whole;
 use crate::ledger::{Ledger, Policy};
-use crate::plan::settings;
+use crate::plan::{Settings, settings};
 use crate::random::{one_in, pause, pick};
 use crate::world::{World, eventually};
 
@@ -27,30 +29,44 @@ const REPLICAS: i16 = 2;
 type Contents = Vec<(i64, u64)>;
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
-    let configs = settings(&[
+    let policy = pick(&[Policy::Retention, Policy::Retention, Policy::Compaction]);
+    let mut configs = if policy == Policy::Compaction { compaction() } else { Settings::new() };
+    configs.extend(settings(&[
         ("min.insync.replicas", "1"),
         ("unclean.leader.election.enable", pick(&["true", "false"])),
         ("internal.segment.bytes", pick(&["9000", "1000000"])),
-    ]);
+    ]));
     world.create_topic_with_replicas(TOPIC, PARTITIONS, Some(REPLICAS), configs).await;
     Box::pin(async move {
         // A reader that skips deleted records forgets its leader epochs, so the first partition has only deletions.
-        let mut readers: Vec<_> = (1..PARTITIONS).map(|partition| View::new(&world, partition)).collect();
+        let is_whole = policy != Policy::Compaction;
+        let mut readers: Vec<_> =
+            (1..PARTITIONS).filter(|_| is_whole).map(|partition| View::new(&world, partition)).collect();
         let follow = async |view: &mut View| {
             while world.is_active() {
                 view.advance().await;
-                pause(100..=900).await;
+                // Meanwhile another leader may write past its position.
+                pause(if one_in(8) { 3_000..=15_000 } else { 100..=900 }).await;
             }
         };
-        let writers = join_all((0..PARTITIONS).map(|partition| write(&world, partition, partition == 0)));
+        let writers =
+            join_all((0..PARTITIONS).map(|partition| write(&world, partition, is_whole && partition == 0)));
         tokio::join!(writers, join_all(readers.iter_mut().map(follow)));
         Box::pin(async move {
-            eventually("identical replicas", async || agreed_contents(&world, 0).await).await;
+            for partition in 0..PARTITIONS {
+                eventually("identical replicas", async || agreed_contents(&world, partition, policy).await)
+                    .await;
+            }
             for mut view in readers {
                 eventually("a reader that agrees with the log", async || view.check(&world).await).await;
             }
         }) as FinalCheck
     })
+}
+
+/// Keys soon fall out of use, so that no later record hides a difference between the replicas.
+fn key_of(id: u64) -> u64 {
+    id / 128 * 2 + id % 2
 }
 
 /// Writes, and makes an unclean election as soon as that fails.
@@ -62,7 +78,7 @@ async fn write(world: &World, partition: i32, deletes_records: bool) {
             client.recover(&format!("a write to {TOPIC}-{partition}"), &error).await;
             drop(partitions::elect(&client.cluster(), Some(&[(TOPIC.to_owned(), partition)]), true).await);
         }
-        pause(50..=600).await;
+        pause(50..=300).await;
     }
 }
 
@@ -73,7 +89,7 @@ async fn append(
     deletes_records: bool,
 ) -> Result<(), ClientError> {
     let (id, mut batch) = (world.new_id(), BatchBuilder::new());
-    push(&mut batch, id, id, false, 0);
+    push(&mut batch, id, key_of(id), false, 0);
     let request = ProduceRequest { acks: pick(&[1, -1]), ..produce_request(TOPIC, partition, batch.build()) };
     let offset = produce(cluster, cluster.leader(TOPIC, partition).await?, PRODUCE_VERSION, &request).await?;
     debug!("{TOPIC}-{partition} has record {id} at offset {offset}");
@@ -86,9 +102,10 @@ async fn append(
     Ok(())
 }
 
-/// Returns the records from the highest log start offset on, if every replica has the same ones and no gap.
-async fn agreed_contents(world: &World, partition: i32) -> Result<Contents, String> {
-    let (cluster, ledger) = (world.client().cluster(), Ledger::new(TOPIC, PARTITIONS, Policy::Retention));
+/// Returns the records from the highest log start offset on, if every replica has the same ones and no gap. With compaction, only
+/// the last record of each key counts.
+async fn agreed_contents(world: &World, partition: i32, policy: Policy) -> Result<Contents, String> {
+    let (cluster, ledger) = (world.client().cluster(), Ledger::new(TOPIC, PARTITIONS, policy));
     let topic = cluster.topic(TOPIC).await.map_err(|error| error.to_string())?;
     let mut logs = Vec::new();
     for replica in &topic.partitions[partition as usize].replicas {
@@ -99,9 +116,14 @@ async fn agreed_contents(world: &World, partition: i32) -> Result<Contents, Stri
     let mut agreed = None;
     for log in logs {
         let records = log.records.iter().filter(|seen| seen.offset >= start);
-        let own: Contents = records.map(|seen| (seen.offset, seen.id)).collect();
+        let mut own: Contents = records.map(|seen| (seen.offset, seen.id)).collect();
+        let has_gap = !own.iter().map(|(offset, _)| *offset).eq(start..log.high_watermark);
+        if policy == Policy::Compaction {
+            let last: BTreeMap<_, _> = own.iter().map(|record| (key_of(record.1), *record)).collect();
+            own = last.into_values().collect();
+        }
         let first = agreed.get_or_insert_with(|| own.clone());
-        if own != *first || !own.iter().map(|(offset, _)| *offset).eq(start..log.high_watermark) {
+        if own != *first || has_gap && policy != Policy::Compaction {
             return Err(format!(
                 "{TOPIC}-{partition} has {own:?} on broker {}, and {first:?} on the first",
                 log.source
@@ -130,7 +152,7 @@ impl View {
     async fn advance(&mut self) {
         match Box::pin(self.reader.next()).await {
             Ok(records) => {
-                let id = |record: &client::Record| number(record.key.as_deref().unwrap_or_default());
+                let id = |record: &client::Record| number(record.headers[0].1.as_deref().unwrap_or_default());
                 self.contents.extend(records.iter().map(|record| (record.offset, id(record))));
             }
             Err(error) => {
@@ -146,7 +168,7 @@ impl View {
 
     async fn check(&mut self, world: &World) -> Result<(), String> {
         self.advance().await;
-        let log = agreed_contents(world, self.partition).await?;
+        let log = agreed_contents(world, self.partition, Policy::Retention).await?;
         if self.contents == log {
             Ok(())
         } else {

@@ -60,7 +60,9 @@ async fn remove_voter(cluster: &Cluster) -> Result<(), ClientError> {
 /// controllers that lacked it.
 async fn add_observers(world: &World, cluster: &Cluster) -> Result<usize, ClientError> {
     let state = quorum::describe(cluster).await?.0;
-    let mut lacking = world.plan.controllers.len() - state.current_voters.len();
+    // A new leader does not list the observers at once, and has not heard from a voter whose disk is gone.
+    let heard = state.current_voters.iter().filter(|voter| voter.log_end_offset >= 0);
+    let mut lacking = world.plan.controllers.len() - heard.count();
     for observer in state.observers.iter().filter(|it| world.plan.controllers.contains(&it.replica_id)) {
         let (voter_id, voter_directory_id) = (observer.replica_id, observer.replica_directory_id);
         if let Some(voter) = state.current_voters.iter().find(|voter| voter.replica_id == voter_id) {

@@ -17,16 +17,17 @@ use tracing::{debug, info};
 
 use super::{FinalCheck, Workload, without_final_check};
 use crate::clients::{
-    Client, Identity, PRODUCE_VERSION, check, fetch, new_batch, produce, produce_request, push,
+    Client, Identity, PRODUCE_VERSION, check, fetch, latest_leader, new_batch, produce, produce_request, push,
 };
 use crate::history;
 use crate::ledger::{Ledger, Policy, Sent};
-use crate::plan::{Settings, settings};
+use crate::plan::{Focus, Settings, settings};
 use crate::random::{millis, one_in, pause, pick};
 use crate::world::{World, eventually};
 
 /// The most that a broker can recognize as retries.
 const IN_FLIGHT_MAX: usize = 5;
+const LIVE_KEYS_MAX: usize = 20;
 /// The age of some producers' timestamps: above the expiry of producer state, and below the default retention.
 const OLD_MS: i64 = 2 * 86_400_000;
 
@@ -41,12 +42,11 @@ pub(super) async fn compacted(world: Rc<World>) -> Workload {
 }
 
 pub(super) async fn trimmed(world: Rc<World>) -> Workload {
-    let (policy, configs) = pick(&[
-        (Policy::KeepAll, restorable()),
-        (Policy::KeepAll, restorable()),
-        (Policy::Retention, settings(&[("retention.bytes", "20000")])),
-        (Policy::Retention, settings(&[("retention.ms", "4000")])),
-    ]);
+    let (policy, configs) = if world.plan.focus == Focus::Undelete || !one_in(3) {
+        (Policy::KeepAll, restorable())
+    } else {
+        (Policy::Retention, settings(&[pick(&[("retention.bytes", "20000"), ("retention.ms", "4000")])]))
+    };
     let ledger = world.create_ledger("trimmed", policy, configs).await;
     without_final_check(async move {
         tokio::join!(write_and_read(&world, &ledger), delete_records(&world, &ledger))
@@ -80,8 +80,8 @@ pub(super) fn compaction() -> Settings {
     settings(&[
         ("cleanup.policy", "compact"),
         ("min.cleanable.dirty.ratio", "0.01"),
-        ("delete.retention.ms", pick(&["500", "3000"])),
-        ("segment.ms", pick(&["1000", "5000"])),
+        ("delete.retention.ms", pick(&["100", "1000"])),
+        ("segment.ms", pick(&["500", "2000"])),
     ])
 }
 
@@ -99,24 +99,27 @@ struct Producer<'a> {
     partition: i32,
     identity: Identity,
     sequence: i32,
-    /// The latest that it has seen. Like real clients, it never returns to an earlier leader.
+    /// The latest that it has seen.
     leader_epoch: i32,
+    /// The keys of a compacted topic that have a value.
+    live_keys: &'a mut Vec<u64>,
     /// The requests in flight, with the ids of their records.
     window: VecDeque<(ProduceRequest, Vec<u64>)>,
 }
 
 impl<'a> Producer<'a> {
     async fn run(world: &'a World, ledger: &'a Ledger, partition: i32) {
-        let client = world.client();
+        let (client, mut live_keys) = (world.client(), Vec::new());
         while world.is_active() {
             let identity = new_identity(&client).await;
-            let mut producer = Self {
+            let mut producer = Producer {
                 world,
                 ledger,
                 partition,
                 identity,
                 sequence: 0,
                 leader_epoch: 0,
+                live_keys: &mut live_keys,
                 window: VecDeque::new(),
             };
             producer.write(&client).await;
@@ -125,7 +128,7 @@ impl<'a> Producer<'a> {
 
     /// Returns when the workload ends, or the producer restarts.
     async fn write(&mut self, client: &Client) {
-        let (pause_max, lifetime) = (pick(&[200, 600]), pick(&[3, 50]));
+        let (pause_max, lifetime) = (pick(&[150, 500]), pick(&[3, 50]));
         while !self.window.is_empty() || self.world.is_active() && !one_in(lifetime) {
             for _ in 0..pick(&[1, 1, 2, IN_FLIGHT_MAX]) {
                 if self.world.is_active() && self.window.len() < IN_FLIGHT_MAX {
@@ -161,10 +164,8 @@ impl<'a> Producer<'a> {
             if self.ledger.policy == Policy::KeepAll && self.identity.0 % 3 == 0 { OLD_MS } else { 0 };
         let ids: Vec<u64> = (0..rand::random_range(1..=4)).map(|_| self.world.new_id()).collect();
         for id in ids.iter().copied() {
-            // Keys fall out of use, so that a tombstone often stays the last word.
-            let is_compacted = self.ledger.policy == Policy::Compaction;
-            let key = if is_compacted { id / 100 * 4 + rand::random_range(0..12) } else { id };
-            let is_tombstone = is_compacted && one_in(3);
+            let (key, is_tombstone) =
+                if self.ledger.policy == Policy::Compaction { self.choose_key(id) } else { (id, false) };
             self.ledger.send(self.partition, id, Sent { key, is_tombstone, transaction: None });
             push(&mut batch, id, key, is_tombstone, age_ms);
         }
@@ -172,15 +173,23 @@ impl<'a> Producer<'a> {
         self.window.push_back((produce_request(self.ledger.topic, self.partition, batch.build()), ids));
     }
 
+    /// Adds, updates or deletes a key. A deleted key is never used again, so that nothing hides a lost tombstone.
+    fn choose_key(&mut self, id: u64) -> (u64, bool) {
+        let index = rand::random_range(0..LIVE_KEYS_MAX);
+        match self.live_keys.get(index).copied() {
+            Some(_) if one_in(3) => (self.live_keys.swap_remove(index), true),
+            Some(key) => (key, false),
+            None => {
+                self.live_keys.push(id);
+                (id, false)
+            }
+        }
+    }
+
     /// Sends the whole window on one connection. Returns the error of the first batch that remains.
     async fn send(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
         let (topic, partition) = (self.ledger.topic, self.partition);
-        let leader = cluster.leader(topic, partition).await?;
-        let epoch = cluster.topic(topic).await?.partitions[partition as usize].leader_epoch.0;
-        if epoch < self.leader_epoch {
-            return Err(ClientError::Invalid(format!("leader epoch {epoch} is out of date")));
-        }
-        self.leader_epoch = epoch;
+        let leader = latest_leader(cluster, (topic, partition), &mut self.leader_epoch).await?;
         cluster.versions(Some(leader)).await?;
         // The broker's state can change between the batches, while the client has yet to read a response.
         let (gap, is_connected) = (pick(&[Duration::ZERO, millis(1..=100)]), Cell::new(true));

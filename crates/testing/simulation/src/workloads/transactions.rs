@@ -21,6 +21,7 @@ use super::records::{compaction, read, restorable};
 use super::{FinalCheck, Workload};
 use crate::clients::{Client, Identity, check, new_batch, produce, produce_request, push};
 use crate::ledger::{Ledger, Outcome, Policy, Sent};
+use crate::plan::Focus;
 use crate::random::{one_in, pause, pick};
 use crate::world::{World, eventually};
 
@@ -41,7 +42,13 @@ const PROTOCOLS: [Protocol; 2] = [
 ];
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
-    let (policy, configs) = pick(&[(Policy::KeepAll, restorable()), (Policy::Compaction, compaction())]);
+    let is_compacted = match world.plan.focus {
+        Focus::Compaction => true,
+        Focus::Undelete => false,
+        _ => one_in(2),
+    };
+    let (policy, configs) =
+        if is_compacted { (Policy::Compaction, compaction()) } else { (Policy::KeepAll, restorable()) };
     let ledger = world.create_ledger("transactions", policy, configs).await;
     offsets::create_topic(&world).await;
     Box::pin(async move {
@@ -110,7 +117,7 @@ impl<'a> Producer<'a> {
                 if result.is_err() {
                     break;
                 }
-                pause(0..=500).await;
+                pause(0..=200).await;
             }
         }
         producer.with_offsets
@@ -182,7 +189,7 @@ impl<'a> Producer<'a> {
         if one_in(20) {
             return Err(ClientError::Invalid("the producer crashes".to_owned()));
         }
-        let committed = !one_in(4);
+        let committed = !one_in(3);
         if committed {
             self.ledger.set_outcome(transaction, Outcome::Unknown);
         }

@@ -9,7 +9,7 @@ use protocol::messages::produce::ProduceRequest;
 use tracing::debug;
 
 use super::{Clusters, PARTITIONS, TOPIC};
-use crate::clients::{PRODUCE_VERSION, check, new_batch, produce, produce_request, push};
+use crate::clients::{PRODUCE_VERSION, check, latest_leader, new_batch, produce, produce_request, push};
 use crate::random::{one_in, pause, pick};
 use crate::workloads::records::new_identity;
 
@@ -28,8 +28,19 @@ pub(super) async fn run(clusters: &Clusters, side: usize) {
     tokio::join!(transactions, join_all((0..PARTITIONS).map(|partition| write(clusters, side, partition))));
 }
 
-async fn send(cluster: &Cluster, partition: i32, request: &ProduceRequest) -> Result<i64, ClientError> {
-    produce(cluster, cluster.leader(TOPIC, partition).await?, PRODUCE_VERSION, request).await
+async fn send(
+    cluster: &Cluster,
+    partition: i32,
+    leader_epoch: &mut i32,
+    request: &ProduceRequest,
+) -> Result<i64, ClientError> {
+    produce(
+        cluster,
+        latest_leader(cluster, (TOPIC, partition), leader_epoch).await?,
+        PRODUCE_VERSION,
+        request,
+    )
+    .await
 }
 
 /// Retries each batch, also through a promotion, until it is acknowledged or refused for good.
@@ -37,7 +48,7 @@ async fn write(clusters: &Clusters, side: usize, partition: i32) {
     let (world, client) = (&clusters.world, clusters.client(side));
     while world.is_active() {
         let identity = new_identity(&client).await;
-        let mut sequence = 0;
+        let (mut sequence, mut leader_epoch) = (0, 0);
         'producer: loop {
             let (id, mut batch) = (world.new_id(), new_batch(identity, sequence));
             push(&mut batch, id, id, false, 0);
@@ -48,7 +59,7 @@ async fn write(clusters: &Clusters, side: usize, partition: i32) {
             }
             let (count, request) = (batch.records_count(), produce_request(TOPIC, partition, batch.build()));
             let offset = loop {
-                match send(&client.cluster(), partition, &request).await {
+                match send(&client.cluster(), partition, &mut leader_epoch, &request).await {
                     Ok(offset) => break offset,
                     Err(_) if !world.is_active() => return,
                     Err(error) if error.code() == Some(ErrorCode::PolicyViolation) => break 'producer,
@@ -96,7 +107,7 @@ async fn transact(clusters: &Clusters, cluster: &Cluster) -> Result<(), ClientEr
             transactional_id: init.transactional_id.clone(),
             ..produce_request(TOPIC, partition, batch.build())
         };
-        written.push((id, (partition, send(cluster, partition, &request).await?)));
+        written.push((id, (partition, send(cluster, partition, &mut 0, &request).await?)));
         pause(0..=pick(&[100, 1_500])).await;
     }
     let committed = !one_in(4);
