@@ -30,7 +30,7 @@ static MARKS: Mutex<BTreeMap<(&str, u32), u32>> = Mutex::new(BTreeMap::new());
 /// Who waits for how many more events of which machine.
 static WAITERS: Mutex<Vec<(Machine, u32, oneshot::Sender<()>)>> = Mutex::new(Vec::new());
 
-/// Who waits for a rare event, and the key that selects the statements which count.
+/// The pending call of [`after_rare_event`].
 static AMBUSH: Mutex<Option<(RandomState, oneshot::Sender<Machine>)>> = Mutex::new(None);
 
 /// Records all events from now on, and makes any panic end the process.

@@ -130,8 +130,8 @@ impl<'a> Filter<'a> {
         batch: &[u8],
         keep_header: bool,
     ) -> Result<Verdict<'_>, String> {
-        // A new replica learns from the batches where each leader epoch begins. If that were too late, it would as the leader let a
-        // former leader keep records that were never committed.
+        // A new replica builds its leader epoch cache from the batches. Without an epoch's first batch the start offset is too high,
+        // and as the leader that replica would miss a follower's divergence.
         let begins_epoch = Some(header.partition_leader_epoch) > self.rules.leader_epoch;
         self.rules.leader_epoch = self.rules.leader_epoch.max(Some(header.partition_leader_epoch));
         let mut scratch = std::mem::take(&mut self.scratch);
