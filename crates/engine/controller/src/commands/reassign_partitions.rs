@@ -89,13 +89,16 @@ pub(super) fn start(change: PartitionChange<'_>, target: &[BrokerId]) -> Option<
     let before = change.before().original_replicas();
     let adding: Vec<BrokerId> = target.iter().filter(|id| !before.contains(id)).copied().collect();
     let mut removing: Vec<BrokerId> = before.iter().filter(|id| !target.contains(id)).copied().collect();
-    let isr = &change.before().isr;
-    let abandoned: Vec<BrokerId> =
-        isr.iter().filter(|id| !target.contains(id) && !before.contains(id)).copied().collect();
-    if isr.len() - abandoned.len() < change.rules().min_insync_replicas.max(1) {
-        // The ISR needs the replicas that the replaced reassignment added. Keep them until the new replicas
-        // have caught up.
-        removing.extend(abandoned);
+    let partition = change.before();
+    let is_abandoned = |id: &&BrokerId| !target.contains(id) && !before.contains(id);
+    let staying = partition.isr.iter().filter(|id| !is_abandoned(id)).count();
+    if staying < change.rules().min_insync_replicas.max(1) {
+        // Writes need the replicas that the replaced reassignment added, and they may have the only copies of committed
+        // records. Keep them until the new replicas have caught up. Without a leader, any of them may have the longest log.
+        let is_needed = |id: &&BrokerId| {
+            partition.leader.is_none() || partition.isr.contains(id) || partition.elr.contains(id)
+        };
+        removing.extend(partition.replicas.iter().filter(is_abandoned).filter(is_needed));
     }
     let replicas: Vec<BrokerId> = target.iter().chain(&removing).copied().collect();
     change.replicas(replicas, adding, removing).build()

@@ -17,8 +17,8 @@ fn ids<T: FromIterator<BrokerId>>(ids: &[i32]) -> T {
 }
 
 fn reassign(world: &mut World, target: &[i32]) {
-    let wanted =
-        Reassignment { topic: "min2".into(), partition: 0, replicas: Some(ids(target)), throttle: None };
+    let topic = world.image.topics().next().unwrap().name.to_string();
+    let wanted = Reassignment { topic, partition: 0, replicas: Some(ids(target)), throttle: None };
     world.run(|image| reassign_partitions::decide(image, &TestRules, &[wanted], true)).remove(0).unwrap();
 }
 
@@ -74,6 +74,20 @@ fn replacing_a_reassignment_keeps_the_replicas_that_writes_need() {
     assert_eq!(world.state(), "1/0 isr 1,3 elr  last ");
     assert_eq!(propose(&mut world, &[1, 3, 4], None), Err(ErrorCode::NewLeaderElected));
     assert_eq!(world.state(), "1/1 isr 1,4 elr  last ");
+}
+
+#[test]
+fn a_replaced_reassignment_keeps_the_only_eligible_replicas() {
+    let mut world = World::with_elr("t", &[1]);
+    world.register(&broker(4, 4, None)).unwrap();
+    reassign(&mut world, &[3, 4]);
+    propose(&mut world, &[1, 3], None).unwrap();
+    world.silent(&[1]);
+    world.silent(&[3]);
+    assert_eq!(world.state(), "none/2 isr  elr 3 last 3");
+    reassign(&mut world, &[1, 2]);
+    world.catches_up(3);
+    assert_eq!(world.state(), "3/3 isr 3 elr  last ");
 }
 
 #[test]
