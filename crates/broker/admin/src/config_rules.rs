@@ -99,7 +99,12 @@ impl ConfigRules for KeyRules {
         }
     }
 
-    fn acks_are_durable(&self, image: &MetadataImage, topic: &str, broker: &BrokerImage) -> bool {
+    fn acks_are_durable(
+        &self,
+        image: &MetadataImage,
+        (_, overrides): (&str, Option<&ConfigImage>),
+        broker: &BrokerImage,
+    ) -> bool {
         let key = keys::LOG_FLUSH_INTERVAL_MESSAGES;
         let (id, static_value) = match broker.flush_messages {
             Some(reported) => (broker.id, reported),
@@ -107,7 +112,6 @@ impl ConfigRules for KeyRules {
             None => (BrokerId(self.config.node_id()), self.config.get_long(key)),
         };
         let dynamic = image.dynamic_broker_configs(id);
-        let overrides = image.configs(&ConfigResource::topic(topic));
         let layers = [
             overrides.and_then(|overrides| overrides.get(keys::topic::FLUSH_MESSAGES)),
             dynamic.broker.get(key),
@@ -201,7 +205,11 @@ mod tests {
         let mut image = MetadataImage::default();
         image.apply(&records, Offset(1)).unwrap();
         let config = Arc::new(Config::from_pairs(&[("node.id", "1"), (broker_key, own)]).unwrap());
-        KeyRules { config }.acks_are_durable(&image, "t", image.broker(BrokerId(2)).unwrap())
+        KeyRules { config }.acks_are_durable(
+            &image,
+            ("t", image.configs(&ConfigResource::topic("t"))),
+            image.broker(BrokerId(2)).unwrap(),
+        )
     }
 
     #[test]

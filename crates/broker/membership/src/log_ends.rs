@@ -76,8 +76,9 @@ impl LogEndReporter {
 /// Opens the log and fills in its end. A log that cannot be opened is not reported; its replica goes offline instead.
 fn measure(node: &Node, log: LogEnd) -> Option<LogEnd> {
     let partition = node.replicas.topic_by_id(log.topic_id)?.partition(log.partition)?;
-    let (last_epoch, end_offset) = partition.leaderless_log_end(log.partition_epoch, clock::now())?;
-    Some(LogEnd { last_epoch: last_epoch.0, end_offset: end_offset.0, ..log })
+    let (last_epoch, offsets) = partition.leaderless_log(log.partition_epoch, clock::now())?;
+    let report = LogEnd { last_epoch: last_epoch.0, end_offset: offsets.end.0, ..log };
+    Some(controller::with_log_start(report, offsets.start))
 }
 
 /// The controller's side: records the reports of an accepted heartbeat, and asks for the missing ones in the response's last

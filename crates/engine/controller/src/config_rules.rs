@@ -1,6 +1,6 @@
 //! The controller's interface to configuration rules.
 
-use metadata::{BrokerImage, ConfigResource, ConfigResourceKind, MetadataImage};
+use metadata::{BrokerImage, ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
 use model::ApiError;
 
 use crate::topic_rules::TopicRules;
@@ -44,6 +44,11 @@ pub trait ConfigRules: Send + Sync {
     /// Returns the settings of a topic that govern its leader elections.
     fn topic_rules(&self, image: &MetadataImage, topic: &str) -> TopicRules;
     /// Returns whether the topic's `flush.messages` is 1 for the process that registered as `broker`. That process has then
-    /// fsynced every record that it acknowledged, so a crash loses none.
-    fn acks_are_durable(&self, image: &MetadataImage, topic: &str, broker: &BrokerImage) -> bool;
+    /// fsynced every record that it acknowledged, so a crash loses none. The topic, which may be deleted, comes with its settings.
+    fn acks_are_durable(
+        &self,
+        image: &MetadataImage,
+        topic: (&str, Option<&ConfigImage>),
+        broker: &BrokerImage,
+    ) -> bool;
 }

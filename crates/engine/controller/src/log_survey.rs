@@ -1,8 +1,9 @@
 //! Chooses the leader of an unclean election: the replica whose last record has the highest leader epoch, and among those the
-//! longest log (KIP-966's unclean recovery). That replica has every committed record that any of the others has.
+//! longest log (KIP-966's unclean recovery). That replica has every committed record that any of the others has. Among equal
+//! ones, a replica that has missed a deletion of records does not lead.
 //!
 //! ```text
-//! choose ─▶ heartbeat response: "report these logs" ─▶ broker ─▶ heartbeat request: last epoch and end offset ─▶ choose
+//! choose ─▶ heartbeat response: "report these logs" ─▶ broker ─▶ heartbeat request: last epoch and offsets ─▶ choose
 //! ```
 //!
 //! The reports travel with heartbeats, because a dedicated controller may have neither a route nor credentials to broker listeners.
@@ -12,8 +13,9 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
 use metadata::{MetadataImage, PartitionImage};
-use model::{BrokerEpoch, BrokerId, LeaderEpoch, Uuid};
+use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, Uuid};
 use protocol::unclean_election::{LogEnd, PARTITIONS_MAX, ReplicaLog};
 use timebase::Monotonic;
 
@@ -21,8 +23,11 @@ use crate::partition_change::{is_locating_log, is_online};
 
 /// Time that an automatic election waits for offline replicas, so that the first broker of a starting cluster does not win.
 pub(crate) const OFFLINE_GRACE_MS: i64 = 5_000;
-/// Time that an election waits for a running broker's report. The broker may have to recover the log first.
+/// Time that an election waits for a running broker's report. The broker may have to find or recover the log first.
 pub(crate) const REPORT_TIMEOUT_MS: i64 = 5 * 60 * 1000;
+
+/// Tagged field of [`LogEnd`]: the log start offset, as a big-endian `i64`.
+const LOG_START_TAG: u32 = 0;
 
 /// The leader epoch of a log's last record, and its end offset. A greater one has more committed records.
 type Position = (i32, i64);
@@ -67,6 +72,19 @@ struct Candidate {
     broker: (BrokerId, BrokerEpoch),
     asked_at: Monotonic,
     position: Option<Position>,
+    /// Earlier releases do not report it.
+    log_start: Option<i64>,
+}
+
+/// Adds the log start offset to a broker's report.
+#[must_use]
+pub fn with_log_start(mut report: LogEnd, start: Offset) -> LogEnd {
+    report.unknown_tags.push(LOG_START_TAG, Bytes::copy_from_slice(&start.0.to_be_bytes()));
+    report
+}
+
+fn log_start(report: &LogEnd) -> Option<i64> {
+    report.unknown_tags.get(LOG_START_TAG)?.first_chunk().copied().map(i64::from_be_bytes)
 }
 
 impl LogSurvey {
@@ -89,7 +107,15 @@ impl LogSurvey {
             return Choice::NoCandidate;
         }
         let mut candidates = self.update(now, image, id, partition);
-        let Some(first_asked_at) = candidates.iter().map(|it| it.asked_at).min() else {
+        let first_asked_at = candidates.iter().map(|it| it.asked_at).min();
+        let searching =
+            partition.replicas.iter().find(|id| is_locating_log(partition, **id) && is_active(image, **id));
+        if let Some(searching) =
+            searching.filter(|_| first_asked_at.is_none_or(|at| now < at.plus_ms(REPORT_TIMEOUT_MS)))
+        {
+            return Choice::Awaiting(*searching);
+        }
+        let Some(first_asked_at) = first_asked_at else {
             return empty_replica(image, partition, trigger).map_or(Choice::NoCandidate, Choice::Leader);
         };
         let offline = partition.replicas.iter().find(|id| !is_online(image, partition, **id));
@@ -108,6 +134,8 @@ impl LogSurvey {
         // A broker that cannot report keeps its rank in the assignment, unless the alternative is an empty log.
         let longest = candidates.iter().filter_map(|it| it.position).max();
         candidates.retain(|it| it.position == longest || is_unsupported(it));
+        let latest_start = candidates.iter().map(|it| it.log_start).max().flatten();
+        candidates.retain(|it| it.log_start.is_none() || it.log_start == latest_start);
         let rank = |it: &&Candidate| {
             let id = it.broker.0;
             let is_empty = it.position.is_some_and(|(_, end_offset)| end_offset == 0);
@@ -130,7 +158,7 @@ impl LogSurvey {
         let online = partition.replicas.iter().filter(|id| is_online(image, partition, **id));
         let candidate = |broker| {
             let same = known.iter().find(|it| it.broker == broker);
-            same.copied().unwrap_or(Candidate { broker, asked_at: now, position: None })
+            same.copied().unwrap_or(Candidate { broker, asked_at: now, position: None, log_start: None })
         };
         let brokers = online.filter_map(|id| image.broker(*id));
         let candidates: Vec<_> = brokers.map(|broker| candidate((broker.id, broker.epoch))).collect();
@@ -159,6 +187,7 @@ impl LogSurvey {
                 survey.and_then(|it| it.candidates.iter_mut().find(|it| it.broker == broker))
             {
                 candidate.position = Some((report.last_epoch, report.end_offset));
+                candidate.log_start = log_start(report);
             }
         }
         let is_missing = |it: &Candidate| it.broker == broker && it.position.is_none();

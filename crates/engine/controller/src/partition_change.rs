@@ -53,6 +53,8 @@ pub(crate) struct PartitionChange<'a> {
     distrusted: Option<BrokerId>,
     /// Is known to lack committed records, so only an unclean election may choose it.
     disqualified: Option<BrokerId>,
+    /// Counts as the last known leader, whose return makes the controller compare the logs.
+    last_resort: Option<BrokerId>,
     replicas: Vec<BrokerId>,
     adding: Vec<BrokerId>,
     removing: Vec<BrokerId>,
@@ -83,6 +85,7 @@ impl<'a> PartitionChange<'a> {
             is_new_leadership: false,
             distrusted: None,
             disqualified: None,
+            last_resort: None,
             replicas: before.replicas.clone(),
             adding: before.adding.clone(),
             removing: before.removing.clone(),
@@ -151,6 +154,17 @@ impl<'a> PartitionChange<'a> {
     #[must_use]
     pub(crate) fn disqualify(mut self, id: BrokerId) -> Self {
         self.disqualified = Some(id);
+        self.distrust(id)
+    }
+
+    /// Replaces the claim of the last in-sync or eligible replica by an automatic unclean election, if the cluster can make one.
+    #[must_use]
+    pub(crate) fn compare_with(mut self, id: BrokerId) -> Self {
+        let is_member = self.isr.contains(&id) || self.elr.contains(&id);
+        if !self.keeps_eligible || !is_member || self.replicas.len() == 1 {
+            return self;
+        }
+        self.last_resort = Some(id);
         self.distrust(id)
     }
 
@@ -347,7 +361,8 @@ impl<'a> PartitionChange<'a> {
             .before
             .leader
             .filter(|last| self.disqualified != Some(*last) && self.replicas.contains(last));
-        if let (Some([]), Some(last)) = (record.isr.as_deref(), last_leader) {
+        let emptied_by = last_leader.filter(|_| record.isr.as_deref() == Some(&[]));
+        if let Some(last) = self.last_resort.or(emptied_by) {
             if **known != [last] {
                 record.last_known_elr = Some(vec![last.0]);
             }

@@ -1,6 +1,6 @@
 //! Rules for tests.
 
-use metadata::{BrokerImage, ConfigResource, ConfigResourceKind, MetadataImage};
+use metadata::{BrokerImage, ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
 use model::{ApiError, ErrorCode};
 
 use crate::{ConfigRules, TopicRules};
@@ -34,7 +34,12 @@ impl ConfigRules for TestRules {
             file_delete_delay_ms: if topic.contains("kept") { 1000 } else { 0 },
         }
     }
-    fn acks_are_durable(&self, _: &MetadataImage, topic: &str, broker: &BrokerImage) -> bool {
+    fn acks_are_durable(
+        &self,
+        _: &MetadataImage,
+        (topic, _): (&str, Option<&ConfigImage>),
+        broker: &BrokerImage,
+    ) -> bool {
         !topic.contains("cached") && broker.flush_messages.is_none_or(|messages| messages == 1)
     }
 }

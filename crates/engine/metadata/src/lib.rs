@@ -21,7 +21,9 @@ pub use image::broker::{
 };
 pub use image::client_quota::{QuotaEntity, QuotaValues};
 pub use image::delegation_token::DelegationToken;
-pub use image::deleted_topic::{DeletedTopic, distrust_in_deleted_topics, forget_topics, remove_topic};
+pub use image::deleted_topic::{
+    DeletedTopic, crash_in_deleted_topics, distrust_in_deleted_topics, forget_topics, remove_topic,
+};
 pub use image::flush_messages::{read_flush_messages, write_flush_messages};
 pub use image::full_log_dirs::{read_full_log_dirs, write_full_log_dirs};
 pub use image::mirror::{

@@ -19,7 +19,7 @@ use crate::delta::{MetadataDelta, TopicDelta};
 use crate::image::broker::BrokerImage;
 use crate::image::client_quota::QuotaEntity;
 use crate::image::delegation_token::DelegationToken;
-use crate::image::deleted_topic::{DeletedTopic, forgotten, kept_until, outdated_broker};
+use crate::image::deleted_topic::{DeletedTopic, crashed_broker, forgotten, kept_until, outdated_broker};
 use crate::image::scram::ScramCredential;
 use crate::image::topic::{PartitionImage, TopicImage};
 use crate::image::{MetadataImage, acl};
@@ -149,6 +149,7 @@ impl Replay {
             R::NoOp(record) => {
                 self.forget_topics(record);
                 self.distrust_in_deleted_topics(record);
+                self.crash_in_deleted_topics(record);
                 Ok(())
             }
             other => Err(ReplayError::NotSupported(other.name())),
@@ -298,9 +299,21 @@ impl Replay {
 
     fn distrust_in_deleted_topics(&mut self, record: &NoOpRecord) {
         let Some(broker) = outdated_broker(record) else { return };
+        let has_eligible = self.image.feature_level(crate::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
         for (id, deleted) in &self.image.deleted_topics.clone() {
-            let changed = deleted.without_outdated(broker, |other| self.image.broker(other).map(Arc::as_ref));
+            let changed = deleted
+                .without_outdated(broker, has_eligible, |other| self.image.broker(other).map(Arc::as_ref));
             self.image.deleted_topics.insert_mut(*id, Arc::new(changed));
+        }
+    }
+
+    fn crash_in_deleted_topics(&mut self, record: &NoOpRecord) {
+        let Some((broker, ids)) = crashed_broker(record) else { return };
+        let has_eligible = self.image.feature_level(crate::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
+        for id in ids {
+            let Some(deleted) = self.image.deleted_topics.get(&id) else { continue };
+            let changed = deleted.without_crashed(broker, has_eligible);
+            self.image.deleted_topics.insert_mut(id, Arc::new(changed));
         }
     }
 

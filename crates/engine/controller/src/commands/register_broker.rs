@@ -14,8 +14,8 @@
 use std::sync::Arc;
 
 use metadata::{
-    BrokerImage, Endpoint, FeatureRange, MetadataImage, MetadataRecord, PartitionImage,
-    distrust_in_deleted_topics, node_state_record, write_flush_messages,
+    BrokerImage, ConfigResource, Endpoint, FeatureRange, MetadataImage, MetadataRecord, PartitionImage,
+    crash_in_deleted_topics, distrust_in_deleted_topics, node_state_record, write_flush_messages,
 };
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Offset, Uuid};
 use protocol::records::metadata::register_broker_record::{
@@ -82,18 +82,36 @@ pub(crate) fn decide(
         is_open || was_last || partition.isr.contains(&id) || partition.elr.contains(&id)
     };
     let crashed = image.broker(id).filter(|known| Some(known.epoch) != broker.previous_epoch);
+    records.extend(crashed.and_then(|crashed| note_crash_in_deleted_topics(image, rules, crashed)));
     records.extend(change_all(&after, rules, is_concerned, |change| {
         if is_outdated && !is_last_resort(image, change.before(), id) {
             return change.disqualify(id);
         }
+        // The others may have been restored long ago, and have caught up since.
+        let change = if is_outdated { change.compare_with(id) } else { change };
         let is_trusted = crashed.is_none_or(|crashed| {
-            let topic = image.topic_by_id(change.topic_id());
-            let has_fsynced = topic.is_some_and(|topic| rules.acks_are_durable(image, &topic.name, crashed));
+            let has_fsynced = image.topic_by_id(change.topic_id()).is_some_and(|topic| {
+                let configs = image.configs(&ConfigResource::topic(Arc::clone(&topic.name)));
+                rules.acks_are_durable(image, (&topic.name, configs), crashed)
+            });
             has_acknowledged_records(change.before(), broker, has_fsynced)
         });
         hand_over(change, broker, is_trusted)
     }));
     Decision { records, answer: Ok(BrokerEpoch(next_offset.0)) }
+}
+
+/// A deleted topic keeps its ISR for a restore, so a crash must change that as it does a live one.
+fn note_crash_in_deleted_topics(
+    image: &MetadataImage,
+    rules: &dyn ConfigRules,
+    crashed: &BrokerImage,
+) -> Option<MetadataRecord> {
+    let unsynced = image
+        .deleted_topics()
+        .filter(|it| !rules.acks_are_durable(image, (&it.topic.name, Some(&it.configs)), crashed));
+    let ids: Vec<Uuid> = unsynced.map(|it| it.topic.id).collect();
+    (!ids.is_empty()).then(|| crash_in_deleted_topics(crashed.id, &ids))
 }
 
 /// If all disks of the broker are new, assigns its replicas without a known directory to one of the old directories. They would

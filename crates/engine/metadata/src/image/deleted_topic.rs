@@ -27,11 +27,13 @@ const KEPT_UNTIL_TAG: u32 = 20_000;
 const FORGOTTEN_TAG: u32 = 20_000;
 /// Tag in NoOpRecord: the id of a broker that was restored from a backup, and so may lack records of the deleted topics.
 const OUTDATED_BROKER_TAG: u32 = 20_001;
+/// Tag in NoOpRecord: the id of a broker that has crashed, and those of the deleted topics whose records it may not have synced.
+const CRASHED_BROKER_TAG: u32 = 20_002;
 const ID_BYTES: usize = 16;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeletedTopic {
-    /// The topic's state when it was deleted, without the claims of brokers that have been restored from a backup since.
+    /// The topic's state when it was deleted, without the claims of brokers that may have lost records since.
     pub topic: Arc<TopicImage>,
     pub configs: ConfigImage,
     /// The time after which the topic is due to be purged.
@@ -40,10 +42,12 @@ pub struct DeletedTopic {
 
 impl DeletedTopic {
     /// Returns the topic with `broker` neither in sync, eligible nor leading, even where it was the only such replica: one that was
-    /// out of sync is probably newer than the backup. It stays only if all other replicas are unregistered, or outdated as well.
+    /// out of sync is probably newer than the backup. If all other replicas are unregistered or outdated as well, it becomes the
+    /// last known leader, so that the logs are compared. Without eligible leader replicas, it then stays.
     pub(crate) fn without_outdated<'a>(
         &self,
         broker: BrokerId,
+        has_eligible: bool,
         registration_of: impl Fn(BrokerId) -> Option<&'a BrokerImage>,
     ) -> Self {
         let mut topic = TopicImage::clone(&self.topic);
@@ -51,14 +55,36 @@ impl DeletedTopic {
             let is_member = |id: BrokerId| partition.isr.contains(&id) || partition.elr.contains(&id);
             let mut others =
                 partition.replicas.iter().filter(|id| **id != broker).filter_map(|id| registration_of(*id));
-            if partition.replicas.contains(&broker)
-                && others.any(|other| is_member(other.id) || !other.is_restored())
-            {
+            let is_last_resort = !others.any(|other| is_member(other.id) || !other.is_restored());
+            let is_compared =
+                is_last_resort && has_eligible && is_member(broker) && partition.replicas.len() > 1;
+            if partition.replicas.contains(&broker) && (!is_last_resort || is_compared) {
                 let partition = Arc::make_mut(partition);
                 partition.isr.retain(|id| *id != broker);
                 partition.elr.retain(|id| *id != broker);
                 partition.last_known_elr.retain(|id| *id != broker);
                 partition.leader = partition.leader.filter(|id| *id != broker);
+                if is_compared {
+                    partition.last_known_elr = vec![broker];
+                }
+            }
+        }
+        Self { topic: Arc::new(topic), ..self.clone() }
+    }
+
+    /// Returns the topic with `broker` neither in sync nor eligible, as after its crash in a live topic. It stays as the last known
+    /// leader, or without eligible leader replicas as the last member of the ISR.
+    pub(crate) fn without_crashed(&self, broker: BrokerId, has_eligible: bool) -> Self {
+        let mut topic = TopicImage::clone(&self.topic);
+        for partition in &mut topic.partitions {
+            let may_leave = if has_eligible { partition.replicas.len() > 1 } else { partition.isr.len() > 1 };
+            if may_leave && partition.replicas.contains(&broker) {
+                let partition = Arc::make_mut(partition);
+                partition.isr.retain(|id| *id != broker);
+                partition.elr.retain(|id| *id != broker);
+                if partition.leader.take_if(|id| *id == broker).is_some() && has_eligible {
+                    partition.last_known_elr = vec![broker];
+                }
             }
         }
         Self { topic: Arc::new(topic), ..self.clone() }
@@ -93,6 +119,20 @@ pub fn distrust_in_deleted_topics(broker: BrokerId) -> MetadataRecord {
     record.into()
 }
 
+/// Builds the record that keeps a crashed broker from counting as complete if these deleted topics are restored.
+#[must_use]
+pub fn crash_in_deleted_topics(broker: BrokerId, topics: &[Uuid]) -> MetadataRecord {
+    let bytes = broker.0.to_be_bytes().into_iter().chain(topics.iter().flat_map(|id| id.0));
+    let mut record = NoOpRecord::default();
+    record.unknown_tags.push(CRASHED_BROKER_TAG, bytes.collect::<Bytes>());
+    record.into()
+}
+
+pub(crate) fn crashed_broker(record: &NoOpRecord) -> Option<(BrokerId, Vec<Uuid>)> {
+    let (id, topics) = record.unknown_tags.get(CRASHED_BROKER_TAG)?.split_first_chunk()?;
+    Some((BrokerId(i32::from_be_bytes(*id)), topic_ids(topics)))
+}
+
 pub(crate) fn outdated_broker(record: &NoOpRecord) -> Option<BrokerId> {
     let id = record.unknown_tags.get(OUTDATED_BROKER_TAG)?.first_chunk()?;
     Some(BrokerId(i32::from_be_bytes(*id)))
@@ -104,6 +144,9 @@ pub(crate) fn kept_until(record: &RemoveTopicRecord) -> Option<Millis> {
 }
 
 pub(crate) fn forgotten(record: &NoOpRecord) -> Vec<Uuid> {
-    let ids = record.unknown_tags.get(FORGOTTEN_TAG).map(|ids| &ids[..]).unwrap_or_default();
-    ids.chunks_exact(ID_BYTES).filter_map(|id| id.first_chunk().copied().map(Uuid)).collect()
+    record.unknown_tags.get(FORGOTTEN_TAG).map(|ids| topic_ids(ids)).unwrap_or_default()
+}
+
+fn topic_ids(bytes: &[u8]) -> Vec<Uuid> {
+    bytes.chunks_exact(ID_BYTES).filter_map(|id| id.first_chunk().copied().map(Uuid)).collect()
 }

@@ -1,6 +1,7 @@
 //! A partition's status, for monitoring and for the controller.
 
 use model::{LeaderEpoch, Millis, Offset};
+use std::ops::Range;
 use storage::log_manager::ClosedLog;
 
 use super::{Partition, offsets};
@@ -28,10 +29,10 @@ pub enum LogSize {
 }
 
 impl Partition {
-    /// Opens the log, and returns the leader epoch of its last record and its end offset. Returns `None` if the log cannot be
-    /// opened, or unless the partition is in `partition_epoch` and has no leader, which keeps the log from changing.
+    /// Opens the log, and returns the leader epoch of its last record and its range of offsets. Returns `None` if the log cannot
+    /// be opened, or unless the partition is in `partition_epoch` and has no leader, which keeps the log from changing.
     #[must_use]
-    pub fn leaderless_log_end(&self, partition_epoch: i32, now: Millis) -> Option<(LeaderEpoch, Offset)> {
+    pub fn leaderless_log(&self, partition_epoch: i32, now: Millis) -> Option<(LeaderEpoch, Range<Offset>)> {
         let mut state = self.lock();
         let is_current = state.image.partition_epoch == partition_epoch && state.image.leader.is_none();
         if !is_current || state.closed.is_some() || !state.image.replicas.contains(&self.host.node_id) {
@@ -44,7 +45,10 @@ impl Partition {
         let end = log.log_end_offset();
         // A log that retention has emptied still knows the epoch at its end. One that never had a record must not outrank others.
         let last_epoch = log.epoch_for_offset(Offset(end.0 - 1)).or_else(|| log.latest_epoch());
-        Some((last_epoch.filter(|_| end > Offset(0)).unwrap_or(LeaderEpoch::NONE), end))
+        Some((
+            last_epoch.filter(|_| end > Offset(0)).unwrap_or(LeaderEpoch::NONE),
+            log.earliest_offset()..end,
+        ))
     }
 
     /// Returns the status without opening the log. Returns `None` if the partition was deleted or its log

@@ -85,8 +85,10 @@ fn a_partition_whose_replicas_were_all_restored_gets_a_leader() {
                 .unwrap();
             world.catches_up(*id);
         }
-        let last = *replicas.last().unwrap();
-        assert_eq!(state(&world), (Some(last), vec![last]), "ELR {elr_level}");
+        // The last one to register leads, unless the cluster can compare the logs.
+        world.elect_automatically(&[(1, 0, 20), (2, 0, 10), (3, 0, 10)]);
+        let leader = if elr_level > 0 { 1 } else { *replicas.last().unwrap() };
+        assert_eq!(state(&world), (Some(leader), vec![leader]), "ELR {elr_level}");
     }
 }
 
@@ -154,6 +156,74 @@ fn a_backup_that_was_the_last_member_leads_an_undeleted_topic_only_if_all_replic
         restored_ids.iter().for_each(|id| _ = world.register(&restored(*id)).unwrap());
         world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
         assert_eq!(world.image.topic("kept").unwrap().partitions[0].isr, isr);
+    }
+}
+
+#[test]
+fn the_longest_log_leads_an_undeleted_topic_whose_replicas_were_all_restored() {
+    let mut world = World::with_elr("kept", &[1, 2]);
+    let topic_id = world.image.topic("kept").unwrap().id;
+    world.run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id])).remove(0).unwrap();
+    [1, 2].into_iter().for_each(|id| _ = world.register(&restored(id)).unwrap());
+    world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+    for id in [2, 1] {
+        let assignment = DirectoryAssignment { topic_id, partition: 0, directory: Uuid([id; 16]) };
+        world.run(|image| {
+            assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id.into()), &[assignment])
+        });
+    }
+    world.elect_automatically(&[(1, 0, 20), (2, 0, 10)]);
+    assert_eq!(world.image.topic("kept").unwrap().partitions[0].leader, Some(BrokerId(1)));
+}
+
+#[test]
+fn an_unclean_election_waits_for_a_running_broker_that_is_searching_for_its_files() {
+    let mut world = World::with_elr("kept.cached", &[1, 2]);
+    let topic_id = world.image.topic("kept.cached").unwrap().id;
+    world.run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id])).remove(0).unwrap();
+    for id in [1, 2] {
+        world.restarts(id, None);
+        world.catches_up(id);
+    }
+    world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+    for (id, leader) in [(1, None), (2, Some(BrokerId(2)))] {
+        let assignment = DirectoryAssignment { topic_id, partition: 0, directory: Uuid([id; 16]) };
+        world.run(|image| {
+            assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id.into()), &[assignment])
+        });
+        let elected = world.force_election(&[(1, 0, 5), (2, 0, 10)], &[]);
+        assert_eq!(world.image.topic("kept.cached").unwrap().partitions[0].leader, leader, "{elected:?}");
+    }
+}
+
+#[test]
+fn a_broker_that_crashes_while_a_topic_is_deleted_is_trusted_only_if_it_had_synced() {
+    for (name, crashed, leader) in
+        [("kept", &[1][..], 1), ("kept.cached", &[1], 2), ("kept.cached", &[2, 1], 2)]
+    {
+        let mut world = World::with_elr(name, &[1, 2]);
+        let topic_id = world.image.topic(name).unwrap().id;
+        world
+            .run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id]))
+            .remove(0)
+            .unwrap();
+        for id in crashed {
+            world.restarts(*id, None);
+            world.catches_up(*id);
+        }
+        world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+        for id in [1, 2] {
+            let assignment = DirectoryAssignment { topic_id, partition: 0, directory: Uuid([id; 16]) };
+            world.run(|image| {
+                assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id.into()), &[assignment])
+            });
+        }
+        world.elect_automatically(&[(1, 0, 5), (2, 0, 10)]);
+        assert_eq!(
+            world.image.topic(name).unwrap().partitions[0].leader,
+            Some(BrokerId(leader)),
+            "{name} {crashed:?}"
+        );
     }
 }
 

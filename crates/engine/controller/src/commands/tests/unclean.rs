@@ -1,6 +1,6 @@
 //! Unclean elections compare the logs of the replicas.
 
-use model::{BrokerId, ErrorCode, Uuid};
+use model::{BrokerId, ErrorCode, Offset, Uuid};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::unclean_election::LogEnd;
 use timebase::Monotonic;
@@ -9,7 +9,7 @@ use super::World;
 use crate::commands::elect_leaders::UncleanElection;
 use crate::commands::elect_uncleanly;
 use crate::commands::reassign_partitions::{self, Reassignment};
-use crate::log_survey::{LogSurvey, OFFLINE_GRACE_MS, REPORT_TIMEOUT_MS};
+use crate::log_survey::{LogSurvey, OFFLINE_GRACE_MS, REPORT_TIMEOUT_MS, with_log_start};
 use crate::test_rules::TestRules;
 
 /// A broker, the epoch of its last record, and its end offset.
@@ -90,6 +90,22 @@ fn an_operator_elects_the_highest_epoch_and_then_the_longest_log() {
         assert_eq!(world.elect_automatically(&logs), 0);
         world.force_election(&logs, &[]).unwrap();
         assert_eq!(world.leader_id(), Some(leader), "{logs:?}");
+    }
+}
+
+#[test]
+fn of_two_equal_logs_the_one_that_has_missed_a_deletion_does_not_lead() {
+    // The start and end of broker 1's log. Broker 2's is 5..10.
+    for (first, leader) in [((Some(0), 10), 2), ((Some(5), 10), 1), ((Some(0), 11), 1), ((None, 10), 1)] {
+        let (mut world, mut survey) = (leaderless("t"), LogSurvey::default());
+        world.force_at(0, &mut survey, &[]).unwrap_err();
+        for (id, (start, end_offset)) in [(1, first), (2, (Some(5), 10))] {
+            let broker = (BrokerId(id), world.epoch(id));
+            let report = LogEnd { last_epoch: 0, end_offset, ..survey.exchange(broker, Some(&[])).remove(0) };
+            survey.exchange(broker, Some(&[start.into_iter().map(Offset).fold(report, with_log_start)]));
+        }
+        world.force_at(0, &mut survey, &[]).unwrap();
+        assert_eq!(world.leader_id(), Some(leader), "{first:?}");
     }
 }
 
