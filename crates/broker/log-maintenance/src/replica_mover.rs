@@ -121,7 +121,9 @@ impl ReplicaMover {
                 Err(_) if !self.node.log_manager.is_moving(&future) => continue,
                 Err(error) => error,
             };
-            tracing::error!(partition = %id, %error, "failed to move a replica to another log directory");
+            if !matches!(error, PartitionError::Deleted) {
+                tracing::error!(partition = %id, %error, "failed to move a replica to another log directory");
+            }
             if matches!(error, PartitionError::Offline) {
                 // Keep the partial copy: it may be all that is left of the log.
                 self.node.log_manager.abandon_future(id);

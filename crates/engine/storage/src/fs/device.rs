@@ -30,6 +30,8 @@ pub struct Device {
     /// Operations in progress. New ones count in `running[current]`, so the other counter holds the old ones.
     running: [AtomicU32; 2],
     current: AtomicUsize,
+    /// Operations in progress that have no deadline.
+    lengthy: AtomicU32,
     detector: Mutex<StallDetector>,
     is_hung: AtomicBool,
     is_stalled: AtomicBool,
@@ -97,6 +99,12 @@ impl Device {
         self.detector.lock().age >= SLOW_AGE
     }
 
+    /// Returns whether an operation without a deadline is running. If that hangs, all others may wait for it instead of the disk.
+    #[must_use]
+    pub fn has_lengthy_operation(&self) -> bool {
+        self.lengthy.load(Ordering::Relaxed) > 0
+    }
+
     /// Updates the state. Never blocks.
     pub(crate) fn check(&self) {
         let mut detector = self.detector.lock();
@@ -112,16 +120,12 @@ impl Device {
 
     /// Runs an operation that a healthy disk completes quickly.
     pub(super) fn watch<T>(&self, operation: impl FnOnce() -> T) -> T {
-        struct Running<'a>(&'a AtomicU32);
-        impl Drop for Running<'_> {
-            fn drop(&mut self) {
-                self.0.fetch_sub(1, Ordering::Relaxed);
-            }
-        }
-        let counter = &self.running[self.current.load(Ordering::Relaxed)];
-        counter.fetch_add(1, Ordering::Relaxed);
-        let _running = Running(counter);
-        operation()
+        counted(&self.running[self.current.load(Ordering::Relaxed)], operation)
+    }
+
+    /// Runs an operation that may take long on a healthy disk.
+    pub(super) fn run_lengthy<T>(&self, operation: impl FnOnce() -> T) -> T {
+        counted(&self.lengthy, operation)
     }
 
     /// Syncs a file, unless a sync of it has ever failed. The kernel reports a failure once and drops the data, so a concurrent or
@@ -148,10 +152,28 @@ impl Device {
         })
     }
 
+    /// Makes the disk count as hung until the next check.
+    #[cfg(test)]
+    pub(crate) fn hang(&self) {
+        self.is_hung.store(true, Ordering::Relaxed);
+    }
+
     /// Records that a new file has taken the path.
     pub(super) fn created(&self, file: u64) {
         self.syncs.lock().failed.remove(&file);
     }
+}
+
+fn counted<T>(counter: &AtomicU32, operation: impl FnOnce() -> T) -> T {
+    struct Running<'a>(&'a AtomicU32);
+    impl Drop for Running<'_> {
+        fn drop(&mut self) {
+            self.0.fetch_sub(1, Ordering::Relaxed);
+        }
+    }
+    counter.fetch_add(1, Ordering::Relaxed);
+    let _running = Running(counter);
+    operation()
 }
 
 #[cfg(test)]
@@ -174,6 +196,16 @@ mod tests {
             [1, 2, 4, 6, 12, 1000].map(stalled_after),
             [None, None, None, Some(23), Some(11), Some(9)]
         );
+    }
+
+    #[test]
+    fn a_lengthy_operation_is_reported_but_stalls_no_disk() {
+        let device = Device::default();
+        device.run_lengthy(|| {
+            (0..2 * HUNG_AGE).for_each(|_| device.check());
+            assert!(device.has_lengthy_operation() && !device.is_stalled());
+        });
+        assert!(!device.has_lengthy_operation());
     }
 
     #[test]

@@ -35,7 +35,7 @@ impl LogManager {
 
     /// Returns the log of `partition`, opening it from disk or creating it in the directory with the fewest
     /// logs if necessary. Files of an older topic with the same name are quarantined under a name that ends
-    /// in `-stray`. Does not wait for other logs.
+    /// in `-stray`, unless that topic can be restored. Does not wait for other logs.
     ///
     /// # Errors
     /// The log's directory is offline, or the log fails to open. `Unreadable` is also returned for a while
@@ -79,8 +79,7 @@ impl LogManager {
                 State::New if !self.has_stale_dir(&entry.dir, partition, topic_id)? => {}
                 State::Closed if self.is_of(&entry.dir, partition, topic_id)? => {}
                 State::New | State::Open(_) | State::Closed => {
-                    self.close_and_rename(&entry, &mut state, partition, topic_id, STRAY_SUFFIX)?;
-                    self.sync(&entry.dir)?;
+                    self.set_aside(&entry, &mut state, partition, topic_id)?;
                     continue;
                 }
             }
@@ -225,6 +224,21 @@ impl LogManager {
         self.sync(&entry.dir)
     }
 
+    /// Makes room for the log of `topic_id`. The other topic's files stay where a restore finds them, or else become strays.
+    pub(super) fn set_aside(
+        &self,
+        entry: &Arc<Entry>,
+        state: &mut State,
+        partition: &TopicPartition,
+        topic_id: Uuid,
+    ) -> Result<(), LogManagerError> {
+        let is_kept = self.is_kept(&entry.dir.path().join(dir_name(partition)));
+        let suffix = if is_kept { DELETE_SUFFIX } else { STRAY_SUFFIX };
+        let renamed = self.close_and_rename(entry, state, partition, topic_id, suffix)?;
+        self.deleted.lock().extend(renamed.filter(|_| is_kept));
+        self.sync(&entry.dir)
+    }
+
     /// Closes the log and renames its directory, if it has one, without syncing. Returns the new path.
     pub(super) fn close_and_rename(
         &self,
@@ -283,10 +297,14 @@ impl LogManager {
     }
 
     fn forget(&self, entry: &Arc<Entry>, state: &mut State, partition: &TopicPartition) {
-        *state = State::Gone;
         entry.dir.remove_log(partition);
         entry.dir.settle(&*self.fs, partition);
         self.missing.lock().remove(partition);
+        self.unlist(entry, state, partition);
+    }
+
+    pub(super) fn unlist(&self, entry: &Arc<Entry>, state: &mut State, partition: &TopicPartition) {
+        *state = State::Gone;
         let mut logs = self.logs.lock();
         if logs.get(partition).is_some_and(|known| Arc::ptr_eq(known, entry)) {
             logs.remove(partition);

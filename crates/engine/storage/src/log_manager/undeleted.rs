@@ -7,6 +7,8 @@
 //!
 //! The log cannot be opened until its files are found, or a new empty log would be mistaken for the complete
 //! one.
+//!
+//! Logs are listed by name. While a search runs, its topic can be deleted again, and another one can get the name.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io::IoSlice;
@@ -17,6 +19,7 @@ use log_config::LogConfig;
 use model::{Millis, Offset, TopicPartition, Uuid};
 
 use super::log_dir::{LogDir, LogOffsets};
+use super::unreadable::Search;
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, State, dir_name};
 use crate::checkpoint::{TextFileError, load_text};
 use crate::fs::serving::run_blocking;
@@ -42,6 +45,8 @@ pub(super) struct RestorableTopics {
     unpersisted: HashMap<Uuid, Vec<TopicPartition>>,
     /// The topics that are being restored, and have not been deleted again since.
     restoring: HashSet<Uuid>,
+    /// The number of restores that were scheduled.
+    restores: u64,
 }
 
 impl RestorableTopics {
@@ -197,7 +202,8 @@ impl LogManager {
         let mut kept = self.kept.lock();
         kept.topics.entry(topic_id).or_default();
         kept.restoring.insert(topic_id);
-        self.unreadable.schedule_restore(partitions, topic_id);
+        kept.restores += 1;
+        self.unreadable.schedule_restore(partitions, topic_id, Search::Due(kept.restores));
     }
 
     /// Returns whether the partition has no log here, but may have a deleted one of this topic.
@@ -230,40 +236,68 @@ impl LogManager {
         if let Some(dir) = self.dirs.iter().find(|dir| dir.is_offline()) {
             return Err(LogManagerError::Offline { dir: dir.path().to_owned() });
         }
-        if self.dir_of(partition).is_some_and(|dir| !self.fs.exists(&dir)) {
+        let is_restoring = || self.kept.lock().restoring.contains(&topic_id);
+        if self.dir_of(partition).is_some_and(|dir| !self.fs.exists(&dir)) && is_restoring() {
             // An earlier search opened this empty log just after the topic was deleted again.
             self.delete_later(partition);
         }
         self.finish_deletions_of(std::slice::from_ref(partition), None);
         let known = self.logs.lock().get(partition).cloned();
         if let Some(entry) = known {
-            // An earlier process ended after the rename, or this one has missed the deletion.
-            let is_found = self.is_of(&entry.dir, partition, topic_id)?;
-            if is_found && matches!(*entry.state.lock(), State::Open(_)) {
-                let partition = partition.clone();
-                self.placed.lock().push(LogPlacement { partition, topic_id, dir: entry.dir.id() });
+            let mut state = entry.state.lock();
+            if matches!(*state, State::Gone) {
+                return Err(name_in_use());
             }
-            return Ok(is_found);
+            // An earlier process ended after the rename, or this one has missed the deletion.
+            if self.is_of(&entry.dir, partition, topic_id)? {
+                if matches!(*state, State::Open(_)) {
+                    let partition = partition.clone();
+                    self.placed.lock().push(LogPlacement { partition, topic_id, dir: entry.dir.id() });
+                }
+                return Ok(true);
+            }
+            if !is_restoring() {
+                return Err(name_in_use());
+            }
+            self.set_aside(&entry, &mut state, partition, topic_id)?;
         }
-        let Some((dir, path, offsets)) = self.find_deleted(partition, topic_id)? else {
+        let Some(deleted) = self.find_deleted(partition, topic_id)? else {
             return Ok(self.was_never_created(partition, topic_id));
         };
+        // The entry comes first, so that a deletion finds it, and nothing creates a log in its place.
+        let entry = Arc::new(Entry::new(Arc::clone(&deleted.0), State::Closed));
+        let mut state = entry.state.lock();
+        if !Arc::ptr_eq(
+            self.logs.lock().entry(partition.clone()).or_insert_with(|| Arc::clone(&entry)),
+            &entry,
+        ) {
+            return Err(name_in_use());
+        }
+        self.rename_back(partition, &deleted)
+            .map(|()| true)
+            .inspect_err(|_| self.unlist(&entry, &mut state, partition))
+    }
+
+    fn rename_back(
+        &self,
+        partition: &TopicPartition,
+        (dir, path, offsets): &DeletedLog,
+    ) -> Result<(), LogManagerError> {
         dir.forget_durably(&*self.fs, partition)?;
         dir.add_log(partition)?;
         if let Some(offsets) = offsets {
-            dir.store_offsets_of(&*self.fs, partition, &offsets)
+            dir.store_offsets_of(&*self.fs, partition, offsets)
                 .inspect_err(|_| dir.release_log(partition))?;
         }
         let to = dir.path().join(dir_name(partition));
-        let renamed = rename_dir(&*self.fs, &path, &to)
+        let renamed = rename_dir(&*self.fs, path, &to)
             .and_then(|()| self.fs.sync_dir(dir.path()))
             .and_then(|()| remove_if_exists(&*self.fs, &to.join(NOTE)))
             .inspect_err(|_| dir.release_log(partition));
         renamed.map_err(|source| LogManagerError::Io { path: path.clone(), source })?;
-        self.deleted.lock().retain(|deleted| *deleted != path);
+        self.deleted.lock().retain(|deleted| deleted != path);
         dir.mark_undeleted(partition);
-        self.logs.lock().insert(partition.clone(), Arc::new(Entry::new(dir, State::Closed)));
-        Ok(true)
+        Ok(())
     }
 
     /// Returns this partition's most recently deleted log.
@@ -305,7 +339,12 @@ impl LogManager {
 
     /// Tries to restore a log and returns whether it succeeded. A log that was found is opened next; a
     /// missing one goes offline. After the topic's last log, its remaining deleted files may be removed.
-    pub(super) fn try_restore_deleted(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
+    pub(super) fn try_restore_deleted(
+        &self,
+        partition: &TopicPartition,
+        topic_id: Uuid,
+        search: Search,
+    ) -> bool {
         let found = match self.restore_deleted(partition, topic_id) {
             Ok(found) => found,
             Err(error) => {
@@ -314,7 +353,10 @@ impl LogManager {
             }
         };
         let mut kept = self.kept.lock();
-        if self.unreadable.record_search(partition, topic_id, found) && kept.restoring.remove(&topic_id) {
+        if !self.unreadable.record_search(partition, search, found) {
+            return false;
+        }
+        if !self.unreadable.is_searching(topic_id) && kept.restoring.remove(&topic_id) {
             kept.topics.remove(&topic_id);
         }
         drop(kept);
@@ -327,6 +369,12 @@ impl LogManager {
             });
         }
         found
+    }
+}
+
+fn name_in_use() -> LogManagerError {
+    LogManagerError::Unreadable {
+        reason: "the topic was deleted again, or another one has its name".to_owned(),
     }
 }
 

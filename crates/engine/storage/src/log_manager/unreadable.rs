@@ -32,7 +32,7 @@ pub(super) struct Unreadable(Mutex<BTreeMap<TopicPartition, Attempt>>);
 #[derive(Clone, Debug)]
 struct Attempt {
     topic_id: Uuid,
-    /// Empty if an earlier process failed to open the log and this one has not tried yet.
+    /// Empty unless this process has met an error that needs an operator.
     reason: String,
     wait_ms: i64,
     next: Millis,
@@ -43,29 +43,46 @@ struct Attempt {
 /// The state of the search for a deleted log's files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Search {
-    Due,
+    /// The number tells it from the search for an earlier restore.
+    Due(u64),
     NotFound,
 }
 
 impl Unreadable {
     /// See [`LogManager::schedule_restore`].
-    pub(super) fn schedule_restore(&self, partitions: &[TopicPartition], topic_id: Uuid) {
+    pub(super) fn schedule_restore(&self, partitions: &[TopicPartition], topic_id: Uuid, search: Search) {
         let reason = "still searching for the files of the deleted topic".to_owned();
-        let attempt = Attempt { topic_id, reason, wait_ms: 0, next: Millis(0), search: Some(Search::Due) };
+        let attempt = Attempt { topic_id, reason, wait_ms: 0, next: Millis(0), search: Some(search) };
         // Insert all under one lock: the topic's search counts as finished when none is due.
         self.0.lock().extend(partitions.iter().map(|partition| (partition.clone(), attempt.clone())));
     }
 
-    /// Records the result of a search. A log without files stays unreadable until `allow_empty_restart`. Returns true
-    /// once all of the topic's logs have been searched for.
-    pub(super) fn record_search(&self, partition: &TopicPartition, topic_id: Uuid, found: bool) -> bool {
+    /// Records the result of a search. A log without files stays unreadable until `allow_empty_restart`. Returns false
+    /// if another search has been scheduled meanwhile.
+    pub(super) fn record_search(&self, partition: &TopicPartition, search: Search, found: bool) -> bool {
         let mut attempts = self.0.lock();
-        if found {
-            attempts.remove(partition);
-        } else if let Some(last) = attempts.get_mut(partition) {
-            last.search = Some(Search::NotFound);
+        match attempts.get_mut(partition).filter(|last| last.search == Some(search)) {
+            None => return false,
+            Some(_) if found => drop(attempts.remove(partition)),
+            Some(last) => last.search = Some(Search::NotFound),
         }
-        !attempts.values().any(|other| other.search == Some(Search::Due) && other.topic_id == topic_id)
+        true
+    }
+
+    /// Returns whether one of the topic's logs has yet to be searched for.
+    pub(super) fn is_searching(&self, topic_id: Uuid) -> bool {
+        self.0.lock().values().any(|it| matches!(it.search, Some(Search::Due(_))) && it.topic_id == topic_id)
+    }
+
+    /// Drops the attempt of a topic that is gone, unless another search has been scheduled meanwhile.
+    fn forget(&self, partition: &TopicPartition, attempt: &Attempt) {
+        let mut attempts = self.0.lock();
+        if attempts
+            .get(partition)
+            .is_some_and(|last| (last.topic_id, last.search) == (attempt.topic_id, attempt.search))
+        {
+            attempts.remove(partition);
+        }
     }
 
     pub(super) fn allow_empty_restart(&self, partition: &TopicPartition) {
@@ -106,7 +123,7 @@ impl LogManager {
         self.logs.lock().get(partition).map(|entry| entry.dir.path().join(dir_name(partition)))
     }
 
-    /// Records that an earlier process could not open the log. The next [`Self::retry_unreadable`] tries
+    /// Records that the log could not be opened, typically by an earlier process. The next [`Self::retry_unreadable`] tries
     /// again.
     pub fn was_unreadable(&self, partition: &TopicPartition, topic_id: Uuid) {
         let attempt = Attempt { topic_id, reason: String::new(), wait_ms: 0, next: Millis(0), search: None };
@@ -122,8 +139,8 @@ impl LogManager {
         now: Millis,
     ) -> Result<T, LogManagerError> {
         let mut attempts = self.unreadable.0.lock();
-        // The topic was deleted and restored while the log was being opened. Its files must still be searched for.
-        if attempts.get(partition).is_some_and(|last| last.search.is_some() && last.topic_id == topic_id) {
+        // A topic of this name was restored while the log was being opened. Its files must still be searched for.
+        if attempts.get(partition).is_some_and(|last| last.search.is_some()) {
             return opened;
         }
         let error = match opened {
@@ -185,19 +202,27 @@ impl LogManager {
     /// Retries the unreadable logs whose backoff has expired. Blocks on disk I/O. `known` is the same as for
     /// [`LogManager::recover`].
     pub fn retry_unreadable(&self, known: &Known<'_>, now: Millis) {
-        let attempts = self.unreadable.0.lock();
-        let partitions: Vec<(TopicPartition, Option<Search>)> =
-            attempts.iter().map(|(partition, last)| (partition.clone(), last.search)).collect();
-        drop(attempts);
-        let has_searched = partitions.iter().any(|(_, search)| *search == Some(Search::Due));
-        for (partition, search) in partitions {
-            match known(&partition) {
-                Some(_) if search == Some(Search::NotFound) => {}
-                Some((topic_id, _))
-                    if search.is_some() && !self.try_restore_deleted(&partition, topic_id) => {}
-                // `get_or_create` records the result.
-                Some((topic_id, config)) => drop(self.get_or_create(&partition, topic_id, config, now)),
-                None => drop(self.unreadable.0.lock().remove(&partition)),
+        let attempts = self.unreadable.0.lock().clone();
+        let has_searched = attempts.values().any(|last| matches!(last.search, Some(Search::Due(_))));
+        for (partition, attempt) in attempts {
+            let topic_id = attempt.topic_id;
+            let config = || known(&partition).filter(|(id, _)| *id == topic_id).map(|(_, config)| config);
+            let may_open = match attempt.search {
+                _ if config().is_none() => {
+                    self.unreadable.forget(&partition, &attempt);
+                    false
+                }
+                Some(Search::NotFound) => false,
+                Some(search) => self.try_restore_deleted(&partition, topic_id, search),
+                None => true,
+            };
+            // The topic may have been deleted during the search. `get_or_create` records the result.
+            if may_open
+                && let Some(config) = config()
+                && self.get_or_create(&partition, topic_id, config, now).is_err()
+            {
+                // Only an open log reports its directory, so a transient error must not end the attempts.
+                self.was_unreadable(&partition, topic_id);
             }
         }
         if has_searched {

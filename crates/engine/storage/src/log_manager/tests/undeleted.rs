@@ -1,3 +1,5 @@
+use std::sync::atomic::{AtomicU8, Ordering};
+
 use model::{LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 
 use super::{NOW, create, id, names_like, open, partition};
@@ -202,4 +204,84 @@ fn never_written_partition_is_restored_empty() {
         logs.schedule_restore(std::slice::from_ref(&idle), id(7));
         assert_eq!(retention_scan(&logs), [Uuid::LOST_DIR]);
     }
+}
+
+/// Returns a broker that keeps the deleted topics 7 and 8 of one name. The first has three records, and the second one.
+fn deleted_twice(fs: &SimFs, tp: &TopicPartition) -> LogManager {
+    let logs = deleted(fs, tp);
+    let batch = BatchOf::default().valid();
+    create(&logs, tp, 8).lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), NOW).unwrap();
+    logs.keep_deleted(id(8));
+    assert!(logs.delete_later(tp));
+    logs.finish_deletions();
+    logs
+}
+
+fn restored_end(logs: &LogManager, tp: &TopicPartition, topic_id: u128) -> Offset {
+    logs.retry_unreadable(&|_| Some((id(topic_id), LogConfig::default())), NOW);
+    create(logs, tp, topic_id).lock().unwrap().log_end_offset()
+}
+
+#[test]
+fn another_topic_of_the_name_is_restored_during_a_search() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let (logs, tps) = (deleted_twice(&fs, &tp), std::slice::from_ref(&tp));
+    logs.schedule_restore(tps, id(8));
+    let live = AtomicU8::new(8);
+    let known = |_: &TopicPartition| {
+        let before = live.swap(7, Ordering::Relaxed);
+        if before == 8 {
+            logs.keep_deleted(id(8));
+            logs.schedule_restore(tps, id(7));
+        }
+        Some((id(before.into()), LogConfig::default()))
+    };
+    logs.retry_unreadable(&known, NOW);
+    assert_eq!(restored_end(&logs, &tp, 7), Offset(3));
+
+    logs.keep_deleted(id(7));
+    assert!(logs.delete_later(&tp));
+    logs.schedule_restore(tps, id(8));
+    assert_eq!(restored_end(&logs, &tp, 8), Offset(1));
+}
+
+#[test]
+fn a_restore_finds_its_files_behind_those_of_a_topic_whose_deletion_was_missed() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = deleted(&fs, &tp);
+    let batch = BatchOf::default().valid();
+    create(&logs, &tp, 8).lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), NOW).unwrap();
+    drop(logs);
+    let logs = open(&fs.crash_of_process(), &["/a", "/b"]);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    assert_eq!(restored_end(&logs, &tp, 7), Offset(3));
+}
+
+#[test]
+fn a_new_topic_is_not_searched_for_in_place_of_a_deleted_one() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = deleted(&fs, &tp);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.keep_deleted(id(7));
+    assert_eq!(restored_end(&logs, &tp, 8), Offset(0));
+    assert!(logs.take_placements().iter().all(|placed| placed.dir != Uuid::LOST_DIR));
+}
+
+#[test]
+fn a_restored_log_is_opened_again_after_a_transient_error() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = deleted(&fs, &tp);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    // The disk counts as hung from the end of the search on.
+    let device = logs.dirs()[0].device();
+    let known = |_: &TopicPartition| {
+        if logs.has_log(&tp) {
+            device.hang();
+        }
+        Some((id(7), LogConfig::default()))
+    };
+    logs.retry_unreadable(&known, NOW);
+    assert_eq!(logs.take_placements(), []);
+    logs.check_devices();
+    assert_eq!(retention_scan(&logs), [logs.dirs()[0].id()]);
 }
