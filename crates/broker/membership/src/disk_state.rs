@@ -5,6 +5,7 @@ use storage::log_manager::LogDir;
 /// The state of a log directory and its disk at one moment. See `storage::fs::Device` for the terms.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DiskState {
+    has_lengthy_operation: bool,
     is_slow: bool,
     is_stalled: bool,
     is_hung: bool,
@@ -16,6 +17,7 @@ impl DiskState {
     pub(crate) fn of(dir: &LogDir) -> Self {
         let device = dir.device();
         Self {
+            has_lengthy_operation: device.has_lengthy_operation(),
             is_slow: device.is_slow(),
             is_stalled: device.is_stalled(),
             is_hung: device.is_hung(),
@@ -33,11 +35,13 @@ impl DiskState {
 }
 
 /// Returns the indexes of the disks that need an operation to be judged by. Disks often hang together, and work that waits for
-/// the first reaches the second only once the first counts as hung.
+/// the first reaches the second only once the first counts as hung. Work can also wait for an operation that has no deadline.
 pub(crate) fn disks_to_probe(disks: &[DiskState]) -> impl Iterator<Item = usize> {
     let is_work_waiting = disks.iter().any(|disk| disk.is_slow && !disk.is_hung);
-    (0..disks.len())
-        .filter(move |index| is_work_waiting && !disks[*index].is_slow && !disks[*index].is_offline)
+    let needs_probe = move |disk: DiskState| {
+        (is_work_waiting || disk.has_lengthy_operation) && !disk.is_slow && !disk.is_offline
+    };
+    (0..disks.len()).filter(move |index| needs_probe(disks[*index]))
 }
 
 #[cfg(test)]
@@ -45,6 +49,7 @@ mod tests {
     use super::*;
 
     const HEALTHY: DiskState = DiskState {
+        has_lengthy_operation: false,
         is_slow: false,
         is_stalled: false,
         is_hung: false,
@@ -79,5 +84,6 @@ mod tests {
         assert!(probed(&[HEALTHY, STALLED]).is_empty());
         assert!(probed(&[SLOW, SLOW]).is_empty(), "each has an operation");
         assert!(probed(&[HUNG, HEALTHY]).is_empty(), "nothing waits for a hung disk");
+        assert_eq!(probed(&[HEALTHY, DiskState { has_lengthy_operation: true, ..HEALTHY }]), [1]);
     }
 }

@@ -45,6 +45,13 @@ impl WatchedFs {
         of_path.max_by_key(|(dir, _)| dir.as_os_str().len()).map(|(_, device)| Arc::clone(device))
     }
 
+    fn run_lengthy<T>(&self, path: &Path, operation: impl FnOnce() -> T) -> T {
+        match self.device_of(path) {
+            Some(device) => device.run_lengthy(operation),
+            None => operation(),
+        }
+    }
+
     fn watch<T>(&self, path: &Path, operation: impl FnOnce() -> T) -> T {
         match self.device_of(path) {
             Some(device) => device.watch(operation),
@@ -74,11 +81,11 @@ impl Fs for WatchedFs {
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        self.inner.remove_file(path)
+        self.run_lengthy(path, || self.inner.remove_file(path))
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.inner.remove_dir_all(path)
+        self.run_lengthy(path, || self.inner.remove_dir_all(path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -177,7 +184,7 @@ impl File for WatchedFile {
     fn sync_data(&self) -> io::Result<()> {
         self.device.sync(self.key, || {
             if self.unsynced_bytes.swap(0, Ordering::Relaxed) > WATCHED_SYNC_BYTES_MAX {
-                return self.file.sync_data();
+                return self.device.run_lengthy(|| self.file.sync_data());
             }
             self.device.watch(|| self.file.sync_data())
         })
@@ -188,7 +195,7 @@ impl File for WatchedFile {
     }
 
     fn sync_file_system(&self) -> io::Result<()> {
-        self.device.sync(self.key, || self.file.sync_file_system())
+        self.device.sync(self.key, || self.device.run_lengthy(|| self.file.sync_file_system()))
     }
 
     fn file_system_id(&self) -> Option<u64> {
