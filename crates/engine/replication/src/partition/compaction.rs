@@ -48,14 +48,17 @@ impl Partition {
     /// it did. Blocks on disk I/O.
     pub(super) fn discard_if_incomplete(
         &self,
-        open: &OpenPartition,
+        (open, is_electable): (&OpenPartition, bool),
         diverging: (LeaderEpoch, Offset),
         offset: Offset,
         now: Millis,
     ) -> Result<bool, PartitionError> {
+        // After a crash, the log may overstate what is compacted, and understate what is committed. Only a replica that
+        // could be elected must then keep its records.
+        let is_dispensable = !is_electable || offset < open.high_watermark();
         let reason = if diverging == REFETCH && open.log.lock()?.latest_epoch().is_some() {
             "the leader has removed tombstones or transaction markers that this replica may lack"
-        } else if offset < open.high_watermark().min(open.log.compacted_below()?) {
+        } else if is_dispensable && offset < open.log.compacted_below()? {
             "an unclean leader election lost records for which compaction had removed earlier ones"
         } else {
             return Ok(false);

@@ -212,12 +212,13 @@ impl Partition {
         now: Millis,
     ) -> Result<(), PartitionError> {
         let mut state = self.following(leader_epoch, now)?;
+        let is_electable = state.image.isr.iter().chain(&state.image.elr).any(|id| *id == self.host.node_id);
         let open = self.open_mut(&mut state)?;
         let log = open.log.lock()?;
         let offset = truncation_offset(&*log, diverging);
         let (start_before, end_before) = (log.earliest_offset(), log.log_end_offset());
         drop(log);
-        if self.discard_if_incomplete(open, diverging, offset, now)? {
+        if self.discard_if_incomplete((open, is_electable), diverging, offset, now)? {
             limit(open, Offset(0));
             return Ok(());
         }

@@ -213,11 +213,19 @@ fn an_in_sync_follower_keeps_its_log_when_the_leader_is_unsure_of_its_tombstones
 
 #[test]
 fn a_follower_starts_over_if_it_must_truncate_what_it_has_compacted() {
-    let (leader, follower) = (leader_of("aazz"), Replica::new(2, &[2]));
-    follower.catch_up_with(&leader);
-    follower.compact();
-    // A replica that has only the first record was elected.
-    let leader = leader_of("a");
-    follower.catch_up_with(&leader);
-    assert_eq!(follower.keys(), "a");
+    for has_crashed in [false, true] {
+        let (leader, follower) = (leader_of("aazz"), Replica::new(2, &[2]));
+        follower.catch_up_with(&leader);
+        follower.compact();
+        if has_crashed
+            && let Some(open) = &mut follower.partition.lock().open
+            && let crate::partition::open::Role::Follower { high_watermark, .. } = &mut open.role
+        {
+            *high_watermark = Offset(0);
+        }
+        // A replica that has only the first record was elected.
+        let leader = leader_of("a");
+        follower.catch_up_with(&leader);
+        assert_eq!(follower.keys(), "a");
+    }
 }
