@@ -113,7 +113,7 @@ async fn common_end(
     let copied = failover.map_or(end, |stop| stop.offset.min(end));
     let (mut low, high) = (there.start.max(local.log_start_offset.0), copied.min(there.end));
     // What the source has copied from this log is the same, unless a comparison shows otherwise.
-    let is_trusted = high == copied && (failover.is_some() || local.log_start_offset == local.log_end_offset);
+    let is_trusted = high == copied && (is_copy(failover) || local.log_start_offset == local.log_end_offset);
     if high <= low {
         return Ok(if is_trusted { high } else { 0 });
     }
@@ -131,6 +131,11 @@ async fn common_end(
         }
     }
     Ok(common)
+}
+
+/// Returns whether the source had nothing but copies of this log's records when it stopped copying.
+fn is_copy(failover: Option<StopPoint>) -> bool {
+    failover.is_some_and(|stop| !stop.is_unaligned)
 }
 
 /// Judges the local batch that has `offset`, and returns its end. One that ends after `limit` differs.

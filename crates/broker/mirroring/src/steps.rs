@@ -91,5 +91,6 @@ fn attempt(running: &Running, led: &Led, step: Option<MirrorStep>) -> Result<Opt
             .map_or(offset, |first| first.0),
         open_transactions: open.len(),
         uncopied: source_end.map_or(0, |end| (end - offset).max(0)),
+        ..StopPoint::default()
     })))
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use metadata::{MirrorKey, MirrorPhase, MirrorStep, MirrorTopic};
+use metadata::{MirrorKey, MirrorPhase, MirrorStep, MirrorTopic, StopPoint};
 use model::Uuid;
 
 use super::Draft;
@@ -73,6 +73,7 @@ impl Draft<'_> {
             (None | Some(MirrorStep::Restarted { .. } | MirrorStep::Align { .. }), Done::Ended(stop))
                 if is_stopping =>
             {
+                let stop = StopPoint { is_unaligned: matches!(step, Some(MirrorStep::Align { .. })), ..stop };
                 Some(if stop.open_transactions > 0 {
                     MirrorStep::Abort(stop)
                 } else {

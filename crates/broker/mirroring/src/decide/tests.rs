@@ -150,6 +150,17 @@ fn topic_is_writable_once_every_partition_has_aborted_its_transactions() {
 }
 
 #[test]
+fn failover_during_a_failback_marks_the_logs_that_were_never_aligned() {
+    let (mut cluster, stop) = (Cluster::with_topic(MirrorPhase::Aligning), StopPoint::default());
+    cluster.report(0, 0, Done::Aligned(None));
+    cluster.update(Change::Failover { topics: cluster.topics() }).unwrap();
+    for (partition, is_unaligned) in [(0, false), (1, true)] {
+        let stopped = Some(MirrorStep::Stopped(StopPoint { is_unaligned, ..stop }));
+        assert_eq!(cluster.report(partition, 0, Done::Ended(stop)), stopped);
+    }
+}
+
+#[test]
 fn promotion_stops_a_topic_only_while_it_drains() {
     let (mut cluster, promotion) =
         (mirroring(), Promotion { id: 3, timeout_ms: 1, is_reverse: false, is_draining: false });

@@ -134,6 +134,9 @@ pub struct StopPoint {
     pub open_transactions: usize,
     /// Offsets that the source was last seen to have beyond `offset`.
     pub uncopied: i64,
+    /// The copy ended before the log had been compared with the source's, so its records may be its own.
+    #[serde(default)]
+    pub is_unaligned: bool,
 }
 
 /// Keeps the producer ids of two clusters apart, which both count from 0.
