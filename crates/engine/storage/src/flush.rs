@@ -175,6 +175,9 @@ impl Flusher {
         let written = self.shared.journal.lock().write_end(partition, topic_id, end);
         let synced = written.and_then(|written| {
             self.shared.settle(written.to_settle);
+            if written.file.is_none() {
+                tracing::debug!(%partition, "the flush journal cannot record a truncation");
+            }
             written.file.map_or(Ok(()), |file| file.sync_data())
         });
         synced.inspect_err(|error| self.take_offline(error))

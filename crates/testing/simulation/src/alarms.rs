@@ -6,15 +6,16 @@ use parking_lot::Mutex;
 use tracing::Level;
 use virtual_os::Process;
 
-/// The only topic whose unclean elections may lose committed records.
+/// The only topics whose unclean elections may lose committed records have names that begin with this.
 pub(crate) const LOSSY_TOPIC: &str = "lossy";
 const TRUNCATED: &str = "truncated committed records";
+const UNSUPPLIED: &str = "that no replica can supply";
 
 /// Parts of the messages that no fault within the guarantees may cause.
 const NEVER: [&str; 6] = [
     "internal error",
     TRUNCATED,
-    "that no replica can supply",
+    UNSUPPLIED,
     "committed metadata is lost",
     "records are neither on this disk",
     "remote segment metadata was",
@@ -26,9 +27,10 @@ const DAMAGE: [&str; 4] =
 /// A broker that missed a deletion cannot tell whether its replica ever had a record.
 pub(crate) const UNCERTAIN: &str = "its files are no longer on this broker";
 
-/// openraft logs an error when it refuses a change of members because another is in progress. No client can prevent that,
-/// because observers are added and removed in the background. Every caller retries.
-const REFUSED_CHANGE: &str = "already undergoing a configuration change";
+/// openraft logs an error when it refuses a change of members, because another is in progress or the leader has changed. No client
+/// can prevent that, because observers are added and removed in the background. Every caller retries.
+const REFUSED_CHANGE: [&str; 2] =
+    ["already undergoing a configuration change", "step error: has to forward request"];
 /// openraft logs an error when a query is cancelled, which only a stop may do.
 const CANCELLED_QUERY: &str = "to-Raft tx send error";
 /// A copied log cannot tell a gap that compaction left from a missing file, so it refetches what follows.
@@ -66,13 +68,15 @@ pub(crate) fn expect_stop(process: Process) {
 pub(crate) fn check(level: Level, line: &str) {
     let has = |parts: &[&str]| level <= Level::WARN && parts.iter().any(|part| line.contains(part));
     let is_stopping = || virtual_os::current_process().is_some_and(|it| STOPPING.lock().contains(&it));
-    let is_harmless = has(&[UNCERTAIN, REFUSED_CHANGE])
+    let is_harmless = has(&[UNCERTAIN])
+        || has(&REFUSED_CHANGE)
         || has(&[FAILED_MOVE]) && has(&[SEARCHING])
         || has(&[CANCELLED_QUERY]) && is_stopping()
         || has(&[REFETCHED]) && HAS_COPIED_DISK.load(Ordering::Relaxed);
     let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless;
-    let may_truncate =
-        || [LOSSY_TOPIC, MIRRORED_TOPIC].iter().any(|topic| line.contains(&format!("partition={topic}-")));
-    let is_forbidden = has(&NEVER) && !(has(&[TRUNCATED]) && may_truncate());
+    let is_of = |topic| line.contains(&format!("partition={topic}"));
+    let is_accepted_loss =
+        || has(&[TRUNCATED]) && is_of(MIRRORED_TOPIC) || has(&[TRUNCATED, UNSUPPLIED]) && is_of(LOSSY_TOPIC);
+    let is_forbidden = has(&NEVER) && !is_accepted_loss();
     assert!((!is_damage || is_damage_expected()) && !is_forbidden, "no fault explains: {line}");
 }

@@ -1,236 +1,181 @@
-//! Checks that writes and metadata changes resume while a fault lasts, that it harms no other node, and that the health checks report a node that is gone.
+//! Injects lasting faults, one at a time. Writes and metadata changes must resume while each lasts.
+
+mod probes;
+mod watch;
 
 use std::cell::Cell;
 use std::time::Duration;
 
-use client::Topics;
-use client::admin::configs::ResourceKind;
-use client::admin::{partitions, quorum};
-use futures_util::future::{join_all, select_all};
-use model::{BatchBuilder, BrokerId};
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
-use protocol::messages::produce::ProduceRequest;
+use client::{Metadata, Topics};
+use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 use tracing::info;
 use virtual_os::elapsed;
 
-use crate::clients::{PRODUCE_VERSION, connect, produce, produce_request, push};
+use crate::clients::connect;
 use crate::faults::DiskFault::Hung;
 use crate::faults::NetworkFault::{
-    BrokenLink, Firewall, Isolation, OneWayLoss, SilentConnections, SlowLinks,
+    BrokenLink, Firewall, Isolation, NoReplication, OneWayLoss, RejectedReplication, SilentConnections,
+    SlowLinks, StaleMetadata, VotersOnly,
 };
 use crate::faults::ProcessFault::{Kill, Pause, PowerCut, Stop};
-use crate::faults::{Fault, active_controller};
+use crate::faults::{Fault, active_controller, choose_victim};
 use crate::nodes::Node;
 use crate::plan::Settings;
-use crate::random::{one_in, pause, pick, shuffled};
-use crate::world::{World, eventually};
+use crate::random::{millis, one_in, pause, pick, shuffled};
+use crate::world::World;
 use crate::{convergence, history};
 
 const TOPIC: &str = "probes";
-const PARTITIONS: i32 = 3;
+pub(crate) const UNAWAITED_TOPIC: &str = "unawaited";
+const PARTITIONS: usize = 3;
 /// The 15 s of `docs/reliability.md`, and the time that a probe takes.
 const OUTAGE_MAX: Duration = Duration::from_secs(17);
-const FAULT_TIME: Duration = Duration::from_secs(20);
+const FAULT_TIME: Duration = Duration::from_secs(21);
 /// Below the session timeout, for faults that need not wait for it.
 const SHORT_OUTAGE_MAX: Duration = Duration::from_secs(6);
-const FAULTS: [Fault; 15] = [
-    Fault::Disk(Hung),
-    // It comes with reassignments.
-    Fault::Process(Kill),
-    Fault::Process(Kill),
-    Fault::Process(Stop),
-    Fault::Process(PowerCut),
-    Fault::Process(Pause),
-    Fault::Network(Isolation),
-    Fault::Network(OneWayLoss),
-    Fault::Network(BrokenLink),
-    // It has six forms.
-    Fault::Network(Firewall),
-    Fault::Network(Firewall),
-    Fault::Network(Firewall),
-    Fault::Network(Firewall),
-    Fault::Network(SlowLinks),
-    Fault::Network(SilentConnections),
-];
+/// After this time a session has expired, so that most faults have shown their effect.
+const SESSION_TIME: Duration = Duration::from_secs(11);
+/// Time in which the requests that a fault has stalled are given up.
+const AFTERMATH: Duration = Duration::from_secs(3);
+const FAULTS_PER_RUN: usize = 7;
 
 pub(crate) async fn check(world: &World) {
-    world.create_topic(TOPIC, PARTITIONS, Settings::new()).await;
-    for fault in shuffled(FAULTS.to_vec()).into_iter().take(5) {
+    world.create_topic(TOPIC, PARTITIONS as i32, Settings::new()).await;
+    world.create_topic(UNAWAITED_TOPIC, 1, Settings::new()).await;
+    let mut faults = shuffled(possible_faults(world));
+    faults.truncate(FAULTS_PER_RUN);
+    // It makes all brokers hand over.
+    faults.sort_by_key(|fault| *fault == Fault::Network(NoReplication));
+    for fault in faults {
+        if fault == Fault::Network(Firewall) && may_lack_successor(world) {
+            continue;
+        }
         convergence::cluster(world).await;
-        let victim = choose_victim(world).await;
-        if matches!(fault, Fault::Process(PowerCut | Pause) | Fault::Network(Isolation | Firewall))
-            && one_in(2)
-        {
-            restart(victim).await;
+        let victim = victim_of(world, fault).await;
+        let is_restarted =
+            matches!(fault, Fault::Process(Kill | PowerCut | Pause) | Fault::Network(Isolation | Firewall));
+        if is_restarted && one_in(if fault == Fault::Process(Kill) { 2 } else { 4 }) {
+            let written_at = [(); PARTITIONS].map(|()| Cell::new(elapsed()));
+            tokio::select! {
+                () = restart(world, victim, fault == Fault::Process(Kill)) => {}
+                () = write(world, Fault::Process(PowerCut), &written_at) => {}
+            }
         }
-        let probes = (0..PARTITIONS).map(|partition| Box::pin(probe(world, partition, fault)));
-        let strike = fault.inject(world, Some(victim.id), FAULT_TIME);
-        let faulty = async { tokio::join!(strike, check_health(world, fault)) };
-        tokio::select! {
-            _ = faulty => {}
-            _ = join_all(world.plan.brokers.iter().map(|broker| watch(world, *broker, fault))) => {}
-            _ = select_all(probes) => {}
-            () = probe_metadata(world, fault) => {}
-            () = move_partitions(world), if fault == Fault::Process(Kill) => {}
-        }
-        if fault == Fault::Process(Kill) {
-            // The last move may still be on its way.
-            sleep(Duration::from_secs(2)).await;
-            eventually("three replicas", async || restore_replicas(world).await).await;
-        }
+        Box::pin(endure(world, victim, fault)).await;
+        sleep(AFTERMATH).await;
     }
 }
 
-async fn choose_victim(world: &World) -> &Node {
-    let active = if one_in(2) { active_controller(world).await } else { None };
-    // Nothing fails over without the only controller.
-    let nodes: Vec<_> = world.nodes.iter().filter(|node| world.plan.controllers != [node.id]).collect();
-    nodes.iter().find(|node| Some(node.id) == active).copied().unwrap_or_else(|| pick(&nodes))
+fn possible_faults(world: &World) -> Vec<Fault> {
+    let mut links =
+        vec![Isolation, OneWayLoss, BrokenLink, StaleMetadata, NoReplication, SlowLinks, SilentConnections];
+    // It has many forms.
+    links.extend([Firewall; 4]);
+    if world.plan.controllers.len() > 1 {
+        links.push(RejectedReplication);
+    }
+    // A controller fences the brokers that cannot reach it, unless they are the majority.
+    if world.plan.brokers.len() == 3 && world.plan.controllers == [3, 4, 5] {
+        links.extend([VotersOnly; 2]);
+    }
+    let processes = [Kill, Kill, Stop, PowerCut, Pause].map(Fault::Process);
+    links.into_iter().map(Fault::Network).chain(processes).chain([Fault::Disk(Hung)]).collect()
 }
 
-/// Kills a node, and returns while it is starting again or catching up.
-async fn restart(node: &Node) {
+/// A broker that has handed over its leaderships takes over no other's for a while.
+fn may_lack_successor(world: &World) -> bool {
+    let has_handed_over = |id: &&i32| history::contains(&format!("followers cannot reach broker={id}"));
+    world.plan.brokers.iter().filter(has_handed_over).count() > 1
+}
+
+fn outage_max(fault: Fault) -> Duration {
+    let is_short = matches!(fault, Fault::Process(Kill | Stop) | Fault::Network(SilentConnections));
+    if is_short { SHORT_OUTAGE_MAX } else { OUTAGE_MAX }
+}
+
+async fn victim_of(world: &World, fault: Fault) -> &Node {
+    let aimed = match fault {
+        Fault::Network(VotersOnly | RejectedReplication) => active_controller(world).await,
+        _ => choose_victim(world).await,
+    };
+    // Nothing fails over without the only controller.
+    let nodes: Vec<_> = world.nodes.iter().filter(|node| world.plan.controllers != [node.id]).collect();
+    nodes.iter().find(|node| Some(node.id) == aimed).copied().unwrap_or_else(|| pick(&nodes))
+}
+
+/// Kills a node, and returns while it is starting again or catching up. A slow disk lengthens that.
+async fn restart(world: &World, node: &Node, has_slow_disk: bool) {
     node.is_held.set(true);
     node.kill();
-    pause(2_000..=6_000).await;
+    pause(1_000..=3_000).await;
     node.start();
-    drop(
-        timeout(Duration::from_secs(2), history::after_events(node.machine, rand::random_range(1..=30)))
-            .await,
-    );
+    if has_slow_disk {
+        node.disk.borrow().set_sync_time(millis(100..=400));
+        let cluster = connect(&[node.id], Duration::from_secs(1));
+        let is_listed = |metadata: Metadata| metadata.brokers.iter().any(|broker| broker.id.0 == node.id);
+        while !cluster.metadata(Topics::All).await.is_ok_and(is_listed)
+            && world.plan.brokers.contains(&node.id)
+        {
+            pause(50..=50).await;
+        }
+    }
+    let events = history::after_events(node.machine, rand::random_range(1..=20));
+    drop(timeout(millis(0..=pick(&[100, 1_000])), events).await);
     node.is_held.set(false);
 }
 
-/// Keeps reassigning the partitions, once the broker that is down has left their ISRs. No choice of replicas may stop the writes.
-async fn move_partitions(world: &World) {
-    sleep(SHORT_OUTAGE_MAX).await;
-    loop {
-        let mut replicas = shuffled(world.plan.brokers.clone());
-        replicas.truncate(rand::random_range(2..=replicas.len()));
-        let change = (TOPIC.to_owned(), rand::random_range(0..PARTITIONS), Some(replicas));
-        info!(?change, "a partition moves");
-        drop(partitions::reassign(&world.client().cluster(), &[change]).await);
-        pause(0..=pick(&[50, 1_000])).await;
-    }
-}
-
-async fn restore_replicas(world: &World) -> Result<(), String> {
-    let (cluster, brokers) = (world.client().cluster(), &world.plan.brokers);
-    let replicas_of =
-        |index| brokers.iter().cycle().skip(index as usize).take(3).copied().collect::<Vec<_>>();
-    let topic = cluster.topic(TOPIC).await.map_err(|error| error.to_string())?;
-    let is_restored = |it: &client::Partition| it.replicas.iter().map(|id| id.0).eq(replicas_of(it.index));
-    let changes: Vec<_> =
-        (0..PARTITIONS).map(|index| (TOPIC.to_owned(), index, Some(replicas_of(index)))).collect();
-    partitions::reassign(&cluster, &changes).await.map_err(|error| error.to_string())?;
-    if topic.partitions.iter().all(is_restored) { Ok(()) } else { Err(format!("{topic:?}")) }
-}
-
-/// Writes to all brokers, like a client that always knows the leader.
-async fn probe(world: &World, partition: i32, fault: Fault) {
-    let is_short =
-        matches!(fault, Fault::Process(Kill | Stop) | Fault::Network(SlowLinks | SilentConnections));
-    let outage_max = if is_short { SHORT_OUTAGE_MAX } else { OUTAGE_MAX };
-    let written_at = Cell::new(elapsed());
-    let write_to = async |broker: &i32| {
-        // A commit takes up to three round trips.
-        let timeout_ms: u16 = if fault == Fault::Network(SlowLinks) { 3_000 } else { 1_500 };
-        let cluster = connect(&[*broker], Duration::from_millis(timeout_ms.into()));
-        loop {
-            let mut batch = BatchBuilder::new();
-            push(&mut batch, 0, 0, false, 0);
-            let request = ProduceRequest {
-                timeout_ms: timeout_ms.into(),
-                ..produce_request(TOPIC, partition, batch.build())
-            };
-            if produce(&cluster, BrokerId(*broker), PRODUCE_VERSION, &request).await.is_ok() {
-                written_at.set(elapsed());
-            }
-            let outage = elapsed() - written_at.get();
-            assert!(
-                outage < outage_max,
-                "{TOPIC}-{partition} has taken no write for {outage:.1?} of {fault:?}"
-            );
+async fn endure(world: &World, victim: &Node, fault: Fault) {
+    let (written_at, changed_at) = ([(); PARTITIONS].map(|()| Cell::new(elapsed())), Cell::new(elapsed()));
+    let can_write = !matches!(fault, Fault::Network(NoReplication | RejectedReplication));
+    // Changes also do the work of the quorum's heartbeats, so some faults must meet a quorum that is idle.
+    let changes_metadata =
+        can_write && outage_max(fault) == OUTAGE_MAX && !(fault == Fault::Network(SlowLinks) && one_in(2));
+    let has_resumed = || {
+        let times = written_at.iter().filter(|_| can_write).chain(changes_metadata.then_some(&changed_at));
+        times.map(Cell::get).all(|at| elapsed() - at < Duration::from_secs(2))
+    };
+    // Leadership takes a session timeout to move once, and three to come back.
+    let duration = if fault == Fault::Network(NoReplication) { 3 * SESSION_TIME } else { FAULT_TIME };
+    let repair_early = async {
+        match fault {
+            Fault::Network(NoReplication) => return,
+            Fault::Network(RejectedReplication) => fail_over(victim).await,
+            _ => sleep(if outage_max(fault) == OUTAGE_MAX { SESSION_TIME } else { SHORT_OUTAGE_MAX }).await,
+        }
+        while !has_resumed() {
             sleep(Duration::from_millis(500)).await;
         }
-    };
-    join_all(world.plan.brokers.iter().map(write_to)).await;
-}
-
-/// Changes the metadata through each broker, like a client that waits long for a response. Only one broker may be unable to.
-async fn probe_metadata(world: &World, fault: Fault) {
-    let brokers: Vec<_> = world.plan.brokers.iter().map(|broker| (*broker, Cell::new(elapsed()))).collect();
-    let change_through = async |(broker, changed_at): &(i32, Cell<Duration>)| {
-        let cluster = connect(&[*broker], 2 * FAULT_TIME);
-        loop {
-            let config = AlterableConfig {
-                name: "max.message.bytes".into(),
-                value: Some((100_000 + world.new_id()).to_string().into()),
-                ..Default::default()
-            };
-            let resources = vec![AlterConfigsResource {
-                resource_type: ResourceKind::Topic as i8,
-                resource_name: TOPIC.into(),
-                configs: vec![config],
-                ..Default::default()
-            }];
-            let request = IncrementalAlterConfigsRequest { resources, ..Default::default() };
-            let response = cluster.send_to(BrokerId(*broker), &request).await;
-            if response.is_ok_and(|response| response.responses[0].error_code == 0) {
-                changed_at.set(elapsed());
-            }
-            sleep(Duration::from_secs(1)).await;
+        if matches!(fault, Fault::Process(Kill | PowerCut)) {
+            watch::health(world, fault).await;
+        }
+        if !one_in(8) {
+            world.repair.notify_waiters();
         }
     };
-    let judge = async {
-        loop {
-            let stalled: Vec<_> =
-                brokers.iter().filter(|(_, at)| elapsed() - at.get() > OUTAGE_MAX).collect();
-            assert!(stalled.len() <= 1, "{fault:?} has stopped metadata changes through {stalled:?}");
-            sleep(Duration::from_secs(1)).await;
-        }
+    let background = async {
+        tokio::join!(
+            repair_early,
+            join_all(world.plan.brokers.iter().map(|id| watch::metadata(world, *id, fault)))
+        )
     };
-    tokio::join!(join_all(brokers.iter().map(change_through)), judge);
-}
-
-/// A fault of one node fences at most one broker. Slow links and silent connections fence none and shrink no ISR, and slow links cause no election.
-async fn watch(world: &World, broker: i32, fault: Fault) {
-    let fenced_max = usize::from(!matches!(fault, Fault::Network(SlowLinks | SilentConnections)));
-    let (cluster, mut first_epoch) = (connect(&[broker], Duration::from_secs(2)), None);
-    loop {
-        if let Ok(metadata) = cluster.metadata(Topics::All).await {
-            let mut partitions =
-                metadata.topics.iter().filter(|it| &*it.name == TOPIC).flat_map(|topic| &topic.partitions);
-            let shrunk = partitions.find(|it| fenced_max == 0 && it.isr.len() < it.replicas.len());
-            assert!(shrunk.is_none(), "{fault:?} has shrunk the ISR of {shrunk:?}");
-            let fenced = world.plan.brokers.len() - metadata.brokers.len();
-            assert!(fenced <= fenced_max, "{fault:?} has fenced {fenced} brokers");
-        }
-        if fault == Fault::Network(SlowLinks)
-            && let Ok((state, _)) = quorum::describe(&cluster).await
-        {
-            assert_eq!(
-                *first_epoch.get_or_insert(state.leader_epoch),
-                state.leader_epoch,
-                "the quorum's epoch"
-            );
-        }
-        sleep(Duration::from_secs(1)).await;
+    tokio::select! {
+        () = fault.inject(world, Some(victim.id), duration) => {}
+        _ = background => {}
+        () = write(world, fault, &written_at), if can_write => {}
+        () = probes::write_unawaited(world), if fault == Fault::Network(NoReplication) && !world.plan.balances() => {}
+        () = probes::change_metadata(world, fault, &changed_at), if changes_metadata => {}
     }
 }
 
-async fn check_health(world: &World, fault: Fault) {
-    if matches!(fault, Fault::Process(Kill | PowerCut)) {
-        sleep(OUTAGE_MAX - Duration::from_secs(2)).await;
-        let brokers = world.nodes.iter().filter(|node| world.plan.brokers.contains(&node.id));
-        let running: Vec<i32> = brokers.filter(|node| node.process().is_some()).map(|node| node.id).collect();
-        let problems = convergence::problems(&connect(&running, Duration::from_secs(3))).await;
-        assert!(
-            running == world.plan.brokers || !problems.unwrap().is_empty(),
-            "the health checks miss {fault:?}"
-        );
-    }
+async fn write(world: &World, fault: Fault, written_at: &[Cell<Duration>]) {
+    join_all((0..).zip(written_at).map(|(partition, at)| probes::write(world, partition, fault, at))).await;
+}
+
+/// Makes another controller active, which then probes the brokers.
+async fn fail_over(active: &Node) {
+    info!("node {} is paused", active.id);
+    active.pause();
+    pause(4_000..=6_000).await;
+    active.resume();
 }

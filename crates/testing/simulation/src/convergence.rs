@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use client::admin::offsets::{self, OffsetSpec, Wanted};
-use client::{ClientError, Cluster, Target, Topics};
+use client::{ClientError, Cluster, Partition, Target, Topics};
 use futures_util::future::join_all;
 use health::{Finding, Severity, Snapshot};
 use model::BrokerId;
@@ -26,8 +26,6 @@ pub(crate) async fn cluster(world: &World) {
                 return Err(format!("broker {broker} lists only {:?}", metadata.brokers));
             }
             for topic in &metadata.topics {
-                let is_whole =
-                    |it: &&client::Partition| it.leader.is_some() && it.isr.len() == it.replicas.len();
                 if let Some(partition) = topic.partitions.iter().find(|partition| !is_whole(partition)) {
                     return Err(format!("{} has {partition:?}", topic.name));
                 }
@@ -37,6 +35,23 @@ pub(crate) async fn cluster(world: &World) {
         problems.first().map_or(Ok(()), |problem| Err(format!("{}: {}", problem.check, problem.message)))
     };
     eventually("a healthy cluster", converged).await;
+}
+
+/// Like [`cluster`], and also waits until each topic that a workload deletes has been seen restored and in sync.
+pub(crate) async fn cluster_and_deleted_topics(world: &World) {
+    cluster(world).await;
+    let names = world.deleted_topics.borrow().clone();
+    for name in names {
+        let is_restored = async || match world.client().cluster().topic(name).await {
+            Ok(topic) if topic.partitions.iter().all(is_whole) => Ok(()),
+            other => Err(format!("{other:?}")),
+        };
+        eventually("a restored topic", is_restored).await;
+    }
+}
+
+fn is_whole(partition: &Partition) -> bool {
+    partition.leader.is_some() && partition.isr.len() == partition.replicas.len()
 }
 
 /// Returns what the health checks report as failed.

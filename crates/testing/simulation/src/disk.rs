@@ -1,5 +1,6 @@
 //! A node's disk: storage's `SimFs`, whose operations here take time, so that faults can strike between them.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{self, IoSlice};
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
@@ -9,16 +10,20 @@ use std::sync::{Arc, OnceLock};
 use std::thread::sleep;
 use std::time::Duration;
 
-use model::Millis;
-use parking_lot::Mutex;
+use model::{Batches, Millis, Offset};
+use parking_lot::{Mutex, MutexGuard};
 use platform::Errno;
 use platform::host::BOOT_ID_PATH;
 use storage::fs::{File, FileCache, Fs, JournalSizes, Open, Viewed};
 use storage::sim_fs::SimFs;
 use timebase::Monotonic;
 use tokio::sync::oneshot;
+use virtual_os::elapsed;
 
 use crate::random::one_in;
+
+/// Without a fault.
+const SYNC_TIME_MAX: Duration = Duration::from_millis(8);
 
 /// The operations that occur in rare sequences, such as a checkpoint, a truncation or a deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,10 +44,27 @@ pub(crate) struct Disk {
     identity: u64,
     timing: Arc<Mutex<Timing>>,
     has_failed_sync: Arc<AtomicBool>,
+    appends: Arc<Mutex<Appends>>,
+}
+
+/// By a log's directory, the batches that a process has written since it last cut the log.
+pub(crate) type Appends = BTreeMap<PathBuf, Appended>;
+
+#[derive(Clone)]
+pub(crate) struct Appended {
+    /// Changes whenever the log is cut, or a fault changes the disk's speed.
+    pub(crate) since: Duration,
+    pub(crate) end: Offset,
+    /// The segment with the last batch, and the position after it.
+    place: (PathBuf, u64),
 }
 
 struct Timing {
     sync_time: Duration,
+    /// The process is paused.
+    is_idle: bool,
+    /// From this time on, no operation is still delayed by a fault that has ended.
+    prompt_from: Duration,
     /// Operations below this path do not return.
     hung_below: Option<&'static str>,
     /// Reports when an operation has been made so many more times.
@@ -56,18 +78,25 @@ impl Disk {
         if one_in(6) {
             fs.set_file_system_sync_min(8);
         }
-        fs.set_journal_sizes(if one_in(4) { JournalSizes::FULL } else { JournalSizes::TINY });
+        fs.set_journal_sizes(if one_in(2) { JournalSizes::FULL } else { JournalSizes::TINY });
         fs.set_reserve(256 << 10);
         Self::over(fs, rand::random()).with_new_boot_id()
     }
 
     fn over(fs: SimFs, identity: u64) -> Self {
-        let sync_time = Duration::from_micros(rand::random_range(200..8_000));
+        let sync_time = rand::random_range(SYNC_TIME_MAX / 40..SYNC_TIME_MAX);
         Self {
             fs,
             identity,
-            timing: Arc::new(Mutex::new(Timing { sync_time, hung_below: None, trigger: None })),
+            timing: Arc::new(Mutex::new(Timing {
+                sync_time,
+                is_idle: false,
+                prompt_from: Duration::ZERO,
+                hung_below: None,
+                trigger: None,
+            })),
             has_failed_sync: Arc::default(),
+            appends: Arc::default(),
         }
     }
 
@@ -102,11 +131,59 @@ impl Disk {
     }
 
     pub(crate) fn set_sync_time(&self, time: Duration) {
-        self.timing.lock().sync_time = time;
+        self.disturb().sync_time = time;
     }
 
     pub(crate) fn set_hung(&self, below: Option<&'static str>) {
-        self.timing.lock().hung_below = below;
+        self.disturb().hung_below = below;
+    }
+
+    pub(crate) fn set_idle(&self, is_idle: bool) {
+        self.disturb().is_idle = is_idle;
+    }
+
+    fn disturb(&self) -> MutexGuard<'_, Timing> {
+        self.appends.lock().values_mut().for_each(|appended| appended.since = elapsed());
+        let mut timing = self.timing.lock();
+        timing.prompt_from =
+            timing.prompt_from.max(elapsed() + 2 * timing.sync_time + Duration::from_secs(1));
+        timing
+    }
+
+    /// Returns nothing while a fault delays the syncs.
+    pub(crate) fn appends(&self) -> Appends {
+        let timing = self.timing.lock();
+        let is_healthy = timing.sync_time <= SYNC_TIME_MAX && timing.hung_below.is_none() && !timing.is_idle;
+        if is_healthy && timing.prompt_from <= elapsed() {
+            self.appends.lock().clone()
+        } else {
+            Appends::new()
+        }
+    }
+
+    pub(crate) fn has_appended_to(&self, log: &Path) -> bool {
+        self.appends.lock().contains_key(log)
+    }
+
+    fn note_write(&self, path: &Path, parts: &[IoSlice<'_>], at: u64) {
+        let Some(dir) = log_of_segment(path) else { return };
+        let bytes = parts.iter().map(|part| &**part).collect::<Vec<_>>().concat();
+        let batches: Vec<_> = Batches::new(&bytes).map_while(Result::ok).collect();
+        let Some((last, _)) = batches.last() else { return };
+        let place = (path.to_owned(), at + batches.iter().map(|(_, batch)| batch.len() as u64).sum::<u64>());
+        let mut appends = self.appends.lock();
+        let known = appends.get(dir);
+        // A repair writes old batches.
+        if known.is_none_or(|known| known.end < last.next_offset()) {
+            let since = known.map_or_else(elapsed, |known| known.since);
+            appends.insert(dir.to_owned(), Appended { since, end: last.next_offset(), place });
+        }
+    }
+
+    /// Forgets the appends that are lost if only `len` bytes remain of a segment or a log's directory.
+    fn note_cut(&self, path: &Path, len: u64) {
+        let is_cut = |dir: &PathBuf, it: &Appended| dir == path || it.place.0 == path && len < it.place.1;
+        self.appends.lock().retain(|dir, appended| !is_cut(dir, appended));
     }
 
     fn wait_while_hung(&self, path: &Path) {
@@ -122,11 +199,14 @@ impl Disk {
         receiver
     }
 
-    /// The operation takes effect halfway through its time.
+    /// The operation takes effect halfway through its time, if it takes any.
     fn timed<T>(&self, operation: Operation, path: &Path, work: impl FnOnce() -> T) -> T {
         self.wait_while_hung(path);
         let is_sync = matches!(operation, Operation::SyncDir | Operation::SyncFile);
         let half = self.timing.lock().sync_time.mul_f64(rand::random::<f64>()) / if is_sync { 1 } else { 20 };
+        if half.is_zero() {
+            return work();
+        }
         sleep(half);
         self.fs.set_time(Millis(client::now_ms()));
         let result = work();
@@ -141,6 +221,10 @@ impl Disk {
         sleep(half + Duration::from_micros(20));
         result
     }
+}
+
+fn log_of_segment(path: &Path) -> Option<&Path> {
+    path.parent().filter(|_| path.extension().is_some_and(|it| it == "log"))
 }
 
 impl fmt::Debug for Disk {
@@ -167,12 +251,16 @@ impl Fs for Disk {
         self.timed(Operation::Create, path, || self.fs.create_dir_all(path))
     }
     fn remove_file(&self, path: &Path) -> io::Result<()> {
+        self.note_cut(path, 0);
         self.timed(Operation::Remove, path, || self.fs.remove_file(path))
     }
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.note_cut(path, 0);
         self.timed(Operation::Remove, path, || self.fs.remove_dir_all(path))
     }
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        // A segment that retention has renamed leaves the log's end where it is.
+        self.note_cut(from, u64::MAX);
         self.timed(Operation::Rename, from, || self.fs.rename(from, to))
     }
     fn exchange(&self, one: &Path, other: &Path) -> io::Result<()> {
@@ -218,6 +306,7 @@ struct DiskFile {
 impl File for DiskFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
         self.disk.wait_while_hung(&self.path);
+        self.disk.note_write(&self.path, parts, at);
         self.file.write_at(parts, at)
     }
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
@@ -227,6 +316,7 @@ impl File for DiskFile {
         self.file.len()
     }
     fn set_len(&self, len: u64) -> io::Result<()> {
+        self.disk.note_cut(&self.path, len);
         self.disk.timed(Operation::Resize, &self.path, || self.file.set_len(len))
     }
     fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()> {

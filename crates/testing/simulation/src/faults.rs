@@ -17,8 +17,9 @@ pub(crate) use disks::DiskFault;
 pub(crate) use network::NetworkFault;
 pub(crate) use processes::ProcessFault;
 
+use crate::focus::Focus;
 use crate::nodes::Node;
-use crate::plan::{Focus, Quorum};
+use crate::plan::Quorum;
 use crate::random::{millis, one_in, pause, pick, shuffled};
 use crate::world::World;
 use crate::{convergence, history};
@@ -41,39 +42,45 @@ pub(crate) async fn inject(world: &World) {
     let rarity = pick(&[3, 8]);
     let mut chosen: Vec<Fault> = all.filter(|_| one_in(rarity)).collect();
     chosen.extend([0, 1].map(|_| Fault::Process(pick(&ProcessFault::SEVERE))));
-    match world.plan.focus {
-        Focus::Metadata | Focus::LossyElections => chosen.extend([Fault::Process(ProcessFault::Rotation); 3]),
-        // One replica falls behind, or diverges.
-        Focus::Compaction | Focus::Deletions => chosen.extend([
-            Fault::Process(ProcessFault::Kill),
-            Fault::Process(ProcessFault::Rotation),
-            Fault::Network(NetworkFault::Isolation),
-        ]),
-        Focus::Undelete => chosen.push(Fault::Process(ProcessFault::Rotation)),
-        _ => {}
-    }
     chosen.retain(|fault| fault.applies_to(world));
+    let mut typical = typical_of(world.plan.focus);
+    typical.retain(|fault| fault.applies_to(world));
+    let is_orderly = world.plan.focus.is_orderly();
     info!(faults = ?chosen);
     // A replica misses a tombstone only if it is away for several rounds of compaction.
-    let longest_ms =
-        if world.plan.focus == Focus::Compaction { 12_000 } else { pick(&[1_500, 5_000, 10_000]) };
-    let end = elapsed() + millis(40_000..=60_000);
+    let longest_ms = match world.plan.focus {
+        Focus::Compaction | Focus::ReusedName => 10_000,
+        Focus::Metadata => 5_000,
+        Focus::Undelete => 3_000,
+        _ => pick(&[1_500, 5_000, 10_000]),
+    };
+    // Nearly every fault stops a single node, which then does little that the next one could interrupt.
+    let calm_ms = if world.nodes.len() == 1 { pick(&[0, 4_000]) } else { 0 };
+    let end = elapsed() + millis(30_000..=50_000);
     let duration = || pick(&[millis(0..=500), millis(0..=longest_ms), millis(longest_ms / 2..=longest_ms)]);
     let series = async {
         let selection = RandomState::new();
         while elapsed() < end {
-            if one_in(2) {
+            if !typical.is_empty()
+                && (is_orderly || !one_in(if world.plan.focus == Focus::ReusedName { 8 } else { 3 }))
+            {
+                world.await_writes(10).await;
+                pick(&typical)
+                    .inject(world, choose_victim(world).await, millis(longest_ms / 4..=longest_ms))
+                    .await;
+            } else if one_in(2) {
                 ambush(world, &selection, pick(&chosen), duration()).await;
             } else {
                 world.await_writes(pick(&[10, 40])).await;
                 pick(&chosen).inject(world, choose_victim(world).await, duration()).await;
             }
             allow_next_disk_loss(world).await;
+            pause(0..=calm_ms).await;
         }
     };
     // Mostly absent: a cluster that is nearly always down does little that a fault could interrupt.
     let overlapping = async {
-        let is_present = one_in(4);
+        let is_present = !is_orderly && one_in(if typical.is_empty() { 2 } else { 6 });
         while is_present && elapsed() < end {
             pick(&chosen).inject(world, None, duration()).await;
             world.await_writes(pick(&[10, 40])).await;
@@ -82,6 +89,24 @@ pub(crate) async fn inject(world: &World) {
     tokio::join!(series, overlapping);
     // Whatever has a timestamp from before a step back would otherwise stay young for minutes.
     virtual_os::step_wall_clock(world.clock_lag_ms.get());
+}
+
+/// Returns the faults that a feature has most to fear.
+fn typical_of(focus: Focus) -> Vec<Fault> {
+    use DiskFault::RestoredBackup;
+    use Fault::{Disk, Network, Process};
+    use NetworkFault::{Isolation, StaleMetadata};
+    use ProcessFault::{Churn, Rotation, StaggeredCrash};
+    match focus {
+        Focus::Compaction => vec![Process(Churn), Process(Rotation)],
+        Focus::Deletions => vec![Process(Churn), Process(Rotation), Network(Isolation)],
+        Focus::LossyElections => vec![Process(Churn)],
+        Focus::Metadata => vec![Process(Rotation)],
+        Focus::ReusedName => vec![Network(StaleMetadata)],
+        Focus::Undelete => vec![Process(Rotation), Disk(RestoredBackup), Disk(RestoredBackup)],
+        Focus::Unsynced => vec![Process(StaggeredCrash)],
+        Focus::Mixed | Focus::Availability | Focus::Reassignments => Vec::new(),
+    }
 }
 
 /// Strikes a node just after it has logged something unusual, with a power cut or with `fault`.
@@ -95,14 +120,14 @@ async fn ambush(world: &World, selection: &RandomState, fault: Fault, duration: 
     pick(&[cuts[0], cuts[1], fault]).inject(world, victim, duration).await;
 }
 
-/// Lets a run that focuses on the metadata lose another disk, if the cluster soon recovers from the last loss.
+/// Lets some runs lose another disk, if the cluster soon recovers from the last loss.
 async fn allow_next_disk_loss(world: &World) {
     let plan = &world.plan;
-    // Neither a deleted topic nor a flipped bit shows in the health checks.
-    let is_observable = !world.restores_topics.get() && !world.has_flipped_bit.get();
-    if plan.focus == Focus::Metadata
+    // A flipped bit does not show in the health checks.
+    if matches!(plan.focus, Focus::Metadata | Focus::Undelete)
+        && plan.replicas() == 3
         && plan.quorum == Quorum::Static
-        && is_observable
+        && !world.has_flipped_bit.get()
         && world.is_disk_loss_claimed.get()
     {
         let starts = || {
@@ -114,7 +139,8 @@ async fn allow_next_disk_loss(world: &World) {
         };
         pause(1_000..=1_000).await;
         let before = starts();
-        let has_converged = timeout(Duration::from_secs(8), convergence::cluster(world)).await.is_ok();
+        let converge = convergence::cluster_and_deleted_topics(world);
+        let has_converged = timeout(Duration::from_secs(8), converge).await.is_ok();
         // A dedicated controller may still be catching up.
         pause(1_000..=1_000).await;
         world.is_disk_loss_claimed.set(!has_converged || before.is_none() || before != starts());
@@ -126,6 +152,9 @@ impl Fault {
         match self {
             Self::Network(fault) => world.nodes.len() > 1 || fault == NetworkFault::BadClientLink,
             Self::StoreErrors => world.plan.is_tiered || world.plan.has_tables,
+            Self::Process(ProcessFault::Churn) | Self::Disk(DiskFault::RestoredBackup) => {
+                world.nodes.len() > 1
+            }
             Self::Disk(DiskFault::Full) => !world.restores_topics.get(),
             _ => true,
         }
@@ -135,6 +164,13 @@ impl Fault {
     pub(crate) async fn inject(self, world: &World, victim: Option<i32>, duration: Duration) {
         let mut nodes: Vec<&Node> = shuffled(world.nodes.iter().filter(|node| !node.is_held.get()).collect());
         nodes.sort_by_key(|node| Some(node.id) != victim);
+        if self == Self::Process(ProcessFault::Rotation)
+            && let Some(index) = nodes.iter().position(|node| world.plan.controllers == [node.id])
+        {
+            // The first two nodes stay down for long, and little happens without the only controller.
+            let third = 2.min(nodes.len() - 1);
+            nodes.swap(index, third);
+        }
         nodes.truncate(if let Self::Process(fault) = self { fault.nodes_max() } else { 1 });
         let Some(node) = nodes.first() else { return };
         let ids: Vec<i32> = nodes.iter().map(|node| node.id).collect();
@@ -142,7 +178,7 @@ impl Fault {
         nodes.iter().for_each(|node| node.is_held.set(true));
         match self {
             Self::Process(fault) => fault.strike(world, &nodes, duration).await,
-            Self::Network(fault) => fault.strike(world, node.machine, duration).await,
+            Self::Network(fault) => fault.strike(world, node, duration).await,
             Self::Disk(fault) => fault.strike(world, node, duration).await,
             Self::ClockStep => {
                 let step_ms = pick(&[-600_000, -3_000, 3_000, 600_000]);
@@ -161,9 +197,14 @@ impl Fault {
     }
 }
 
-/// Returns the active controller, or more often no node in particular.
-async fn choose_victim(world: &World) -> Option<i32> {
-    if one_in(3) { active_controller(world).await } else { None }
+/// Returns the active controller, or any broker.
+pub(crate) async fn choose_victim(world: &World) -> Option<i32> {
+    match world.plan.focus {
+        Focus::Metadata if !one_in(3) => active_controller(world).await,
+        Focus::Availability if one_in(2) => active_controller(world).await,
+        _ if one_in(4) => active_controller(world).await,
+        _ => Some(pick(&world.plan.brokers)),
+    }
 }
 
 pub(crate) async fn active_controller(world: &World) -> Option<i32> {

@@ -24,11 +24,19 @@ pub(crate) const FAILED: &str = "FAILED: ";
 const EVENTS_MAX: u32 = 20_000;
 /// Stack frames that are shown for a panic of the product.
 const FRAMES_MAX: usize = 15;
+/// Bytes of the history that count as recent.
+const RECENT_BYTES: usize = 20_000;
+
+/// An event's source and text.
+type Logged = (Machine, String);
 
 static LINES: Mutex<String> = Mutex::new(String::new());
 static MARKS: Mutex<BTreeMap<(&str, u32), u32>> = Mutex::new(BTreeMap::new());
 /// Who waits for how many more events of which machine.
 static WAITERS: Mutex<Vec<(Machine, u32, oneshot::Sender<()>)>> = Mutex::new(Vec::new());
+
+/// Who waits for an event with which text.
+static READERS: Mutex<Vec<(&str, oneshot::Sender<Logged>)>> = Mutex::new(Vec::new());
 
 /// The pending call of [`after_rare_event`].
 static AMBUSH: Mutex<Option<(RandomState, oneshot::Sender<Machine>)>> = Mutex::new(None);
@@ -60,6 +68,18 @@ pub(crate) fn after_events(machine: Machine, count: u32) -> oneshot::Receiver<()
     receiver
 }
 
+/// Resolves with the next event above the debug level that contains `text`.
+pub(crate) fn after_message(text: &'static str) -> oneshot::Receiver<Logged> {
+    let (sender, receiver) = oneshot::channel();
+    READERS.lock().push((text, sender));
+    receiver
+}
+
+fn notify_readers(source: Machine, line: &str) {
+    let due: Vec<_> = READERS.lock().extract_if(.., |(text, _)| line.contains(*text)).collect();
+    due.into_iter().for_each(|(_, sender)| drop(sender.send((source, line.to_owned()))));
+}
+
 /// Resolves when any machine logs a rare event, and returns that machine. `selection` selects half of the log statements, and
 /// the `n`th event of a statement counts with a probability of 1/`n`.
 pub(crate) fn after_rare_event(selection: RandomState) -> oneshot::Receiver<Machine> {
@@ -87,6 +107,11 @@ fn count_event(source: Machine) {
 
 pub(crate) fn contains(text: &str) -> bool {
     LINES.lock().contains(text)
+}
+
+pub(crate) fn has_recently(text: &str) -> bool {
+    let lines = LINES.lock();
+    lines[lines.floor_char_boundary(lines.len().saturating_sub(RECENT_BYTES))..].contains(text)
 }
 
 fn end(verdict: &str, code: i32) -> ! {
@@ -126,6 +151,7 @@ impl Subscriber for Recorder {
         crate::alarms::check(*metadata.level(), &line.0);
         if let Some(process) = virtual_os::current_process().filter(|_| *metadata.level() <= Level::INFO) {
             count_event(process.machine());
+            notify_readers(process.machine(), &line.0);
             if !location.0.contains("/faults") {
                 spring_ambush(process.machine(), location, count);
             }

@@ -150,6 +150,22 @@ impl Ledger {
         log.deletions.insert(next_id, before);
     }
 
+    /// An unclean election prefers the longest log, so it keeps only the deletions that a record has followed.
+    pub(crate) fn expect_unclean_election(&self) {
+        for mut log in self.logs.iter().map(RefCell::borrow_mut) {
+            let newest = log.offsets.last_key_value().map_or(0, |(id, _)| *id);
+            log.deletions.retain(|next_id, _| *next_id < newest);
+        }
+    }
+
+    /// Returns the records of all committed transactions.
+    pub(crate) fn committed_ids(&self) -> Vec<u64> {
+        let is_committed =
+            |sent: &Sent| sent.transaction.is_some_and(|it| self.outcome(it) == Outcome::Committed);
+        let sent = self.logs.iter().flat_map(|log| log.borrow().sent.clone());
+        sent.filter(|(_, sent)| is_committed(sent)).map(|(id, _)| id).collect()
+    }
+
     pub(crate) fn set_outcome(&self, transaction: u64, outcome: Outcome) {
         self.transactions.borrow_mut().insert(transaction, outcome);
     }
@@ -161,31 +177,42 @@ impl Ledger {
     /// Checks a response of any replica at any time. It may come from a broker that is cut off, and so be out of date.
     pub(crate) fn check_fetched(&self, partition: i32, fetched: &Fetched) {
         let name = format!("{}-{partition} on broker {}", self.topic, fetched.source);
-        for Seen { offset, id, is_visible } in fetched.records.iter().copied() {
-            self.place(partition, offset, id);
-            let Some(transaction) = self.log(partition).sent[&id].transaction else {
-                assert!(is_visible, "{name} hides record {id} at offset {offset}");
-                continue;
-            };
-            // The first read decides an unknown outcome, for all records of the transaction.
-            let shown = if is_visible { Outcome::Committed } else { Outcome::Uncommitted };
-            let outcome = self.outcome(transaction);
-            assert!(
-                outcome == shown || outcome == Outcome::Unknown,
-                "transaction {transaction} is {outcome:?}, but {shown:?} at offset {offset} of {name}"
-            );
-            self.set_outcome(transaction, shown);
+        for seen in &fetched.records {
+            self.place(partition, seen.offset, seen.id);
+            self.check_visibility(partition, *seen, &name);
         }
         let log = self.log(partition);
         let present: BTreeSet<i64> = fetched.records.iter().map(|seen| seen.offset).collect();
+        let keys: BTreeMap<u64, u64> =
+            fetched.records.iter().rev().map(|it| (log.sent[&it.id].key, it.id)).collect();
         for (offset, id) in
             log.ids.range(fetched.offsets.clone()).filter(|(offset, _)| !present.contains(offset))
         {
             assert!(self.may_be_cleaned(&log, *id), "{name} has lost record {id} at offset {offset}");
+            let Sent { key, is_tombstone, .. } = log.sent[id];
+            let value = keys.get(&key).filter(|_| is_tombstone);
+            assert!(
+                value.is_none(),
+                "{name} has record {value:?} for key {key}, which record {id} has replaced or deleted"
+            );
         }
         let start = fetched.log_start_offset;
         let is_start_explained = self.policy == Policy::Retention || start <= log.deletable_before;
         assert!(is_start_explained, "{name} has lost the records before offset {start}");
+    }
+
+    /// The first read decides an unknown outcome, for all records of the transaction.
+    pub(crate) fn check_visibility(&self, partition: i32, Seen { offset, id, is_visible }: Seen, name: &str) {
+        let Some(transaction) = self.sent(partition, id).transaction else {
+            return assert!(is_visible, "{name} hides record {id} at offset {offset}");
+        };
+        let shown = if is_visible { Outcome::Committed } else { Outcome::Uncommitted };
+        let outcome = self.outcome(transaction);
+        assert!(
+            outcome == shown || outcome == Outcome::Unknown,
+            "transaction {transaction} is {outcome:?}, but {shown:?} at offset {offset} of {name}"
+        );
+        self.set_outcome(transaction, shown);
     }
 
     /// Checks a leader's log start offset. A leader that has a record is not older than a deletion from before that record.

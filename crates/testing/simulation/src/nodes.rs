@@ -74,6 +74,16 @@ impl Node {
         }
     }
 
+    pub(crate) fn pause(&self) {
+        self.disk.borrow().set_idle(true);
+        self.process().into_iter().for_each(Process::pause);
+    }
+
+    pub(crate) fn resume(&self) {
+        self.disk.borrow().set_idle(false);
+        self.process().into_iter().for_each(Process::resume);
+    }
+
     pub(crate) fn kill(&self) {
         if let Some(running) = self.running.take() {
             running.process.kill();

@@ -1,12 +1,16 @@
-//! The shape of one run: its nodes and their settings. Leaving out a random half of the workloads and faults lets the others meet
-//! more often than they would in a run that has everything.
+//! The shape of one run: its nodes and their settings.
 
 use std::collections::BTreeMap;
 
+use crate::focus::Focus;
 use crate::random::{one_in, pick};
 
 pub(crate) const BROKER_PORT: u16 = 9092;
 pub(crate) const CONTROLLER_PORT: u16 = 9093;
+
+pub(crate) const JOURNAL_DIR: &str = "ottla.flush.journal.dir";
+const LEADER_BALANCE_INTERVAL: &str = "leader.imbalance.check.interval.seconds";
+const SELF_BALANCING: &str = "ottla.balance.enable";
 
 pub(crate) type Settings = BTreeMap<String, String>;
 
@@ -23,42 +27,6 @@ pub(crate) struct Plan {
     tuning: Settings,
 }
 
-/// The feature whose workloads a run has for certain. It has few others, which makes it short.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Focus {
-    /// None: all workloads are likely.
-    Mixed,
-    /// Faults come one at a time and last long, and writes must resume in time.
-    Availability,
-    Deletions,
-    Compaction,
-    Undelete,
-    Metadata,
-    LossyElections,
-}
-
-impl Focus {
-    /// Returns a random one that a cluster of this size can have.
-    fn choose(brokers: usize, controllers: usize) -> Self {
-        let mut all = vec![Self::Mixed, Self::Deletions, Self::Undelete];
-        if brokers > 1 {
-            all.extend([Self::Availability, Self::Deletions, Self::LossyElections]);
-            all.extend([Self::Availability, Self::Compaction, Self::Compaction]);
-        }
-        all.extend((controllers > 1).then_some(Self::Metadata));
-        pick(&all)
-    }
-
-    /// Returns `true` in one of `count` mixed runs, and less often in the others.
-    pub(crate) fn allows_one_in(self, count: u32) -> bool {
-        one_in(match self {
-            Self::Mixed => count,
-            Self::Availability => 16 * count,
-            _ => 6 * count,
-        })
-    }
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Quorum {
     Static,
@@ -68,20 +36,10 @@ pub(crate) enum Quorum {
 }
 
 impl Plan {
-    pub(crate) fn new() -> Self {
-        let (brokers, controllers) = pick(&[
-            (1..=1, 1..=1),
-            (1..=1, 1..=1),
-            (1..=3, 1..=3),
-            (1..=3, 1..=3),
-            (1..=3, 1..=3),
-            (1..=3, 1..=3),
-            (1..=4, 1..=3),
-            (1..=3, 4..=4),
-            (1..=4, 3..=5),
-        ]);
+    pub(crate) fn new(seed: u64) -> Self {
+        let (focus, (brokers, controllers)) = Focus::of(seed);
         let (brokers, controllers): (Vec<i32>, Vec<i32>) = (brokers.collect(), controllers.collect());
-        let focus = Focus::choose(brokers.len(), controllers.len());
+        let balances = !focus.is_orderly() || focus == Focus::Availability && one_in(4);
         let checks_availability = focus == Focus::Availability;
         let mut tuning = vec![
             ("log.retention.check.interval.ms", pick(&["500", "3000"])),
@@ -90,41 +48,45 @@ impl Plan {
             ("log.flush.offset.checkpoint.interval.ms", pick(&["1000", "60000"])),
             ("log.flush.start.offset.checkpoint.interval.ms", pick(&["1000", "60000"])),
             ("log.index.interval.bytes", pick(&["100", "4096"])),
+            ("log.roll.ms", pick(&["604800000", "3000"])),
             ("replica.fetch.max.bytes", pick(&["2000", "1048576"])),
             ("num.replica.fetchers", pick(&["1", "2"])),
-            ("leader.imbalance.check.interval.seconds", pick(&["5", "300"])),
+            (LEADER_BALANCE_INTERVAL, if balances { pick(&["5", "300"]) } else { "300" }),
             ("metadata.log.max.record.bytes.between.snapshots", pick(&["4096", "20971520"])),
             ("metadata.max.retention.bytes", pick(&["0", "104857600"])),
             ("share.coordinator.snapshot.update.records.per.snapshot", pick(&["5", "500"])),
             ("offsets.topic.segment.bytes", pick(&["1048576", "104857600"])),
-            ("ottla.balance.enable", pick(&["false", "false", "true"])),
+            (SELF_BALANCING, if balances && one_in(3) { "true" } else { "false" }),
             ("ottla.scrub.interval.ms", pick(&["5000", "20000"])),
             // The workloads' topics have their own, and internal topics must ignore it.
-            ("log.retention.ms", pick(&["604800000", "604800000", "5000"])),
+            ("log.retention.ms", pick(&["604800000", "5000"])),
         ];
         if one_in(4) {
-            tuning.push(("ottla.flush.journal.dir", "/disk/journal"));
+            tuning.push((JOURNAL_DIR, "/disk/journal"));
         }
         if !checks_availability {
             tuning.push(("replica.lag.time.max.ms", pick(&["2000", "30000"])));
-            tuning.push(("broker.session.timeout.ms", pick(&["2000", "2000", "5000"])));
+            tuning.push((
+                "broker.session.timeout.ms",
+                if focus == Focus::ReusedName { "9000" } else { pick(&["2000", "2000", "5000"]) },
+            ));
             tuning.push(("broker.heartbeat.interval.ms", "500"));
         }
         Self {
-            quorum: if controllers.len() > 1 && !checks_availability && one_in(3) {
+            quorum: if controllers.len() > 1 && !focus.is_orderly() && one_in(3) {
                 pick(&[Quorum::Dynamic, Quorum::Changing])
             } else {
                 Quorum::Static
             },
             brokers,
             controllers,
-            log_dirs: if one_in(if focus == Focus::Compaction { 2 } else { 3 }) {
+            log_dirs: if one_in(3) != (focus == Focus::Compaction) {
                 vec!["/disk/a", "/disk/b"]
             } else {
                 vec!["/disk/a"]
             },
             is_tiered: focus.allows_one_in(3),
-            has_tables: !checks_availability && focus.allows_one_in(3),
+            has_tables: !focus.is_orderly() && focus.allows_one_in(3),
             focus,
             tuning: settings(&tuning),
         }
@@ -147,6 +109,11 @@ impl Plan {
 
     pub(crate) fn checks_availability(&self) -> bool {
         self.focus == Focus::Availability
+    }
+
+    /// Returns whether the controller may move leaders or replicas without a fault.
+    pub(crate) fn balances(&self) -> bool {
+        self.tuning[LEADER_BALANCE_INTERVAL] != "300" || self.tuning[SELF_BALANCING] == "true"
     }
 
     pub(crate) fn nodes(&self) -> Vec<i32> {

@@ -31,6 +31,8 @@ impl Run {
             .env(CHILD_SEED, seed.to_string());
         // The object store accepts any credentials. Without these, nodes would look for an instance role.
         command.envs([("AWS_ACCESS_KEY_ID", "simulated"), ("AWS_SECRET_ACCESS_KEY", "simulated")]);
+        // By default, the allocator's addresses depend on the number of CPUs.
+        command.env("MALLOC_ARENA_MAX", "1");
         // For the bugs that `tests/bugs/switches.py` has put behind switches.
         command.envs(std::env::var("BUGS").map(|names| ("BUGS", names)));
         let output = virtual_os::without_address_randomization(&mut command).output().unwrap();
@@ -73,8 +75,9 @@ impl Run {
 fn child() {
     let Ok(seed) = std::env::var(CHILD_SEED) else { return };
     history::begin();
-    virtual_os::run(seed.parse().unwrap(), || {
-        crate::scenario::run();
+    let seed = seed.parse().unwrap();
+    virtual_os::run(seed, move || {
+        crate::scenario::run(seed);
         history::pass()
     });
 }

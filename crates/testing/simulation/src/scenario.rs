@@ -10,18 +10,19 @@ use tokio::task::{LocalSet, spawn_local};
 use tokio::time::timeout;
 use tracing::info;
 
+use crate::focus::Focus;
 use crate::nodes::{Node, restart_nodes};
 use crate::plan::Plan;
 use crate::random::{pause, pick};
 use crate::world::{Phase, World};
-use crate::{alarms, availability, convergence, faults, history, workloads};
+use crate::{alarms, availability, convergence, faults, history, reassignments, rehearsals, workloads};
 
 /// Limit for each step that follows the faults, or precedes them.
 const STEP_TIME_MAX: Duration = Duration::from_secs(400);
 
-pub(crate) fn run() {
+pub(crate) fn run(seed: u64) {
     virtual_os::set_preemption(pick(&[0, 10, 100]));
-    let world = Rc::new(World::new(Plan::new()));
+    let world = Rc::new(World::new(Plan::new(seed)));
     info!("{:?}", world.plan);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     LocalSet::new().block_on(&runtime, play(world));
@@ -40,10 +41,17 @@ async fn play(world: Rc<World>) {
     pause(0..=3_000).await;
 
     world.phase.set(Phase::Faults);
-    if world.plan.checks_availability() {
-        availability::check(&world).await;
-    } else {
-        faults::inject(&world).await;
+    let faults = async {
+        match world.plan.focus {
+            Focus::Availability => Box::pin(availability::check(&world)).await,
+            Focus::Reassignments => reassignments::check(&world).await,
+            _ => faults::inject(&world).await,
+        }
+    };
+    let is_frequent = world.plan.focus == Focus::Deletions || world.plan.focus.allows_one_in(2);
+    tokio::select! {
+        () = faults => {}
+        () = rehearsals::run(&world.nodes, is_frequent), if world.plan.focus != Focus::Unsynced => {}
     }
 
     info!("the faults have ended");

@@ -3,6 +3,7 @@
 //! A workload makes requests while [`World::is_active`], finishes those that it has begun, and returns its final check.
 
 mod administration;
+mod eligibility;
 mod groups;
 mod lossy;
 mod metadata;
@@ -11,6 +12,7 @@ mod offsets;
 mod queue;
 mod quorum;
 mod records;
+mod reused_name;
 mod schemas;
 mod tables;
 mod transactions;
@@ -20,7 +22,9 @@ use std::rc::Rc;
 use futures_util::future::LocalBoxFuture;
 use tracing::info;
 
-use crate::plan::Focus::{Compaction, Deletions, LossyElections, Metadata, Undelete};
+use crate::focus::Focus::{
+    Compaction, Deletions, LossyElections, Metadata, Mixed, Reassignments, ReusedName, Undelete, Unsynced,
+};
 use crate::plan::Quorum;
 use crate::random::one_in;
 use crate::world::World;
@@ -42,25 +46,28 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
     let (plan, focus) = (&world.plan, world.plan.focus);
     let by_chance = |count| focus.allows_one_in(count);
     let is_mostly = |other| focus == other && !one_in(3);
-    let may_disturb = !plan.checks_availability();
+    let may_disturb = !focus.is_orderly();
     choose! {
-        records::compacted if is_mostly(Compaction) || by_chance(2);
+        records::compacted if focus == Compaction || by_chance(2);
         records::trimmed if focus == Deletions || is_mostly(Undelete) || by_chance(2);
         records::tiered if plan.is_tiered;
-        transactions::prepare if is_mostly(Compaction) || is_mostly(Undelete) || by_chance(2);
+        transactions::prepare if focus == Compaction && one_in(2) || is_mostly(Undelete) || by_chance(2);
         groups::prepare if by_chance(4);
         queue::prepare if by_chance(4);
-        records::plain if chosen.is_empty() || by_chance(3);
+        records::unsynced if focus == Unsynced;
+        records::plain if chosen.is_empty() && (plan.has_tables || matches!(focus, Mixed | Undelete | Metadata)) || by_chance(3);
+        reused_name::prepare if focus == ReusedName || may_disturb && by_chance(6);
         tables::prepare if plan.has_tables;
         lossy::prepare if focus == LossyElections || plan.brokers.len() > 1 && may_disturb && by_chance(3);
-        offsets::prepare if by_chance(2);
+        offsets::prepare if plan.brokers.len() == 1 || by_chance(2);
         schemas::prepare if by_chance(4);
         metadata::topics if is_mostly(Metadata) || by_chance(3);
         metadata::settings if focus == Metadata || by_chance(2);
         mirror::prepare if may_disturb && by_chance(3);
         quorum::prepare if plan.quorum != Quorum::Static;
-        administration::undelete if focus == Undelete || by_chance(3);
-        administration::moves if is_mostly(Compaction) || may_disturb && by_chance(2);
+        administration::undelete if focus == Undelete || is_mostly(Unsynced) || by_chance(3);
+        administration::moves if focus == Compaction && !one_in(5) || may_disturb && by_chance(2);
+        eligibility::prepare if matches!(focus, LossyElections | Reassignments) || focus != Unsynced && by_chance(2);
     }
     info!(workloads = ?chosen.iter().map(|(name, _)| name).collect::<Vec<_>>());
     chosen

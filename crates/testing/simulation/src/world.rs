@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use client::admin::topics::{self, NewTopic};
 use model::ErrorCode;
+use tokio::sync::Notify;
+use tokio::time::timeout;
 use tracing::debug;
 use virtual_os::Machine;
 
@@ -16,7 +18,7 @@ use crate::ledger::{Ledger, Policy};
 use crate::nodes::Node;
 use crate::object_store::ObjectStore;
 use crate::plan::{Plan, Settings};
-use crate::random::pause;
+use crate::random::{pause, pick};
 
 const WRITES_WAIT_MAX: Duration = Duration::from_secs(6);
 
@@ -34,12 +36,16 @@ pub(crate) struct World {
     /// The cluster may not have recovered from that loss.
     pub(crate) is_disk_loss_claimed: Cell<bool>,
     pub(crate) has_flipped_bit: Cell<bool>,
-    /// A workload has lowered a partition's replication factor.
-    pub(crate) has_two_replicas: Cell<bool>,
+    /// A workload has a checked partition with fewer than three replicas.
+    pub(crate) has_few_replicas: Cell<bool>,
     /// A workload restores deleted topics, whose files a full disk would remove.
     pub(crate) restores_topics: Cell<bool>,
     /// The topics that it has tried to delete.
     pub(crate) deleted_topics: RefCell<BTreeSet<&'static str>>,
+    /// The number of acknowledged records and metadata changes that no ledger has.
+    pub(crate) other_writes: Cell<i64>,
+    /// Ends the faults early.
+    pub(crate) repair: Notify,
     next_id: Cell<u64>,
 }
 
@@ -64,9 +70,11 @@ impl World {
             has_lost_disk: Cell::new(false),
             is_disk_loss_claimed: Cell::new(false),
             has_flipped_bit: Cell::new(false),
-            has_two_replicas: Cell::new(false),
+            has_few_replicas: Cell::new(false),
             restores_topics: Cell::new(false),
             deleted_topics: RefCell::default(),
+            other_writes: Cell::new(0),
+            repair: Notify::new(),
             next_id: Cell::new(0),
         }
     }
@@ -77,7 +85,7 @@ impl World {
 
     /// Returns whether the cluster must survive the loss of a disk, which takes three replicas of every partition.
     pub(crate) fn claim_disk_loss(&self) -> bool {
-        self.plan.replicas() == 3 && !self.has_two_replicas.get() && self.claim_any_disks()
+        self.plan.replicas() == 3 && !self.has_few_replicas.get() && self.claim_any_disks()
     }
 
     /// Returns whether no earlier fault has left the cluster without a disk.
@@ -96,9 +104,23 @@ impl World {
         self.next_id.replace(self.next_id.get() + 1)
     }
 
+    pub(crate) fn node(&self, id: i32) -> &Node {
+        &self.nodes[id as usize - 1]
+    }
+
+    pub(crate) fn running_brokers(&self) -> Vec<i32> {
+        self.plan.brokers.iter().copied().filter(|id| self.node(*id).process().is_some()).collect()
+    }
+
+    /// Lets a fault last.
+    pub(crate) async fn endure(&self, duration: Duration) {
+        timeout(duration, self.repair.notified()).await.unwrap_or_default();
+    }
+
     /// Lets the clients write some records, so that the next fault meets new state, and no time passes idly.
     pub(crate) async fn await_writes(&self, records: i64) {
-        let written = || self.ledgers.borrow().values().map(|ledger| ledger.ends()).sum::<i64>();
+        let written =
+            || self.other_writes.get() + self.ledgers.borrow().values().map(|it| it.ends()).sum::<i64>();
         let (wanted, deadline) = (written() + records, virtual_os::elapsed() + WRITES_WAIT_MAX);
         while written() < wanted && virtual_os::elapsed() < deadline {
             pause(50..=100).await;
@@ -144,11 +166,8 @@ impl World {
         policy: Policy,
         mut configs: Settings,
     ) -> Rc<Ledger> {
-        let ledger = Rc::new(Ledger::new(topic, rand::random_range(1..=3), policy));
-        configs.insert(
-            "internal.segment.bytes".to_owned(),
-            crate::random::pick(&["9000", "30000", "1000000"]).to_owned(),
-        );
+        let ledger = Rc::new(Ledger::new(topic, pick(&[1, 2, 3, 3]), policy));
+        configs.insert("internal.segment.bytes".to_owned(), pick(&["9000", "30000", "1000000"]).to_owned());
         tracing::info!(topic, ledger.partitions, ?policy, ?configs, "topic is created");
         self.create_topic(topic, ledger.partitions, configs).await;
         self.ledgers.borrow_mut().insert(topic, Rc::clone(&ledger));

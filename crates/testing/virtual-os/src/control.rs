@@ -5,7 +5,7 @@ use std::os::fd::{FromRawFd as _, OwnedFd};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::host;
+use crate::host::{self, Signal};
 use crate::scheduler::Caller;
 use crate::state::{Kind, Link, MachineId, Phase, ProcessId, State, Status};
 
@@ -23,29 +23,29 @@ pub fn run<T: Send + 'static>(seed: u64, main: impl FnOnce() -> T + Send + 'stat
     let process = state.add_process(machine);
     let thread = state.add_thread(process);
     state.ready.clear();
-    let baton = state.threads[thread].baton;
     let caller = Caller { simulation: Box::leak(Box::new(Mutex::new(state))), thread };
-    let result = Arc::new((Mutex::new(None), host::Baton::default()));
+    let result = Arc::new((Mutex::new(None), Signal::default()));
     let shared = Arc::clone(&result);
     // A channel would allocate only if it had to wait. Addresses must not depend on which of the two threads is faster.
-    let started: &host::Baton = Box::leak(Box::default());
+    let [started, released]: &[Signal; 2] = Box::leak(Box::default());
     std::thread::spawn(move || {
         started.give();
         host::stay_on_this_cpu();
-        caller.begin(baton);
+        released.take();
+        caller.begin();
         // A thread that starts inside the simulation has drawn no hash seeds from the real system.
         let outcome = std::thread::spawn(main).join();
         *shared.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = Some(outcome);
         shared.1.give();
-        baton.take();
+        released.take();
     });
     started.take();
-    baton.give();
+    released.give();
     result.1.take();
     match result.0.lock().ok().and_then(|mut outcome| outcome.take()) {
         Some(Ok(value)) => value,
         Some(Err(panic)) => std::panic::resume_unwind(panic),
-        None => unreachable!("the outcome is stored before the baton is given"),
+        None => unreachable!("the outcome is stored before the signal is given"),
     }
 }
 

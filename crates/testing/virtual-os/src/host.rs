@@ -19,17 +19,17 @@ pub(crate) fn original(name: &CStr, cache: &AtomicPtr<c_void>) -> *mut c_void {
     address
 }
 
-/// A thread's permission to run.
+/// Wakes one real thread.
 #[derive(Default)]
-pub(crate) struct Baton(AtomicU32);
+pub(crate) struct Signal(AtomicU32);
 
-impl Baton {
+impl Signal {
     pub(crate) fn give(&self) {
         self.0.store(1, Ordering::Release);
         self.futex(libc::FUTEX_WAKE, 1);
     }
 
-    /// Blocks until the baton is given.
+    /// Blocks until the signal is given.
     pub(crate) fn take(&self) {
         while self.0.swap(0, Ordering::Acquire) == 0 {
             self.futex(libc::FUTEX_WAIT, 0);
@@ -47,15 +47,10 @@ impl Baton {
     }
 }
 
-pub(crate) fn this_thread() -> libc::pthread_t {
-    // SAFETY: the call has no preconditions.
-    unsafe { libc::pthread_self() }
-}
-
-/// Joins a thread that nothing else joins or detaches.
-pub(crate) fn join(thread: libc::pthread_t) {
-    // SAFETY: programs get virtual handles only, so they cannot release the real one.
-    unsafe { libc::pthread_join(thread, ptr::null_mut()) };
+/// Lets other real threads run.
+pub(crate) fn yield_cpu() {
+    // SAFETY: the call has no arguments, and `syscall` is not replaced for it.
+    unsafe { libc::syscall(libc::SYS_sched_yield) };
 }
 
 /// Keeps this thread, and those that it starts, on its present CPU. Passing the baton is much faster there, and programs see

@@ -11,6 +11,7 @@
 //! at a time, and time jumps ahead whenever all threads wait. Files are not simulated; see `docs/decisions/0015-simulation.md`.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+mod baton;
 mod c_library;
 mod control;
 mod descriptors;

@@ -3,10 +3,16 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use crate::state::{Fd, MachineId, MachineState, ProcessId, ProcessState, State, Status, ThreadId};
+use crate::state::{Fd, Link, MachineId, MachineState, ProcessId, ProcessState, State, Status, ThreadId};
 
 const FIRST_EPHEMERAL_PORT: u16 = 32_768;
 const LATENCY_MICROS: (i64, i64) = (50, 400);
+
+impl Link {
+    fn blocks(&self, port: u16) -> bool {
+        self.blocked_ports.is_some_and(|(lowest, highest)| (lowest..=highest).contains(&port))
+    }
+}
 
 impl State {
     pub(crate) fn add_machine(&mut self, name: &str) -> MachineId {
@@ -46,13 +52,20 @@ impl State {
     /// Decides whether a packet arrives.
     pub(crate) fn passes(&mut self, from: MachineId, to: MachineId, port: u16) -> bool {
         let Some(link) = self.links.get(&(from, to)) else { return true };
-        let is_blocked =
-            link.blocked_ports.is_some_and(|(lowest, highest)| (lowest..=highest).contains(&port));
-        !is_blocked && self.random.below(100) >= link.loss
+        !link.blocks(port) && self.random.below(100) >= link.loss
+    }
+
+    /// Returns whether a firewall answers a packet with a reset.
+    pub(crate) fn is_rejected(&self, from: MachineId, to: Ipv4Addr, port: u16) -> bool {
+        self.link_to(from, to).is_some_and(|link| link.rejects && link.blocks(port))
+    }
+
+    fn link_to(&self, from: MachineId, to: Ipv4Addr) -> Option<Link> {
+        self.links.get(&(from, self.machine_at(from, to)?)).copied()
     }
 
     pub(crate) fn latency(&mut self, from: MachineId, to: Ipv4Addr) -> Duration {
-        let link = self.machine_at(from, to).and_then(|to| self.links.get(&(from, to))).copied();
+        let link = self.link_to(from, to);
         let base = self.random.between(LATENCY_MICROS.0, LATENCY_MICROS.1).unsigned_abs();
         Duration::from_micros(base) + link.unwrap_or_default().delay
     }

@@ -7,7 +7,7 @@ use std::cell::Cell;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::host::{self, Baton};
+use crate::baton::Baton;
 use crate::state::{Event, ProcessId, State, Status, Thread, ThreadId};
 
 /// The time that each call takes, so that a loop that polls the clock ends.
@@ -82,40 +82,23 @@ impl Caller {
         }
         let (own, theirs) = (state.threads[self.thread].baton, state.threads[next].baton);
         drop(state);
-        theirs.give();
-        own.take();
-        self.resume()
+        own.pass_to(theirs);
+        self.state()
     }
 
-    /// Waits for the previous thread to end, if it has exited. It frees memory, which must not overlap with this thread's work.
-    fn resume(self) -> Guard {
-        let mut state = self.state();
-        if let Some(exited) = state.exited.take() {
-            host::join(exited);
-        }
-        state
-    }
-
-    /// Makes the calling thread this one, and waits for its first turn.
-    pub(crate) fn begin(self, baton: &Baton) {
-        baton.take();
-        drop(self.resume());
+    /// Makes the calling thread this one. It must have the baton.
+    pub(crate) fn begin(self) {
         CURRENT.set(Some(self));
     }
 
-    /// Passes the baton on for the last time.
+    /// Passes the baton on for the last time. The real thread never ends, because it would free memory while others run.
     pub(crate) fn exit(self) {
         let mut state = self.state();
         state.threads[self.thread].has_exited = true;
         if let Some(joiner) = state.threads[self.thread].joiner {
             state.wake(joiner);
         }
-        state.exited = Some(host::this_thread());
-        let next = state.next_thread();
-        let baton = state.threads[next].baton;
-        drop(state);
-        CURRENT.set(None);
-        baton.give();
+        drop(self.switch(state));
     }
 
     /// Waits at a futex. Returns whether `deadline` has passed.
@@ -133,7 +116,7 @@ impl State {
     /// Adds a thread that is ready to run.
     pub(crate) fn add_thread(&mut self, process: ProcessId) -> ThreadId {
         self.threads.push(Thread {
-            baton: Box::leak(Box::default()),
+            baton: Box::leak(Box::<Baton>::default()),
             process,
             is_blocked: false,
             timer: None,

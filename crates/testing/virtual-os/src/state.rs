@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use model::SeededRandom;
 
-use crate::host::Baton;
+use crate::baton::Baton;
 
 pub(crate) type ThreadId = usize;
 pub(crate) type ProcessId = usize;
@@ -39,8 +39,6 @@ pub(crate) struct State {
     /// Threads that wait until no other is ready.
     pub(crate) settling: VecDeque<ThreadId>,
     pub(crate) futexes: BTreeMap<usize, VecDeque<ThreadId>>,
-    /// A thread that has exited, and that the next one must join.
-    pub(crate) exited: Option<libc::pthread_t>,
     /// One in this many calls switches to another thread. 0 means none.
     pub(crate) preemption: usize,
     pub(crate) calls_since_idle: u64,
@@ -103,6 +101,8 @@ pub struct Link {
     pub delay: Duration,
     /// The lowest and highest port to which a firewall drops all packets. The sender's own listeners still answer.
     pub blocked_ports: Option<(u16, u16)>,
+    /// The firewall answers with a reset instead.
+    pub rejects: bool,
 }
 
 pub(crate) struct Descriptor {
@@ -182,7 +182,6 @@ impl State {
             ready: Vec::new(),
             settling: VecDeque::new(),
             futexes: BTreeMap::new(),
-            exited: None,
             preemption: 0,
             calls_since_idle: 0,
             processes: Vec::new(),

@@ -178,6 +178,10 @@ impl State {
             Phase::Connecting => None,
             Phase::New | Phase::Listening { .. } | Phase::Failed => return,
         };
+        let reset = peer.map_or(libc::ECONNREFUSED, |_| libc::ECONNRESET);
+        if self.is_rejected(from, address, ports.1) {
+            return self.fail(fd, reset);
+        }
         let reached =
             self.machine_at(from, address).filter(|to| !is_silenced && self.passes(from, *to, ports.1));
         let answering = reached.filter(|to| self.passes(*to, from, ports.0));
@@ -191,7 +195,7 @@ impl State {
         };
         match (answering, is_accepted) {
             (None, _) => self.retry(fd),
-            (Some(_), false) => self.fail(fd, peer.map_or(libc::ECONNREFUSED, |_| libc::ECONNRESET)),
+            (Some(_), false) => self.fail(fd, reset),
             (Some(_), true) => self.acknowledged(fd),
         }
     }

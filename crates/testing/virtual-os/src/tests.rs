@@ -124,6 +124,10 @@ fn each_fault_looks_as_it_does_on_linux() {
             own.set_link(server, Link::default());
             assert_eq!(stream.read_u8().await.unwrap(), 1, "the byte is sent again");
 
+            own.set_link(server, Link { blocked_ports: Some((7, 7)), rejects: true, ..Link::default() });
+            assert_eq!(connect().await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
+            own.set_link(server, Link::default());
+
             process.pause();
             assert_eq!(echo(&mut connect().await.unwrap()).await, Err(ErrorKind::TimedOut));
             process.resume();

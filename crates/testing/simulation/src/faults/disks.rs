@@ -54,7 +54,7 @@ impl DiskFault {
         node.may_fail.set(matches!(self, Full | Failing));
         // Long enough for the node to notice, at times.
         let is_long = self == Hung && !world.plan.checks_availability() && one_in(2);
-        sleep(duration + Duration::from_secs(if is_long { 10 } else { 0 })).await;
+        world.endure(duration + Duration::from_secs(if is_long { 10 } else { 0 })).await;
         // The node may have exited, which leaves it with another view of the disk.
         let disk = node.disk.borrow().clone();
         disk.set_sync_time(millis(1..=5));

@@ -1,11 +1,11 @@
-//! Faults of one node's links. Packets vanish without a reset.
+//! Faults of links, mostly those of one node.
 
 use std::time::Duration;
 
-use tokio::time::sleep;
 use tracing::info;
 use virtual_os::{Link, Machine};
 
+use crate::nodes::Node;
 use crate::plan::{BROKER_PORT, CONTROLLER_PORT};
 use crate::random::{millis, one_in, pick, shuffled};
 use crate::world::World;
@@ -18,6 +18,14 @@ pub(crate) enum NetworkFault {
     BrokenLink,
     /// Other nodes cannot connect to the node, or it cannot connect to them, on one port or both.
     Firewall,
+    /// No connection to a controller's port begins or ends at the node.
+    StaleMetadata,
+    /// Brokers that are not controllers cannot connect to the node's controller port.
+    VotersOnly,
+    /// No node can connect to another's broker port.
+    NoReplication,
+    /// The same, but the firewall rejects connections.
+    RejectedReplication,
     /// Round trips take 260 or 700 ms.
     SlowLinks,
     /// Loss and delay.
@@ -30,55 +38,74 @@ pub(crate) enum NetworkFault {
 use NetworkFault::*;
 
 impl NetworkFault {
-    pub(super) const ALL: [Self; 8] =
-        [Isolation, OneWayLoss, BrokenLink, Firewall, SlowLinks, BadLinks, SilentConnections, BadClientLink];
+    pub(super) const ALL: [Self; 12] = [
+        Isolation,
+        OneWayLoss,
+        BrokenLink,
+        Firewall,
+        StaleMetadata,
+        VotersOnly,
+        NoReplication,
+        RejectedReplication,
+        SlowLinks,
+        BadLinks,
+        SilentConnections,
+        BadClientLink,
+    ];
 
-    pub(super) async fn strike(self, world: &World, machine: Machine, duration: Duration) {
-        let others =
-            shuffled(world.nodes.iter().map(|node| node.machine).filter(|other| *other != machine).collect());
-        let both_ways = |others: &[Machine]| {
-            others.iter().flat_map(|other| [(machine, *other), (*other, machine)]).collect()
-        };
-        let is_outgoing = one_in(2);
-        let one_way = || {
-            others
-                .iter()
-                .map(|other| if is_outgoing { (machine, *other) } else { (*other, machine) })
-                .collect()
-        };
-        let cut = Link { loss: 100, ..Link::default() };
-        let bad = || Link { loss: pick(&[0, 5, 30]), delay: millis(0..=400), ..Link::default() };
-        let (links, link): (Vec<_>, _) = match self {
-            Isolation if one_in(2) => {
-                (both_ways(&[&others[..], &[world.clients, world.store.machine]].concat()), cut)
-            }
-            Isolation => (both_ways(&others), cut),
-            OneWayLoss => (one_way(), cut),
-            BrokenLink => (both_ways(&others[..1]), cut),
-            Firewall => {
-                let ports = [
-                    (BROKER_PORT, BROKER_PORT),
-                    (CONTROLLER_PORT, CONTROLLER_PORT),
-                    (BROKER_PORT, CONTROLLER_PORT),
-                ];
-                (one_way(), Link { blocked_ports: Some(pick(&ports)), ..Link::default() })
-            }
-            SlowLinks => (
-                both_ways(&others),
-                Link { delay: Duration::from_millis(pick(&[130, 350])), ..Link::default() },
-            ),
-            BadLinks => (both_ways(&others), bad()),
-            BadClientLink => (vec![pick(&both_ways(&[world.clients]))], pick(&[cut, bad()])),
-            SilentConnections => {
-                others.iter().for_each(|other| machine.silence_connections(*other));
-                (Vec::new(), cut)
-            }
-        };
+    pub(super) async fn strike(self, world: &World, node: &Node, duration: Duration) {
+        let (links, link) = (self.links(world, node), self.link());
         let names: Vec<_> =
             links.iter().map(|(from, to)| format!("{} to {}", from.name(), to.name())).collect();
+        if self == SilentConnections {
+            links.iter().for_each(|(from, to)| from.silence_connections(*to));
+        }
         info!(?names, ?link, "links change");
         links.iter().for_each(|(from, to)| from.set_link(*to, link));
-        sleep(duration).await;
+        world.endure(duration).await;
         links.iter().for_each(|(from, to)| from.set_link(*to, Link::default()));
+    }
+
+    /// Returns the senders and receivers that the fault concerns.
+    fn links(self, world: &World, node: &Node) -> Vec<(Machine, Machine)> {
+        let machines = |is_wanted: &dyn Fn(i32) -> bool| {
+            shuffled(world.nodes.iter().filter(|it| is_wanted(it.id)).map(|it| it.machine).collect())
+        };
+        let between = |senders: &[Machine], receivers: &[Machine]| -> Vec<_> {
+            let pairs = senders.iter().flat_map(|from| receivers.iter().map(|to| (*from, *to)));
+            pairs.filter(|(from, to)| from != to).collect()
+        };
+        let (own, others) = ([node.machine], machines(&|id| id != node.id));
+        let both_ways = |others: &[Machine]| [between(&own, others), between(others, &own)].concat();
+        match self {
+            Isolation if one_in(2) => {
+                both_ways(&[&others[..], &[world.clients, world.store.machine]].concat())
+            }
+            Isolation | StaleMetadata | SlowLinks | BadLinks | SilentConnections => both_ways(&others),
+            OneWayLoss | Firewall => pick(&[between(&own, &others), between(&others, &own)]),
+            BrokenLink => both_ways(&others[..1]),
+            VotersOnly => between(&machines(&|id| !world.plan.controllers.contains(&id)), &own),
+            NoReplication | RejectedReplication => between(&machines(&|_| true), &machines(&|_| true)),
+            BadClientLink => vec![pick(&both_ways(&[world.clients]))],
+        }
+    }
+
+    fn link(self) -> Link {
+        let cut = Link { loss: 100, ..Link::default() };
+        let bad = Link { loss: pick(&[0, 5, 30]), delay: millis(0..=400), ..Link::default() };
+        let blocked = |ports, rejects| Link { blocked_ports: Some(ports), rejects, ..Link::default() };
+        let [broker, controller] = [BROKER_PORT, CONTROLLER_PORT].map(|port| (port, port));
+        match self {
+            Isolation | OneWayLoss | BrokenLink => cut,
+            Firewall => {
+                blocked(pick(&[broker, broker, controller, controller, (broker.0, controller.1)]), one_in(4))
+            }
+            StaleMetadata | VotersOnly => blocked(controller, false),
+            NoReplication | RejectedReplication => blocked(broker, self == RejectedReplication),
+            SlowLinks => Link { delay: Duration::from_millis(pick(&[130, 350])), ..Link::default() },
+            BadLinks => bad,
+            BadClientLink => pick(&[cut, bad]),
+            SilentConnections => Link::default(),
+        }
     }
 }

@@ -6,18 +6,20 @@ use client::admin::partitions;
 use client::{Metadata, Topics};
 use tokio::time::{sleep, timeout};
 use tracing::info;
-use virtual_os::{Process, elapsed};
+use virtual_os::{Link, elapsed};
 
 use super::disks::Loss;
 use crate::clients::connect;
 use crate::disk::Operation;
+use crate::focus::Focus;
 use crate::nodes::Node;
-use crate::random::{one_in, pause, pick};
+use crate::random::{one_in, pause, pick, shuffled};
 use crate::world::{World, eventually};
-use crate::{alarms, history};
+use crate::{alarms, convergence, history};
 
 /// Time in which a node must have exited after SIGTERM.
 const STOP_TIME_MAX: Duration = Duration::from_secs(120);
+const CHURN_TIME_MIN: Duration = Duration::from_secs(5);
 const RARE_MOMENT_WAIT_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,12 +40,16 @@ pub(crate) enum ProcessFault {
     CopiedDisks,
     /// Two nodes return with each other's address.
     SwappedAddresses,
+    /// Brokers crash and return at random and in quick succession, while most controllers keep running.
+    Churn,
+    /// One node is killed. Later all others are, one of them by a power cut. All return within three seconds.
+    StaggeredCrash,
 }
 
 use ProcessFault::*;
 
 impl ProcessFault {
-    pub(super) const ALL: [Self; 11] = [
+    pub(super) const ALL: [Self; 13] = [
         Kill,
         Stop,
         Pause,
@@ -55,6 +61,8 @@ impl ProcessFault {
         Rotation,
         CopiedDisks,
         SwappedAddresses,
+        Churn,
+        StaggeredCrash,
     ];
     /// Every run has two of these.
     pub(super) const SEVERE: [Self; 5] =
@@ -62,7 +70,9 @@ impl ProcessFault {
 
     pub(super) fn nodes_max(self) -> usize {
         match self {
-            PowerCutOfAll | TimedPowerCutOfAll | Rotation | CopiedDisks => usize::MAX,
+            PowerCutOfAll | TimedPowerCutOfAll | Rotation | CopiedDisks | Churn | StaggeredCrash => {
+                usize::MAX
+            }
             PowerCutInRecovery => pick(&[1, usize::MAX]),
             SwappedAddresses => 2,
             Kill | Stop | Pause | PowerCut | TimedPowerCut => 1,
@@ -74,7 +84,9 @@ impl ProcessFault {
         match self {
             Kill => node.kill(),
             Stop => stop(node).await,
-            Pause => node.process().into_iter().for_each(Process::pause),
+            Pause => node.pause(),
+            Churn => return churn(world, nodes, duration + CHURN_TIME_MIN).await,
+            StaggeredCrash => return crash_staggered(world, nodes).await,
             PowerCut | PowerCutOfAll => nodes.iter().for_each(|node| node.cut_power()),
             PowerCutInRecovery => {
                 pick(&[Node::kill, Node::cut_power])(node);
@@ -83,40 +95,25 @@ impl ProcessFault {
                 cut_at_rare_moment(world, nodes, 30).await;
             }
             Rotation => {
-                let loss =
-                    (nodes.len() > 1 && one_in(2)).then(|| Loss::prepare(world, last, !one_in(3))).flatten();
-                // A paused node returns with its memory, in which it may still be a leader.
-                if nodes.len() > 1 && one_in(3) {
-                    node.process().into_iter().for_each(Process::pause);
+                let is_about_metadata = world.plan.focus == Focus::Metadata;
+                let loses_disk = nodes.len() > 1 && (is_about_metadata || one_in(2));
+                let loss = loses_disk.then(|| Loss::prepare(world, last, !one_in(4))).flatten();
+                // A node that is only cut off returns with its memory, in which it may still be a leader.
+                if nodes.len() > 1 && one_in(3) != is_about_metadata {
+                    set_links(nodes, Link { loss: 100, ..Link::default() });
                 } else {
                     node.cut_power();
                 }
                 cut_others_later(world, nodes, duration).await;
                 loss.into_iter().for_each(|loss| loss.apply(last));
+                set_links(nodes, Link::default());
             }
             CopiedDisks
                 if nodes.len() == world.nodes.len()
                     && !world.restores_topics.get()
                     && world.claim_any_disks() =>
             {
-                node.cut_power();
-                cut_others_later(world, nodes, duration).await;
-                alarms::expect_copy();
-                let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
-                for (index, node) in nodes.iter().enumerate() {
-                    if copies.contains(&index) {
-                        node.disk.replace_with(|disk| disk.copy());
-                    }
-                    node.start();
-                    pause(0..=1_000).await;
-                }
-                let is_settled = async || {
-                    elect_missing_leaders(world).await?;
-                    // The brokers may not have learned yet that the last registration has left a partition without a leader.
-                    sleep(Duration::from_secs(2)).await;
-                    elect_missing_leaders(world).await
-                };
-                return eventually("unclean elections", is_settled).await;
+                return return_with_copies(world, nodes, duration).await;
             }
             TimedPowerCut | TimedPowerCutOfAll | CopiedDisks => cut_at_rare_moment(world, nodes, 3).await,
             SwappedAddresses => {
@@ -126,15 +123,108 @@ impl ProcessFault {
         }
         if nodes.len() > 2 && (self == Rotation || one_in(2)) {
             pause(0..=1_000).await;
-            node.process().into_iter().for_each(Process::resume);
             // A head start lets the first node lead, before it has compared its logs with any other's.
             node.start();
             pause(0..=pick(&[0, 1_500])).await;
             nodes.iter().filter(|node| node.id != nodes[1].id).for_each(|node| node.start());
             return world.await_writes(10).await;
         }
-        sleep(if nodes.len() == world.nodes.len() { duration / 4 } else { duration }).await;
-        node.process().into_iter().for_each(Process::resume);
+        world.endure(if nodes.len() == world.nodes.len() { duration / 4 } else { duration }).await;
+        node.resume();
+    }
+}
+
+/// Sets the links between the first node and the others.
+fn set_links(nodes: &[&Node], link: Link) {
+    for other in &nodes[1..] {
+        nodes[0].machine.set_link(other.machine, link);
+        other.machine.set_link(nodes[0].machine, link);
+    }
+}
+
+async fn return_with_copies(world: &World, nodes: &[&Node], duration: Duration) {
+    nodes[0].cut_power();
+    cut_others_later(world, nodes, duration).await;
+    alarms::expect_copy();
+    world.ledgers.borrow().values().for_each(|ledger| ledger.expect_unclean_election());
+    let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
+    for (index, node) in nodes.iter().enumerate() {
+        if copies.contains(&index) {
+            node.disk.replace_with(|disk| disk.copy());
+        }
+        node.start();
+        pause(0..=1_000).await;
+    }
+    let is_settled = async || {
+        elect_missing_leaders(world).await?;
+        // The brokers may not have learned yet that the last registration has left a partition without a leader.
+        sleep(Duration::from_secs(2)).await;
+        elect_missing_leaders(world).await
+    };
+    eventually("unclean elections", is_settled).await;
+}
+
+async fn churn(world: &World, nodes: &[&Node], duration: Duration) {
+    let (plan, end, pause_max) = (&world.plan, elapsed() + duration, pick(&[1_500, 3_000]));
+    while elapsed() < end {
+        let brokers = shuffled(nodes.iter().filter(|node| plan.brokers.contains(&node.id)).collect());
+        let (up, down): (Vec<&&Node>, Vec<_>) =
+            brokers.into_iter().partition(|node| node.process().is_some());
+        let down_max = if plan.focus == Focus::LossyElections && one_in(2) { 3 } else { 2 };
+        let is_voter = |node: &Node| plan.controllers.contains(&node.id);
+        let has_spare_voter = plan.controllers.len() > 1 && !down.iter().any(|node| is_voter(node));
+        match up.iter().find(|node| has_spare_voter || !is_voter(node)).filter(|_| down.len() < down_max) {
+            Some(node) => crash(node).await,
+            None => down.iter().take(1).for_each(|node| node.start()),
+        }
+        // Brokers are mostly two or more, so that writes go on.
+        pause(0..=if world.running_brokers().len() < 2 { 600 } else { pause_max }).await;
+    }
+}
+
+/// Kills a node. Its machine may then reboot, but refuses connections, so that the broker is soon fenced.
+async fn crash(node: &Node) {
+    info!("node {} crashes", node.id);
+    node.kill();
+    if one_in(2) {
+        pause(2..=2).await;
+        node.cut_power();
+        node.machine.power_on();
+    }
+}
+
+async fn crash_staggered(world: &World, nodes: &[&Node]) {
+    if !one_in(4) && world.plan.controllers != [nodes[0].id] {
+        nodes[0].kill();
+    }
+    world.await_writes(10).await;
+    pause(0..=pick(&[0, 3_000])).await;
+    let last = nodes[nodes.len() - 1];
+    await_rare_moment(world, last, 1).await;
+    info!("node {} loses its power, and the others are killed", last.id);
+    last.cut_power();
+    nodes.iter().for_each(|node| node.kill());
+    let mut order = shuffled(nodes.to_vec());
+    order.sort_by_key(|node| world.plan.brokers.contains(&node.id));
+    for node in order {
+        node.start();
+        pause(0..=750).await;
+    }
+    if world.plan.focus.is_orderly() {
+        tokio::select! {
+            () = convergence::cluster_and_deleted_topics(world) => {}
+            () = elect_without_last_leader(world) => {}
+        }
+    }
+}
+
+/// A restored partition waits for an operator if its last leader had synced none of its files. Never returns.
+async fn elect_without_last_leader(world: &World) {
+    loop {
+        sleep(Duration::from_secs(10)).await;
+        if history::contains(alarms::UNCERTAIN) {
+            drop(elect_missing_leaders(world).await);
+        }
     }
 }
 
@@ -172,20 +262,25 @@ async fn stop(node: &Node) {
     }
 }
 
-/// Cuts the power of `nodes` after one of the first node's next `count` disk operations of a kind, or log events of
-/// that node or the clients.
 async fn cut_at_rare_moment(world: &World, nodes: &[&Node], count: u32) {
+    await_rare_moment(world, nodes[0], count).await;
+    info!("power is cut");
+    nodes.iter().for_each(|node| node.cut_power());
+}
+
+/// Waits for one of the node's next `count` disk operations of a kind, or log events of that node or the clients.
+async fn await_rare_moment(world: &World, node: &Node, count: u32) {
     use Operation::*;
-    let (node, count) = (nodes[0], rand::random_range(1..=count));
-    if one_in(2) {
+    let count = rand::random_range(1..=count);
+    if count == 1 && one_in(2) {
+        drop(timeout(RARE_MOMENT_WAIT_MAX, history::after_events(world.clients, count)).await);
+        pause(0..=pick(&[0, 20, 500])).await;
+    } else if one_in(2) {
         let operation = pick(&[Create, Remove, Rename, Resize, SyncDir, SyncFile]);
         let moment = node.disk.borrow().after(operation, count);
         drop(timeout(RARE_MOMENT_WAIT_MAX, moment).await);
     } else {
-        let source = if count == 1 && one_in(2) { world.clients } else { node.machine };
-        drop(timeout(RARE_MOMENT_WAIT_MAX, history::after_events(source, count)).await);
+        drop(timeout(RARE_MOMENT_WAIT_MAX, history::after_events(node.machine, count)).await);
         pause(0..=pick(&[0, 20, 500])).await;
     }
-    info!("power is cut");
-    nodes.iter().for_each(|node| node.cut_power());
 }

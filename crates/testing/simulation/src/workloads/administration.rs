@@ -14,8 +14,9 @@ use tracing::info;
 
 use super::{FinalCheck, Workload, without_final_check};
 use crate::clients::Client;
+use crate::focus::Focus;
 use crate::ledger::Policy;
-use crate::random::{pause, pick, shuffled};
+use crate::random::{one_in, pause, pick, shuffled};
 use crate::world::{World, eventually};
 
 /// Deletes topics and restores them.
@@ -24,12 +25,12 @@ pub(super) async fn undelete(world: Rc<World>) -> Workload {
         world.ledgers.borrow().get(topic).is_some_and(|ledger| ledger.policy == Policy::KeepAll)
     };
     let topics: Vec<&str> =
-        ["plain", "trimmed", "transactions", "tiered"].into_iter().filter(is_kept).collect();
+        ["plain", "unsynced", "trimmed", "transactions", "tiered"].into_iter().filter(is_kept).collect();
     world.restores_topics.set(true);
     Box::pin(async move {
         let client = world.client();
         while world.is_active() && !topics.is_empty() {
-            pause(1_000..=6_000).await;
+            pause(500..=pick(&[2_000, 6_000])).await;
             let (cluster, name) = (client.cluster(), pick(&topics));
             let Ok(topic) = cluster.topic(name).await else { continue };
             world.deleted_topics.borrow_mut().insert(name);
@@ -62,16 +63,40 @@ async fn restore(cluster: &Cluster, names: &[&str]) -> Result<(), ClientError> {
     Ok(())
 }
 
+#[derive(Clone, Copy)]
+enum Operation {
+    Reassign,
+    Directory,
+    Election,
+    Maintenance,
+    Decommission,
+    /// A mistake, which must be refused.
+    GrowInternalTopic,
+}
+
+use Operation::*;
+
+const OPERATIONS: [Operation; 8] =
+    [Reassign, Reassign, Directory, Directory, Election, Maintenance, Decommission, GrowInternalTopic];
+
 /// Moves replicas between brokers and directories, elects leaders, and puts brokers into maintenance or decommissions them.
 pub(super) async fn moves(world: Rc<World>) -> Workload {
     without_final_check(async move {
         let client = world.client();
-        limit_moves_between_dirs(&client, pick(&[None, Some("1500")])).await;
+        let favourite = if world.plan.log_dirs.len() > 1 { Directory } else { Reassign };
         while world.is_active() {
-            if let Err(error) = Box::pin(move_something(&world, &client.cluster())).await {
+            let operation = if world.plan.focus == Focus::Compaction && !one_in(3) {
+                favourite
+            } else {
+                pick(&OPERATIONS)
+            };
+            if let Err(error) = Box::pin(move_something(&world, &client.cluster(), operation)).await {
                 client.recover("a move", &error).await;
             }
             pause(200..=1_500).await;
+            if one_in(8) {
+                limit_moves_between_dirs(&client, pick(&[None, Some("1500")])).await;
+            }
         }
         limit_moves_between_dirs(&client, None).await;
         let finished = async || {
@@ -99,32 +124,35 @@ async fn limit_moves_between_dirs(client: &Client, bytes_per_second: Option<&str
     client.retry(async |cluster| configs::alter(cluster, &changes, false).await.remove(0).1).await;
 }
 
-async fn move_something(world: &World, cluster: &Cluster) -> Result<(), ClientError> {
-    let Some(topic) = shuffled(cluster.metadata(Topics::All).await?.topics).pop() else { return Ok(()) };
+async fn move_something(world: &World, cluster: &Cluster, operation: Operation) -> Result<(), ClientError> {
+    let mut topics = shuffled(cluster.metadata(Topics::All).await?.topics);
+    if !one_in(3) && !matches!(operation, GrowInternalTopic) {
+        topics.sort_by_key(|topic| world.ledgers.borrow().contains_key(&*topic.name));
+    }
+    let Some(topic) = topics.pop() else { return Ok(()) };
     let (name, partition) = (topic.name.to_string(), pick(&topic.partitions));
     let broker = pick(&partition.replicas);
     let spare =
         world.plan.brokers.iter().find(|broker| **broker > 3 && !world.plan.controllers.contains(broker));
-    match rand::random_range(0..8) {
-        // A mistake, which must be refused.
-        7 if name.starts_with("__") => {
+    match operation {
+        GrowInternalTopic if name.starts_with("__") => {
             let (name, result) =
                 topics::add_partitions(cluster, &[(name, 3, Vec::new())], false).await?.remove(0);
             assert!(result.is_err(), "{name} has got another partition");
         }
-        0 | 1 => {
+        Reassign => {
             let replicas = shuffled(world.plan.brokers.clone())[..replication_factor(world)].to_vec();
             info!("{name}-{} moves to {replicas:?}", partition.index);
             partitions::reassign(cluster, &[(name, partition.index, Some(replicas))]).await?;
         }
-        2 => drop(partitions::elect(cluster, None, false).await?),
-        3 => {
+        Election => drop(partitions::elect(cluster, None, false).await?),
+        Maintenance => {
             info!("broker {broker} is in maintenance");
             balancing::change(cluster, &[broker], NodeChange::StartMaintenance).await?;
             pause(0..=4_000).await;
             balancing::change(cluster, &[broker], NodeChange::EndMaintenance).await?;
         }
-        4 if let Some(spare) = spare => {
+        Decommission if let Some(spare) = spare => {
             info!("broker {spare} is decommissioned");
             balancing::change(
                 cluster,
@@ -137,12 +165,9 @@ async fn move_something(world: &World, cluster: &Cluster) -> Result<(), ClientEr
         }
         _ => {
             let path = pick(&world.plan.log_dirs);
-            info!("{name}-{} on broker {broker} moves to {path}", partition.index);
-            let topics = vec![AlterReplicaLogDirTopic {
-                name: topic.name,
-                partitions: vec![partition.index],
-                ..Default::default()
-            }];
+            let partitions: Vec<i32> = topic.partitions.iter().map(|it| it.index).collect();
+            info!("{name} on broker {broker} moves to {path}");
+            let topics = vec![AlterReplicaLogDirTopic { name: topic.name, partitions, ..Default::default() }];
             let dirs = vec![AlterReplicaLogDir { path: path.into(), topics, ..Default::default() }];
             cluster.send_to(broker, &AlterReplicaLogDirsRequest { dirs, ..Default::default() }).await?;
         }
@@ -154,7 +179,7 @@ async fn move_something(world: &World, cluster: &Cluster) -> Result<(), ClientEr
 fn replication_factor(world: &World) -> usize {
     match rand::random_range(0..6) {
         0 if world.plan.replicas() == 3 && !world.has_lost_disk.get() => {
-            world.has_two_replicas.set(true);
+            world.has_few_replicas.set(true);
             2
         }
         1 => world.plan.brokers.len(),

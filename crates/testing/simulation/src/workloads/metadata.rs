@@ -85,7 +85,7 @@ async fn change_topic(cluster: &Cluster, name: &str, expected: &mut Expected) ->
     Ok(())
 }
 
-/// Creates ACLs and configurations, each for a group of its own.
+/// Creates ACLs, each for a group of its own. Some groups get a configuration too.
 pub(super) async fn settings(world: Rc<World>) -> Workload {
     // The protocol's codes.
     const ANY: i8 = 1;
@@ -94,7 +94,7 @@ pub(super) async fn settings(world: Rc<World>) -> Workload {
     const READ: i8 = 3;
     const ALLOW: i8 = 3;
     Box::pin(async move {
-        let (client, mut groups) = (world.client(), BTreeSet::new());
+        let (client, mut groups) = (world.client(), BTreeMap::new());
         while world.is_active() {
             let group = format!("configured-{}", world.new_id());
             let (resource_name, principal, host) = (group.as_str().into(), "User:reader".into(), "*".into());
@@ -111,9 +111,15 @@ pub(super) async fn settings(world: Rc<World>) -> Workload {
             client.retry(async |cluster| acls::create(cluster, vec![acl.clone()]).await?.remove(0)).await;
             let change = ("share.auto.offset.reset".to_owned(), Change::Set, Some("earliest".to_owned()));
             let changes = [(Resource::new(ResourceKind::Group, &group), vec![change])];
-            client.retry(async |cluster| configs::alter(cluster, &changes, false).await.remove(0).1).await;
-            groups.insert(group);
-            pause(0..=1_000).await;
+            let is_configured = one_in(8);
+            if is_configured {
+                client
+                    .retry(async |cluster| configs::alter(cluster, &changes, false).await.remove(0).1)
+                    .await;
+            }
+            groups.insert(group, is_configured);
+            world.other_writes.update(|count| count + 2);
+            pause(0..=500).await;
         }
         on_every_broker(world, async move |cluster| {
             let filter = DescribeAclsRequest {
@@ -133,9 +139,10 @@ pub(super) async fn settings(world: Rc<World>) -> Workload {
                 .collect();
             let configured: BTreeSet<_> =
                 configs::list(cluster, ResourceKind::Group).await?.into_iter().map(|it| it.name).collect();
-            let lacking =
-                groups.iter().find(|group| !allowed.contains(*group) || !configured.contains(*group));
-            Ok(lacking.map(|group| format!("{group} has lost its ACL or its configuration")))
+            let lacking = groups.iter().find(|(group, is_configured)| {
+                !allowed.contains(*group) || **is_configured && !configured.contains(*group)
+            });
+            Ok(lacking.map(|(group, _)| format!("{group} has lost its ACL or its configuration")))
         })
     })
 }

@@ -70,6 +70,9 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         replaceable: RefCell::default(),
         trimmed: Default::default(),
     };
+    if !one_in(4) {
+        operator::advance_start(&clusters).await;
+    }
     operator::create(&clusters).await;
     Box::pin(async move {
         let producers = join_all([0, 1].map(|side| producers::run(&clusters, side)));

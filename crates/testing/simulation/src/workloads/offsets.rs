@@ -2,12 +2,14 @@
 
 use std::rc::Rc;
 
+use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::groups;
 use client::{ClientError, Cluster};
 
 use super::{FinalCheck, Workload};
+use crate::clients::Client;
 use crate::plan::Settings;
-use crate::random::pause;
+use crate::random::{one_in, pause};
 use crate::world::{World, eventually};
 
 pub(super) const TOPIC: &str = "positions";
@@ -33,6 +35,9 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
             pause(0..=500).await;
             client.retry(async |cluster| commit(cluster, 2).await).await;
             committed.push(group);
+            if committed.len() == 1 && one_in(2) {
+                remove_cleanup_policy(&client).await;
+            }
         }
         Box::pin(async move {
             let offsets = eventually("offsets", async || committed_offsets(&world, &committed).await).await;
@@ -42,6 +47,13 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
                 .for_each(|(group, offset)| assert_eq!(offset, Some(2), "the offset of {group}"));
         }) as FinalCheck
     })
+}
+
+/// An operator's mistake, which must do no harm.
+async fn remove_cleanup_policy(client: &Client) {
+    let change = ("cleanup.policy".to_owned(), Change::Delete, None);
+    let changes = [(Resource::new(ResourceKind::Topic, "__consumer_offsets"), vec![change])];
+    client.retry(async |cluster| configs::alter(cluster, &changes, false).await.remove(0).1).await;
 }
 
 pub(super) async fn committed_offsets(world: &World, groups: &[String]) -> Result<Vec<Option<i64>>, String> {

@@ -19,9 +19,10 @@ use super::{FinalCheck, Workload, without_final_check};
 use crate::clients::{
     Client, Identity, PRODUCE_VERSION, check, fetch, latest_leader, new_batch, produce, produce_request, push,
 };
+use crate::focus::Focus;
 use crate::history;
 use crate::ledger::{Ledger, Policy, Sent};
-use crate::plan::{Focus, Settings, settings};
+use crate::plan::{Settings, settings};
 use crate::random::{millis, one_in, pause, pick};
 use crate::world::{World, eventually};
 
@@ -33,6 +34,17 @@ const OLD_MS: i64 = 2 * 86_400_000;
 
 pub(super) async fn plain(world: Rc<World>) -> Workload {
     let ledger = world.create_ledger("plain", Policy::KeepAll, restorable()).await;
+    without_final_check(async move { write_and_read(&world, &ledger).await })
+}
+
+/// After a crash of all its replicas, only a comparison of their logs can tell which one is complete.
+pub(super) async fn unsynced(world: Rc<World>) -> Workload {
+    let mut configs = restorable();
+    configs.extend(settings(&[
+        ("flush.messages", "9223372036854775807"),
+        ("unclean.leader.election.enable", pick(&["true", "false", "false"])),
+    ]));
+    let ledger = world.create_ledger("unsynced", Policy::KeepAll, configs).await;
     without_final_check(async move { write_and_read(&world, &ledger).await })
 }
 
@@ -103,13 +115,18 @@ struct Producer<'a> {
     leader_epoch: i32,
     /// The keys of a compacted topic that have a value.
     live_keys: &'a mut Vec<u64>,
+    /// One in this many records is a tombstone. If they are rare, the removal of one does not hide that of another.
+    tombstone_rarity: u32,
+    /// The first request to an empty partition is lost, so that the others overtake it.
+    loses_request: bool,
     /// The requests in flight, with the ids of their records.
     window: VecDeque<(ProduceRequest, Vec<u64>)>,
 }
 
 impl<'a> Producer<'a> {
     async fn run(world: &'a World, ledger: &'a Ledger, partition: i32) {
-        let (client, mut live_keys) = (world.client(), Vec::new());
+        let (client, mut live_keys, mut loses_request) = (world.client(), Vec::new(), one_in(2));
+        let tombstone_rarity = pick(&[4, 40, 100]);
         while world.is_active() {
             let identity = new_identity(&client).await;
             let mut producer = Producer {
@@ -120,6 +137,8 @@ impl<'a> Producer<'a> {
                 sequence: 0,
                 leader_epoch: 0,
                 live_keys: &mut live_keys,
+                tombstone_rarity,
+                loses_request: std::mem::take(&mut loses_request),
                 window: VecDeque::new(),
             };
             producer.write(&client).await;
@@ -177,7 +196,7 @@ impl<'a> Producer<'a> {
     fn choose_key(&mut self, id: u64) -> (u64, bool) {
         let index = rand::random_range(0..LIVE_KEYS_MAX);
         match self.live_keys.get(index).copied() {
-            Some(_) if one_in(3) => (self.live_keys.swap_remove(index), true),
+            Some(_) if one_in(self.tombstone_rarity) => (self.live_keys.swap_remove(index), true),
             Some(key) => (key, false),
             None => {
                 self.live_keys.push(id);
@@ -193,11 +212,13 @@ impl<'a> Producer<'a> {
         cluster.versions(Some(leader)).await?;
         // The broker's state can change between the batches, while the client has yet to read a response.
         let (gap, is_connected) = (pick(&[Duration::ZERO, millis(1..=100)]), Cell::new(true));
+        // A broker exempts a topic that has been deleted, whose producers may continue their sequences.
+        let is_lost = std::mem::take(&mut self.loses_request) && !self.world.restores_topics.get();
         let send = async |(index, (request, _)): (u32, &(ProduceRequest, _))| {
             if !gap.is_zero() {
                 sleep(gap * index).await;
             }
-            if !is_connected.get() {
+            if !is_connected.get() || is_lost && index == 0 {
                 return Err(ClientError::Invalid("the connection is lost".to_owned()));
             }
             let result = produce(cluster, leader, PRODUCE_VERSION, request).await;
@@ -205,7 +226,7 @@ impl<'a> Producer<'a> {
                 .set(is_connected.get() && !result.as_ref().is_err_and(|error| error.code().is_none()));
             result
         };
-        let process = || self.world.nodes[leader.0 as usize - 1].process();
+        let process = || self.world.node(leader.0).process();
         let first_process = process();
         let results = join_all((0..).zip(&self.window).map(send)).await;
         for ((_, ids), result) in self.window.iter().zip(&results) {
@@ -265,6 +286,14 @@ pub(super) async fn read(world: &World, ledger: &Ledger, partition: i32) {
             if fetched.source == leader {
                 ledger.check_deletions(partition, &fetched);
             }
+            // A replica that has missed a tombstone may soon start over for another reason.
+            if ledger.policy == Policy::Compaction && one_in(2) {
+                let replica =
+                    pick(&cluster.topic(ledger.topic).await?.partitions[partition as usize].replicas);
+                if let Ok(start) = fetch(&cluster, replica, (ledger.topic, partition), 0).await {
+                    ledger.check_fetched(partition, &start);
+                }
+            }
             Ok::<_, ClientError>(fetched.offsets.end)
         };
         match next.await {
@@ -296,7 +325,7 @@ async fn delete_records(world: &World, ledger: &Ledger) {
     while world.is_active() {
         pause(200..=2_500).await;
         let partition = rand::random_range(0..ledger.partitions);
-        let before = (ledger.end(partition) - pick(&[0, 3, 40])).max(0);
+        let before = (ledger.end(partition) - pick(&[0, 1, 3, 40])).max(0);
         ledger.begin_deletion(partition, before);
         let result =
             topics::delete_records(&client.cluster(), &[(ledger.topic.to_owned(), partition, before)])

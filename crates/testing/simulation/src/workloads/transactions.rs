@@ -20,12 +20,10 @@ use super::offsets::{self, committed_offsets};
 use super::records::{compaction, read, restorable};
 use super::{FinalCheck, Workload};
 use crate::clients::{Client, Identity, check, new_batch, produce, produce_request, push};
+use crate::focus::Focus;
 use crate::ledger::{Ledger, Outcome, Policy, Sent};
-use crate::plan::Focus;
 use crate::random::{one_in, pause, pick};
 use crate::world::{World, eventually};
-
-const ATTEMPTS_MAX: usize = 8;
 
 /// The last versions of the requests in a version of the transaction protocol.
 #[derive(Clone, Copy)]
@@ -52,7 +50,9 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
     let ledger = world.create_ledger("transactions", policy, configs).await;
     offsets::create_topic(&world).await;
     Box::pin(async move {
-        let producers = join_all(PROTOCOLS.map(|protocol| Producer::run(&world, &ledger, protocol)));
+        let producers = join_all(PROTOCOLS.map(|protocol| {
+            Producer::new(&world, &ledger, protocol, &format!("version-{}", protocol.version)).run()
+        }));
         let readers = join_all((0..ledger.partitions).map(|partition| read(&world, &ledger, partition)));
         let with_offsets = tokio::join!(producers, readers).0.concat();
         Box::pin(async move {
@@ -62,6 +62,13 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
             .await;
         }) as FinalCheck
     })
+}
+
+/// Runs transactions on a topic whose offsets identify no record. Version 1 is safe there only if no leader can lag.
+pub(super) async fn write_unplaced(world: &World, ledger: &Ledger, index: usize) {
+    let protocol = PROTOCOLS[usize::from(world.nodes.len() > 1 || index == 0)];
+    let producer = Producer::new(world, ledger, protocol, &format!("{}-{index}", ledger.topic));
+    Producer { has_offsets: false, ..producer }.run().await;
 }
 
 /// Each transaction commits an offset for a group of its own, which must exist exactly if its records do.
@@ -86,6 +93,8 @@ struct Producer<'a> {
     client: Client,
     protocol: Protocol,
     id: String,
+    /// Whether it commits offsets, and tells the ledger those of its records.
+    has_offsets: bool,
     identity: Identity,
     sequences: BTreeMap<i32, i32>,
     /// A request got no response, and may yet arrive.
@@ -95,32 +104,37 @@ struct Producer<'a> {
 }
 
 impl<'a> Producer<'a> {
-    async fn run(world: &'a World, ledger: &'a Ledger, protocol: Protocol) -> Vec<u64> {
-        let mut producer = Self {
+    fn new(world: &'a World, ledger: &'a Ledger, protocol: Protocol, id: &str) -> Self {
+        Self {
             world,
             ledger,
             client: world.client(),
             protocol,
-            id: format!("version-{}", protocol.version),
+            // Coordinators sort by id, and have ids of their own that begin with an underscore.
+            id: format!("{}-{id}", pick(&["A", "A", "z"])),
+            has_offsets: true,
             identity: (-1, -1),
             sequences: BTreeMap::new(),
             has_stray_request: false.into(),
             with_offsets: Vec::new(),
-        };
-        while world.is_active() {
-            producer.init().await;
+        }
+    }
+
+    async fn run(mut self) -> Vec<u64> {
+        while self.world.is_active() {
+            self.init().await;
             // In version 1, only a new epoch keeps a late request out of the next transaction.
-            while world.is_active() && !(protocol.version == 1 && producer.has_stray_request.get()) {
-                let transaction = world.new_id();
-                let result = producer.transact(transaction).await;
-                debug!("transaction {transaction} of {} {:?}: {result:?}", producer.id, producer.identity);
+            while self.world.is_active() && !(self.protocol.version == 1 && self.has_stray_request.get()) {
+                let transaction = self.world.new_id();
+                let result = self.transact(transaction).await;
+                debug!("transaction {transaction} of {} {:?}: {result:?}", self.id, self.identity);
                 if result.is_err() {
                     break;
                 }
                 pause(0..=200).await;
             }
         }
-        producer.with_offsets
+        self.with_offsets
     }
 
     fn coordinator(&self) -> Target<'_> {
@@ -153,7 +167,7 @@ impl<'a> Producer<'a> {
             ConcurrentTransactions, InvalidProducerEpoch, InvalidTxnState, ProducerFenced,
             TransactionAbortable, UnknownProducerId,
         };
-        for _ in 1..ATTEMPTS_MAX {
+        for _ in 1..pick(&[3, 8]) {
             let error = match request(&self.client.cluster()).await {
                 Ok(value) => return Ok(value),
                 Err(error) => error,
@@ -176,15 +190,15 @@ impl<'a> Producer<'a> {
 
     async fn transact(&mut self, transaction: u64) -> Result<(), ClientError> {
         let sequences_before = self.sequences.clone();
-        for _ in 0..rand::random_range(1..=4) {
+        for _ in 0..pick(&[1, 1, 2, 4]) {
             self.write(transaction, rand::random_range(0..self.ledger.partitions)).await?;
         }
-        if one_in(3) {
+        if self.has_offsets && one_in(3) {
             self.with_offsets.push(transaction);
             self.commit_offset(transaction).await?;
         }
-        if one_in(8) {
-            pause(0..=5_000).await;
+        if one_in(3) {
+            pause(0..=pick(&[500, 1_500, 5_000])).await;
         }
         if one_in(20) {
             return Err(ClientError::Invalid("the producer crashes".to_owned()));
@@ -243,6 +257,13 @@ impl<'a> Producer<'a> {
                 check(response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code)
             };
             self.attempt(add).await?;
+            // The batch lingers, and may expire.
+            if one_in(5) {
+                pause(0..=2_500).await;
+                if one_in(3) {
+                    return Err(ClientError::Invalid("the batch expires before it is sent".to_owned()));
+                }
+            }
         }
         let (id, sequence) =
             (self.world.new_id(), self.sequences.entry(partition).and_modify(|next| *next += 1).or_default());
@@ -262,7 +283,11 @@ impl<'a> Producer<'a> {
         };
         let offset = self.attempt(send).await?;
         debug!("transaction {transaction} has record {id} at offset {offset} of partition {partition}");
-        self.ledger.place(partition, offset, id);
+        if self.has_offsets {
+            self.ledger.place(partition, offset, id);
+        } else {
+            self.world.other_writes.update(|count| count + 1);
+        }
         Ok(())
     }
 

@@ -9,7 +9,7 @@ use libc::{pthread_attr_t, pthread_t, timespec};
 
 use super::buffer;
 use super::time::deadline;
-use crate::host::Baton;
+use crate::baton::Baton;
 use crate::scheduler::Caller;
 use crate::state::Errno;
 
@@ -74,8 +74,9 @@ extern "C" fn run_thread(start: *mut c_void) -> *mut c_void {
     }
     let start = start.cast::<Start>();
     // Nothing may be freed before this thread's turn.
-    unsafe { (*start).caller.begin((*start).baton) };
+    unsafe { (*start).baton.wait() };
     let start = unsafe { Box::from_raw(start) };
+    start.caller.begin();
     // Key destructors run after those of Rust's thread-local variables, which may still take locks.
     let key = AT_EXIT.get_or_init(|| {
         let mut key = 0;

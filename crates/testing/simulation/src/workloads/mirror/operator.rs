@@ -4,9 +4,11 @@ use client::admin::mirrors::{self, Action, Change, Connection};
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::topics;
 use client::{ClientError, Cluster};
+use model::BatchBuilder;
 use tracing::info;
 
 use super::{Clusters, PARTITIONS, TOPIC};
+use crate::clients::{PRODUCE_VERSION, produce, produce_request, push};
 use crate::plan::{BROKER_PORT, host, join, settings};
 use crate::random::{one_in, pause, pick};
 use crate::world::eventually;
@@ -43,6 +45,18 @@ async fn states(clusters: &Clusters) -> Result<[Option<String>; 2], String> {
     };
     let (first, second) = tokio::join!(state(0), state(1));
     Ok([first?, second?])
+}
+
+/// Makes the first partition start above offset 0.
+pub(super) async fn advance_start(clusters: &Clusters) {
+    let advance = async |cluster: &Cluster| {
+        let mut batch = BatchBuilder::new();
+        push(&mut batch, clusters.world.new_id(), 0, false, 0);
+        let request = produce_request(TOPIC, 0, batch.build());
+        produce(cluster, cluster.leader(TOPIC, 0).await?, PRODUCE_VERSION, &request).await?;
+        delete_records(clusters, 0, 0, |end| end).await
+    };
+    clusters.client(0).retry(advance).await;
 }
 
 pub(super) async fn create(clusters: &Clusters) {

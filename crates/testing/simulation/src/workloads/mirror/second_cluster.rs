@@ -8,6 +8,7 @@ use virtual_os::Link;
 
 use crate::nodes::{Node, restart_nodes};
 use crate::random::{millis, one_in, pause, pick};
+use crate::rehearsals;
 use crate::world::{Phase, World};
 
 /// Returns the ids of its brokers.
@@ -16,7 +17,7 @@ pub(super) fn start(world: &Rc<World>) -> Vec<i32> {
     let nodes =
         Rc::new(plan.brokers.iter().map(|id| Node::new(*id, plan.settings_of(*id))).collect::<Vec<_>>());
     let supervised = Rc::clone(&nodes);
-    spawn_local(async move { restart_nodes(&supervised).await });
+    spawn_local(async move { tokio::join!(restart_nodes(&supervised), rehearsals::run(&supervised, true)) });
     let world = Rc::clone(world);
     spawn_local(async move {
         while world.is_active() {

@@ -1,0 +1,142 @@
+//! Rehearses power cuts: recovers a copy of a running node's disk, and compares its logs with what the node has written.
+//!
+//! That is far cheaper than a real cut, after which the other replicas would also hide what one of them has lost.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use model::{BrokerId, Millis, Offset, TopicPartition, Uuid};
+use storage::log_manager::{LogManagerOptions, Random};
+use storage::partition_metadata::{PARTITION_METADATA, load_topic_id};
+use storage::{LogConfig, LogManager};
+use tokio::time::sleep;
+use tracing::subscriber::{NoSubscriber, with_default};
+
+use crate::disk::Disk;
+use crate::nodes::Node;
+use crate::plan::JOURNAL_DIR;
+use crate::random::{pause, pick};
+use crate::{alarms, availability, history};
+
+/// Time in which a healthy node syncs a batch.
+const SYNC_TIME: Duration = Duration::from_millis(250);
+/// Time in which it completes a change to a log.
+const CHANGE_TIME: Duration = Duration::from_millis(400);
+/// A leader need not sync records that nobody waits for.
+const WITH_ACKS_1: [&str; 2] = [alarms::LOSSY_TOPIC, availability::UNAWAITED_TOPIC];
+const TRUNCATED: &str = "truncated a log that diverged";
+/// The one case in which a crash may undo a truncation.
+const UNRECORDED: &str = "the flush journal cannot record a truncation";
+
+/// Rehearses a cut after each truncation, and with `is_frequent` also every few seconds. Never returns.
+pub(crate) async fn run(nodes: &[Node], is_frequent: bool) {
+    let repeat = async |node| loop {
+        check_appends(node).await;
+        pause(0..=pick(&[0, 0, 3_000])).await;
+    };
+    let after_truncations = async {
+        loop {
+            let (machine, line) = history::after_message(TRUNCATED).await.unwrap();
+            nodes
+                .iter()
+                .filter(|node| node.machine == machine)
+                .for_each(|node| check_truncation(node, &line));
+        }
+    };
+    tokio::join!(join_all(nodes.iter().filter(|_| is_frequent).map(repeat)), after_truncations);
+}
+
+/// What a node has written a moment ago must survive.
+async fn check_appends(node: &Node) {
+    let mut earlier = node.disk.borrow().appends();
+    earlier.retain(|dir, _| !WITH_ACKS_1.iter().any(|topic| dir.to_string_lossy().contains(topic)));
+    sleep(SYNC_TIME).await;
+    let recovered = recover(node, earlier.keys().map(PathBuf::as_path));
+    // A log that is being cut or replaced may already lack its records after a crash.
+    sleep(CHANGE_TIME).await;
+    let later = node.disk.borrow().appends();
+    for (dir, end) in recovered {
+        let (written, name) = (&earlier[dir], format!("{} on node {}", dir.display(), node.id));
+        if later.get(dir).is_some_and(|it| it.since == written.since) && !alarms::is_damage_expected() {
+            let end = end.unwrap_or_else(|error| panic!("a power cut would have damaged {name}: {error}"));
+            assert!(end >= written.end, "a power cut would have lost {end}..{} of {name}", written.end);
+        }
+    }
+}
+
+/// What a node has truncated must not return.
+fn check_truncation(node: &Node, line: &str) {
+    let field = |name| line.split(' ').find_map(|word| word.strip_prefix(name)).unwrap();
+    let (partition, to) = (field("partition="), Offset(field("to=").parse().unwrap()));
+    let is_unrecorded = history::has_recently(&format!("{UNRECORDED} partition={partition}"));
+    if field("from=") == field("to=") || is_unrecorded || alarms::is_damage_expected() {
+        return;
+    }
+    let dirs: Vec<_> = log_dirs(node).iter().map(|dir| dir.join(partition)).collect();
+    for (dir, end) in recover(node, dirs.iter().map(PathBuf::as_path)) {
+        let name = format!("{} on node {}", dir.display(), node.id);
+        let end = end.unwrap_or_else(|error| panic!("a power cut would damage {name}: {error}"));
+        let has_appended = node.disk.borrow().has_appended_to(dir);
+        assert!(end <= to || has_appended, "a power cut would restore the truncated {to}..{end} of {name}");
+    }
+}
+
+/// Returns the offsets at which these logs would end after a power cut.
+fn recover<'a>(
+    node: &Node,
+    dirs: impl Iterator<Item = &'a Path>,
+) -> BTreeMap<&'a Path, Result<Offset, String>> {
+    let disk = node.disk.borrow();
+    let logs: Vec<_> = dirs.filter_map(|dir| Some((dir, identify(&disk, dir)?))).collect();
+    if logs.is_empty() {
+        return BTreeMap::new();
+    }
+    let copy = disk.after_power_cut();
+    copy.set_sync_time(Duration::ZERO);
+    copy.fs.set_flushes_manually(true);
+    let options = LogManagerOptions {
+        log_dirs: log_dirs(node),
+        metadata_log_dir: None,
+        node_id: BrokerId(node.id),
+        cluster_id: None,
+        random: &mut Seeded,
+    };
+    let journal_dir = node.settings.borrow().get(JOURNAL_DIR).map(PathBuf::from);
+    with_default(NoSubscriber::new(), || {
+        let manager =
+            LogManager::open_and_take_over(Arc::new(copy), options, journal_dir.as_deref(), &mut |_| Ok(()));
+        let end_of = |(partition, topic_id)| {
+            let manager = manager.as_ref().map_err(ToString::to_string)?;
+            let log =
+                manager.get_or_create(&partition, topic_id, LogConfig::default(), Millis(client::now_ms()));
+            Ok(log.map_err(|error| error.to_string())?.lock().unwrap().log_end_offset())
+        };
+        logs.into_iter().map(|(dir, id)| (dir, end_of(id))).collect()
+    })
+}
+
+/// Returns `None` for the metadata log, and for tiered logs, whose recovery depends on their settings.
+fn identify(disk: &Disk, dir: &Path) -> Option<(TopicPartition, Uuid)> {
+    let (topic, index) = dir.file_name()?.to_str()?.rsplit_once('-')?;
+    if ["__cluster_metadata", "tiered"].contains(&topic) {
+        return None;
+    }
+    let partition = TopicPartition { topic: topic.into(), partition: index.parse().ok()? };
+    Some((partition, load_topic_id(&disk.fs, &dir.join(PARTITION_METADATA)).ok()??))
+}
+
+fn log_dirs(node: &Node) -> Vec<PathBuf> {
+    node.settings.borrow()["log.dirs"].split(',').map(PathBuf::from).collect()
+}
+
+#[derive(Debug)]
+struct Seeded;
+
+impl Random for Seeded {
+    fn next_u128(&mut self) -> u128 {
+        rand::random()
+    }
+}
