@@ -140,6 +140,26 @@ impl LogManager {
         Ok(true)
     }
 
+    /// Durably empties the future log, if there is one. A copy round in progress fails, as if the move had been replaced.
+    ///
+    /// # Errors
+    /// The future log's disk fails.
+    pub fn restart_move(&self, partition: &TopicPartition) -> Result<(), LogManagerError> {
+        let Some(old) = self.future(partition) else { return Ok(()) };
+        let mut state = old.state.lock();
+        if matches!(*state, FutureState::Gone) {
+            return Ok(());
+        }
+        *state = FutureState::Closed;
+        let emptied = self.fs.remove_dir_all(&old.path).and_then(|()| self.fs.create_dir_all(&old.path));
+        let synced = emptied.and_then(|()| self.fs.sync_dir(old.dir.path()));
+        synced.map_err(|source| LogManagerError::Io { path: old.path.clone(), source })?;
+        if let Some(listed) = self.futures.lock().get_mut(partition).filter(|it| Arc::ptr_eq(it, &old)) {
+            (*listed, *state) = (future(partition, &old.dir, old.path.clone()), FutureState::Gone);
+        }
+        Ok(())
+    }
+
     fn future_path(&self, partition: &TopicPartition, to: &LogDir) -> Result<PathBuf, LogManagerError> {
         let name = dir_name(partition);
         if name.len() + 1 + 32 + FUTURE_SUFFIX.len() > FILE_NAME_BYTES_MAX {

@@ -189,6 +189,21 @@ fn a_move_between_directories_that_missed_a_tombstone_starts_over() {
 }
 
 #[test]
+fn a_move_between_directories_starts_over_with_its_log() {
+    let (leader, follower) = (leader_of("abc"), Replica::new(2, &[2]));
+    assert!(follower.fetch_from(&leader_of("abc")));
+    let (partition, logs) = (&follower.partition, &follower.partition.host.log_manager);
+    assert!(logs.dirs().iter().any(|dir| logs.begin_move(partition.id(), dir).unwrap()));
+    partition.copy_some(1, NOW).unwrap();
+    leader.erase(b'a');
+    // The first fetch discards the log, and the second brings only what is left of the deleted record.
+    assert!(follower.fetch_from(&leader) && follower.fetch_from(&leader));
+    assert!((0..50).any(|_| partition.finish_move(1, NOW).unwrap()));
+    follower.catch_up_with(&leader);
+    assert_eq!(follower.keys(), "bc");
+}
+
+#[test]
 fn an_in_sync_follower_keeps_its_log_when_the_leader_is_unsure_of_its_tombstones() {
     let (source, follower) = (leader_of("abc"), Replica::new(2, &[2]));
     source.erase(b'c');
