@@ -38,7 +38,7 @@ const SHORT_OUTAGE_MAX: Duration = Duration::from_secs(6);
 const SESSION_TIME: Duration = Duration::from_secs(11);
 /// Time in which the requests that a fault has stalled are given up.
 const AFTERMATH: Duration = Duration::from_secs(3);
-const FAULTS_PER_RUN: usize = 7;
+const FAULTS_PER_RUN: usize = 9;
 
 pub(crate) async fn check(world: &World) {
     world.create_topic(TOPIC, PARTITIONS as i32, Settings::new()).await;
@@ -68,8 +68,16 @@ pub(crate) async fn check(world: &World) {
 }
 
 fn possible_faults(world: &World) -> Vec<Fault> {
-    let mut links =
-        vec![Isolation, OneWayLoss, BrokenLink, StaleMetadata, NoReplication, SlowLinks, SilentConnections];
+    let mut links = vec![
+        Isolation,
+        OneWayLoss,
+        BrokenLink,
+        StaleMetadata,
+        NoReplication,
+        SlowLinks,
+        SlowLinks,
+        SilentConnections,
+    ];
     // It has many forms.
     links.extend([Firewall; 4]);
     if world.plan.controllers.len() > 1 {
@@ -97,6 +105,7 @@ fn outage_max(fault: Fault) -> Duration {
 async fn victim_of(world: &World, fault: Fault) -> &Node {
     let aimed = match fault {
         Fault::Network(VotersOnly | RejectedReplication) => active_controller(world).await,
+        Fault::Network(SlowLinks) if one_in(2) => active_controller(world).await,
         _ => choose_victim(world).await,
     };
     // Nothing fails over without the only controller.
