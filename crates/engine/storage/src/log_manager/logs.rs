@@ -192,7 +192,7 @@ impl LogManager {
     }
 
     /// Closes a log that is not in the metadata and durably renames its directory to end in `-stray`. The
-    /// files are kept for the operator to inspect.
+    /// files are kept for the operator to inspect. Those of a deleted topic that can be restored are kept for that instead.
     ///
     /// # Errors
     /// There is no such log, or its directory cannot be renamed. In the latter case the log is still closed.
@@ -220,21 +220,20 @@ impl LogManager {
         if matches!(*state, State::Gone) {
             return Err(unknown());
         }
-        self.close_and_rename(&entry, &mut state, partition, Uuid::ZERO, STRAY_SUFFIX)?;
-        self.sync(&entry.dir)
+        self.set_aside(&entry, &mut state, partition, Uuid::ZERO)
     }
 
-    /// Makes room for the log of `topic_id`. The other topic's files stay where a restore finds them, or else become strays.
+    /// Frees the log's name. Its files stay where a restore of their topic finds them, or else become strays.
     pub(super) fn set_aside(
         &self,
         entry: &Arc<Entry>,
         state: &mut State,
         partition: &TopicPartition,
-        topic_id: Uuid,
+        salt: Uuid,
     ) -> Result<(), LogManagerError> {
         let is_kept = self.is_kept(&entry.dir.path().join(dir_name(partition)));
         let suffix = if is_kept { DELETE_SUFFIX } else { STRAY_SUFFIX };
-        let renamed = self.close_and_rename(entry, state, partition, topic_id, suffix)?;
+        let renamed = self.close_and_rename(entry, state, partition, salt, suffix)?;
         self.deleted.lock().extend(renamed.filter(|_| is_kept));
         self.sync(&entry.dir)
     }

@@ -1,13 +1,13 @@
-//! Watches that no partition comes to need an unclean election. Only the loss of a disk may cause that.
+//! Watches that no partition comes to need an unclean election. Only the loss of a disk, or of a deleted topic's files, may cause that.
 
 use std::rc::Rc;
 
 use protocol::messages::describe_topic_partitions::DescribeTopicPartitionsRequest;
 
 use super::{Workload, without_final_check};
-use crate::alarms;
 use crate::random::pause;
 use crate::world::World;
+use crate::{alarms, history};
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
     without_final_check(async move {
@@ -33,7 +33,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
                         .is_none()
                 });
                 assert!(
-                    stranded.is_none(),
+                    stranded.is_none() || history::contains(alarms::UNCERTAIN),
                     "no replica of {:?} is known to be complete: {stranded:?}",
                     topic.name
                 );

@@ -285,3 +285,15 @@ fn a_restored_log_is_opened_again_after_a_transient_error() {
     logs.check_devices();
     assert_eq!(retention_scan(&logs), [logs.dirs()[0].id()]);
 }
+
+#[test]
+fn the_log_of_a_restorable_topic_does_not_become_a_stray() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    let logs = deleted(&fs, &tp);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    retention_scan(&logs);
+    logs.keep_deleted(id(7));
+    logs.quarantine_stray(&tp).unwrap();
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    assert_eq!(restored_end(&logs, &tp, 7), Offset(3));
+}
