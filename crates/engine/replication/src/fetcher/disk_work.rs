@@ -75,13 +75,54 @@ pub(super) async fn wait_until_durable(unflushed: impl IntoIterator<Item = (Arc<
     for (partition, end) in unflushed {
         // If the partition is gone or its disk hangs, its next use reports that.
         while let Ok(false) = partition.is_durable_or_register(end, &signal) {
-            if partition.log_manager().dirs().len() == 1 {
-                signal.notified().await;
-                continue;
-            }
-            while timeout(CHECK_INTERVAL, signal.notified()).await.is_err()
-                && !partition.log_manager().has_hung_dir()
-            {}
+            // A hung disk sends no signal, and nothing resumes a partition that was deleted while its disk hung.
+            timeout(CHECK_INTERVAL, signal.notified()).await.unwrap_or_default();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+    use std::sync::mpsc::channel;
+
+    use metadata::PartitionImage;
+    use model::{BatchBuilder, BrokerId, TopicPartition};
+    use storage::LogConfig;
+    use storage::sim_fs::SimFs;
+    use storage::validate::{ValidationRules, validate};
+
+    use super::*;
+    use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+
+    #[tokio::test(start_paused = true)]
+    async fn a_wait_for_an_fsync_ends_if_the_partition_was_deleted_while_its_disk_hung() {
+        let (fs, config, me) = (SimFs::new(), LogConfig::default(), BrokerId(1));
+        fs.set_flushes_manually(true);
+        let image =
+            PartitionImage { isr: vec![me], replicas: vec![me], leader: Some(me), ..Default::default() };
+        let mut batch = BatchBuilder::new();
+        batch.push(NOW.0, None, Some(b"x"), &[]);
+        let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
+        let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&fs), &config));
+        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+        partition.append_as_leader(&batch, false, NOW).unwrap();
+        let mut wait = pin!(wait_until_durable([(Arc::clone(&partition), Offset(1))]));
+        assert!(timeout(CHECK_INTERVAL * 4, &mut wait).await.is_err());
+
+        let (release, released) = channel::<()>();
+        let released = parking_lot::Mutex::new(released);
+        fs.observe(move |_| released.lock().recv().unwrap_or_default());
+        let logs = partition.log_manager();
+        std::thread::scope(|scope| {
+            scope.spawn(|| logs.dirs()[0].probe());
+            while !logs.has_hung_dir() {
+                logs.check_devices();
+            }
+            partition.close_deleted();
+            drop(release);
+        });
+        logs.check_devices();
+        timeout(CHECK_INTERVAL * 4, wait).await.unwrap();
     }
 }
