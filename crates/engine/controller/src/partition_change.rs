@@ -326,6 +326,10 @@ impl<'a> PartitionChange<'a> {
             self.isr.retain(has_log);
             self.elr.retain(has_log);
         }
+        if leader.is_some() {
+            // A replica whose log failed to open may cut it to its intact prefix, but only once it is not eligible.
+            self.elr.retain(|id| self.before.directory(*id) != Some(Uuid::LOST_DIR));
+        }
         (leader, is_unclean)
     }
 

@@ -401,9 +401,7 @@ impl ReplicaManager {
 }
 
 fn redundancy(partition: &PartitionImage, me: BrokerId) -> Redundancy {
-    // An eligible leader replica must open its log to catch up with another leader. The controller then removes it from the ELR.
-    let is_counted_on =
-        partition.isr.contains(&me) || partition.leader.is_none() && partition.elr.contains(&me);
+    let is_counted_on = partition.isr.contains(&me) || partition.elr.contains(&me);
     match partition.replicas.len() {
         1 => Redundancy::OnlyReplica,
         _ if is_counted_on => Redundancy::InSync,

@@ -32,7 +32,7 @@ pub(crate) fn decide(
         let topic = after.topic_by_id(assignment.topic_id)?;
         let partition = topic.partition(assignment.partition)?;
         let works = after.broker(id).is_some_and(|broker| broker.has_online(assignment.directory));
-        let is_lost = !works && partition.isr.contains(&id);
+        let is_lost = !works && (partition.isr.contains(&id) || partition.elr.contains(&id));
         let is_suspect = partition.replicas.len() > 1
             && partition.elr.contains(&id)
             && was_missing(image, id, *assignment);
@@ -55,28 +55,7 @@ pub(crate) fn decide(
         change.build()
     });
     records.extend(elected);
-    records
-        .extend(assignments.iter().filter_map(|it| drop_reopened_from_elr((image, &after), rules, id, *it)));
     Decision { records, answer: () }
-}
-
-/// Removes a replica from the ELR if its log opens again while another broker leads: it may have been truncated to its intact prefix.
-fn drop_reopened_from_elr(
-    (before, after): (&MetadataImage, &MetadataImage),
-    rules: &dyn ConfigRules,
-    id: BrokerId,
-    assignment: DirectoryAssignment,
-) -> Option<MetadataRecord> {
-    let DirectoryAssignment { topic_id, partition: index, directory } = assignment;
-    let was_lost = before.topic_by_id(topic_id)?.partition(index)?.directory(id) == Some(Uuid::LOST_DIR);
-    let topic = after.topic_by_id(topic_id)?;
-    let partition = topic.partition(index).filter(|it| it.leader.is_some() && it.elr.contains(&id))?;
-    if !was_lost || directory == Uuid::LOST_DIR {
-        return None;
-    }
-    PartitionChange::of(after, rules.topic_rules(after, &topic.name), (topic_id, index), partition)
-        .distrust(id)
-        .build()
 }
 
 /// Returns whether the broker was searching for the log of a deleted topic that is being restored.

@@ -51,4 +51,6 @@ fn an_out_of_sync_replica_relies_on_others_only_while_there_is_a_leader() {
     assert_eq!(redundancy(&leaderless, BrokerId(1)), Redundancy::Candidate);
     let led = PartitionImage { leader: Some(BrokerId(2)), isr: vec![BrokerId(2)], ..leaderless };
     assert_eq!(redundancy(&led, BrokerId(1)), Redundancy::OutOfSync);
+    let eligible = PartitionImage { elr: vec![BrokerId(1)], ..led };
+    assert_eq!(redundancy(&eligible, BrokerId(1)), Redundancy::InSync, "it leads if broker 2 fails");
 }

@@ -93,14 +93,20 @@ fn a_partition_whose_replicas_were_all_restored_gets_a_leader() {
 }
 
 #[test]
-fn a_replica_that_reopens_its_log_under_another_leader_is_no_eligible_leader() {
-    let mut world = world(&[1, 2], 1);
-    let topic_id = world.image.topic("min2").unwrap().id;
-    for directory in [Uuid::LOST_DIR, Uuid([1; 16])] {
-        let assignment = DirectoryAssignment { topic_id, partition: 0, directory };
-        world.run(|image| assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(1), &[assignment]));
+fn a_replica_whose_log_fails_to_open_is_no_eligible_leader_while_another_leads() {
+    for is_eligible_before in [false, true] {
+        let mut world = world(&[1, 2], 1);
+        if is_eligible_before {
+            world.silent(&[1]);
+            assert_eq!(state(&world), (Some(2), vec![2, 1]));
+        }
+        let topic_id = world.image.topic("min2").unwrap().id;
+        for directory in [Uuid::LOST_DIR, Uuid([1; 16])] {
+            let assignment = DirectoryAssignment { topic_id, partition: 0, directory };
+            world.run(|image| assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(1), &[assignment]));
+            assert_eq!(state(&world), (Some(2), vec![2]));
+        }
     }
-    assert_eq!(state(&world), (Some(2), vec![2]));
 }
 
 /// Returns a cluster in which broker 1 was restored while topic `kept`, on brokers 1 and 2, was deleted, and that topic's id.
