@@ -291,7 +291,7 @@ impl ReplicaManager {
     fn add(&self, image: &Arc<TopicImage>, disposal: Disposal) -> bool {
         let topic = self.topic_by_id(image.id).unwrap_or_else(|| self.insert(image));
         let existing = topic.partitions();
-        let mut gone = Vec::new();
+        let (mut gone, mut returning) = (Vec::new(), Vec::new());
         // Do not hold the list's lock: a partition may be slow to open its log, and would block lookups.
         let me = self.host.node_id;
         for (partition, image) in existing.iter().zip(&image.partitions) {
@@ -304,8 +304,12 @@ impl ReplicaManager {
             if !image.replicas.contains(&self.host.node_id) && partition.release_log() {
                 gone.push(partition.id().clone());
             }
+            // A snapshot can hide that the topic was deleted and restored. The controller waits for this log's directory.
+            if disposal == Disposal::KeepAsStray && image.directory(me) == Some(Uuid::DELETED_DIR) {
+                partition.release_log();
+                returning.push(partition.id().clone());
+            }
         }
-        let mut returning = Vec::new();
         for (index, image) in (0i32..).zip(&image.partitions).skip(existing.len()) {
             let id = TopicPartition { topic: Arc::clone(&topic.name), partition: index };
             if self.is_returning(&id, topic.id, image) {

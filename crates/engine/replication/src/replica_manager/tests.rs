@@ -54,3 +54,34 @@ fn an_out_of_sync_replica_relies_on_others_only_while_there_is_a_leader() {
     let eligible = PartitionImage { elr: vec![BrokerId(1)], ..led };
     assert_eq!(redundancy(&eligible, BrokerId(1)), Redundancy::InSync, "it leads if broker 2 fails");
 }
+
+#[test]
+fn a_directory_is_reported_again_if_a_snapshot_hides_a_deletion_and_a_restore() {
+    let (config, id) = (LogConfig::default(), TopicPartition::new("t", 0));
+    let logs = log_manager(&SimFs::new());
+    logs.get_or_create(&id, TOPIC_ID, config.clone(), NOW).unwrap();
+    let image = |dir, partition_epoch| {
+        let partition = PartitionRecord {
+            topic_id: TOPIC_ID,
+            partition_id: 0,
+            replicas: vec![1],
+            isr: vec![1],
+            leader: -1,
+            partition_epoch,
+            directories: vec![dir],
+            ..Default::default()
+        };
+        let topic = TopicRecord { name: "t".into(), topic_id: TOPIC_ID, ..Default::default() };
+        let mut image = MetadataImage::default();
+        image.apply(&[topic.into(), partition.into()], Offset(1)).unwrap();
+        image
+    };
+    let (before, restored) = (image(logs.dirs()[0].id(), 0), image(Uuid::DELETED_DIR, 1));
+    let replicas = ReplicaManager::new(host(Arc::clone(&logs), &config));
+    replicas.load(&before);
+    assert_eq!(logs.take_placements().len(), 1, "the new log");
+
+    replicas.apply(&restored.delta_from(&before));
+    logs.retry_unreadable(&|_| Some((TOPIC_ID, config.clone())), NOW);
+    assert_eq!(logs.take_placements().len(), 1);
+}
