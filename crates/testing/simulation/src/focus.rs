@@ -1,4 +1,4 @@
-//! What each seed concentrates on. A run with few workloads and faults is short, and lets those meet often.
+//! Selects a seed's workloads and faults. With only a few of each, a run is short and they interact more often.
 
 use std::ops::RangeInclusive;
 

@@ -35,7 +35,7 @@ static MARKS: Mutex<BTreeMap<(&str, u32), u32>> = Mutex::new(BTreeMap::new());
 /// Who waits for how many more events of which machine.
 static WAITERS: Mutex<Vec<(Machine, u32, oneshot::Sender<()>)>> = Mutex::new(Vec::new());
 
-/// Who waits for an event with which text.
+/// The pending calls of [`after_message`], each with the text that it waits for.
 static READERS: Mutex<Vec<(&str, oneshot::Sender<Logged>)>> = Mutex::new(Vec::new());
 
 /// The pending call of [`after_rare_event`].

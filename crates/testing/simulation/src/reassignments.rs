@@ -58,7 +58,7 @@ async fn move_partition(world: &World, cluster: &Cluster, index: i32) -> Option<
     partitions::reassign(cluster, &[(TOPIC.to_owned(), index, Some(target.clone()))]).await.ok()?;
     sleep(SETTLING_TIME).await;
     let after = describe(cluster, index).await?;
-    // As in Kafka, an exchange of replicas ends once the new ones are in sync, whatever the state of those that stay.
+    // As in Kafka, a reassignment that adds replicas completes once they are in sync, even if the retained ones are not.
     let is_exchanged = after.replicas.iter().copied().eq(target.iter().copied().map(BrokerId))
         && target.len() >= original.len()
         && target.iter().any(|id| !original.contains(id));

@@ -25,7 +25,7 @@ use crate::{alarms, availability, history};
 const SYNC_TIME: Duration = Duration::from_millis(250);
 /// Time in which it completes a change to a log.
 const CHANGE_TIME: Duration = Duration::from_millis(400);
-/// A leader need not sync records that nobody waits for.
+/// Topics that are written with `acks=1`, which promises no fsync.
 const WITH_ACKS_1: [&str; 2] = [alarms::LOSSY_TOPIC, availability::UNAWAITED_TOPIC];
 const TRUNCATED: &str = "truncated a log that diverged";
 /// The one case in which a crash may undo a truncation.
@@ -49,7 +49,7 @@ pub(crate) async fn run(nodes: &[Node], is_frequent: bool) {
     tokio::join!(join_all(nodes.iter().filter(|_| is_frequent).map(repeat)), after_truncations);
 }
 
-/// What a node has written a moment ago must survive.
+/// Checks that a power cut would keep the batches that were appended at least [`SYNC_TIME`] ago.
 async fn check_appends(node: &Node) {
     let mut earlier = node.disk.borrow().appends();
     earlier.retain(|dir, _| !WITH_ACKS_1.iter().any(|topic| dir.to_string_lossy().contains(topic)));
@@ -67,7 +67,7 @@ async fn check_appends(node: &Node) {
     }
 }
 
-/// What a node has truncated must not return.
+/// Checks that a power cut would not undo the truncation that the log line reports.
 fn check_truncation(node: &Node, line: &str) {
     let field = |name| line.split(' ').find_map(|word| word.strip_prefix(name)).unwrap();
     let (partition, to) = (field("partition="), Offset(field("to=").parse().unwrap()));

@@ -53,8 +53,8 @@ impl Partition {
         offset: Offset,
         now: Millis,
     ) -> Result<bool, PartitionError> {
-        // After a crash, the log may overstate what is compacted, and understate what is committed. Only a replica that
-        // could be elected must then keep its records.
+        // After a crash, `compacted_below` may be too high and the high watermark too low. A replica in the ISR or ELR
+        // therefore discards its log only for a truncation below the high watermark.
         let is_dispensable = !is_electable || offset < open.high_watermark();
         let reason = if diverging == REFETCH && open.log.lock()?.latest_epoch().is_some() {
             "the leader has removed tombstones or transaction markers that this replica may lack"

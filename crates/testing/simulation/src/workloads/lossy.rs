@@ -94,7 +94,7 @@ struct Writer<'a> {
     world: &'a World,
     topic: &'static str,
     partition: i32,
-    /// Of the last record that was sent.
+    /// The id of the last record that was sent.
     id: u64,
     acknowledged: u64,
     /// Each DeleteRecords, as the offset that it named and the last record that it can have deleted.
@@ -152,7 +152,7 @@ impl<'a> Writer<'a> {
         pause(0..=2_000).await;
     }
 
-    /// Of the replicas that have the last record, one may start later than another only because of a deletion.
+    /// Checks that only a deletion makes the log start offsets of caught-up replicas differ.
     async fn check_starts(&self, cluster: &Cluster, last: i64) -> Result<(), ClientError> {
         pause(20..=50).await;
         let (partition, topic) = ((self.topic, self.partition), cluster.topic(self.topic).await?);
