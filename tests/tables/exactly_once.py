@@ -24,7 +24,8 @@ TOPICS = {"events": "append", "state": "upsert"}
 FAST_FAILOVER: dict[str, object] = {"broker.session.timeout.ms": 2000, "broker.heartbeat.interval.ms": 400, "replica.lag.time.max.ms": 3000}
 
 
-def write_transactions(lake: Lake, stop: threading.Event) -> None:
+def write_transactions(lake: Lake, stop: threading.Event, evolved: threading.Event) -> None:
+    """Sets `evolved` once a record of the second schema version is committed."""
     rng, numbers = random.Random(1), itertools.count()
     versions = [record(("n", "int")), record(("n", "long"), ("text", {"type": "string", "default": "", "aliases": []}))]
     encoders = [avro(lake, "events", version) for version in versions]
@@ -36,12 +37,20 @@ def write_transactions(lake: Lake, stop: threading.Event) -> None:
             producer.init_transactions(20)
             while not stop.wait(0.05):
                 producer.begin_transaction()
+                has_text = False
                 for number in itertools.islice(numbers, rng.randint(1, 8)):
-                    value = rng.choice(encoders[: 1 + (number > 200)])({"n": number, "text": f"t{number}"})
+                    version = rng.randrange(1 + (number > 200))
+                    value = None if rng.random() < 0.1 else encoders[version]({"n": number, "text": f"t{number}"})
+                    has_text |= version == 1 and value is not None
                     for topic in TOPICS:
-                        producer.produce(topic, None if rng.random() < 0.1 else value, str(rng.randrange(KEYS)))
+                        producer.produce(topic, value, str(rng.randrange(KEYS)))
                 producer.flush(10)
-                (producer.abort_transaction if rng.random() < 0.25 else producer.commit_transaction)(10)
+                if rng.random() < 0.25:
+                    producer.abort_transaction(10)
+                    continue
+                producer.commit_transaction(10)
+                if has_text:
+                    evolved.set()
     # Ends a transaction whose outcome the last producer did not learn.
     Producer({"bootstrap.servers": lake.bootstrap, "transactional.id": "writer", "log_level": 0}).init_transactions(60)
 
@@ -112,13 +121,14 @@ def main() -> None:
         for topic, mode in TOPICS.items():
             lake.ottla("topic", "create", topic, "-n", str(PARTITIONS))
             lake.ottla("table", "enable", topic, f"mode={mode}", "commit.ms=400", "snapshot.retention.ms=8000")
-        writer = threading.Thread(target=write_transactions, args=(lake, stop := threading.Event()), daemon=True)
+        writer = threading.Thread(target=write_transactions, args=(lake, stop := threading.Event(), evolved := threading.Event()), daemon=True)
         writer.start()
         for proxy in proxies:
             proxy.loss = 0.15
         for round in range(options.rounds):
             for is_freeze, table in enumerate(sorted(TOPICS, reverse=round % 2 == 0)):
                 strike(lake, table, bool(is_freeze))
+        assert evolved.wait(120), "no record of the second schema version is committed"
         stop.set()
         writer.join()
         for proxy in proxies:
