@@ -256,6 +256,12 @@ impl LogManager {
         if let State::Open(log) = &*state {
             log.close();
         }
+        if suffix == DELETE_SUFFIX && entry.dir.is_offline() && self.is_kept(&from) {
+            // A restore may need the log's checkpoints and journal entries, so the next start repeats the deletion.
+            entry.dir.release_log(partition);
+            self.unlist(entry, state, partition);
+            return Err(LogManagerError::Offline { dir: dir.to_owned() });
+        }
         let to = self.free_name(dir, &name, salt, suffix);
         let failed = |source| LogManagerError::Io { path: from.clone(), source };
         let renamed = if !self.fs.exists(&from) {

@@ -22,6 +22,7 @@ use super::log_dir::{LogDir, LogOffsets};
 use super::unreadable::Search;
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, State, dir_name};
 use crate::checkpoint::{TextFileError, load_text};
+use crate::error::StorageError;
 use crate::fs::serving::run_blocking;
 use crate::fs::{Open, remove_if_exists};
 use crate::moved_dir::rename_dir;
@@ -136,13 +137,16 @@ impl LogManager {
         unless_malformed(load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)))
     }
 
-    /// Makes the journaled records of a restorable log durable in its own files, before the journal forgets them.
+    /// Makes the records of a restorable log durable in its own files, before the journal forgets them. That includes those that still
+    /// await their flush, since a follower's high watermark may count them.
     pub(super) fn save_journaled(&self, entry: &Entry, state: &State, partition: &TopicPartition) {
         let is_kept = |topic_id: &Uuid| self.kept.lock().topics.contains_key(topic_id);
         let saved = match state {
             State::Open(log) if is_kept(&log.topic_id()) => {
-                let log = log.lock().ok().filter(|log| log.recovery_point() < log.durable_end());
-                log.map_or(Ok(()), |log| log.sync_files()).map_err(|error| error.to_string())
+                let log = log.lock().ok().filter(|log| log.recovery_point() < log.log_end_offset());
+                log.map_or(Ok(()), |log| log.sync_files())
+                    .inspect_err(|error| take_offline_if_broken(&entry.dir, error))
+                    .map_err(|error| error.to_string())
             }
             State::Closed => {
                 let topic_id = entry.dir.journaled(partition).last().map(|tail| tail.topic_id);
@@ -192,6 +196,7 @@ impl LogManager {
         });
         if let Err(error) = written {
             tracing::debug!(path = %path.display(), %error, "failed to record the state of a deleted log; it will be verified in full if the topic is restored");
+            take_offline_if_broken(&entry.dir, &StorageError::io(&path, error));
         }
     }
 
@@ -210,8 +215,12 @@ impl LogManager {
     #[must_use]
     pub fn has_only_deleted_log(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
         let has_none = self.deletions.is_empty() && self.deleted.lock().is_empty();
+        let is_of_topic = |dir: &Arc<LogDir>| {
+            self.topic_id_in(&dir.path().join(dir_name(partition))).is_ok_and(|id| id == Some(topic_id))
+        };
         let search = || {
             self.is_being_deleted(partition, topic_id)
+                || self.dir_of_unlisted(partition).is_some_and(is_of_topic)
                 || !matches!(self.find_deleted(partition, topic_id), Ok(None))
         };
         !has_none && self.dir_of(partition).is_none() && run_blocking(search)
@@ -242,6 +251,7 @@ impl LogManager {
             self.delete_later(partition);
         }
         self.finish_deletions_of(std::slice::from_ref(partition), None);
+        self.set_aside_unlisted(partition, topic_id)?;
         let known = self.logs.lock().get(partition).cloned();
         if let Some(entry) = known {
             let mut state = entry.state.lock();
@@ -267,15 +277,35 @@ impl LogManager {
         // The entry comes first, so that a deletion finds it, and nothing creates a log in its place.
         let entry = Arc::new(Entry::new(Arc::clone(&deleted.0), State::Closed));
         let mut state = entry.state.lock();
-        if !Arc::ptr_eq(
-            self.logs.lock().entry(partition.clone()).or_insert_with(|| Arc::clone(&entry)),
-            &entry,
-        ) {
-            return Err(name_in_use());
-        }
+        self.list(&entry, partition)?;
         self.rename_back(partition, &deleted)
             .map(|()| true)
             .inspect_err(|_| self.unlist(&entry, &mut state, partition))
+    }
+
+    /// Completes a deletion whose rename has failed, or undoes a restore that has failed after its rename. Either leaves files under
+    /// the log's name, but no entry.
+    fn set_aside_unlisted(&self, partition: &TopicPartition, salt: Uuid) -> Result<(), LogManagerError> {
+        let Some(dir) = self.dir_of_unlisted(partition) else { return Ok(()) };
+        let entry = Arc::new(Entry::new(Arc::clone(dir), State::Closed));
+        let mut state = entry.state.lock();
+        self.list(&entry, partition)?;
+        dir.add_log(partition).inspect_err(|_| self.unlist(&entry, &mut state, partition))?;
+        // The topic may have been deleted again just now.
+        self.finish_deletions_of(std::slice::from_ref(partition), Some(&entry));
+        self.set_aside(&entry, &mut state, partition, salt)
+    }
+
+    fn dir_of_unlisted(&self, partition: &TopicPartition) -> Option<&Arc<LogDir>> {
+        let has_files = |dir: &&Arc<LogDir>| self.fs.exists(&dir.path().join(dir_name(partition)));
+        if self.has_log(partition) { None } else { self.dirs.iter().find(has_files) }
+    }
+
+    /// Adds the entry to the table, unless the name is in use.
+    fn list(&self, entry: &Arc<Entry>, partition: &TopicPartition) -> Result<(), LogManagerError> {
+        let mut logs = self.logs.lock();
+        let listed = logs.entry(partition.clone()).or_insert_with(|| Arc::clone(entry));
+        if Arc::ptr_eq(listed, entry) { Ok(()) } else { Err(name_in_use()) }
     }
 
     fn rename_back(
@@ -369,6 +399,12 @@ impl LogManager {
             });
         }
         found
+    }
+}
+
+fn take_offline_if_broken(dir: &LogDir, error: &StorageError) {
+    if error.is_disk_failure() {
+        dir.failed(error);
     }
 }
 

@@ -1,6 +1,7 @@
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use model::{LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
+use platform::Errno;
 
 use super::{NOW, create, id, names_like, open, partition};
 use crate::log::LogConfig;
@@ -296,4 +297,45 @@ fn the_log_of_a_restorable_topic_does_not_become_a_stray() {
     logs.quarantine_stray(&tp).unwrap();
     logs.schedule_restore(std::slice::from_ref(&tp), id(7));
     assert_eq!(restored_end(&logs, &tp, 7), Offset(3));
+}
+
+#[test]
+fn a_record_that_awaits_its_flush_is_synced_with_its_deleted_log() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    drop(deleted(&fs, &tp));
+    let logs = open(&fs.only_synced(), &["/a", "/b"]);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    assert_eq!(restored_end(&logs, &tp, 7), Offset(3));
+}
+
+/// Deletes and restores two topics of one name in turn, while one disk operation fails.
+#[test]
+fn a_failed_operation_costs_neither_topic_its_records() {
+    let tp = partition("orders", 0);
+    for after in 0..120 {
+        let mut fs = SimFs::new();
+        let mut logs = deleted_twice(&fs, &tp);
+        fs.fail_operation(after, Errno::IO);
+        for (topic, other, offsets) in [(7, 8, 1..3), (8, 7, 0..1), (7, 8, 1..3)] {
+            let restore = |logs: &LogManager| {
+                logs.schedule_restore(std::slice::from_ref(&tp), id(topic));
+                (0..2).for_each(|_| logs.retry_unreadable(&|_| Some((id(topic), LogConfig::default())), NOW));
+            };
+            logs.keep_deleted(id(other));
+            logs.delete_later(&tp);
+            logs.finish_deletions();
+            restore(&logs);
+            if logs.dirs().iter().any(|dir| dir.is_offline()) {
+                drop(logs);
+                fs = fs.crash_of_process();
+                logs = open(&fs, &["/a", "/b"]);
+                logs.keep_deleted(id(other));
+                restore(&logs);
+            }
+            let log = logs.get_or_create(&tp, id(topic), LogConfig::default(), NOW);
+            let log = log.unwrap_or_else(|error| panic!("operation {after} failed: {error}"));
+            let log = log.lock().unwrap();
+            assert_eq!(log.log_start_offset().0..log.log_end_offset().0, offsets, "operation {after} failed");
+        }
+    }
 }
