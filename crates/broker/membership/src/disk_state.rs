@@ -27,10 +27,8 @@ impl DiskState {
     }
 
     /// Returns whether other brokers should take over this directory's partitions. An offline directory is reported as such instead.
-    pub(crate) fn hands_over(self, metadata_dir: Option<Self>) -> bool {
-        // Without its metadata log, the broker cannot learn which partitions it leads.
-        let lacks_metadata = metadata_dir.is_some_and(|dir| dir.is_hung);
-        (lacks_metadata || self.refuses_records || self.is_stalled) && !self.is_offline
+    pub(crate) fn hands_over(self, is_node_blocked: bool) -> bool {
+        (is_node_blocked || self.refuses_records || self.is_stalled) && !self.is_offline
     }
 }
 
@@ -63,18 +61,11 @@ mod tests {
     const OFFLINE: DiskState = DiskState { is_offline: true, ..HEALTHY };
 
     #[test]
-    fn every_online_directory_hands_over_while_the_metadata_log_hangs() {
-        let handing_over = |metadata_dir| {
-            [HEALTHY, SLOW, STALLED, HUNG, FULL, OFFLINE].map(|dir| dir.hands_over(metadata_dir))
-        };
-        assert_eq!(handing_over(Some(HUNG)), [true, true, true, true, true, false]);
-        for metadata_dir in [None, Some(HEALTHY), Some(SLOW), Some(STALLED), Some(FULL)] {
-            assert_eq!(
-                handing_over(metadata_dir),
-                [false, false, true, true, true, false],
-                "{metadata_dir:?}"
-            );
-        }
+    fn every_online_directory_of_a_blocked_node_hands_over() {
+        let handing_over =
+            |is_blocked| [HEALTHY, SLOW, STALLED, HUNG, FULL, OFFLINE].map(|dir| dir.hands_over(is_blocked));
+        assert_eq!(handing_over(true), [true, true, true, true, true, false]);
+        assert_eq!(handing_over(false), [false, false, true, true, true, false]);
     }
 
     #[test]

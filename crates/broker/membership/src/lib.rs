@@ -1,6 +1,7 @@
 //! Keeps a node in its cluster: registration, heartbeats, failure detection, the controller quorum and ISR changes,
 //! with the APIs that nodes send to the controller for them.
 
+mod blockage;
 mod disk_state;
 pub mod disk_usage;
 mod disk_watch;

@@ -7,7 +7,7 @@
 //! ```
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use config::keys;
@@ -50,6 +50,8 @@ pub struct Lifecycle {
     log_ends: LogEndReporter,
     /// The cordoned directories as of the last metadata change.
     cordoned: Mutex<Vec<Uuid>>,
+    /// A hung disk blocks the whole node.
+    is_blocked: AtomicBool,
     is_stopping: watch::Sender<bool>,
     may_stop: watch::Sender<bool>,
     /// Number of heartbeats that were answered.
@@ -65,6 +67,7 @@ impl Lifecycle {
             disk_usage: Arc::clone(disk_usage),
             log_ends: LogEndReporter::new(node),
             cordoned: Mutex::new(cordons::cordoned_log_dirs(node)),
+            is_blocked: AtomicBool::new(false),
             is_stopping: watch::Sender::new(false),
             may_stop: watch::Sender::new(false),
             answers: watch::Sender::new(0),
@@ -75,6 +78,13 @@ impl Lifecycle {
     /// Sends the next heartbeat now, because its contents have changed.
     pub fn request_heartbeat(&self) {
         self.heartbeat_requested.notify_one();
+    }
+
+    /// Sets whether all log directories hand over their partitions, whatever the state of their own disks.
+    pub(crate) fn set_blocked(&self, is_blocked: bool) {
+        if self.is_blocked.swap(is_blocked, Ordering::Relaxed) != is_blocked {
+            self.request_heartbeat();
+        }
     }
 
     /// Reports the log ends that the controller asks for. Never returns.
@@ -233,15 +243,18 @@ impl Lifecycle {
         }
     }
 
-    /// Returns the log directories that take no writes, because they are full or stalled, or because the metadata log hangs.
+    /// Returns the log directories that take no writes, because they are full or stalled, or because the whole node is blocked.
     /// The only broker of a cluster reports none: no replica could take over, and the metadata record would use up reserved space.
     pub fn full_log_dirs(&self) -> Vec<Uuid> {
         if self.node.image().brokers().all(|broker| broker.id == self.node.node_id) {
             return Vec::new();
         }
-        let logs = &self.node.log_manager;
-        let metadata = logs.metadata_dir().map(|dir| DiskState::of(dir));
-        logs.dirs().iter().filter(|dir| DiskState::of(dir).hands_over(metadata)).map(|dir| dir.id()).collect()
+        let (logs, is_blocked) = (&self.node.log_manager, self.is_blocked.load(Ordering::Relaxed));
+        logs.dirs()
+            .iter()
+            .filter(|dir| DiskState::of(dir).hands_over(is_blocked))
+            .map(|dir| dir.id())
+            .collect()
     }
 
     /// Returns when this broker may lead partitions, or is decommissioned.

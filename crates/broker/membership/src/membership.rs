@@ -9,6 +9,7 @@ use node::Node;
 use node::api::Api;
 use node::service::{Service, Tasks};
 use supervisor::{Task, spawn_restarting};
+use tokio::runtime::Handle;
 
 use crate::disk_usage::DiskUsage;
 use crate::failure_detector::FailureDetector;
@@ -67,6 +68,7 @@ impl Service for Membership {
                 usage.send_reports().await;
             });
         }
+        let serving = Handle::current();
         // The other tasks keep the node in its cluster, so they must not wait behind clients.
         let _control = tasks.control.enter();
         if node.config.has_role(CONTROLLER) {
@@ -85,9 +87,9 @@ impl Service for Membership {
             spawn_restarting("heartbeats", Arc::clone(&self.lifecycle), |lifecycle| async move {
                 lifecycle.send_heartbeats().await;
             });
-            let watched = (Arc::clone(node), Arc::clone(&self.lifecycle));
-            spawn_restarting("disk-watch", watched, |(node, lifecycle)| async move {
-                crate::disk_watch::watch_disks(&node, &lifecycle).await;
+            let watched = (Arc::clone(node), Arc::clone(&self.lifecycle), serving);
+            spawn_restarting("disk-watch", watched, |(node, lifecycle, serving)| async move {
+                crate::disk_watch::watch_disks(&node, &lifecycle, &serving).await;
             });
         } else {
             node.spawn_until_shutdown(
