@@ -16,6 +16,7 @@ fn start() -> Cluster {
         "replica.lag.time.max.ms=600000",
         "broker.session.timeout.ms=4000",
         "broker.heartbeat.interval.ms=300",
+        "transaction.partition.verification.enable=false",
     ];
     let cluster = Cluster::start_subject(3, &settings, &[], |_, _| {});
     let configs = [("min.insync.replicas", "2"), ("retention.ms", "-1")];
@@ -63,4 +64,27 @@ fn batch_that_follows_a_truncated_one_is_not_reported_as_out_of_order() {
 
     assert_eq!(send(2), Err(ErrorCode::NotEnoughReplicas));
     assert_eq!([send(1), send(2)], [Ok(1), Ok(2)]);
+}
+
+#[test]
+fn a_replaced_leader_acknowledges_no_transactional_duplicate() {
+    const TRANSACTIONAL: i16 = 0x10;
+    const LAST_VERSION_WITHOUT_EPOCH_BUMP: i16 = 11;
+    let cluster = start();
+    let mut connection = cluster.connect(1);
+    let mut send = |timeout_ms| {
+        let batch = RawBatch { attributes: TRANSACTIONAL, ..RawBatch::of(&["a"], 0).by(7, 0, 0) };
+        let mut request = produce(TOPIC, 0, batch.encode());
+        (request.transactional_id, request.timeout_ms) = (Some("writer".into()), timeout_ms);
+        let response = connection.answer(&request, LAST_VERSION_WITHOUT_EPOCH_BUMP);
+        let result = &response.responses[0].partition_responses[0];
+        (ErrorCode::from_code(result.error_code), result.base_offset)
+    };
+    assert_eq!([send(30_000), send(30_000)], [(ErrorCode::None, 0); 2]);
+
+    for (from, to) in [(1, 2), (1, 3), (2, 1), (3, 1)] {
+        cluster.set_link(from, to, Link { is_cut: true, ..Link::default() });
+    }
+    wait::until("another broker leads", || cluster.partitions(2, TOPIC)[0].leader_id > 1);
+    assert_eq!(send(500), (ErrorCode::RequestTimedOut, -1));
 }

@@ -1,5 +1,6 @@
 //! Sends requests to the active controller, in this process or on another node.
 
+mod leadership;
 mod on_behalf;
 mod topic_creation;
 

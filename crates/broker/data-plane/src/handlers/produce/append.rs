@@ -16,9 +16,10 @@ use storage::log::Writers;
 use storage::validate::{ValidBatch, ValidationRules};
 
 use super::appender::{Appended, Appender, Progress};
-use super::commit::{Pending, Uncommitted};
+use super::commit::{Condition, Pending, Uncommitted};
 use super::errors::{failed, not_appended, not_valid, not_verified};
 use super::mirrored::{self, Forward};
+use super::verification::IMPLICIT_ADD_SINCE;
 use super::verification::Refused;
 use super::{ACKS_ALL, Refusals, copies, find_topic, ordering, schemas, validation};
 use crate::Context;
@@ -138,11 +139,11 @@ impl<'a> Appender<'a> {
         let appended = self.append(&partition, data, progress).await;
         partition.counters.produce_requests.add(1);
         match appended {
-            Ok(Appended { response, leader_epoch, end })
-                if self.is_awaited && !partition.is_committed(end) =>
+            Ok(Appended { response, leader_epoch, end, condition })
+                if self.is_awaited && (condition != Condition::None || !partition.is_committed(end)) =>
             {
                 let batch = ordering::sequenced(data);
-                let records = Uncommitted { partition, leader_epoch, end, batch, is_forwarded: false };
+                let records = Uncommitted { partition, leader_epoch, end, batch, condition };
                 Outcome { forward: None, response, uncommitted: Some(records) }
             }
             Ok(Appended { response, .. }) => {
@@ -190,7 +191,16 @@ impl<'a> Appender<'a> {
             log_start_offset: info.log_start_offset.0,
             ..PartitionProduceResponse::default()
         };
-        Ok(Appended { response, leader_epoch: info.leader_epoch, end: Offset(info.last_offset.0 + 1) })
+        let may_reuse_sequence =
+            batch.header.attributes.is_transactional() && self.context.api_version < IMPLICIT_ADD_SINCE;
+        let condition =
+            if info.is_duplicate && may_reuse_sequence { Condition::StillLeader } else { Condition::None };
+        Ok(Appended {
+            response,
+            leader_epoch: info.leader_epoch,
+            end: Offset(info.last_offset.0 + 1),
+            condition,
+        })
     }
 
     /// Checks a batch for a read-only topic, which can only be forwarded.

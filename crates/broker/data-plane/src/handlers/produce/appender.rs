@@ -7,6 +7,7 @@ use replication::Topic;
 use storage::log::SchemaValidation;
 use storage::validate::{Allowance, ValidationRules};
 
+use super::commit::Condition;
 use crate::Context;
 
 /// Appends to the partitions of one topic.
@@ -35,4 +36,5 @@ pub(super) struct Appended {
     pub(super) leader_epoch: LeaderEpoch,
     /// The offset after its last record.
     pub(super) end: Offset,
+    pub(super) condition: Condition,
 }

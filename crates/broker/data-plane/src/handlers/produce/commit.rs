@@ -23,8 +23,17 @@ pub(super) struct Uncommitted {
     pub(super) end: Offset,
     /// `None` unless the producer is idempotent.
     pub(super) batch: Option<BatchHeader>,
+    pub(super) condition: Condition,
+}
+
+/// What an acknowledgement requires, besides the commit.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Condition {
+    None,
     /// The records were appended in a mirror's source, and have yet to be copied.
-    pub(super) is_forwarded: bool,
+    Copied,
+    /// The controller confirms the leader epoch.
+    StillLeader,
 }
 
 /// Uncommitted records, and the position of their result in the response.
@@ -43,11 +52,15 @@ pub(super) async fn wait(
 ) -> Option<Response> {
     let _wait = context.node.metrics.waiting.begin(Operation::Produce);
     for Pending { topic_position, partition_position, records } in pending {
-        let Uncommitted { partition, leader_epoch, end, batch, is_forwarded } = records;
-        let waited = if is_forwarded {
-            Box::pin(wait_until_copied(&context, &partition, (leader_epoch, end), deadline)).await
-        } else {
-            partition.wait_while_leading((leader_epoch, end), deadline).await
+        let Uncommitted { partition, leader_epoch, end, batch, condition } = records;
+        let waited = match condition {
+            Condition::None => partition.wait_while_leading((leader_epoch, end), deadline).await,
+            Condition::Copied => {
+                Box::pin(wait_until_copied(&context, &partition, (leader_epoch, end), deadline)).await
+            }
+            Condition::StillLeader => {
+                Box::pin(wait_until_confirmed(&context, &partition, (leader_epoch, end), deadline)).await
+            }
         };
         partition.counters.time_produce(context.stamp.received.elapsed());
         let Err(error) = waited.map_err(|error| error.error_code()) else { continue };
@@ -76,4 +89,22 @@ async fn wait_until_copied(
     let is_copy = context.node.image().is_copied_until(partition.topic_id(), partition.id().partition, end.0);
     // Otherwise the mirror has stopped, and other records have these offsets.
     if is_copy { Ok(()) } else { Err(PartitionError::NotLeader { leader_id: None, leader_epoch }) }
+}
+
+/// Waits until a duplicate is committed and this broker is known to lead. A duplicate needs no follower, so a leader that is cut off
+/// would acknowledge it. That leader may have missed an abort, after which librdkafka sends other records with the same sequence.
+async fn wait_until_confirmed(
+    context: &Context,
+    partition: &Partition,
+    (leader_epoch, end): (LeaderEpoch, Offset),
+    deadline: Instant,
+) -> Result<(), PartitionError> {
+    partition.wait_while_leading((leader_epoch, end), deadline).await?;
+    let (node, timeout) = (&context.node, deadline.saturating_duration_since(Instant::now()));
+    let id = (partition.topic_id(), partition.id().partition);
+    match node.controller_channel.is_still_leader(timeout, node.broker_epoch(), id, leader_epoch).await {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(PartitionError::NotLeader { leader_id: None, leader_epoch }),
+        Err(_) => Err(PartitionError::TimedOut),
+    }
 }

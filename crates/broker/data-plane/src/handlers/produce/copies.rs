@@ -19,6 +19,7 @@ use storage::log::{AppendError, CopiedBatches};
 
 use super::ACKS_ALL;
 use super::appender::Appended;
+use super::commit::Condition;
 use super::errors::{failed, not_appended};
 
 /// An int64: the source log's start offset in the request, and this log's end offset in the response. A
@@ -81,7 +82,12 @@ pub(super) fn append(
         log_start_offset: info.log_start_offset.0,
         ..PartitionProduceResponse::default()
     };
-    Ok(Appended { response: with_end(response, end), leader_epoch: info.leader_epoch, end })
+    Ok(Appended {
+        response: with_end(response, end),
+        leader_epoch: info.leader_epoch,
+        end,
+        condition: Condition::None,
+    })
 }
 
 fn with_end(mut response: PartitionProduceResponse, log_end_offset: Offset) -> PartitionProduceResponse {

@@ -13,7 +13,7 @@ use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse
 use replication::Partition;
 
 use super::appender::Appender;
-use super::commit::{Pending, Uncommitted};
+use super::commit::{Condition, Pending, Uncommitted};
 use super::errors::{failed, not_appended};
 use super::{copies, ordering};
 use crate::Context;
@@ -95,7 +95,8 @@ pub(super) async fn forward_all(
                     (stored.base_offset.0, stored.log_append_time_ms);
                 let end =
                     Offset(stored.base_offset.0.saturating_add(i64::from(header.last_offset_delta) + 1));
-                let records = Uncommitted { partition, leader_epoch, end, batch, is_forwarded: true };
+                let records =
+                    Uncommitted { partition, leader_epoch, end, batch, condition: Condition::Copied };
                 pending.extend(is_awaited.then_some(Pending { topic_position, partition_position, records }));
             }
             Err(error) => {

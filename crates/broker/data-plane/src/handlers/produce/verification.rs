@@ -17,7 +17,7 @@ use super::find_topic;
 /// The first version whose clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_ERROR_SINCE: i16 = 11;
 /// The first version whose clients rely on the broker to add partitions to their transactions.
-const IMPLICIT_ADD_SINCE: i16 = 12;
+pub(super) const IMPLICIT_ADD_SINCE: i16 = 12;
 
 /// A partition as the request names it.
 pub(super) type PartitionRef = (Str, Uuid, i32);
