@@ -74,8 +74,8 @@ fn possible_faults(world: &World) -> Vec<Fault> {
         BrokenLink,
         StaleMetadata,
         NoReplication,
-        SlowLinks,
-        SlowLinks,
+        SlowLinks(260),
+        SlowLinks(700),
         SilentConnections,
     ];
     // It has many forms.
@@ -97,15 +97,23 @@ fn may_lack_successor(world: &World) -> bool {
     world.plan.brokers.iter().filter(has_handed_over).count() > 1
 }
 
+/// Returns whether the fault shows all its effects before a session expires.
+fn is_brief(fault: Fault) -> bool {
+    matches!(fault, Fault::Process(Kill | Stop) | Fault::Network(SilentConnections))
+}
+
 fn outage_max(fault: Fault) -> Duration {
-    let is_short = matches!(fault, Fault::Process(Kill | Stop) | Fault::Network(SilentConnections));
-    if is_short { SHORT_OUTAGE_MAX } else { OUTAGE_MAX }
+    if is_brief(fault) || matches!(fault, Fault::Network(SlowLinks(..=260))) {
+        SHORT_OUTAGE_MAX
+    } else {
+        OUTAGE_MAX
+    }
 }
 
 async fn victim_of(world: &World, fault: Fault) -> &Node {
     let aimed = match fault {
         Fault::Network(VotersOnly | RejectedReplication) => active_controller(world).await,
-        Fault::Network(SlowLinks) if one_in(2) => active_controller(world).await,
+        Fault::Network(SlowLinks(_)) if one_in(2) => active_controller(world).await,
         _ => choose_victim(world).await,
     };
     // Nothing fails over without the only controller.
@@ -139,7 +147,7 @@ async fn endure(world: &World, victim: &Node, fault: Fault) {
     let can_write = !matches!(fault, Fault::Network(NoReplication | RejectedReplication));
     // Changes also do the work of the quorum's heartbeats, so some faults must meet a quorum that is idle.
     let changes_metadata =
-        can_write && outage_max(fault) == OUTAGE_MAX && !(fault == Fault::Network(SlowLinks) && one_in(2));
+        can_write && !is_brief(fault) && !(matches!(fault, Fault::Network(SlowLinks(_))) && one_in(2));
     let has_resumed = || {
         let times = written_at.iter().filter(|_| can_write).chain(changes_metadata.then_some(&changed_at));
         times.map(Cell::get).all(|at| elapsed() - at < Duration::from_secs(2))
@@ -150,7 +158,7 @@ async fn endure(world: &World, victim: &Node, fault: Fault) {
         match fault {
             Fault::Network(NoReplication) => return,
             Fault::Network(RejectedReplication) => fail_over(victim).await,
-            _ => sleep(if outage_max(fault) == OUTAGE_MAX { SESSION_TIME } else { SHORT_OUTAGE_MAX }).await,
+            _ => sleep(if is_brief(fault) { SHORT_OUTAGE_MAX } else { SESSION_TIME }).await,
         }
         while !has_resumed() {
             sleep(Duration::from_millis(500)).await;

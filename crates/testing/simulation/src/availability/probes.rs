@@ -24,7 +24,7 @@ use crate::world::World;
 pub(super) async fn write(world: &World, partition: i32, fault: Fault, written_at: &Cell<Duration>) {
     let write_to = async |broker: &i32| {
         // A commit takes up to three round trips.
-        let timeout_ms: u16 = if fault == Fault::Network(SlowLinks) { 3_000 } else { 1_500 };
+        let timeout_ms: u16 = if matches!(fault, Fault::Network(SlowLinks(_))) { 3_000 } else { 1_500 };
         let cluster = connect(&[*broker], Duration::from_millis(timeout_ms.into()));
         loop {
             let request = ProduceRequest { timeout_ms: timeout_ms.into(), ..request(TOPIC, partition) };

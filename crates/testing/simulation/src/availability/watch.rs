@@ -17,9 +17,9 @@ use crate::world::World;
 /// A fault of one node fences at most one broker. Slow links and silent connections fence none and shrink no ISR, and slow links
 /// cause no election. Leadership does not move in circles.
 pub(super) async fn metadata(world: &World, broker: i32, fault: Fault) {
-    let is_harmless = matches!(fault, Fault::Network(SlowLinks | SilentConnections));
+    let is_harmless = matches!(fault, Fault::Network(SlowLinks(_) | SilentConnections));
     let (fenced_max, interval_ms) = match fault {
-        Fault::Network(SlowLinks | SilentConnections | NoReplication) => (0, 1_000),
+        Fault::Network(SlowLinks(_) | SilentConnections | NoReplication) => (0, 1_000),
         // A broker that refuses connections counts as dead until its next heartbeat, unless most do.
         Fault::Network(RejectedReplication) => (world.plan.brokers.len() / 2, 50),
         _ => (1, 1_000),
@@ -31,7 +31,8 @@ pub(super) async fn metadata(world: &World, broker: i32, fault: Fault) {
             for partition in
                 metadata.topics.iter().filter(|it| &*it.name == TOPIC).flat_map(|it| &it.partitions)
             {
-                let is_shrunk = partition.isr.len() < partition.replicas.len();
+                // A partition that self-balancing moves has further replicas, which are not in sync yet.
+                let is_shrunk = partition.isr.len() < world.plan.replicas();
                 assert!(!is_shrunk || !is_harmless, "{fault:?} has shrunk the ISR of {partition:?}");
                 let earlier = leaders.entry(partition.index).or_default();
                 earlier.pop_if(|last| *last == partition.leader);
@@ -46,7 +47,7 @@ pub(super) async fn metadata(world: &World, broker: i32, fault: Fault) {
             let fenced = world.plan.brokers.len() - metadata.brokers.len();
             assert!(fenced <= fenced_max, "{fault:?} has fenced {fenced} brokers");
         }
-        if fault == Fault::Network(SlowLinks)
+        if matches!(fault, Fault::Network(SlowLinks(_)))
             && let Ok((state, _)) = quorum::describe(&cluster).await
         {
             assert_eq!(

@@ -26,8 +26,8 @@ pub(crate) enum NetworkFault {
     NoReplication,
     /// The same, but the firewall rejects connections.
     RejectedReplication,
-    /// Round trips take 260 or 700 ms.
-    SlowLinks,
+    /// With the milliseconds that a round trip takes.
+    SlowLinks(u64),
     /// Loss and delay.
     BadLinks,
     /// Open connections fail, and new ones work.
@@ -38,7 +38,7 @@ pub(crate) enum NetworkFault {
 use NetworkFault::*;
 
 impl NetworkFault {
-    pub(super) const ALL: [Self; 12] = [
+    pub(super) const ALL: [Self; 13] = [
         Isolation,
         OneWayLoss,
         BrokenLink,
@@ -47,7 +47,8 @@ impl NetworkFault {
         VotersOnly,
         NoReplication,
         RejectedReplication,
-        SlowLinks,
+        SlowLinks(260),
+        SlowLinks(700),
         BadLinks,
         SilentConnections,
         BadClientLink,
@@ -81,7 +82,7 @@ impl NetworkFault {
             Isolation if one_in(2) => {
                 both_ways(&[&others[..], &[world.clients, world.store.machine]].concat())
             }
-            Isolation | StaleMetadata | SlowLinks | BadLinks | SilentConnections => both_ways(&others),
+            Isolation | StaleMetadata | SlowLinks(_) | BadLinks | SilentConnections => both_ways(&others),
             OneWayLoss | Firewall => pick(&[between(&own, &others), between(&others, &own)]),
             BrokenLink => both_ways(&others[..1]),
             VotersOnly => between(&machines(&|id| !world.plan.controllers.contains(&id)), &own),
@@ -102,7 +103,9 @@ impl NetworkFault {
             }
             StaleMetadata | VotersOnly => blocked(controller, false),
             NoReplication | RejectedReplication => blocked(broker, self == RejectedReplication),
-            SlowLinks => Link { delay: Duration::from_millis(pick(&[130, 350])), ..Link::default() },
+            SlowLinks(round_trip_ms) => {
+                Link { delay: Duration::from_millis(round_trip_ms / 2), ..Link::default() }
+            }
             BadLinks => bad,
             BadClientLink => pick(&[cut, bad]),
             SilentConnections => Link::default(),

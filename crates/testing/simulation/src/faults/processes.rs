@@ -268,11 +268,14 @@ async fn cut_at_rare_moment(world: &World, nodes: &[&Node], count: u32) {
     nodes.iter().for_each(|node| node.cut_power());
 }
 
-/// Waits for one of the node's next `count` disk operations of a kind, or log events of that node or the clients.
+/// Waits for the restore of a topic, or for one of the node's next `count` disk operations of a kind, or log events of that node or the clients.
 async fn await_rare_moment(world: &World, node: &Node, count: u32) {
     use Operation::*;
     let count = rand::random_range(1..=count);
-    if count == 1 && one_in(2) {
+    if world.restores_topics.get() && one_in(4) {
+        drop(timeout(RARE_MOMENT_WAIT_MAX, history::after_message("topic restored")).await);
+        pause(0..=pick(&[5, 20, 200])).await;
+    } else if count == 1 && one_in(2) {
         drop(timeout(RARE_MOMENT_WAIT_MAX, history::after_events(world.clients, count)).await);
         pause(0..=pick(&[0, 20, 500])).await;
     } else if one_in(2) {

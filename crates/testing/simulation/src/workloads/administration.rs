@@ -1,6 +1,7 @@
 //! What an operator does to the topics of the other workloads, whose checks must hold all the same.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use client::admin::balancing::{self, NodeChange, Throttle};
 use client::admin::configs::{self, Change, Resource, ResourceKind};
@@ -10,14 +11,18 @@ use model::BrokerId;
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
 };
+use tokio::time::timeout;
 use tracing::info;
 
 use super::{FinalCheck, Workload, without_final_check};
 use crate::clients::Client;
 use crate::focus::Focus;
+use crate::history;
 use crate::ledger::Policy;
 use crate::random::{one_in, pause, pick, shuffled};
 use crate::world::{World, eventually};
+
+const REGISTRATION_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Deletes topics and restores them.
 pub(super) async fn undelete(world: Rc<World>) -> Workload {
@@ -36,7 +41,13 @@ pub(super) async fn undelete(world: Rc<World>) -> Workload {
             world.deleted_topics.borrow_mut().insert(name);
             let result = topic_by_id::delete(&cluster, &[(name, topic.id)]).await;
             info!(?result, "topic {name} is deleted");
-            pause(0..=pick(&[500, 4_000])).await;
+            if world.nodes.len() > 1 && one_in(2) {
+                // A broker that returns meanwhile must be judged without the topic's partitions.
+                drop(timeout(REGISTRATION_WAIT_MAX, history::after_message("broker registered")).await);
+                pause(0..=500).await;
+            } else {
+                pause(0..=pick(&[500, 4_000])).await;
+            }
             client.retry(async |cluster| restore(cluster, &topics).await).await;
         }
         // A deletion can arrive late, and a broker that lags may not list it yet.
