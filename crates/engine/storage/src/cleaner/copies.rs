@@ -30,7 +30,9 @@ impl ManagedLog {
     /// The log was deleted.
     pub fn compacted_below(&self) -> Result<Offset, LogGone> {
         let cleaned_up_to = self.dir().cleaned_up_to(self.partition());
-        let removed_below = self.lock()?.tombstones(|| cleaned_up_to).map(|it| it.removed_below());
-        Ok(cleaned_up_to.max(removed_below).unwrap_or(Offset(0)))
+        let mut log = self.lock()?;
+        let removed_below = log.tombstones(|| cleaned_up_to).map(|it| it.removed_below());
+        // A run of the cleaner writes its checkpoint last, so one that was interrupted has left no trace.
+        Ok(cleaned_up_to.max(removed_below).max(log.compactable_end()).unwrap_or(Offset(0)))
     }
 }

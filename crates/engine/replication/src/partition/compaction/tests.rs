@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use metadata::PartitionImage;
 use model::{BatchBuilder, Batches, BrokerEpoch, BrokerId, Millis, Records, TopicPartition};
@@ -17,7 +18,10 @@ use crate::testing::{NOW, TOPIC_ID, host};
 const EPOCH: LeaderEpoch = LeaderEpoch(0);
 
 /// The cleaner's clock, long after any fetch.
-struct Later;
+struct Later {
+    /// The cleaner is stopped after so many checks.
+    checks_left: AtomicI64,
+}
 
 impl Pace for Later {
     fn now(&self) -> Millis {
@@ -31,7 +35,7 @@ impl Pace for Later {
     fn did_io(&self, _: u64) {}
 
     fn is_stopping(&self) -> bool {
-        false
+        self.checks_left.fetch_sub(1, Ordering::Relaxed) <= 0
     }
 }
 
@@ -93,6 +97,11 @@ impl Replica {
     }
 
     fn compact(&self) {
+        assert!(self.compact_until(i64::MAX));
+    }
+
+    /// Returns whether the run was completed.
+    fn compact_until(&self, checks: i64) -> bool {
         let log = self.partition.open_local(NOW).unwrap();
         let handle = log.lock().unwrap().flush_handle();
         handle.files.iter().for_each(|file| file.sync_data().unwrap());
@@ -100,7 +109,7 @@ impl Replica {
         log.lock().unwrap().mark_flushed(handle.up_to);
         let cleaner =
             LogCleaner::new(Arc::clone(&self.partition.host.log_manager), CleanerOptions::default(), 1);
-        cleaner.clean_filthiest(&Later).unwrap();
+        cleaner.clean_filthiest(&Later { checks_left: checks.into() }).is_some()
     }
 
     /// Writes a tombstone for the key, and compacts until it is gone.
@@ -243,4 +252,18 @@ fn a_follower_starts_over_if_it_must_truncate_what_it_has_compacted() {
         follower.catch_up_with(&leader);
         assert_eq!(follower.keys(), "a");
     }
+}
+
+#[test]
+fn a_follower_starts_over_if_it_must_truncate_what_an_interrupted_compaction_has_read() {
+    let mut is_interrupted_after_removal = false;
+    for checks in 0..30 {
+        let follower = Replica::new(2, &[2]);
+        follower.catch_up_with(&leader_of("abazz"));
+        let is_interrupted = !follower.compact_until(checks);
+        is_interrupted_after_removal |= is_interrupted && follower.keys() == "ba";
+        follower.catch_up_with(&leader_of("ab"));
+        assert_eq!(follower.keys(), "ab", "after {checks} checks");
+    }
+    assert!(is_interrupted_after_removal);
 }

@@ -22,6 +22,12 @@ impl Log {
         Some(tombstones)
     }
 
+    /// Returns the end of the segments that the cleaner may read, or `None` if it leaves this log alone.
+    pub(crate) fn compactable_end(&self) -> Option<Offset> {
+        let stored = self.stored.as_ref().filter(|_| self.config.cleanup_policy.compact)?;
+        Some(stored.active().base_offset)
+    }
+
     /// Stops keeping tombstones for this reader's copy, which has all committed records.
     pub fn release_copy(&mut self, reader: i32) {
         self.stored.iter_mut().for_each(|stored| stored.tombstones.release(reader));
