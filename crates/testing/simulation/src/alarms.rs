@@ -31,8 +31,8 @@ pub(crate) const UNCERTAIN: &str = "its files are no longer on this broker";
 /// can prevent that, because observers are added and removed in the background. Every caller retries.
 const REFUSED_CHANGE: [&str; 2] =
     ["already undergoing a configuration change", "step error: has to forward request"];
-/// openraft logs an error when a query is cancelled, which only a stop may do.
-const CANCELLED_QUERY: &str = "to-Raft tx send error";
+/// openraft logs an error when a query is cancelled or gets no response, which only a stop may cause.
+const CANCELLED_QUERY: &str = "::with_raft_state";
 /// A copied log cannot tell a gap that compaction left from a missing file, so it refetches what follows.
 const REFETCHED: &str = "log is missing records; refetching them";
 

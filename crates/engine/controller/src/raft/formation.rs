@@ -58,7 +58,7 @@ impl RaftNode {
                 () = tokio::time::sleep(interval) => {}
                 () = self.stopping.notified() => return,
             }
-            let Ok(is_initialized) = self.raft.is_initialized().await else { return };
+            let Ok(is_initialized) = self.is_initialized().await else { return };
             if self.raft.is_leader() {
                 self.remove_inactive_followers(&mut silences, interval).await;
             }

@@ -205,10 +205,7 @@ impl RaftNode {
             }
             self.admit(other);
         }
-        // openraft logs an error if the call is cancelled, as this request is when its connection closes.
-        let raft = self.raft.clone();
-        let asking = Task::isolated("raft-hello").spawn(async move { raft.is_initialized().await });
-        let is_initialized = asking.await.map_err(failed)?.map_err(failed)?;
+        let is_initialized = self.is_initialized().await.map_err(failed)?;
         let leader = self.raft.metrics().borrow_watched().current_leader;
         let leader = leader.filter(|_| !self.is_isolated());
         let leader_listeners = |leader: ReplicaKey| {
@@ -230,6 +227,18 @@ impl RaftNode {
         self.report_if_learner(&mut answer.unknown_tags);
         self.report_redirected(&mut answer.unknown_tags);
         Ok(answer.to_bytes(0).map_err(io::Error::other))
+    }
+
+    /// Returns whether this node has a log or has voted. It avoids a query if it can, because openraft logs an error for one that
+    /// meets a stop.
+    pub(super) async fn is_initialized(&self) -> io::Result<bool> {
+        if self.raft.metrics().borrow_watched().last_log_index.is_some() {
+            return Ok(true);
+        }
+        // It logs one for a cancelled query too, and a request is cancelled when its connection closes.
+        let raft = self.raft.clone();
+        let query = Task::isolated("raft-query").spawn(async move { raft.is_initialized().await });
+        query.await?.map_err(io::Error::other)
     }
 }
 
