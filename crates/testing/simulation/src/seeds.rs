@@ -1,5 +1,8 @@
 //! The tests: fixed seeds in every run, and others on demand.
 
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, mpsc};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::marks::Marks;
@@ -32,7 +35,7 @@ fn one_seed() {
     assert!(run.verdict().is_ok());
 }
 
-/// Runs new seeds for `FOR_SECONDS`, if that is set, or until `FAILURES` have failed. They begin at `FIRST_SEED`, or at a random one.
+/// Runs new seeds on all CPUs for `FOR_SECONDS`, if that is set, or until `FAILURES` have failed. They begin at `FIRST_SEED`, or at a random one.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "real time decides only how many seeds run")]
 fn new_seeds() {
@@ -40,7 +43,7 @@ fn new_seeds() {
     let first = number("FIRST_SEED").unwrap_or_else(|| rand::random::<u32>().into());
     let (started, mut marks) = (Instant::now(), Marks::default());
     let (mut passed, mut failed, mut simulated) = (0, 0, 0);
-    for run in (first..).take_while(|_| started.elapsed() < duration).map(Run::of) {
+    for run in runs_from(first, started + duration) {
         marks.add(&run.history);
         match run.verdict() {
             Ok(seconds) => (passed, simulated) = (passed + 1, simulated + seconds),
@@ -62,4 +65,19 @@ fn new_seeds() {
     );
     println!("{summary}: {}", path.display());
     assert_eq!(failed, 0, "seeds failed");
+}
+
+/// Runs consecutive seeds on all CPUs. It starts none after `deadline`, or once the receiver is dropped.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "these threads only wait for processes, outside any simulation"
+)]
+fn runs_from(first: u64, deadline: Instant) -> mpsc::Receiver<Run> {
+    let (next, (sender, receiver)) = (Arc::new(AtomicU64::new(first)), mpsc::sync_channel(0));
+    for _ in 0..thread::available_parallelism().unwrap().get() {
+        let (next, sender) = (Arc::clone(&next), sender.clone());
+        let run_next = move || sender.send(Run::of(next.fetch_add(1, Ordering::Relaxed)));
+        thread::spawn(move || while Instant::now() < deadline && run_next().is_ok() {});
+    }
+    receiver
 }

@@ -55,7 +55,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         transactions::prepare if focus == Compaction && one_in(2) || is_mostly(Undelete) || by_chance(2);
         groups::prepare if by_chance(4);
         queue::prepare if by_chance(4);
-        import::prepare if focus == Deletions && one_in(2) || by_chance(4);
+        import::prepare if is_mostly(Deletions) || by_chance(4);
         records::unsynced if focus == Unsynced;
         records::plain if chosen.is_empty() && (plan.has_tables || matches!(focus, Mixed | Undelete | Metadata)) || by_chance(3);
         reused_name::prepare if focus == ReusedName || may_disturb && by_chance(6);

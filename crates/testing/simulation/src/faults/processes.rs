@@ -206,10 +206,13 @@ async fn crash_staggered(world: &World, nodes: &[&Node]) {
     nodes.iter().for_each(|node| node.kill());
     let mut order = shuffled(nodes.to_vec());
     order.sort_by_key(|node| world.plan.brokers.contains(&node.id));
+    let straggler = order.pop();
     for node in order {
         node.start();
-        pause(0..=750).await;
+        pause(0..=250).await;
     }
+    pause(0..=2_250).await;
+    straggler.into_iter().for_each(|node| node.start());
     if world.plan.focus.is_orderly() {
         tokio::select! {
             () = convergence::cluster_and_deleted_topics(world) => {}

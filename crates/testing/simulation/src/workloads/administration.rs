@@ -90,11 +90,15 @@ use Operation::*;
 const OPERATIONS: [Operation; 8] =
     [Reassign, Reassign, Directory, Directory, Election, Maintenance, Decommission, GrowInternalTopic];
 
+/// Bytes per second. A throttled move between directories lasts long enough to meet a fault.
+const MOVE_RATES: [Option<&str>; 3] = [None, Some("1500"), Some("500")];
+
 /// Moves replicas between brokers and directories, elects leaders, and puts brokers into maintenance or decommissions them.
 pub(super) async fn moves(world: Rc<World>) -> Workload {
     without_final_check(async move {
         let client = world.client();
         let favourite = if world.plan.log_dirs.len() > 1 { Directory } else { Reassign };
+        limit_moves_between_dirs(&client, pick(&MOVE_RATES)).await;
         while world.is_active() {
             let operation = if world.plan.focus == Focus::Compaction && !one_in(3) {
                 favourite
@@ -106,7 +110,7 @@ pub(super) async fn moves(world: Rc<World>) -> Workload {
             }
             pause(200..=1_500).await;
             if one_in(8) {
-                limit_moves_between_dirs(&client, pick(&[None, Some("1500")])).await;
+                limit_moves_between_dirs(&client, pick(&MOVE_RATES)).await;
             }
         }
         limit_moves_between_dirs(&client, None).await;

@@ -42,7 +42,7 @@ pub(super) async fn unsynced(world: Rc<World>) -> Workload {
     let mut configs = restorable();
     configs.extend(settings(&[
         ("flush.messages", "9223372036854775807"),
-        ("unclean.leader.election.enable", pick(&["true", "false", "false"])),
+        ("unclean.leader.election.enable", pick(&["true", "false"])),
     ]));
     let ledger = world.create_ledger("unsynced", Policy::KeepAll, configs).await;
     without_final_check(async move { write_and_read(&world, &ledger).await })
