@@ -31,8 +31,8 @@ pub(crate) const UNCERTAIN: &str = "its files are no longer on this broker";
 /// can prevent that, because observers are added and removed in the background. Every caller retries.
 const REFUSED_CHANGE: [&str; 2] =
     ["already undergoing a configuration change", "step error: has to forward request"];
-/// openraft logs an error when a query is cancelled or gets no response, which only a stop may cause.
-const CANCELLED_QUERY: &str = "::with_raft_state";
+/// openraft logs an error when a query or the node's start is cancelled, which only a stop may do.
+const CANCELLED: [&str; 2] = ["::with_raft_state", "failed to report metrics"];
 /// A copied log cannot tell a gap that compaction left from a missing file, so it refetches what follows.
 const REFETCHED: &str = "log is missing records; refetching them";
 
@@ -71,7 +71,7 @@ pub(crate) fn check(level: Level, line: &str) {
     let is_harmless = has(&[UNCERTAIN])
         || has(&REFUSED_CHANGE)
         || has(&[FAILED_MOVE]) && has(&[SEARCHING])
-        || has(&[CANCELLED_QUERY]) && is_stopping()
+        || has(&CANCELLED) && is_stopping()
         || has(&[REFETCHED]) && HAS_COPIED_DISK.load(Ordering::Relaxed);
     let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless;
     let is_of = |topic| line.contains(&format!("partition={topic}"));
