@@ -28,14 +28,21 @@ use crate::fs::{Open, remove_if_exists};
 use crate::moved_dir::rename_dir;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
 
-/// File with a log's checkpointed offsets at deletion: `topic partition start recovery-point high-watermark`.
+/// File with a log's checkpointed offsets at deletion: `topic partition start recovery-point high-watermark number`.
 const NOTE: &str = "deleted-log";
 /// File that lists the partitions of a deleted topic that had no files here because they were never written
 /// to. It has its own directory.
 const NEVER_CREATED: &str = "never-begun";
 
-/// The log directory and the path of a deleted log, and the offsets in its note.
-type DeletedLog = (Arc<LogDir>, PathBuf, Option<LogOffsets>);
+/// The log directory and the path of a deleted log, and its note.
+type DeletedLog = (Arc<LogDir>, PathBuf, Option<Note>);
+
+struct Note {
+    partition: TopicPartition,
+    offsets: LogOffsets,
+    /// Higher than that of every earlier note on this broker. 0 if an earlier release wrote it.
+    number: u64,
+}
 
 /// Deleted topics that can still be restored.
 #[derive(Debug, Default)]
@@ -48,6 +55,8 @@ pub(super) struct RestorableTopics {
     restoring: HashSet<Uuid>,
     /// The number of restores that were scheduled.
     restores: u64,
+    /// The number of the latest note, or `None` until those of earlier processes are read.
+    last_note: Option<u64>,
 }
 
 impl RestorableTopics {
@@ -185,7 +194,9 @@ impl LogManager {
         };
         let Some(LogOffsets { recovery_point, log_start_offset, high_watermark }) = offsets else { return };
         let TopicPartition { topic, partition } = partition;
-        let note = format!("{topic} {partition} {log_start_offset} {recovery_point} {high_watermark}\n");
+        let number = self.next_note_number();
+        let note =
+            format!("{topic} {partition} {log_start_offset} {recovery_point} {high_watermark} {number}\n");
         let path = dir.join(NOTE);
         // A power loss after an earlier restore may have left its note.
         let written = remove_if_exists(&*self.fs, &path).and_then(|()| {
@@ -198,6 +209,27 @@ impl LogManager {
             tracing::debug!(path = %path.display(), %error, "failed to record the state of a deleted log; it will be verified in full if the topic is restored");
             take_offline_if_broken(&entry.dir, &StorageError::io(&path, error));
         }
+    }
+
+    fn next_note_number(&self) -> u64 {
+        let known = self.kept.lock().last_note;
+        let earlier = known.unwrap_or_else(|| {
+            let deleted = self.deleted.lock().clone();
+            deleted
+                .iter()
+                .filter_map(|path| self.note_in(path).ok()?)
+                .map(|note| note.number)
+                .max()
+                .unwrap_or(0)
+        });
+        let mut kept = self.kept.lock();
+        let number = kept.last_note.unwrap_or(earlier).saturating_add(1);
+        kept.last_note = Some(number);
+        number
+    }
+
+    fn note_in(&self, dir: &Path) -> Result<Option<Note>, TextFileError> {
+        Ok(unless_malformed(load_text(&*self.fs, &dir.join(NOTE)))?.and_then(|text| parse(&text)))
     }
 
     /// Schedules the restore of a topic; `partitions` must be all its partitions on this broker. The next
@@ -311,11 +343,11 @@ impl LogManager {
     fn rename_back(
         &self,
         partition: &TopicPartition,
-        (dir, path, offsets): &DeletedLog,
+        (dir, path, note): &DeletedLog,
     ) -> Result<(), LogManagerError> {
         dir.forget_durably(&*self.fs, partition)?;
         dir.add_log(partition)?;
-        if let Some(offsets) = offsets {
+        if let Some(Note { offsets, .. }) = note {
             dir.store_offsets_of(&*self.fs, partition, offsets)
                 .inspect_err(|_| dir.release_log(partition))?;
         }
@@ -351,19 +383,19 @@ impl LogManager {
             if self.topic_id_in(&path)? != Some(topic_id) {
                 continue;
             }
-            let note =
-                unless_malformed(load_text(&*self.fs, &path.join(NOTE)))?.and_then(|note| parse(&note));
+            let note = self.note_in(&path)?;
             let is_its_own = match &note {
-                Some((noted, _)) => noted == partition,
+                Some(note) => note.partition == *partition,
                 None => path
                     .file_name()
                     .is_some_and(|found| found.to_string_lossy().starts_with(&format!("{name}."))),
             };
-            found.extend(is_its_own.then(|| (Arc::clone(dir), path, note.map(|(_, offsets)| offsets))));
+            found.extend(is_its_own.then(|| (Arc::clone(dir), path, note)));
         }
-        // A replica that moved away and back has left older directories too.
-        Ok(found.into_iter().max_by_key(|(.., offsets)| {
-            offsets.as_ref().map(|offsets| (offsets.high_watermark, offsets.recovery_point))
+        // A replica that moved away and back has left older directories too, as has a backup. Their offsets may be higher than
+        // those that a crash has left in the checkpoints.
+        Ok(found.into_iter().max_by_key(|(.., note)| {
+            note.as_ref().map(|note| (note.number, note.offsets.high_watermark, note.offsets.recovery_point))
         }))
     }
 
@@ -419,10 +451,11 @@ fn unless_malformed<T>(loaded: Result<Option<T>, TextFileError>) -> Result<Optio
     if matches!(loaded, Err(TextFileError::Malformed { .. })) { Ok(None) } else { loaded }
 }
 
-fn parse(note: &str) -> Option<(TopicPartition, LogOffsets)> {
+fn parse(note: &str) -> Option<Note> {
     let mut words = note.split_whitespace();
     let partition = TopicPartition { topic: words.next()?.into(), partition: words.next()?.parse().ok()? };
     let mut offset = || Some(Offset(words.next()?.parse().ok()?));
     let (log_start_offset, recovery_point, high_watermark) = (offset()?, offset()?, offset()?);
-    Some((partition, LogOffsets { recovery_point, log_start_offset, high_watermark }))
+    let number = words.next().map_or(Some(0), |number| number.parse().ok())?;
+    Some(Note { partition, offsets: LogOffsets { recovery_point, log_start_offset, high_watermark }, number })
 }
