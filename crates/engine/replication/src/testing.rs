@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
+use metadata::PartitionImage;
 use model::{BrokerEpoch, BrokerId, Millis, Uuid};
 use storage::log::LogConfig;
 use storage::log_manager::{LogManager, LogManagerOptions, Random};
@@ -39,10 +40,16 @@ impl TopicConfigs for Cluster {
 
 /// The only broker that is fenced.
 pub(crate) const FENCED: BrokerId = BrokerId(99);
+/// The only log directory whose disk is stalled.
+pub(crate) const STALLED_DIR: Uuid = Uuid([99; 16]);
 
 impl Brokers for Cluster {
     fn is_eligible(&self, id: BrokerId, _: BrokerEpoch) -> bool {
         id != FENCED
+    }
+
+    fn directory_bars_from_isr(&self, partition: &PartitionImage, id: BrokerId, _: usize) -> bool {
+        partition.directory(id) == Some(STALLED_DIR)
     }
 }
 

@@ -75,9 +75,16 @@ impl Partition {
     fn check_contacts(&self, contacts: &Contacts) {
         let mut state = self.lock();
         state.is_queued_for_contacts = false;
+        let (image, min_isr) = (Arc::clone(&state.image), state.config.min_insync_replicas);
         let Some(OpenPartition { role: Role::Leader(leader), .. }) = &mut state.open else { return };
+        let brokers = &self.host.brokers;
+        // A follower whose disk hangs stops fetching this partition, although its broker is in contact.
+        let may_join = |id, epoch| {
+            brokers.is_eligible(id, epoch)
+                && !brokers.directory_bars_from_isr(&image, id, usize::try_from(min_isr).unwrap_or(1))
+        };
         let was_proposed = leader.isr().is_change_proposed();
-        let effects = leader.check_contacts(contacts, |id, epoch| self.host.brokers.is_eligible(id, epoch));
+        let effects = leader.check_contacts(contacts, may_join);
         if !was_proposed && let Some(proposed) = leader.isr().proposed() {
             let mut followers = leader.isr().committed().to_vec();
             followers.retain(|id| proposed.iter().all(|(member, _)| member != id));
@@ -94,14 +101,14 @@ impl Partition {
 #[cfg(test)]
 mod tests {
     use metadata::PartitionImage;
-    use model::{BatchBuilder, BrokerEpoch, Offset, TopicPartition};
+    use model::{BatchBuilder, BrokerEpoch, Offset, TopicPartition, Uuid};
     use storage::log::LogConfig;
     use storage::sim_fs::SimFs;
     use storage::validate::{ValidationRules, validate};
 
     use super::*;
     use crate::partition::{ReadRequest, ReplicaState};
-    use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+    use crate::testing::{NOW, STALLED_DIR, TOPIC_ID, host, log_manager};
 
     /// Creates a leader with one uncommitted record and a follower that never fetches.
     fn leader(is_awaited: bool) -> Arc<Partition> {
@@ -113,13 +120,17 @@ mod tests {
             leader: Some(BrokerId(1)),
             ..Default::default()
         };
-        let mut batch = BatchBuilder::new();
-        batch.push(NOW.0, None, Some(b"x"), &[]);
-        let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
         let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&SimFs::new()), &config));
         let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
-        partition.append_as_leader(&batch, is_awaited, NOW).unwrap();
+        append(&partition, is_awaited);
         partition
+    }
+
+    fn append(partition: &Partition, is_awaited: bool) {
+        let mut batch = BatchBuilder::new();
+        batch.push(NOW.0, None, Some(b"x"), &[]);
+        let batch = validate(&batch.build(), &ValidationRules::of(&LogConfig::default(), true), NOW).unwrap();
+        partition.append_as_leader(&batch, is_awaited, NOW).unwrap();
     }
 
     /// Checks the contacts in each of these seconds, and returns whether the resulting proposal offers a handover.
@@ -150,6 +161,27 @@ mod tests {
         assert_eq!(offer_after(&partition, 4..=12), Some(true));
         partition.host.follower_contacts.heard_from(id, Monotonic(12_500));
         assert_eq!(offer_after(&partition, [13]), None, "the follower is back");
+    }
+
+    #[test]
+    fn a_record_does_not_wait_for_a_joining_follower_whose_disk_is_stalled() {
+        let partition = leader(true);
+        let change = |edit: &dyn Fn(&mut PartitionImage)| {
+            let mut image = PartitionImage::clone(&partition.lock().image);
+            image.partition_epoch += 1;
+            edit(&mut image);
+            partition.follow(&Arc::new(image));
+        };
+        change(&|image| image.isr = vec![BrokerId(1)]);
+        let (id, end) = (BrokerId(2), Offset(1));
+        let replica =
+            ReplicaState { id, broker_epoch: BrokerEpoch(1), log_start_offset: Offset(0), durable_end: end };
+        partition.read_for_replica(replica, ReadRequest::by_leader(end, 1), NOW).unwrap();
+        append(&partition, true);
+        change(&|image| image.directories = vec![Uuid([1; 16]), STALLED_DIR]);
+        assert!(!partition.is_committed(Offset(2)));
+        assert_eq!(offer_after(&partition, 0..=1), None);
+        assert!(partition.is_committed(Offset(2)));
     }
 
     #[test]
