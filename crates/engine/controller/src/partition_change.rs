@@ -365,8 +365,10 @@ impl<'a> PartitionChange<'a> {
             .before
             .leader
             .filter(|last| self.disqualified != Some(*last) && self.replicas.contains(last));
-        let emptied_by = last_leader.filter(|_| record.isr.as_deref() == Some(&[]));
-        if let Some(last) = self.last_resort.or(emptied_by) {
+        // The ISR may keep members that cannot lead yet. If those crash too, only this tells who led last.
+        let is_left_leaderless =
+            self.keeps_eligible && leader.is_none() || record.isr.as_deref() == Some(&[]);
+        if let Some(last) = self.last_resort.or(last_leader.filter(|_| is_left_leaderless)) {
             if **known != [last] {
                 record.last_known_elr = Some(vec![last.0]);
             }

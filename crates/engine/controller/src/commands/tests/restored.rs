@@ -2,6 +2,7 @@
 
 use metadata::restored_incarnation_id;
 use model::{BrokerEpoch, BrokerId, Millis, Uuid};
+use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 
 use super::{World, broker};
 use crate::commands::assign_replicas_to_dirs::{self, DirectoryAssignment};
@@ -261,4 +262,34 @@ fn an_undeleted_topic_gets_a_leader_although_all_replicas_crash_before_its_first
         }
         assert!(world.image.topic(name).unwrap().partitions[0].leader.is_some(), "{name}");
     }
+}
+
+#[test]
+fn a_partition_gets_a_leader_although_its_last_member_crashed_before_it_reported_its_directory() {
+    let mut world = World::with_elr("kept.cached", &[1, 2]);
+    let topic_id = world.image.topic("kept.cached").unwrap().id;
+    let report = |world: &mut World, id: u8| {
+        let assignment = DirectoryAssignment { topic_id, partition: 0, directory: Uuid([id; 16]) };
+        world.run(|image| {
+            assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id.into()), &[assignment])
+        });
+    };
+    world.run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id])).remove(0).unwrap();
+    world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+    report(&mut world, 1);
+    let joins = PartitionChangeRecord {
+        topic_id,
+        partition_id: 0,
+        isr: Some(vec![1, 2]),
+        ..PartitionChangeRecord::default()
+    };
+    world.apply(&[joins.into()]);
+
+    for id in [1, 2] {
+        world.restarts(id, None);
+        world.catches_up(id);
+    }
+    report(&mut world, 2);
+    world.elect_automatically(&[(1, 0, 5), (2, 0, 10)]);
+    assert_eq!(world.image.topic("kept.cached").unwrap().partitions[0].leader, Some(BrokerId(2)));
 }
