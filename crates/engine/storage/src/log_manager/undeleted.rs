@@ -39,7 +39,8 @@ type DeletedLog = (Arc<LogDir>, PathBuf, Option<Note>);
 
 struct Note {
     partition: TopicPartition,
-    offsets: LogOffsets,
+    /// `None` if the log had never been checkpointed. The file then has `-` for each offset.
+    offsets: Option<LogOffsets>,
     /// Higher than that of every earlier note on this broker. 0 if an earlier release wrote it.
     number: u64,
 }
@@ -172,7 +173,7 @@ impl LogManager {
     }
 
     /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The note is synced, because
-    /// it also tells this directory from older copies that a move has left behind.
+    /// it also tells this directory from older copies that a move or a backup has left behind.
     pub(super) fn save_offsets(&self, entry: &Entry, state: &State, partition: &TopicPartition, dir: &Path) {
         if self.kept.lock().topics.is_empty() {
             return;
@@ -192,11 +193,16 @@ impl LogManager {
                 high_watermark: entry.dir.high_watermark(partition),
             }),
         };
-        let Some(LogOffsets { recovery_point, log_start_offset, high_watermark }) = offsets else { return };
+        let offsets = match offsets {
+            Some(LogOffsets { recovery_point, log_start_offset, high_watermark }) => {
+                format!("{log_start_offset} {recovery_point} {high_watermark}")
+            }
+            // A deletion whose rename failed has written the note, and dropped the checkpoints.
+            None if self.fs.exists(&dir.join(NOTE)) || !self.fs.exists(dir) => return,
+            None => "- - -".to_owned(),
+        };
         let TopicPartition { topic, partition } = partition;
-        let number = self.next_note_number();
-        let note =
-            format!("{topic} {partition} {log_start_offset} {recovery_point} {high_watermark} {number}\n");
+        let note = format!("{topic} {partition} {offsets} {}\n", self.next_note_number());
         let path = dir.join(NOTE);
         // A power loss after an earlier restore may have left its note.
         let written = remove_if_exists(&*self.fs, &path).and_then(|()| {
@@ -246,7 +252,8 @@ impl LogManager {
     /// Returns whether the partition has no log here, but may have a deleted one of this topic.
     #[must_use]
     pub fn has_only_deleted_log(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
-        let has_none = self.deletions.is_empty() && self.deleted.lock().is_empty();
+        let has_none =
+            self.deletions.is_empty() && self.deleted.lock().is_empty() && self.kept.lock().topics.is_empty();
         let is_of_topic = |dir: &Arc<LogDir>| {
             self.topic_id_in(&dir.path().join(dir_name(partition))).is_ok_and(|id| id == Some(topic_id))
         };
@@ -347,7 +354,7 @@ impl LogManager {
     ) -> Result<(), LogManagerError> {
         dir.forget_durably(&*self.fs, partition)?;
         dir.add_log(partition)?;
-        if let Some(Note { offsets, .. }) = note {
+        if let Some(Note { offsets: Some(offsets), .. }) = note {
             dir.store_offsets_of(&*self.fs, partition, offsets)
                 .inspect_err(|_| dir.release_log(partition))?;
         }
@@ -395,7 +402,8 @@ impl LogManager {
         // A replica that moved away and back has left older directories too, as has a backup. Their offsets may be higher than
         // those that a crash has left in the checkpoints.
         Ok(found.into_iter().max_by_key(|(.., note)| {
-            note.as_ref().map(|note| (note.number, note.offsets.high_watermark, note.offsets.recovery_point))
+            note.as_ref()
+                .map(|note| (note.number, note.offsets.map(|it| (it.high_watermark, it.recovery_point))))
         }))
     }
 
@@ -454,8 +462,17 @@ fn unless_malformed<T>(loaded: Result<Option<T>, TextFileError>) -> Result<Optio
 fn parse(note: &str) -> Option<Note> {
     let mut words = note.split_whitespace();
     let partition = TopicPartition { topic: words.next()?.into(), partition: words.next()?.parse().ok()? };
-    let mut offset = || Some(Offset(words.next()?.parse().ok()?));
-    let (log_start_offset, recovery_point, high_watermark) = (offset()?, offset()?, offset()?);
+    let offsets = match [words.next()?, words.next()?, words.next()?] {
+        ["-", "-", "-"] => None,
+        numbers => {
+            let [start, flushed, committed] = numbers.map(|number| number.parse().ok().map(Offset));
+            Some(LogOffsets {
+                log_start_offset: start?,
+                recovery_point: flushed?,
+                high_watermark: committed?,
+            })
+        }
+    };
     let number = words.next().map_or(Some(0), |number| number.parse().ok())?;
-    Some(Note { partition, offsets: LogOffsets { recovery_point, log_start_offset, high_watermark }, number })
+    Some(Note { partition, offsets, number })
 }

@@ -342,16 +342,24 @@ fn a_failed_operation_costs_neither_topic_its_records() {
 
 #[test]
 fn an_older_copy_is_not_restored_for_its_higher_high_watermark() {
-    let (fs, tp) = (SimFs::new(), partition("orders", 0));
-    drop(deleted(&fs, &tp));
-    // The replica has fetched its log again, and has yet to learn a high watermark.
-    let logs = open(&fs.crash_of_process(), &["/a", "/b"]);
-    let log = create(&logs, &tp, 7);
-    for _ in 0..5 {
-        log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW).unwrap();
+    for is_killed_before_a_checkpoint in [false, true] {
+        let (fs, tp) = (SimFs::new(), partition("orders", 0));
+        let logs = deleted(&fs, &tp);
+        logs.write_checkpoints();
+        drop(logs);
+        // The replica has fetched its log again, and has yet to learn a high watermark.
+        let fs = fs.crash_of_process();
+        let mut logs = open(&fs, &["/a", "/b"]);
+        let log = create(&logs, &tp, 7);
+        for _ in 0..5 {
+            log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW).unwrap();
+        }
+        if is_killed_before_a_checkpoint {
+            logs = open(&fs.crash_of_process(), &["/a", "/b"]);
+        }
+        logs.keep_deleted(id(7));
+        assert!(logs.delete_later(&tp));
+        logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+        assert_eq!(restored_end(&logs, &tp, 7), Offset(5));
     }
-    logs.keep_deleted(id(7));
-    assert!(logs.delete_later(&tp));
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
-    assert_eq!(restored_end(&logs, &tp, 7), Offset(5));
 }
