@@ -15,8 +15,8 @@ use replication::{Partition, Topic};
 use storage::log::Writers;
 use storage::validate::{ValidBatch, ValidationRules};
 
-use super::appender::{Appended, Appender, Progress};
-use super::commit::{Condition, Pending, Uncommitted};
+use super::appender::{Appended, Appender, Condition, Progress};
+use super::commit::{Pending, Uncommitted};
 use super::errors::{failed, not_appended, not_valid, not_verified};
 use super::mirrored::{self, Forward};
 use super::verification::IMPLICIT_ADD_SINCE;

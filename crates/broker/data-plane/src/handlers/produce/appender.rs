@@ -7,7 +7,6 @@ use replication::Topic;
 use storage::log::SchemaValidation;
 use storage::validate::{Allowance, ValidationRules};
 
-use super::commit::Condition;
 use crate::Context;
 
 /// Appends to the partitions of one topic.
@@ -37,4 +36,14 @@ pub(super) struct Appended {
     /// The offset after its last record.
     pub(super) end: Offset,
     pub(super) condition: Condition,
+}
+
+/// What an acknowledgement requires, besides the commit.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Condition {
+    None,
+    /// The records were appended in a mirror's source, and have yet to be copied.
+    Copied,
+    /// The controller confirms the leader epoch.
+    StillLeader,
 }

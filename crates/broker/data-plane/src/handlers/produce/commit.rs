@@ -10,6 +10,7 @@ use protocol::messages::produce::ProduceResponse;
 use replication::{Partition, PartitionError};
 use tokio::time::Instant;
 
+use super::appender::Condition;
 use super::errors::{failed, fill_endpoints};
 use super::ordering::topic_key;
 use crate::Context;
@@ -24,16 +25,6 @@ pub(super) struct Uncommitted {
     /// `None` unless the producer is idempotent.
     pub(super) batch: Option<BatchHeader>,
     pub(super) condition: Condition,
-}
-
-/// What an acknowledgement requires, besides the commit.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Condition {
-    None,
-    /// The records were appended in a mirror's source, and have yet to be copied.
-    Copied,
-    /// The controller confirms the leader epoch.
-    StillLeader,
 }
 
 /// Uncommitted records, and the position of their result in the response.

@@ -18,8 +18,7 @@ use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use storage::log::{AppendError, CopiedBatches};
 
 use super::ACKS_ALL;
-use super::appender::Appended;
-use super::commit::Condition;
+use super::appender::{Appended, Condition};
 use super::errors::{failed, not_appended};
 
 /// An int64: the source log's start offset in the request, and this log's end offset in the response. A

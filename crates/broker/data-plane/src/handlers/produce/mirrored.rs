@@ -12,8 +12,8 @@ use protocol::Records;
 use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse, TopicProduceResponse};
 use replication::Partition;
 
-use super::appender::Appender;
-use super::commit::{Condition, Pending, Uncommitted};
+use super::appender::{Appender, Condition};
+use super::commit::{Pending, Uncommitted};
 use super::errors::{failed, not_appended};
 use super::{copies, ordering};
 use crate::Context;
