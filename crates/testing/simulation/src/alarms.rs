@@ -31,15 +31,14 @@ pub(crate) const UNCERTAIN: &str = "its files are no longer on this broker";
 /// can prevent that, because observers are added and removed in the background. Every caller retries.
 const REFUSED_CHANGE: [&str; 2] =
     ["already undergoing a configuration change", "step error: has to forward request"];
-/// openraft logs an error when a query or the node's start is cancelled, which only a stop may do.
-const CANCELLED: [&str; 2] = ["::with_raft_state", "failed to report metrics"];
+/// openraft logs an error when a query is cancelled, which only a stop may do.
+const CANCELLED_QUERY: &str = "to-Raft tx send error";
 /// A copied log cannot tell a gap that compaction left from a missing file, so it refetches what follows.
 const REFETCHED: &str = "log is missing records; refetching them";
 
-/// A move between directories fails if a disk hangs, or while the broker searches for a restored topic's files. The operator repeats it.
+/// A move between directories fails if it begins while the broker searches for a restored topic's files. The operator repeats it.
 const FAILED_MOVE: &str = "failed to move a replica to another log directory";
-const MOVE_OBSTACLES: [&str; 2] =
-    ["still searching for the files of the deleted topic", "the disk of the log directory does not respond"];
+const SEARCHING: &str = "still searching for the files of the deleted topic";
 /// The topic that a failback truncates.
 pub(crate) const MIRRORED_TOPIC: &str = "mirrored";
 
@@ -71,8 +70,8 @@ pub(crate) fn check(level: Level, line: &str) {
     let is_stopping = || virtual_os::current_process().is_some_and(|it| STOPPING.lock().contains(&it));
     let is_harmless = has(&[UNCERTAIN])
         || has(&REFUSED_CHANGE)
-        || has(&[FAILED_MOVE]) && has(&MOVE_OBSTACLES)
-        || has(&CANCELLED) && is_stopping()
+        || has(&[FAILED_MOVE]) && has(&[SEARCHING])
+        || has(&[CANCELLED_QUERY]) && is_stopping()
         || has(&[REFETCHED]) && HAS_COPIED_DISK.load(Ordering::Relaxed);
     let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless;
     let is_of = |topic| line.contains(&format!("partition={topic}"));
