@@ -13,6 +13,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
+use crate::disk_state::{DiskState, lacks_metadata};
 use crate::lifecycle::Lifecycle;
 
 const RESPONSE_TIME_MAX: Duration = Duration::from_millis(1_500);
@@ -23,7 +24,7 @@ pub(crate) fn has_hung_disk(node: &Node) -> bool {
 }
 
 fn is_metadata_log_hung(node: &Node) -> bool {
-    node.log_manager.metadata_dir().is_some_and(|dir| dir.device().is_hung())
+    lacks_metadata(node.log_manager.metadata_dir().map(|dir| DiskState::of(dir)))
 }
 
 /// Runs until no disk hangs. A node counts as blocked for the rest of that time, so that leadership does not move back and forth.

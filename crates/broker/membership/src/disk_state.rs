@@ -32,6 +32,11 @@ impl DiskState {
     }
 }
 
+/// Returns whether the metadata log's disk blocks the node, which then cannot learn which partitions it leads.
+pub(crate) fn lacks_metadata(metadata_dir: Option<DiskState>) -> bool {
+    metadata_dir.is_some_and(|dir| dir.is_hung)
+}
+
 /// Returns the indexes of the disks that need an operation to be judged by. Disks often hang together, and work that waits for
 /// the first reaches the second only once the first counts as hung. Work can also wait for an operation that has no deadline.
 pub(crate) fn disks_to_probe(disks: &[DiskState]) -> impl Iterator<Item = usize> {
@@ -61,11 +66,19 @@ mod tests {
     const OFFLINE: DiskState = DiskState { is_offline: true, ..HEALTHY };
 
     #[test]
-    fn every_online_directory_of_a_blocked_node_hands_over() {
-        let handing_over =
-            |is_blocked| [HEALTHY, SLOW, STALLED, HUNG, FULL, OFFLINE].map(|dir| dir.hands_over(is_blocked));
-        assert_eq!(handing_over(true), [true, true, true, true, true, false]);
-        assert_eq!(handing_over(false), [false, false, true, true, true, false]);
+    fn every_online_directory_hands_over_while_the_metadata_log_hangs() {
+        let handing_over = |metadata_dir| {
+            [HEALTHY, SLOW, STALLED, HUNG, FULL, OFFLINE]
+                .map(|dir| dir.hands_over(lacks_metadata(metadata_dir)))
+        };
+        assert_eq!(handing_over(Some(HUNG)), [true, true, true, true, true, false]);
+        for metadata_dir in [None, Some(HEALTHY), Some(SLOW), Some(STALLED), Some(FULL)] {
+            assert_eq!(
+                handing_over(metadata_dir),
+                [false, false, true, true, true, false],
+                "{metadata_dir:?}"
+            );
+        }
     }
 
     #[test]
