@@ -38,7 +38,7 @@ pub(super) struct Appended {
     pub(super) condition: Condition,
 }
 
-/// What an acknowledgement requires, besides the commit.
+/// A further condition that committed records must meet before they are acknowledged.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Condition {
     None,

@@ -19,7 +19,7 @@ const EPOCH: LeaderEpoch = LeaderEpoch(0);
 
 /// The cleaner's clock, long after any fetch.
 struct Later {
-    /// The cleaner is stopped after so many checks.
+    /// Number of calls of `is_stopping` that still return false.
     checks_left: AtomicI64,
 }
 
