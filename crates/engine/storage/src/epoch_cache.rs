@@ -4,11 +4,16 @@
 //! a cache: each batch carries its epoch, so lost entries can be rebuilt by scanning the log.
 
 use std::fmt::Write as _;
+use std::io::IoSlice;
 use std::path::Path;
+use std::sync::Arc;
 
 use model::{LeaderEpoch, Offset};
 
-use crate::checkpoint::TextFileError;
+use crate::checkpoint::{TextFileError, with_suffix};
+use crate::error::StorageError;
+use crate::fs::{File, Open, remove_if_exists};
+use crate::location::LogLocation;
 
 /// The file's name in a partition directory.
 pub const LEADER_EPOCH_CHECKPOINT: &str = "leader-epoch-checkpoint";
@@ -148,6 +153,23 @@ fn parse_entry(text: &str) -> Option<EpochStart> {
     let epoch = LeaderEpoch(words.next()?.parse().ok()?);
     let start_offset = Offset(words.next()?.parse().ok()?);
     words.next().is_none().then_some(EpochStart { epoch, start_offset })
+}
+
+/// Replaces a log's checkpoint, and returns the new file. Syncs neither it nor the directory.
+pub(crate) fn replace_checkpoint(
+    location: &LogLocation,
+    epochs: &LeaderEpochCache,
+) -> Result<Arc<dyn File>, StorageError> {
+    let (fs, path) = (&*location.fs, location.dir.join(LEADER_EPOCH_CHECKPOINT));
+    let temporary = with_suffix(&path, ".tmp");
+    let replace = || {
+        remove_if_exists(fs, &temporary)?;
+        let file = fs.open(&temporary, Open::CreateNew)?;
+        file.write_at(&[IoSlice::new(epochs.encode().as_bytes())], 0)?;
+        fs.rename(&temporary, &path)?;
+        Ok(file)
+    };
+    replace().map_err(|error| StorageError::io(&path, error))
 }
 
 #[cfg(test)]

@@ -15,8 +15,7 @@ use model::{LeaderEpoch, Millis, Offset, clamp};
 
 use super::stored::Stored;
 use super::{AppendError, Gaps, Log, StorageError};
-use crate::checkpoint::with_suffix;
-use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache};
+use crate::epoch_cache::{LeaderEpochCache, replace_checkpoint};
 use crate::fs::serving::run_blocking;
 use crate::fs::{File, Open, remove_if_exists};
 use crate::location::LOG_SUFFIX;
@@ -305,16 +304,7 @@ impl Log {
     /// is rebuilt from the batches.
     pub(super) fn store_epochs(&mut self) -> Result<(), StorageError> {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.epochs_changed) else { return Ok(()) };
-        let (fs, path) = (&*self.location.fs, self.location.dir.join(LEADER_EPOCH_CHECKPOINT));
-        let temporary = with_suffix(&path, ".tmp");
-        let replaced = run_blocking(|| {
-            remove_if_exists(fs, &temporary)?;
-            let file = fs.open(&temporary, Open::CreateNew)?;
-            file.write_at(&[IoSlice::new(self.epochs.encode().as_bytes())], 0)?;
-            fs.rename(&temporary, &path)?;
-            Ok(file)
-        });
-        let file = replaced.map_err(|error| StorageError::io(&path, error))?;
+        let file = run_blocking(|| replace_checkpoint(&self.location, &self.epochs))?;
         stored.epochs_changed = false;
         if self.side_files_are_hints {
             return Ok(());

@@ -1,10 +1,15 @@
 //! Restores a log's leader epochs, from their checkpoint or from the batches.
 
+use std::io;
+use std::sync::Arc;
+
 use model::{LeaderEpoch, Offset};
 
 use crate::checkpoint::{TextFileError, load_text};
-use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache};
+use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache, replace_checkpoint};
 use crate::error::StorageError;
+use crate::fault::Fault;
+use crate::fs::{File, Open, remove_if_exists};
 use crate::location::LogLocation;
 use crate::segment::Segment;
 
@@ -20,6 +25,29 @@ pub(super) fn load_epochs(location: &LogLocation) -> Result<Option<LeaderEpochCa
             tracing::warn!(%error, "failed to parse the leader epoch checkpoint; rebuilding it from the log");
             Ok(None)
         }
+    }
+}
+
+/// Makes the checkpoint, which holds `stored`, agree with the `recovered` epochs. Returns the file, which must be synced before the
+/// recovery point advances: later recoveries trust it without reading the batches.
+pub(super) fn update_checkpoint(
+    location: &LogLocation,
+    stored: &LeaderEpochCache,
+    recovered: &LeaderEpochCache,
+) -> Result<Option<Arc<dyn File>>, StorageError> {
+    let path = location.dir.join(LEADER_EPOCH_CHECKPOINT);
+    if stored == recovered {
+        return match location.fs.open(&path, Open::Read) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            opened => opened.map(Some).map_err(|error| StorageError::io(&path, error)),
+        };
+    }
+    match replace_checkpoint(location, recovered) {
+        // A full disk must not prevent the log from being served. Without a checkpoint, the epochs are rebuilt from the batches.
+        Err(error) if error.fault() == Fault::NoSpace => remove_if_exists(&*location.fs, &path)
+            .map(|()| None)
+            .map_err(|error| StorageError::io(&path, error)),
+        replaced => replaced.map(Some),
     }
 }
 

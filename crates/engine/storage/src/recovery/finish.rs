@@ -2,7 +2,7 @@
 
 use model::Offset;
 
-use super::epochs::with_earlier_epochs;
+use super::epochs::{update_checkpoint, with_earlier_epochs};
 use super::files::Files;
 use super::{Loaded, LoadedFiles, Recovery, Trust};
 use crate::epoch_cache::LeaderEpochCache;
@@ -24,6 +24,18 @@ impl Recovery {
         let first = segments.first().map_or(Offset(0), |first| first.base_offset);
         let log_start_offset = self.hint.log_start_offset.unwrap_or(first).max(first).min(log_end_offset);
         let (snapshot_offset, producers) = self.load_producers(location, &segments, files)?;
+        if self.trust != Trust::Closed {
+            epochs = with_earlier_epochs(epochs, &segments, log_start_offset)?;
+        }
+        // A tiered log keeps the epochs of its records in remote storage.
+        let epochs_from =
+            if self.is_tiered { self.hint.log_start_offset.unwrap_or(Offset(0)) } else { log_start_offset };
+        let cut_at_start = epochs.truncate_from_start(epochs_from.min(log_end_offset));
+        epochs.truncate_from_end(Offset(log_end_offset.0 + 1));
+        // This precedes the inode markers, which make a recovery after a kill trust the checkpoint.
+        if self.trust != Trust::Closed && self.recovery_point < log_end_offset {
+            self.scanned.extend(update_checkpoint(location, &self.stored_epochs, &epochs)?);
+        }
         // Only the active segment is appended to; the others' indexes are complete.
         let sealed = segments.len().saturating_sub(1);
         let bases = segments.iter().map(|segment| segment.base_offset);
@@ -53,14 +65,6 @@ impl Recovery {
         if let Some(active) = segments.last_mut().filter(|_| self.trust == Trust::Flushed) {
             self.scanned.extend(active.complete_time_index()?);
         }
-        if self.trust != Trust::Closed {
-            epochs = with_earlier_epochs(epochs, &segments, log_start_offset)?;
-        }
-        // A tiered log keeps the epochs of its records in remote storage.
-        let epochs_from =
-            if self.is_tiered { self.hint.log_start_offset.unwrap_or(Offset(0)) } else { log_start_offset };
-        let cut_at_start = epochs.truncate_from_start(epochs_from.min(log_end_offset));
-        epochs.truncate_from_end(Offset(log_end_offset.0 + 1));
         let is_clean = self.trust == Trust::Closed;
         let recovery_point = if is_clean { log_end_offset } else { self.recovery_point.min(log_end_offset) };
         let files = Some(LoadedFiles {

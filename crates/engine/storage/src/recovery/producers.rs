@@ -5,7 +5,8 @@ use model::{Millis, Offset};
 use super::files::Files;
 use super::{Recovery, Trust};
 use crate::error::StorageError;
-use crate::location::LogLocation;
+use crate::fs::Open;
+use crate::location::{LogLocation, SNAPSHOT_SUFFIX};
 use crate::producer_replay::{remember_batches, replay};
 use crate::producer_snapshots::{load_snapshot, remove_snapshots, write_snapshot};
 use crate::producer_state::ProducerState;
@@ -38,6 +39,14 @@ impl Recovery {
         let mut snapshot_offset = from;
         for base_offset in segments.iter().skip(1).map(|segment| segment.base_offset) {
             if base_offset <= from {
+                // The process may have died before it synced the snapshot of a roll.
+                if self.trust == Trust::Written
+                    && base_offset >= self.recovery_point
+                    && usable.binary_search(&base_offset).is_ok()
+                {
+                    let path = location.path(base_offset, SNAPSHOT_SUFFIX);
+                    self.scanned.push(location.fs.open(&path, Open::Read).map_err(failed)?);
+                }
                 continue;
             }
             self.index_aborted(

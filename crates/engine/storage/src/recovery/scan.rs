@@ -210,6 +210,10 @@ impl Recovery {
     fn prepare_indexes(&mut self, segment: &mut Segment, has_indexes: bool) -> Result<u64, StorageError> {
         if has_indexes && segment.has_sane_indexes() {
             self.rewritten_from = self.rewritten_from.min(self.trusted_below);
+            if self.trust == Trust::Written {
+                // The process may have died before it synced a truncation. A power loss would then restore the removed entries.
+                self.scanned.extend(segment.cut_files()?);
+            }
             return segment.keep_below(self.trusted_below);
         }
         self.rewritten_from = self.rewritten_from.min(segment.base_offset);

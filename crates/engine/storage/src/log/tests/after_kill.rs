@@ -5,13 +5,14 @@ use std::path::Path;
 use model::{LeaderEpoch, Offset};
 
 use super::batches::{BatchOf, DIR, NOW, hint, new_log, open, open_after_kill};
-use crate::fs::Fs;
+use crate::fs::{Fs, Open};
 use crate::log::{Log, LogConfig};
 use crate::sim_fs::SimFs;
 
 fn disk() -> SimFs {
     let fs = SimFs::new();
     fs.create_dir_all(Path::new("/data")).unwrap();
+    fs.sync_all();
     fs
 }
 
@@ -81,4 +82,66 @@ fn producers_are_read_from_a_snapshot_that_the_append_stored() {
         let last = recovered.producers().first().map_or(-1, |producer| i64::from(producer.last_sequence()));
         assert_eq!(last, end - 1);
     }
+}
+
+#[test]
+fn truncated_index_entries_do_not_return_after_a_kill_and_then_a_power_cut() {
+    let fs = disk();
+    let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
+    let append = |log: &mut Log, value_len, epoch| {
+        let batch = BatchOf { value_len, ..BatchOf::default() }.valid();
+        for _ in 0..10 {
+            log.append_as_leader(&batch, LeaderEpoch(epoch), NOW).unwrap();
+        }
+    };
+    let mut log = new_log(&fs, &config);
+    append(&mut log, 10, 1);
+    log.close_clean().unwrap();
+    open(&fs, &config, hint(Offset(10), Offset(0), true)).truncate_to(Offset(3)).unwrap();
+
+    let fs = fs.crash_of_process();
+    let mut log = open_after_kill(&fs, &config, hint(Offset(3), Offset(0), false));
+    append(&mut log, 100, 2);
+    log.sync().unwrap();
+    let log = open(&fs.only_synced(), &config, hint(Offset(13), Offset(0), false));
+    assert_eq!(log.log_end_offset(), Offset(13));
+}
+
+#[test]
+fn leader_epochs_survive_two_crashes_without_an_append_in_between() {
+    let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
+    let fs = disk();
+    let mut log = new_log(&fs, &config);
+    for epoch in [1, 2, 2, 2] {
+        log.append_as_leader(&BatchOf::default().valid(), LeaderEpoch(epoch), NOW).unwrap();
+        if epoch == 1 {
+            log.sync().unwrap();
+        }
+    }
+    fs.open(&Path::new(DIR).join("00000000000000000000.log"), Open::Write).unwrap().sync_data().unwrap();
+    let (before, after) = (hint(Offset(1), Offset(0), false), hint(Offset(4), Offset(0), false));
+    for (first, recover) in
+        [(fs.only_synced(), open as fn(&_, &_, _) -> _), (fs.crash_of_process(), open_after_kill)]
+    {
+        let mut recovered = recover(&first, &config, before);
+        assert_eq!(recovered.epochs(), log.epochs());
+        assert_eq!(open_after_kill(&first.crash_of_process(), &config, before).epochs(), log.epochs());
+        recovered.sync().unwrap();
+        assert_eq!(open(&first.only_synced(), &config, after).epochs(), log.epochs());
+    }
+}
+
+#[test]
+fn the_snapshot_of_a_roll_survives_a_kill_and_then_a_power_cut() {
+    let fs = disk();
+    let config = LogConfig { segment_bytes: 1_500, ..LogConfig::default() };
+    let mut log = new_log(&fs, &config);
+    for sequence in 0..2 {
+        let batch = BatchOf { value_len: 1_000, producer: Some((4, 0, sequence)), ..BatchOf::default() };
+        log.append_as_leader(&batch.valid(), LeaderEpoch(1), NOW).unwrap();
+    }
+    let fs = fs.crash_of_process();
+    open_after_kill(&fs, &config, hint(Offset(0), Offset(0), false)).sync().unwrap();
+    let snapshot = Path::new(DIR).join("00000000000000000001.snapshot");
+    assert_eq!(fs.only_synced().file_len(&snapshot).unwrap(), fs.file_len(&snapshot).unwrap());
 }
