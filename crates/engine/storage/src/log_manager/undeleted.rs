@@ -158,14 +158,20 @@ impl LogManager {
                     .inspect_err(|error| take_offline_if_broken(&entry.dir, error))
                     .map_err(|error| error.to_string())
             }
-            State::Closed => {
-                let topic_id = entry.dir.journaled(partition).last().map(|tail| tail.topic_id);
-                let Some(topic_id) = topic_id.filter(is_kept) else { return };
-                // Opening the log replays the journal. The topic's configuration is gone, and the replay does not depend on it.
-                let opened = self.open_log(entry, partition, topic_id, &LogConfig::default(), Millis(0));
-                opened.map(drop).map_err(|error| error.to_string())
+            // The journal may also have records of other topics that had the name.
+            State::Closed if !entry.dir.journaled(partition).is_empty() => {
+                match self.topic_id_in(&entry.dir.path().join(dir_name(partition))) {
+                    Ok(Some(topic_id)) if is_kept(&topic_id) => {
+                        // Opening the log replays the journal. The topic's configuration is gone, and the replay does not depend on it.
+                        let opened =
+                            self.open_log(entry, partition, topic_id, &LogConfig::default(), Millis(0));
+                        opened.map(drop).map_err(|error| error.to_string())
+                    }
+                    Ok(_) => return,
+                    Err(error) => Err(error.to_string()),
+                }
             }
-            State::New | State::Open(_) | State::Gone => return,
+            State::New | State::Closed | State::Open(_) | State::Gone => return,
         };
         if let Err(error) = saved {
             tracing::warn!(%partition, error, "failed to sync a deleted log; its last records may be missing if the topic is restored");

@@ -363,3 +363,38 @@ fn an_older_copy_is_not_restored_for_its_higher_high_watermark() {
         assert_eq!(restored_end(&logs, &tp, 7), Offset(5));
     }
 }
+
+#[test]
+fn deleted_log_does_not_get_the_journaled_records_of_another_topic_with_its_name() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    fs.set_flushes_manually(true);
+    let logs = open(&fs, &["/a"]);
+    for (topic, records) in [(7, 1), (8, 3)] {
+        let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+        let log = logs.get_or_create(&tp, id(topic), config, NOW).unwrap();
+        // All rounds but the first write to the journal.
+        for _ in 0..records {
+            log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW).unwrap();
+            log.request_flush();
+            let mut round = log.dir().flusher().begin_round().unwrap();
+            round.sync();
+            round.end();
+        }
+        logs.keep_deleted(id(topic));
+        assert!(logs.delete_later(&tp));
+        logs.finish_deletions();
+    }
+    let restore = |logs: &LogManager| {
+        logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+        retention_scan(logs);
+        create(logs, &tp, 7).lock().unwrap().log_end_offset()
+    };
+    assert_eq!(restore(&logs), Offset(1));
+
+    // The topic was deleted again while the broker was down.
+    let logs = open(&fs.crash_of_process(), &["/a"]);
+    [7, 8].into_iter().for_each(|topic| logs.keep_deleted(id(topic)));
+    assert!(logs.delete_later(&tp));
+    logs.finish_deletions();
+    assert_eq!(restore(&logs), Offset(1));
+}
