@@ -290,3 +290,14 @@ async fn follower_whose_log_starts_too_late_fetches_the_whole_log() {
         assert_eq!(leader.isr_proposal().unwrap().isr.len(), 2);
     }
 }
+
+#[test]
+fn follower_that_has_diverged_within_a_partly_deleted_batch_starts_over() {
+    let partition = follower(&SimFs::new(), &TopicPartition::new("orders", 0), LogConfig::default());
+    let mut batch = BatchBuilder::new().with_base_offset(Offset(0)).with_leader_epoch(LeaderEpoch(0));
+    (0..3).for_each(|_| batch.push(NOW.0, None, Some(b"x"), &[]));
+    let offsets = LeaderOffsets { high_watermark: Offset(3), log_start_offset: Offset(1) };
+    partition.append_as_follower(LeaderEpoch(0), batch.build(), offsets, NOW).unwrap();
+    let position = partition.fetch_position(LeaderEpoch(0), NOW).unwrap();
+    assert_eq!((position.log_start_offset, position.offset), (Offset(1), Offset(3)));
+}

@@ -7,8 +7,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{BrokerId, LeaderEpoch, Millis, Offset};
+use model::{BatchHeader, BrokerId, LeaderEpoch, Millis, Offset};
 use parking_lot::MutexGuard;
+use storage::fs::serving::run_blocking;
 use storage::log::Log;
 use storage::log_manager::LogManager;
 use tokio::sync::Notify;
@@ -89,6 +90,12 @@ impl Partition {
         let mut state = self.following(leader_epoch, now)?;
         let open = self.open_mut(&mut state)?;
         let mut log = open.log.lock()?;
+        if is_replaced_by(&log, &records, leader.log_start_offset) {
+            let end = log.log_end_offset();
+            drop(log);
+            run_blocking(|| self.restart(open, end, now))?;
+            log = open.log.lock()?;
+        }
         if log.awaits_checkpoint(&records, now) {
             drop(log);
             self.note_in_checkpoints(state)?;
@@ -248,6 +255,15 @@ impl Partition {
         if open.log.lock()?.log_end_offset() >= log_start_offset {
             return Ok(());
         }
+        self.restart(open, log_start_offset, now)
+    }
+
+    fn restart(
+        &self,
+        open: &mut OpenPartition,
+        log_start_offset: Offset,
+        now: Millis,
+    ) -> Result<(), PartitionError> {
         tracing::info!(partition = %self.id, %log_start_offset, "restarting a log at the leader's log start offset");
         open.log.restart_at(log_start_offset, now).map_err(|error| failed(&open.log, error))?;
         if let Role::Follower { high_watermark, flush_requested_at, .. } = &mut open.role {
@@ -282,6 +298,15 @@ impl Partition {
         }
         Ok(state)
     }
+}
+
+/// Returns whether the leader has deleted all records of `log`, up to the middle of its first batch in `records`. The log has diverged
+/// within that batch, which the epochs of deleted records cannot show. Only an empty log can take the batch.
+fn is_replaced_by(log: &Log, records: &[u8], leader_start: Offset) -> bool {
+    let end = log.log_end_offset();
+    end == leader_start
+        && BatchHeader::parse(records).is_ok_and(|first| first.base_offset < end)
+        && log.size_bytes() > 0
 }
 
 /// Caps the follower's offsets at `end` after a truncation.

@@ -167,7 +167,9 @@ fn next(
         log.admit_copy(CopyPosition { reader: READER, session: (0, 0), offset, is_empty }, now)?;
     let original = log.lock()?;
     let (start, end) = (original.log_start_offset(), original.log_end_offset());
-    if offset < start || !is_admitted {
+    // If the start lies within a batch, only an empty copy can take that.
+    let has_only_deleted = offset < start || offset == start && !is_empty;
+    if has_only_deleted || !is_admitted {
         return Ok(Next::RestartAt(start));
     }
     if let Some(epoch) = Log::latest_epoch(&copy) {
