@@ -390,7 +390,14 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             signal.notified().await;
             sleep(NEW_PARTITION_WAIT).await;
         };
-        match self.endpoint.fetch(changed, forgotten, interrupted).await {
+        let began = Instant::now();
+        let fetched = self.endpoint.fetch(changed, forgotten, interrupted).await;
+        match &fetched {
+            Ok(Some(_)) if self.failures > 0 => self.note_fetch(None),
+            Err(error) if !error.is_session_lost => self.note_fetch(Some(began.elapsed())),
+            _ => {}
+        }
+        match fetched {
             Ok(Some(fetched)) => {
                 self.failures = 0;
                 self.mailbox.answered.add(1);
@@ -398,6 +405,12 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             }
             Ok(None) => self.reset_session(),
             Err(error) => self.failed(&error).await,
+        }
+    }
+
+    fn note_fetch(&self, failed_after: Option<Duration>) {
+        if let Some(followed) = self.partitions.values().next() {
+            followed.partition.note_fetch(failed_after);
         }
     }
 

@@ -15,6 +15,7 @@
 //! Pure: no clock, no lock, no I/O.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use model::{BrokerEpoch, BrokerId, Offset};
 use timebase::Monotonic;
@@ -75,6 +76,8 @@ enum Proposal {
 #[derive(Clone, Debug)]
 pub(crate) struct Contacts {
     pub(crate) heard_at: BTreeMap<BrokerId, Monotonic>,
+    /// The times at which this broker, as a follower, kept failing to fetch from another broker.
+    pub(crate) unanswered: BTreeMap<BrokerId, Range<Monotonic>>,
     /// Earlier silence does not count, because this broker was not running.
     pub(crate) listening_since: Monotonic,
     /// Silence after which a follower counts as unable to reach this broker.
@@ -84,9 +87,18 @@ pub(crate) struct Contacts {
 
 impl Contacts {
     fn silence_ms(&self, follower: &Follower) -> i64 {
-        let since = self.listening_since.max(follower.expected_since);
+        let since = self.listening_since.max(self.missed_since(follower));
         let last = self.heard_at.get(&follower.id).map_or(since, |heard_at| since.max(*heard_at));
         self.now.0.saturating_sub(last.0)
+    }
+
+    /// A former leader that did not answer this broker gets as little as a third of the timeout for its first fetch. Otherwise each
+    /// change of leader between the two ends of a broken link would restart the wait.
+    fn missed_since(&self, follower: &Follower) -> Monotonic {
+        let expected = follower.expected_since;
+        let recent =
+            self.unanswered.get(&follower.id).filter(|it| it.end.plus_ms(self.timeout_ms) > expected);
+        recent.map_or(expected, |it| it.start.clamp(expected.plus_ms(-self.timeout_ms * 2 / 3), expected))
     }
 }
 

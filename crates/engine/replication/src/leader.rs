@@ -495,8 +495,13 @@ mod tests {
     /// Checks the contacts at `now`, with a timeout of 100 ms. `heard_at` is for brokers 2 and 3.
     fn check_contacts(leader: &mut Leader, heard_at: [i64; 2], now: i64, is_eligible: bool) -> Vec<Effect> {
         let heard_at = ALL[1..].iter().copied().zip(heard_at.map(Monotonic)).collect();
-        let contacts =
-            Contacts { heard_at, listening_since: Monotonic(0), timeout_ms: 100, now: Monotonic(now) };
+        let contacts = Contacts {
+            heard_at,
+            unanswered: [].into(),
+            listening_since: Monotonic(0),
+            timeout_ms: 100,
+            now: Monotonic(now),
+        };
         leader.check_contacts(&contacts, |_, _| is_eligible).collect()
     }
 

@@ -5,9 +5,11 @@
 //! silent. They matter too, because a transaction's coordinator may be unable to deliver a marker to them.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
-use model::BrokerId;
+use model::{BrokerId, clamp};
 use parking_lot::Mutex;
 use timebase::Monotonic;
 
@@ -28,7 +30,8 @@ impl FollowerContacts {
     #[must_use]
     pub fn new(timeout_ms: i64) -> Self {
         let never = Monotonic(i64::MIN);
-        let contacts = Contacts { heard_at: BTreeMap::new(), listening_since: never, timeout_ms, now: never };
+        let (heard_at, unanswered) = (BTreeMap::new(), BTreeMap::new());
+        let contacts = Contacts { heard_at, unanswered, listening_since: never, timeout_ms, now: never };
         Self { contacts: Mutex::new(contacts), waiting: Mutex::default() }
     }
 
@@ -37,6 +40,15 @@ impl FollowerContacts {
         let mut contacts = self.contacts.lock();
         let heard_at = contacts.heard_at.entry(id).or_insert(until);
         *heard_at = until.max(*heard_at);
+    }
+
+    /// Records that a fetch from the leader `id` has failed after this time or, with `None`, that one has succeeded again.
+    fn fetched_from(&self, id: BrokerId, failed: Option<Range<Monotonic>>) {
+        let mut contacts = self.contacts.lock();
+        let before = contacts.unanswered.remove(&id);
+        let Some(failed) = failed else { return };
+        let before = before.filter(|it| it.end.plus_ms(contacts.timeout_ms) > failed.start);
+        contacts.unanswered.insert(id, before.map_or(failed.start, |it| it.start)..failed.end);
     }
 
     /// Makes the partitions stop waiting for followers that are fenced or silent. Call this several times per timeout: a
@@ -66,6 +78,14 @@ impl FollowerContacts {
 }
 
 impl Partition {
+    /// Records that a fetch from this partition's leader has failed after this time or, with `None`, that one has succeeded again.
+    pub(crate) fn note_fetch(&self, failed_after: Option<Duration>) {
+        let Some((leader, _)) = self.followed_leader() else { return };
+        let now = (self.host.monotonic_clock)();
+        let failed = failed_after.map(|after| now.plus_ms(-clamp::millis_i64(after))..now);
+        self.host.follower_contacts.fetched_from(leader, failed);
+    }
+
     pub(super) fn queue_for_contact_check(&self, state: &mut State) {
         if !std::mem::replace(&mut state.is_queued_for_contacts, true) {
             self.host.follower_contacts.waiting.lock().push(Weak::clone(&self.this));
@@ -182,6 +202,25 @@ mod tests {
         assert!(!partition.is_committed(Offset(2)));
         assert_eq!(offer_after(&partition, 0..=1), None);
         assert!(partition.is_committed(Offset(2)));
+    }
+
+    #[test]
+    fn a_former_leader_that_did_not_answer_gets_less_time_for_its_first_fetch() {
+        let first_offer = |fetches: &[Option<Range<i64>>]| {
+            let partition = leader(true);
+            let contacts = &partition.host.follower_contacts;
+            (-20..0).for_each(|second| contacts.check(Monotonic(second * 1_000), Vec::new));
+            for failed in fetches.iter().cloned() {
+                let failed = failed.map(|it| Monotonic(it.start * 1_000)..Monotonic(it.end * 1_000));
+                contacts.fetched_from(BrokerId(2), failed);
+            }
+            (0..20).find(|second| offer_after(&partition, [*second]).is_some()).unwrap()
+        };
+        assert_eq!(first_offer(&[]), 10);
+        assert_eq!(first_offer(&[Some(-4..-2), Some(-2..0)]), 6);
+        assert_eq!(first_offer(&[Some(-15..0)]), 4, "a third of the timeout remains");
+        assert_eq!(first_offer(&[Some(-4..-2), None]), 10, "it has answered since");
+        assert_eq!(first_offer(&[Some(-15..-12)]), 10, "too long ago");
     }
 
     #[test]
