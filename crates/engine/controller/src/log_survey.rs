@@ -131,6 +131,7 @@ impl LogSurvey {
         if let Some(awaited) = candidates.iter().find(is_awaited).filter(|_| candidates.len() > 1) {
             return Choice::Awaiting(awaited.broker.0);
         }
+        drop_deleted(&mut candidates, partition);
         // A broker that cannot report keeps its rank in the assignment, unless the alternative is an empty log.
         let longest = candidates.iter().filter_map(|it| it.position).max();
         candidates.retain(|it| it.position == longest || is_unsupported(it));
@@ -213,9 +214,7 @@ impl LogSurvey {
         let log = |id: &BrokerId| {
             let position = candidates.iter().find(|it| it.broker.0 == *id).and_then(|it| it.position);
             let (last_epoch, end_offset) = position.unwrap_or((-1, -1));
-            let was_in_sync = partition.isr.contains(id)
-                || partition.elr.contains(id)
-                || partition.last_known_elr.contains(id);
+            let was_in_sync = was_in_sync(partition, *id);
             ReplicaLog { broker_id: id.0, was_in_sync, last_epoch, end_offset, ..ReplicaLog::default() }
         };
         partition.replicas.iter().map(log).collect()
@@ -229,6 +228,28 @@ impl LogSurvey {
             partition.is_some_and(|partition| partition.partition_epoch == survey.partition_epoch)
         });
     }
+}
+
+fn was_in_sync(partition: &PartitionImage, id: BrokerId) -> bool {
+    [&partition.isr, &partition.elr, &partition.last_known_elr].iter().any(|ids| ids.contains(&id))
+}
+
+/// Drops the candidates that have only deleted records, as proved by an empty log. Such a log has no epoch to rank by if it was
+/// restarted at its leader's log start offset. It proves nothing against a replica that was in sync later, which may have reused the
+/// offsets after another unclean election.
+fn drop_deleted(candidates: &mut Vec<Candidate>, partition: &PartitionImage) {
+    let is_in_sync = |it: &Candidate| was_in_sync(partition, it.broker.0);
+    let restarted = |it: &Candidate| {
+        let start = it.log_start.filter(|start| it.position == Some((LeaderEpoch::NONE.0, *start)))?;
+        Some((start, is_in_sync(it)))
+    };
+    let starts: Vec<(i64, bool)> = candidates.iter().filter_map(restarted).collect();
+    candidates.retain(|it| {
+        let is_deleted = |&(start, is_recent): &(i64, bool)| {
+            it.position.is_some_and(|(_, end)| end < start) && (is_recent || !is_in_sync(it))
+        };
+        !starts.iter().any(is_deleted)
+    });
 }
 
 fn is_active(image: &MetadataImage, id: BrokerId) -> bool {

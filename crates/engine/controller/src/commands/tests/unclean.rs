@@ -94,6 +94,22 @@ fn an_operator_elects_the_highest_epoch_and_then_the_longest_log() {
 }
 
 #[test]
+fn an_empty_log_without_an_epoch_outranks_one_whose_records_are_all_deleted() {
+    // The end of broker 1's log. Broker 2's was restarted at offset 10.
+    for (end, leader) in [(9, 2), (11, 1)] {
+        let (mut world, mut survey) = (leaderless("t"), LogSurvey::default());
+        world.force_at(0, &mut survey, &[]).unwrap_err();
+        for (id, last_epoch, start, end_offset) in [(1, 0, 0, end), (2, -1, 10, 10)] {
+            let broker = (BrokerId(id), world.epoch(id));
+            let report = LogEnd { last_epoch, end_offset, ..survey.exchange(broker, Some(&[])).remove(0) };
+            survey.exchange(broker, Some(&[with_log_start(report, Offset(start))]));
+        }
+        world.force_at(0, &mut survey, &[]).unwrap();
+        assert_eq!(world.leader_id(), Some(leader), "{end}");
+    }
+}
+
+#[test]
 fn of_two_equal_logs_the_one_that_has_missed_a_deletion_does_not_lead() {
     // The start and end of broker 1's log. Broker 2's is 5..10.
     for (first, leader) in [((Some(0), 10), 2), ((Some(5), 10), 1), ((Some(0), 11), 1), ((None, 10), 1)] {
