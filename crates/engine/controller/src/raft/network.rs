@@ -2,19 +2,19 @@
 
 use std::future::Future;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use model::{BrokerId, ErrorCode, Uuid};
-use openraft::OptionalSend;
-use openraft::alias::VoteOf;
+use openraft::alias::{VoteOf, WatchReceiverOf};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
+use openraft::{OptionalSend, RaftMetrics};
 use parking_lot::Mutex;
 use protocol::Message as _;
 use protocol::quorum::{Hello, HelloAnswer, QuorumRequest, kind};
@@ -41,7 +41,7 @@ pub(super) const LEASE_EXPIRED_TAG: u32 = 20_102;
 pub(super) const UNREACHABLE_TAG: u32 = 20_101;
 
 /// Creates connections to other controllers.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Network {
     pub(super) me: ReplicaKey,
     pub(super) cluster_id: Arc<str>,
@@ -49,6 +49,14 @@ pub(super) struct Network {
     pub(super) addresses: Addresses,
     pub(super) generation: Arc<Generation>,
     pub(super) contact: Arc<Contact>,
+    /// Never read. openraft logs an error if its metrics have no receiver, as when a stop cancels the start and drops every handle.
+    pub(super) metrics: Arc<OnceLock<WatchReceiverOf<Meta, RaftMetrics<Meta>>>>,
+}
+
+impl std::fmt::Debug for Network {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Network").field("me", &self.me).finish_non_exhaustive()
+    }
 }
 
 impl RaftNetworkFactory<Meta> for Network {

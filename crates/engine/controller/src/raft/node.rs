@@ -193,10 +193,13 @@ impl RaftNode {
             options: Arc::new(options.quorum),
             addresses,
             contact: Arc::default(),
+            metrics: Arc::default(),
         };
         let raft = Raft::new(key, config, network.clone(), log.clone(), state_machine.clone());
+        let raft = raft.await.map_err(raft_error)?;
+        network.metrics.get_or_init(|| raft.metrics());
         Ok(Self {
-            raft: raft.await.map_err(raft_error)?,
+            raft,
             network,
             log,
             state_machine,
