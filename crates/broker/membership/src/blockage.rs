@@ -29,14 +29,12 @@ fn is_metadata_log_hung(node: &Node) -> bool {
 
 /// Runs until no disk hangs. A node counts as blocked for the rest of that time, so that leadership does not move back and forth.
 pub(crate) async fn watch_while_hung(node: Arc<Node>, lifecycle: Arc<Lifecycle>, serving: Handle) {
-    let mut is_blocked = false;
     while has_hung_disk(&node) {
-        if !is_blocked && (is_metadata_log_hung(&node) || !responds(&node, &serving).await) {
+        if !lifecycle.is_blocked() && (is_metadata_log_hung(&node) || !responds(&node, &serving).await) {
             tracing::warn!("a hung disk blocks the whole node; other nodes take over where they can");
-            is_blocked = true;
             lifecycle.set_blocked(true);
         }
-        if is_blocked {
+        if lifecycle.is_blocked() {
             node.controller.resign().await;
         }
         sleep(CHECK_INTERVAL).await;

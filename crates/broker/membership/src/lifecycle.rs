@@ -80,6 +80,10 @@ impl Lifecycle {
         self.heartbeat_requested.notify_one();
     }
 
+    pub(crate) fn is_blocked(&self) -> bool {
+        self.is_blocked.load(Ordering::Relaxed)
+    }
+
     /// Sets whether all log directories hand over their partitions, whatever the state of their own disks.
     pub(crate) fn set_blocked(&self, is_blocked: bool) {
         if self.is_blocked.swap(is_blocked, Ordering::Relaxed) != is_blocked {
@@ -211,7 +215,7 @@ impl Lifecycle {
                 self.disk_usage.report_soon();
             }
             self.log_ends.exchange_in_process();
-            return self.node.controller.broker_heartbeat(&heartbeat).await;
+            return self.heartbeat_in_process(&heartbeat).await;
         }
         let mut request = BrokerHeartbeatRequest {
             broker_id: heartbeat.id.0,
@@ -243,13 +247,28 @@ impl Lifecycle {
         }
     }
 
+    /// Gives up when this node is not the active controller any more. On a blocked node the command never gets its turn, and the
+    /// successor needs a heartbeat to move this broker's leaderships.
+    async fn heartbeat_in_process(&self, heartbeat: &BrokerHeartbeat) -> Result<HeartbeatReply, ApiError> {
+        let resigned = async {
+            while self.node.controller.is_active() {
+                tokio::time::sleep(RETRY_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            reply = self.node.controller.broker_heartbeat(heartbeat) => reply,
+            () = resigned => Err(ErrorCode::NotController.into()),
+        }
+    }
+
     /// Returns the log directories that take no writes, because they are full or stalled, or because the whole node is blocked.
     /// The only broker of a cluster reports none: no replica could take over, and the metadata record would use up reserved space.
     pub fn full_log_dirs(&self) -> Vec<Uuid> {
         if self.node.image().brokers().all(|broker| broker.id == self.node.node_id) {
             return Vec::new();
         }
-        let (logs, is_blocked) = (&self.node.log_manager, self.is_blocked.load(Ordering::Relaxed));
+        let (logs, is_blocked) = (&self.node.log_manager, self.is_blocked());
         logs.dirs()
             .iter()
             .filter(|dir| DiskState::of(dir).hands_over(is_blocked))
