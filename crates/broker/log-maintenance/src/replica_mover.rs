@@ -4,6 +4,7 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use config::keys;
 use futures_util::StreamExt as _;
@@ -24,6 +25,7 @@ const CHUNK_BYTES: usize = 1 << 20;
 const SMALL_BYTES: u64 = 64 << 10;
 /// Most bytes that are copied between flushes.
 const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// State shared by all of a broker's moves.
 #[derive(Debug)]
@@ -119,6 +121,16 @@ impl ReplicaMover {
                 }
                 Ok(false) => continue,
                 Err(_) if !self.node.log_manager.is_moving(&future) => continue,
+                // The disk may respond again, and a restored topic's files may be found.
+                Err(
+                    PartitionError::Hung
+                    | PartitionError::LogManager(
+                        LogManagerError::Hung { .. } | LogManagerError::Unreadable { .. },
+                    ),
+                ) => {
+                    std::thread::sleep(RETRY_INTERVAL);
+                    continue;
+                }
                 Err(error) => error,
             };
             if !matches!(error, PartitionError::Deleted) {

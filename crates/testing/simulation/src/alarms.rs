@@ -36,9 +36,6 @@ const CANCELLED_QUERY: &str = "to-Raft tx send error";
 /// A copied log cannot tell a gap that compaction left from a missing file, so it refetches what follows.
 const REFETCHED: &str = "log is missing records; refetching them";
 
-/// A move between directories fails if it begins while the broker searches for a restored topic's files. The operator repeats it.
-const FAILED_MOVE: &str = "failed to move a replica to another log directory";
-const SEARCHING: &str = "still searching for the files of the deleted topic";
 /// The topic that a failback truncates.
 pub(crate) const MIRRORED_TOPIC: &str = "mirrored";
 
@@ -70,7 +67,6 @@ pub(crate) fn check(level: Level, line: &str) {
     let is_stopping = || virtual_os::current_process().is_some_and(|it| STOPPING.lock().contains(&it));
     let is_harmless = has(&[UNCERTAIN])
         || has(&REFUSED_CHANGE)
-        || has(&[FAILED_MOVE]) && has(&[SEARCHING])
         || has(&[CANCELLED_QUERY]) && is_stopping()
         || has(&[REFETCHED]) && HAS_COPIED_DISK.load(Ordering::Relaxed);
     let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless;
