@@ -1,6 +1,7 @@
 //! What the workloads need on top of the `client` crate: retries, and produce and fetch requests that they control in full.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +10,7 @@ use bytes::Bytes;
 use client::{AbortedTransactions, ClientError, ClientOptions, Cluster, Target};
 use model::{BATCH_HEADER_LEN, BatchBuilder, Batches, BrokerId, ProducerEpoch, ProducerId};
 use protocol::Records;
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use tracing::debug;
 
@@ -137,20 +138,14 @@ pub(crate) async fn fetch(
     from: i64,
 ) -> Result<Fetched, ClientError> {
     let partition_max_bytes = pick(&[3_000, 1 << 20, 1 << 20]);
-    let partitions =
-        vec![FetchPartition { partition, fetch_offset: from, partition_max_bytes, ..Default::default() }];
-    let topics = vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }];
-    let request =
-        FetchRequest { max_wait_ms: 200, min_bytes: 1, isolation_level: 1, topics, ..Default::default() };
-    let response = cluster.send_at_most(Target::Broker(broker), FETCH_VERSION, &request).await?;
-    check(response.error_code)?;
-    let data = &response.responses[0].partitions[0];
-    check(data.error_code)?;
+    let wanted = FetchPartition { partition, fetch_offset: from, partition_max_bytes, ..Default::default() };
+    let data = fetch_partition(cluster, broker, topic, wanted, 200).await?;
     let mut aborted = AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default());
     let mut fetched = Fetched {
         source: broker,
         offsets: from..from,
         records: Vec::new(),
+        epoch_ends: BTreeMap::new(),
         log_start_offset: data.log_start_offset,
         last_stable_offset: data.last_stable_offset,
         high_watermark: data.high_watermark,
@@ -164,6 +159,7 @@ pub(crate) async fn fetch(
         }
         let is_visible = !aborted.skips(&header, batch);
         fetched.offsets.end = fetched.offsets.end.max(header.next_offset().0);
+        fetched.epoch_ends.insert(header.partition_leader_epoch.0, header.next_offset().0);
         let records =
             model::Records::new(&batch[BATCH_HEADER_LEN..], header.records_count).map(Result::unwrap);
         for mut record in records.filter(|_| !header.attributes.is_control()) {
@@ -173,4 +169,43 @@ pub(crate) async fn fetch(
         }
     }
     Ok(fetched)
+}
+
+/// Fails if the broker would make a replica truncate whose log ends at `end`, with a batch of `epoch`.
+pub(crate) async fn check_epoch(
+    cluster: &Cluster,
+    broker: BrokerId,
+    (topic, partition): (&str, i32),
+    (epoch, end): (i32, i64),
+) -> Result<(), ClientError> {
+    let wanted = FetchPartition {
+        partition,
+        fetch_offset: end,
+        last_fetched_epoch: epoch,
+        partition_max_bytes: 1,
+        ..Default::default()
+    };
+    let diverging = fetch_partition(cluster, broker, topic, wanted, 0).await?.diverging_epoch;
+    if diverging.end_offset < 0 {
+        return Ok(());
+    }
+    Err(ClientError::Invalid(format!(
+        "it has a batch of epoch {epoch} up to offset {end}, but reports {diverging:?}"
+    )))
+}
+
+async fn fetch_partition(
+    cluster: &Cluster,
+    broker: BrokerId,
+    topic: &str,
+    wanted: FetchPartition,
+    max_wait_ms: i32,
+) -> Result<PartitionData, ClientError> {
+    let topics = vec![FetchTopic { topic: topic.into(), partitions: vec![wanted], ..Default::default() }];
+    let request =
+        FetchRequest { max_wait_ms, min_bytes: 1, isolation_level: 1, topics, ..Default::default() };
+    let mut response = cluster.send_at_most(Target::Broker(broker), FETCH_VERSION, &request).await?;
+    check(response.error_code)?;
+    let data = response.responses.remove(0).partitions.remove(0);
+    check(data.error_code).map(|()| data)
 }

@@ -9,7 +9,7 @@ use health::{Finding, Severity, Snapshot};
 use model::BrokerId;
 use protocol::diagnostics::DiagnosticsRequest;
 
-use crate::clients::fetch;
+use crate::clients::{check_epoch, fetch};
 use crate::ledger::{Fetched, Ledger, Policy};
 use crate::world::{World, eventually};
 
@@ -83,7 +83,7 @@ pub(crate) async fn logs(world: &World) {
     join_all(partitions.map(read_replicas)).await;
 }
 
-/// Fails while the replica lags behind its leader, or has an open transaction.
+/// Fails while the replica lags behind its leader, has an open transaction, or has leader epochs that contradict its batches.
 pub(crate) async fn read_whole(
     cluster: &Cluster,
     replica: BrokerId,
@@ -111,12 +111,16 @@ pub(crate) async fn read_whole(
         }
         whole.offsets.end = part.offsets.end;
         whole.records.extend(part.records);
+        whole.epoch_ends.extend(part.epoch_ends);
     }
     let Fetched { log_start_offset, last_stable_offset, high_watermark, .. } = whole;
     if (log_start_offset, last_stable_offset, high_watermark) != (start, end, end) {
         return Err(ClientError::Invalid(format!(
             "it has {log_start_offset}..{high_watermark}, stable up to {last_stable_offset}; the leader has {start}..{end}"
         )));
+    }
+    for (epoch, end) in &whole.epoch_ends {
+        check_epoch(cluster, replica, (ledger.topic, index), (*epoch, *end)).await?;
     }
     Ok(whole)
 }

@@ -39,7 +39,7 @@ const MOSTLY_APART: Layout = (1..=3, 3..=5);
 const ANY: &[Layout] = &[THREE, THREE, THREE, FOUR, THREE_AND_CONTROLLER, FIVE];
 
 /// Consecutive seeds take these in turn, so that even a short search covers all.
-const ROTA: [(Focus, &[Layout]); 20] = [
+const ROTA: [(Focus, &[Layout]); 22] = [
     (Mixed, ANY),
     (Availability, &[THREE]),
     (Compaction, &[THREE_AND_CONTROLLER, FOUR_AND_CONTROLLER]),
@@ -60,6 +60,8 @@ const ROTA: [(Focus, &[Layout]); 20] = [
     (Deletions, &[THREE, THREE_AND_CONTROLLER]),
     (Unsynced, &[THREE, THREE_AND_CONTROLLER]),
     (Undelete, &[THREE, THREE_AND_CONTROLLER]),
+    (ReusedName, &[SINGLE, SINGLE, THREE_AND_CONTROLLER]),
+    (Metadata, &[THREE]),
 ];
 
 impl Focus {

@@ -33,11 +33,13 @@ pub(crate) enum Outcome {
 }
 
 /// One partition of a `read_committed` fetch response.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Fetched {
     pub(crate) source: BrokerId,
     pub(crate) offsets: Range<i64>,
     pub(crate) records: Vec<Seen>,
+    /// The end of the last batch of each leader epoch.
+    pub(crate) epoch_ends: BTreeMap<i32, i64>,
     pub(crate) log_start_offset: i64,
     pub(crate) last_stable_offset: i64,
     pub(crate) high_watermark: i64,
@@ -238,10 +240,7 @@ impl Ledger {
     pub(crate) fn check_whole(&self, partition: i32, whole: &Fetched) {
         let name = format!("{}-{partition} on broker {}", self.topic, whole.source);
         let end = self.end(partition).max(whole.offsets.end);
-        self.check_fetched(
-            partition,
-            &Fetched { offsets: whole.offsets.start..end, records: whole.records.clone(), ..*whole },
-        );
+        self.check_fetched(partition, &Fetched { offsets: whole.offsets.start..end, ..whole.clone() });
         let log = self.log(partition);
         let (start, deleted) = (whole.log_start_offset, log.deletions.values().copied().max().unwrap_or(0));
         assert!(start >= deleted, "{name} starts at {start} again, after a deletion up to {deleted}");

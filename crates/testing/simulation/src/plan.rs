@@ -51,6 +51,7 @@ impl Plan {
             ("log.roll.ms", pick(&["604800000", "3000"])),
             ("replica.fetch.max.bytes", pick(&["2000", "1048576"])),
             ("num.replica.fetchers", pick(&["1", "2"])),
+            ("num.replica.alter.log.dirs.threads", pick(&["1", "1", "2"])),
             (LEADER_BALANCE_INTERVAL, if balances { pick(&["5", "300"]) } else { "300" }),
             ("metadata.log.max.record.bytes.between.snapshots", pick(&["4096", "20971520"])),
             ("metadata.max.retention.bytes", pick(&["0", "104857600"])),
@@ -68,7 +69,11 @@ impl Plan {
             tuning.push(("replica.lag.time.max.ms", pick(&["2000", "30000"])));
             tuning.push((
                 "broker.session.timeout.ms",
-                if focus == Focus::ReusedName { "9000" } else { pick(&["2000", "2000", "5000"]) },
+                match focus {
+                    Focus::ReusedName => "9000",
+                    Focus::Unsynced => "2000",
+                    _ => pick(&["2000", "2000", "5000"]),
+                },
             ));
             tuning.push(("broker.heartbeat.interval.ms", "500"));
         }

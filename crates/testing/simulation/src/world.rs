@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,11 +15,12 @@ use tracing::debug;
 use virtual_os::Machine;
 
 use crate::clients::Client;
+use crate::history;
 use crate::ledger::{Ledger, Policy};
 use crate::nodes::Node;
 use crate::object_store::ObjectStore;
 use crate::plan::{Plan, Settings};
-use crate::random::{pause, pick};
+use crate::random::{millis, one_in, pause, pick};
 
 const WRITES_WAIT_MAX: Duration = Duration::from_secs(6);
 
@@ -115,6 +117,16 @@ impl World {
     /// Lets a fault last.
     pub(crate) async fn endure(&self, duration: Duration) {
         timeout(duration, self.repair.notified()).await.unwrap_or_default();
+    }
+
+    /// Pauses a client. The restore of a topic may end the pause, so that the next request races with the work that it causes.
+    pub(crate) async fn linger(&self, ms: RangeInclusive<u64>) {
+        if self.restores_topics.get() && !one_in(3) {
+            drop(timeout(millis(ms), history::after_message("topic restored")).await);
+            pause(0..=pick(&[0, 10, 50])).await;
+        } else {
+            pause(ms).await;
+        }
     }
 
     /// Lets the clients write some records, so that the next fault meets new state, and no time passes idly.

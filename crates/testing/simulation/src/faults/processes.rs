@@ -42,7 +42,7 @@ pub(crate) enum ProcessFault {
     SwappedAddresses,
     /// Brokers crash and return at random and in quick succession, while most controllers keep running.
     Churn,
-    /// One node is killed. Later all others are, one of them by a power cut. All return within three seconds.
+    /// One node is killed. Later all others are, one of them by a power cut. All return before an automatic election stops waiting.
     StaggeredCrash,
 }
 
@@ -211,7 +211,7 @@ async fn crash_staggered(world: &World, nodes: &[&Node]) {
         node.start();
         pause(0..=250).await;
     }
-    pause(0..=2_250).await;
+    pause(pick(&[0, 3_000, 3_000])..=3_500).await;
     straggler.into_iter().for_each(|node| node.start());
     if world.plan.focus.is_orderly() {
         tokio::select! {

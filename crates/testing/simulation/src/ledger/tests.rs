@@ -17,6 +17,7 @@ fn fetched(records: &[(i64, u64, bool)]) -> Fetched {
         source: BrokerId(1),
         offsets: 0..2,
         records: records.iter().map(|&(offset, id, is_visible)| Seen { offset, id, is_visible }).collect(),
+        epoch_ends: BTreeMap::new(),
         log_start_offset: 0,
         last_stable_offset: 2,
         high_watermark: 2,

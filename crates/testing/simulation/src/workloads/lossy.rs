@@ -42,6 +42,8 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         let mut configs = if *topic == COMPACTED { compaction() } else { Settings::new() };
         configs.extend(settings(&[
             ("min.insync.replicas", "1"),
+            // A leader must get to compact what only it has, before its next crash.
+            ("segment.ms", if *topic == COMPACTED { "200" } else { pick(&["3000", "604800000"]) }),
             (
                 "unclean.leader.election.enable",
                 if *topic == READ { "true" } else { pick(&["true", "false"]) },
@@ -125,14 +127,20 @@ impl<'a> Writer<'a> {
         }
     }
 
+    /// Returns the offset of the batch's last record.
     async fn append(&mut self, cluster: &Cluster) -> Result<i64, ClientError> {
-        self.id = (self.id + 1).max(self.acknowledged / WRITES_PER_KEY * IDS_PER_KEY);
-        let (id, partition, mut batch) = (self.id, self.partition, BatchBuilder::new());
-        push(&mut batch, id, key_of(id), false, 0);
+        let mut batch = BatchBuilder::new();
+        // A deletion can then end within a batch.
+        let count = if self.topic == TRIMMED { pick(&[1, 2, 4]) } else { 1 };
+        for _ in 0..count {
+            self.id = (self.id + 1).max(self.acknowledged / WRITES_PER_KEY * IDS_PER_KEY);
+            push(&mut batch, self.id, key_of(self.id), false, 0);
+        }
+        let (id, partition) = (self.id, self.partition);
         let request =
             ProduceRequest { acks: pick(&[1, -1]), ..produce_request(self.topic, partition, batch.build()) };
-        let offset =
-            produce(cluster, cluster.leader(self.topic, partition).await?, PRODUCE_VERSION, &request).await?;
+        let leader = cluster.leader(self.topic, partition).await?;
+        let offset = produce(cluster, leader, PRODUCE_VERSION, &request).await? + count - 1;
         debug!("{}-{partition} has record {id} at offset {offset}", self.topic);
         self.acknowledged += 1;
         self.world.other_writes.update(|count| count + 1);
@@ -142,7 +150,7 @@ impl<'a> Writer<'a> {
     /// Deletes most records or all, and then rests.
     async fn delete(&mut self, cluster: &Cluster, last: i64) {
         pause(20..=50).await;
-        let before = (last + 1 - pick(&[0, 0, 3])).max(0);
+        let before = (last + 1 - pick(&[0, 0, 1, 3])).max(0);
         let result = topics::delete_records(cluster, &[(self.topic.to_owned(), self.partition, before)])
             .await
             .remove(0);

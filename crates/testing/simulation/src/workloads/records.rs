@@ -126,7 +126,7 @@ struct Producer<'a> {
 impl<'a> Producer<'a> {
     async fn run(world: &'a World, ledger: &'a Ledger, partition: i32) {
         let (client, mut live_keys, mut loses_request) = (world.client(), Vec::new(), one_in(2));
-        let tombstone_rarity = pick(&[4, 40, 100]);
+        let (tombstone_rarity, lifetime) = (pick(&[4, 40, 100]), pick(&[2, 50]));
         while world.is_active() {
             let identity = new_identity(&client).await;
             let mut producer = Producer {
@@ -141,14 +141,14 @@ impl<'a> Producer<'a> {
                 loses_request: std::mem::take(&mut loses_request),
                 window: VecDeque::new(),
             };
-            producer.write(&client).await;
+            producer.write(&client, lifetime).await;
         }
     }
 
-    /// Returns when the workload ends, or the producer restarts.
-    async fn write(&mut self, client: &Client) {
-        let (pause_max, lifetime) = (pick(&[150, 500]), pick(&[3, 50]));
-        while !self.window.is_empty() || self.world.is_active() && !one_in(lifetime) {
+    /// Returns when the workload ends, or the producer restarts, on average after `lifetime` rounds.
+    async fn write(&mut self, client: &Client, lifetime: u32) {
+        let pause_max = pick(&[150, 500]);
+        while !self.window.is_empty() || self.world.is_active() && (self.sequence == 0 || !one_in(lifetime)) {
             for _ in 0..pick(&[1, 1, 2, IN_FLIGHT_MAX]) {
                 if self.world.is_active() && self.window.len() < IN_FLIGHT_MAX {
                     self.add_batch();

@@ -131,7 +131,7 @@ impl<'a> Producer<'a> {
                 if result.is_err() {
                     break;
                 }
-                pause(0..=200).await;
+                self.world.linger(0..=pick(&[200, 200, 200, 1_500])).await;
             }
         }
         self.with_offsets
@@ -198,7 +198,7 @@ impl<'a> Producer<'a> {
             self.commit_offset(transaction).await?;
         }
         if one_in(3) {
-            pause(0..=pick(&[500, 1_500, 5_000])).await;
+            self.world.linger(0..=pick(&[500, 1_500, 5_000])).await;
         }
         if one_in(20) {
             return Err(ClientError::Invalid("the producer crashes".to_owned()));
@@ -258,8 +258,8 @@ impl<'a> Producer<'a> {
             };
             self.attempt(add).await?;
             // The batch lingers, and may expire.
-            if one_in(5) {
-                pause(0..=2_500).await;
+            if one_in(if self.has_offsets { 5 } else { 2 }) {
+                self.world.linger(0..=2_500).await;
                 if one_in(3) {
                     return Err(ClientError::Invalid("the batch expires before it is sent".to_owned()));
                 }
