@@ -155,7 +155,7 @@ impl Controller {
         // A node that was restored from an inconsistent copy has taken a new directory id.
         let options = ControllerOptions { directory_id: node.as_voter().directory_id, ..options };
         let controller = Arc::new(Self {
-            node: Node::Voter(node),
+            node: Node::Voter(Arc::new(node)),
             published,
             options,
             first_records,

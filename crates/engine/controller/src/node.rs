@@ -14,7 +14,7 @@ use crate::voters::Voter;
 /// Clones refer to the same node.
 #[derive(Clone, Debug)]
 pub(crate) enum Node {
-    Voter(RaftNode),
+    Voter(Arc<RaftNode>),
     Observer(Observer),
 }
 

@@ -19,6 +19,8 @@ pub(super) struct Contact {
     pub(super) expired: watch::Sender<Option<Activity>>,
     /// The time at which a majority last acknowledged this leader, as of the last tick. `None` if it needs no other voter.
     pub(super) quorum_acked: Mutex<Option<InstantOf<Meta>>>,
+    /// The vote with which this node has asked another to take over. That one is elected without waiting for a timeout.
+    pub(super) handed_over: Mutex<Option<Vote>>,
     /// The vote of a leader to which this follower cannot connect.
     pub(super) unreachable_leader: Mutex<Option<Vote>>,
     /// The members that cannot connect to this leader, according to their last responses.

@@ -4,7 +4,7 @@
 //! heartbeat runs in a task of its own, and openraft receives the latest response that has arrived, even if it belongs to an earlier one.
 //!
 //! The leader's lease can therefore last up to one round trip too long. Nothing depends on it for safety: a heartbeat's response never
-//! advances the commit index, and no read is served under the lease.
+//! advances the commit index. Only a description of the quorum is served under the lease.
 
 use std::io;
 use std::time::Duration;

@@ -252,6 +252,7 @@ impl RaftNode {
 
     async fn transfer_leadership(&self, to: ReplicaKey) {
         let me = self.key();
+        self.note_handover();
         if self.raft.trigger().transfer_leader(to).await.is_ok() {
             let wait = self.raft.wait(Some(RESIGN_TIMEOUT));
             let changed = wait.metrics(

@@ -32,11 +32,18 @@ impl RaftNode {
         expired.is_some_and(|last| last == self.activity()) || self.network.generation.superseded().is_some()
     }
 
-    /// Returns whether the last acknowledgement by a majority is so old that another leader may have been elected. Unlike
-    /// [`Self::is_isolated`], this counts the time in which the process was paused.
+    /// Returns whether another leader may have been elected: this one has handed over, or the last acknowledgement by a majority is
+    /// too old. Unlike [`Self::is_isolated`], this counts the time in which the process was paused.
     pub(crate) fn may_be_replaced(&self) -> bool {
-        let silence = self.activity().quorum_acked.map(|at| openraft::Instant::elapsed(&at));
-        !self.is_only_voter() && silence > Some(self.contact_timeout())
+        let Activity { vote, quorum_acked, .. } = self.activity();
+        let silence = quorum_acked.map(|at| openraft::Instant::elapsed(&at));
+        let has_handed_over = *self.network.contact.handed_over.lock() == Some(vote);
+        !self.is_only_voter() && (has_handed_over || silence > Some(self.fetch_timeout()))
+    }
+
+    /// Records that this leader is about to hand over. It does not hear of its successor if that cannot connect to it.
+    pub(super) fn note_handover(&self) {
+        *self.network.contact.handed_over.lock() = Some(self.activity().vote);
     }
 
     /// Waits until this node has lost contact with the quorum.

@@ -37,6 +37,19 @@ async fn a_leader_is_elected_and_stays_in_contact_over_slow_links() {
 }
 
 #[tokio::test]
+async fn a_leader_that_has_begun_to_hand_over_doubts_its_office_at_once() {
+    let world = World::default();
+    let (nodes, _) = static_three(&world).await;
+    commit_everywhere(&world).await;
+    let confirmed = || nodes.iter().find(|node| node.term().is_ok() && !node.may_be_replaced());
+    until("a leader is confirmed", || confirmed().is_some()).await;
+    let leader = confirmed().unwrap();
+    // No other task runs meanwhile, so it cannot have heard of a successor.
+    assert!(futures_util::FutureExt::now_or_never(leader.resign()).is_none());
+    assert!(leader.may_be_replaced());
+}
+
+#[tokio::test]
 async fn a_leader_that_was_paused_doubts_its_office_until_it_is_acknowledged() {
     let world = World::default();
     let (nodes, _) = static_three(&world).await;
