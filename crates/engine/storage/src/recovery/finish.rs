@@ -66,7 +66,10 @@ impl Recovery {
             self.scanned.extend(active.complete_time_index()?);
         }
         let is_clean = self.trust == Trust::Closed;
-        let recovery_point = if is_clean { log_end_offset } else { self.recovery_point.min(log_end_offset) };
+        // A tiered log starts before its first segment. If its recovery point were there too, the next recovery would take
+        // that segment for one whose predecessors are lost.
+        let known = self.hint.recovery_point.map_or(first, |_| self.recovery_point);
+        let recovery_point = if is_clean { log_end_offset } else { known.min(log_end_offset) };
         let files = Some(LoadedFiles {
             segments,
             snapshot_offset,

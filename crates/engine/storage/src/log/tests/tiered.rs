@@ -7,7 +7,7 @@ use model::{LeaderEpoch, Millis, Offset};
 use super::batches::{BatchOf, NOW, flush, hint, new_log, open};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::fs::Fs;
-use crate::log::{Log, LogConfig, TieredConfig, TieredStart};
+use crate::log::{Log, LogConfig, OpenHint, TieredConfig, TieredStart};
 use crate::producer_state::ProducerState;
 use crate::sim_fs::SimFs;
 
@@ -259,4 +259,16 @@ fn replica_starts_after_the_remote_only_records() {
     log.close_clean().unwrap();
     let log = open(&fs, &config(tiered()), hint(Offset(101), Offset(20), true));
     assert_eq!(starts(&log), (20, 100));
+}
+
+#[test]
+fn a_log_that_was_opened_without_checkpoints_survives_its_first_one() {
+    let (fs, config) = (SimFs::new(), config(tiered()));
+    let mut log = new_log(&fs, &config);
+    log.truncate_fully_and_start_at(Offset(8), NOW).unwrap();
+    log.append_as_leader(&BatchOf::default().valid(), LeaderEpoch(1), NOW).unwrap();
+    let nothing_known = OpenHint { recovery_point: None, log_start_offset: None, clean_shutdown: false };
+    let log = open(&fs, &config, nothing_known);
+    let log = open(&fs, &config, hint(log.recovery_point(), log.earliest_offset(), false));
+    assert_eq!(log.log_end_offset(), Offset(9));
 }
