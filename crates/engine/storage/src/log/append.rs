@@ -107,9 +107,13 @@ impl Log {
             return self.append_following(&batches, now);
         };
         run_blocking(|| self.truncate_fully_and_start_at(base_offset, now))?;
-        let info = self.append_following(&batches, now)?;
-        self.delete_records_before(start.min(self.log_end_offset))?;
-        Ok(AppendInfo { log_start_offset: self.log_start_offset, ..info })
+        let appended = self.append_following(&batches, now);
+        // Even after a failure the log must start where it did, because its high watermark is there.
+        if self.log_end_offset < start {
+            run_blocking(|| self.truncate_fully_and_start_at(start, now))?;
+        }
+        self.delete_records_before(start)?;
+        Ok(AppendInfo { log_start_offset: self.log_start_offset, ..appended? })
     }
 
     /// Returns the first batch's base offset if this log is empty and starts inside that batch. That happens

@@ -239,3 +239,14 @@ fn after_a_kill_only_the_torn_write_is_checked_and_truncated() {
         assert!(log.flush_handle().files.len() >= 3, "nothing was synced yet");
     }
 }
+
+#[test]
+fn a_log_keeps_its_start_if_the_batch_that_begins_before_it_fails() {
+    let fs = SimFs::new();
+    let mut log = new_log(&fs, &LogConfig::default());
+    log.truncate_fully_and_start_at(Offset(2), NOW).unwrap();
+    let mut batch = BatchOf { records: 3, ..BatchOf::default() }.bytes().to_vec();
+    *batch.last_mut().unwrap() ^= 1;
+    log.append_as_follower(batch.into(), NOW).unwrap_err();
+    assert_eq!((log.log_start_offset(), log.log_end_offset()), (Offset(2), Offset(2)));
+}
