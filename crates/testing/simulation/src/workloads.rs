@@ -10,6 +10,7 @@ mod lossy;
 mod metadata;
 mod mirror;
 mod offsets;
+mod ownership;
 mod queue;
 mod quorum;
 mod records;
@@ -54,6 +55,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         records::tiered if plan.is_tiered;
         transactions::prepare if focus == Compaction && one_in(2) || is_mostly(Undelete) || by_chance(2);
         groups::prepare if by_chance(4);
+        ownership::prepare if by_chance(3);
         queue::prepare if by_chance(4);
         import::prepare if is_mostly(Deletions) || by_chance(4);
         records::unsynced if focus == Unsynced;
