@@ -126,8 +126,13 @@ pub(super) fn open_all(
     for dir in locked.iter().flatten() {
         check_identity(&dir.path, dir.properties.as_ref(), node_id, &cluster_id)?;
     }
-    let paths_of_logs: Vec<&Path> = locked.iter().flatten().map(|dir| &*dir.path).collect();
-    finish_moves(&**fs, &paths_of_logs)?;
+    let paths_of_logs: Vec<PathBuf> = locked.iter().flatten().map(|dir| dir.path.clone()).collect();
+    for dir in &mut locked {
+        let Ok(Locked { path, .. }) = dir else { continue };
+        if let Err(error) = finish_moves(&**fs, path, &paths_of_logs) {
+            *dir = Err((path.clone(), error));
+        }
+    }
     let mut dirs: Vec<Arc<LogDir>> = Vec::with_capacity(locked.len());
     for dir in locked {
         let opened = dir.and_then(|dir| {
@@ -229,8 +234,8 @@ fn new_id(random: &mut dyn Random) -> Uuid {
 }
 
 impl LogDir {
-    /// Reads and removes the clean shutdown marker, then reads the checkpoints and lists the directory. An
-    /// unreadable checkpoint only makes recovery slower, so it is not an error.
+    /// Reads and removes the clean shutdown marker, then reads the checkpoints and lists the directory. A malformed checkpoint counts
+    /// as empty. One that cannot be read is an error, because it may be intact, and deleted records would return without it.
     fn read(
         watched: &Arc<WatchedFs>,
         dir: Locked,
@@ -269,17 +274,18 @@ impl LogDir {
         if self.journaled.get_mut().is_empty() {
             self.begin_journal(self.fs())?;
         }
-        let load = |name| {
-            load_offsets(&**fs, &path.join(name)).unwrap_or_else(|error| {
+        let load = |name| match load_offsets(&**fs, &path.join(name)) {
+            Err(error @ TextFileError::Malformed { .. }) => {
                 tracing::warn!(%error, "failed to read a checkpoint file; treating it as empty");
-                Offsets::new()
-            })
+                Ok(Offsets::new())
+            }
+            loaded => loaded.map_err(io::Error::other),
         };
         let mut checkpoints = Checkpoints {
-            recovery_points: load(RECOVERY_POINT_CHECKPOINT),
-            log_start_offsets: load(LOG_START_OFFSET_CHECKPOINT),
-            high_watermarks: load(REPLICATION_OFFSET_CHECKPOINT),
-            cleaned_up_to: load(CLEANER_OFFSET_CHECKPOINT),
+            recovery_points: load(RECOVERY_POINT_CHECKPOINT)?,
+            log_start_offsets: load(LOG_START_OFFSET_CHECKPOINT)?,
+            high_watermarks: load(REPLICATION_OFFSET_CHECKPOINT)?,
+            cleaned_up_to: load(CLEANER_OFFSET_CHECKPOINT)?,
             stale: BTreeSet::new(),
             version: 0,
             mark_undeleted: BTreeSet::new(),

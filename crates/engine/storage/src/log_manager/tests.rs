@@ -417,6 +417,31 @@ fn a_directory_that_cannot_be_read_is_offline_and_the_others_serve() {
 }
 
 #[test]
+fn a_checkpoint_that_cannot_be_read_takes_its_directory_offline() {
+    let fs = SimFs::new();
+    fs.create_dir_all(&Path::new("/a").join(crate::checkpoint::LOG_START_OFFSET_CHECKPOINT)).unwrap();
+    let logs = open(&fs, &["/a", "/b"]);
+    assert!(logs.dirs()[0].is_offline() && !logs.dirs()[1].is_offline());
+}
+
+#[test]
+fn a_directory_whose_identity_cannot_be_read_does_not_pass_for_the_original() {
+    let base = tempfile::tempdir().unwrap();
+    let log_dirs = vec![base.path().join("a"), base.path().join("b")];
+    std::fs::create_dir_all(log_dirs[0].join(super::IDENTITY)).unwrap();
+    let random = &mut Counting(1 << 90);
+    let options = LogManagerOptions {
+        log_dirs,
+        metadata_log_dir: None,
+        node_id: BrokerId(1),
+        cluster_id: None,
+        random,
+    };
+    let logs = LogManager::open(Arc::new(crate::fs::RealFs::default()), options).unwrap();
+    assert!(logs.dirs()[0].is_offline() && !logs.dirs()[1].is_offline());
+}
+
+#[test]
 fn a_checkpoint_that_cannot_be_written_takes_the_directory_offline() {
     let fs = SimFs::new();
     let logs = open(&fs, &["/a", "/b"]);

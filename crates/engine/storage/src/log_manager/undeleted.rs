@@ -11,7 +11,7 @@
 //! Logs are listed by name. While a search runs, its topic can be deleted again, and another one can get the name.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::io::IoSlice;
+use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -56,8 +56,10 @@ pub(super) struct RestorableTopics {
     restoring: HashSet<Uuid>,
     /// The number of restores that were scheduled.
     restores: u64,
-    /// The number of the latest note, or `None` until those of earlier processes are read.
-    last_note: Option<u64>,
+    /// The highest known number of a note.
+    last_note: u64,
+    /// Whether that includes the notes of earlier processes.
+    has_read_notes: bool,
 }
 
 impl RestorableTopics {
@@ -207,11 +209,11 @@ impl LogManager {
             None if self.fs.exists(&dir.join(NOTE)) || !self.fs.exists(dir) => return,
             None => "- - -".to_owned(),
         };
-        let TopicPartition { topic, partition } = partition;
-        let note = format!("{topic} {partition} {offsets} {}\n", self.next_note_number());
         let path = dir.join(NOTE);
-        // A power loss after an earlier restore may have left its note.
-        let written = remove_if_exists(&*self.fs, &path).and_then(|()| {
+        let written = self.next_note_number(partition).and_then(|number| {
+            let note = format!("{} {} {offsets} {number}\n", partition.topic, partition.partition);
+            // A power loss after an earlier restore may have left its note.
+            remove_if_exists(&*self.fs, &path)?;
             let file = self.fs.open(&path, Open::CreateNew)?;
             file.write_at(&[IoSlice::new(note.as_bytes())], 0)?;
             file.sync_data()?;
@@ -223,21 +225,25 @@ impl LogManager {
         }
     }
 
-    fn next_note_number(&self) -> u64 {
-        let known = self.kept.lock().last_note;
-        let earlier = known.unwrap_or_else(|| {
+    /// Fails if an earlier note of the partition cannot be read, because a lower number would make a restore prefer that log.
+    fn next_note_number(&self, partition: &TopicPartition) -> io::Result<u64> {
+        let (mut earlier, mut has_read_all) = (0, true);
+        if !self.kept.lock().has_read_notes {
             let deleted = self.deleted.lock().clone();
-            deleted
-                .iter()
-                .filter_map(|path| self.note_in(path).ok()?)
-                .map(|note| note.number)
-                .max()
-                .unwrap_or(0)
-        });
+            for path in deleted {
+                match self.note_in(&path) {
+                    Ok(note) => earlier = earlier.max(note.map_or(0, |note| note.number)),
+                    Err(TextFileError::Io { source, .. }) if may_be_of(&path, &dir_name(partition)) => {
+                        return Err(source);
+                    }
+                    Err(_) => has_read_all = false,
+                }
+            }
+        }
         let mut kept = self.kept.lock();
-        let number = kept.last_note.unwrap_or(earlier).saturating_add(1);
-        kept.last_note = Some(number);
-        number
+        kept.has_read_notes |= has_read_all;
+        kept.last_note = kept.last_note.max(earlier).saturating_add(1);
+        Ok(kept.last_note)
     }
 
     fn note_in(&self, dir: &Path) -> Result<Option<Note>, TextFileError> {
@@ -261,7 +267,7 @@ impl LogManager {
         let has_none =
             self.deletions.is_empty() && self.deleted.lock().is_empty() && self.kept.lock().topics.is_empty();
         let is_of_topic = |dir: &Arc<LogDir>| {
-            self.topic_id_in(&dir.path().join(dir_name(partition))).is_ok_and(|id| id == Some(topic_id))
+            self.topic_id_in(&dir.path().join(dir_name(partition))).map_or(true, |id| id == Some(topic_id))
         };
         let search = || {
             self.is_being_deleted(partition, topic_id)
@@ -382,12 +388,7 @@ impl LogManager {
         topic_id: Uuid,
     ) -> Result<Option<DeletedLog>, TextFileError> {
         let name = dir_name(partition);
-        let is_of_name = |path: &&PathBuf| {
-            let found =
-                path.file_name().and_then(|name| name.to_str()).and_then(|name| name.rsplit_once('.'));
-            // A long name may have been truncated.
-            found.is_some_and(|(found, _)| name.starts_with(found))
-        };
+        let is_of_name = |path: &&PathBuf| may_be_of(path, &name);
         let mut candidates: Vec<PathBuf> = self.deleted.lock().iter().filter(is_of_name).cloned().collect();
         candidates.retain(|path| !self.fs.exists(&path.join(NEVER_CREATED)));
         let mut found = Vec::new();
@@ -446,6 +447,12 @@ impl LogManager {
         }
         found
     }
+}
+
+/// Returns whether a deleted log's directory may have had this name. A long name is truncated.
+fn may_be_of(deleted: &Path, name: &str) -> bool {
+    let found = deleted.file_name().and_then(|name| name.to_str()).and_then(|name| name.rsplit_once('.'));
+    found.is_some_and(|(found, _)| name.starts_with(found))
 }
 
 fn take_offline_if_broken(dir: &LogDir, error: &StorageError) {

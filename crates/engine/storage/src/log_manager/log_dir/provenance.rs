@@ -70,7 +70,7 @@ impl Provenance {
             remove_if_exists(fs, &dir.join(CLEAN_SHUTDOWN))?;
             remove_if_exists(fs, &dir.join(COPIED_MARKER))?;
         }
-        let is_restored = has(RESTORED) || has_identities && is_copy(fs, dir);
+        let is_restored = has(RESTORED) || has_identities && is_copy(fs, dir)?;
         let is_clean = has(CLEAN_SHUTDOWN);
         let copied_epoch = if is_restored { keep_marker(fs, dir) } else { None };
         if is_restored && !is_clean {
@@ -182,10 +182,14 @@ fn all_logs(fs: &dyn Fs, dir: &Path) -> io::Result<Offsets> {
 }
 
 /// A missing or incomplete file proves nothing: earlier versions wrote none, or did not sync it.
-fn is_copy(fs: &dyn Fs, dir: &Path) -> bool {
+fn is_copy(fs: &dyn Fs, dir: &Path) -> io::Result<bool> {
     let path = dir.join(IDENTITY);
-    let Ok(Some(text)) = load_text(fs, &path) else { return false };
-    text.strip_suffix('\n').zip(fs.file_identity(&path)).is_some_and(|(stored, actual)| stored != actual)
+    let text = match load_text(fs, &path) {
+        Ok(Some(text)) => text,
+        Ok(None) | Err(TextFileError::Malformed { .. }) => return Ok(false),
+        Err(error) => return Err(io::Error::other(error)),
+    };
+    Ok(text.strip_suffix('\n').zip(fs.file_identity(&path)).is_some_and(|(stored, actual)| stored != actual))
 }
 
 /// Creates a new file each time, so that an earlier run's backup is detected even if it overwrites this file in place. It replaces
