@@ -6,6 +6,7 @@ mod log_cleaner;
 mod log_dirs;
 mod log_maintenance;
 mod node_report;
+mod placements;
 mod recovery;
 mod replica_mover;
 mod retention;

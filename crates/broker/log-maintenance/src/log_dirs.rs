@@ -2,23 +2,17 @@
 //! when all directories have failed, or the one with the metadata log. A log that cannot be opened takes only
 //! that replica offline.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use controller::DirectoryAssignment;
 use membership::Lifecycle;
-use model::{ApiError, ErrorCode, TopicPartition, Uuid};
+use model::{TopicPartition, Uuid};
 use network::file_work;
-use node::controller_channel::REQUEST_TIMEOUT;
 use node::{Node, clock};
-use protocol::messages::assign_replicas_to_dirs::{
-    AssignReplicasToDirsRequest, RequestDirectoryData as DirectoryData,
-    RequestPartitionData as PartitionData, RequestTopicData as TopicData,
-};
-use storage::log_manager::LogPlacement;
 use supervisor::Task;
 
+use crate::placements::Placements;
 use crate::retention::known_log;
 
 /// Tracks the directory state reported to the controller.
@@ -26,20 +20,6 @@ use crate::retention::known_log;
 pub(super) struct LogDirWatch {
     offline: BTreeSet<PathBuf>,
     full: Vec<Uuid>,
-    /// Logs whose directory has not been reported to the controller yet.
-    placed: Vec<LogPlacement>,
-}
-
-impl LogDirWatch {
-    /// Queues assignments. Only the latest one for each log is kept.
-    fn note(&mut self, placed: &[LogPlacement]) {
-        let newer: HashSet<&TopicPartition> = placed.iter().map(|placed| &placed.partition).collect();
-        self.placed.retain(|older| !newer.contains(&older.partition));
-        let mut seen = HashSet::new();
-        let last: Vec<LogPlacement> =
-            placed.iter().rev().filter(|placed| seen.insert(&placed.partition)).cloned().collect();
-        self.placed.extend(last);
-    }
 }
 
 /// Reports the state of the log directories to the controller.
@@ -47,6 +27,7 @@ impl LogDirWatch {
 pub(crate) struct LogDirMonitor {
     pub node: Arc<Node>,
     pub lifecycle: Arc<Lifecycle>,
+    pub placements: Arc<Placements>,
 }
 
 impl LogDirMonitor {
@@ -83,17 +64,7 @@ impl LogDirMonitor {
             };
             drop(file_work::begin(Task::restarted("unreadable-logs"), retry).await);
         }
-        watch.note(&self.node.log_manager.take_placements());
-        let image = self.node.image();
-        // With a single directory, the controller already knows the assignment, unless the disk was replaced.
-        watch.placed.retain(|placed| {
-            let topic = image.topic_by_id(placed.topic_id);
-            let partition = topic.and_then(|topic| topic.partition(placed.partition.partition));
-            partition.and_then(|partition| partition.directory(self.node.node_id)) != Some(placed.dir)
-        });
-        if !watch.placed.is_empty() && self.report_assignments(&watch.placed).await {
-            watch.placed.clear();
-        }
+        self.placements.report_soon();
     }
 
     /// Returns a fatal error if another process has since registered with this broker's id. The controller
@@ -147,51 +118,6 @@ impl LogDirMonitor {
                 tracing::warn!(%error, "failed to report an offline log directory to the controller");
                 false
             }
-        }
-    }
-
-    async fn report_assignments(&self, placed: &[LogPlacement]) -> bool {
-        let assignment = |placed: &LogPlacement| DirectoryAssignment {
-            topic_id: placed.topic_id,
-            partition: placed.partition.partition,
-            directory: placed.dir,
-        };
-        let assignments: Vec<_> = placed.iter().map(assignment).collect();
-        let reported = if self.node.controller.is_active() {
-            self.node.controller.assign_replicas_to_dirs(self.node.node_id, &assignments).await
-        } else {
-            self.send_assignments(&assignments).await
-        };
-        if let Err(error) = &reported {
-            tracing::warn!(%error, "failed to report log directory assignments to the controller");
-        }
-        reported.is_ok()
-    }
-
-    async fn send_assignments(&self, assignments: &[DirectoryAssignment]) -> Result<(), ApiError> {
-        let mut directories: BTreeMap<_, BTreeMap<_, Vec<PartitionData>>> = BTreeMap::new();
-        for assignment in assignments {
-            let partition =
-                PartitionData { partition_index: assignment.partition, ..PartitionData::default() };
-            let topics = directories.entry(assignment.directory.0).or_default();
-            topics.entry(assignment.topic_id.0).or_default().push(partition);
-        }
-        let topic = |(id, partitions)| TopicData { topic_id: Uuid(id), partitions, ..TopicData::default() };
-        let directory = |(id, topics): (_, BTreeMap<_, _>)| DirectoryData {
-            id: Uuid(id),
-            topics: topics.into_iter().map(topic).collect(),
-            ..DirectoryData::default()
-        };
-        let request = AssignReplicasToDirsRequest {
-            broker_id: self.node.node_id.0,
-            broker_epoch: self.node.broker_epoch().0,
-            directories: directories.into_iter().map(directory).collect(),
-            ..AssignReplicasToDirsRequest::default()
-        };
-        let response = self.node.controller_channel.send(REQUEST_TIMEOUT, 0, &request).await?;
-        match ErrorCode::from_code(response.error_code) {
-            ErrorCode::None => Ok(()),
-            code => Err(code.into()),
         }
     }
 }

@@ -20,6 +20,7 @@ use supervisor::{Task, spawn_restarting};
 use crate::cleaner_metrics::CleanerCollector;
 use crate::log_cleaner::LogCleaning;
 use crate::log_dirs::LogDirMonitor;
+use crate::placements::Placements;
 use crate::recovery::recover_in_background;
 use crate::replica_mover::ReplicaMover;
 use crate::retention::Retention;
@@ -32,12 +33,17 @@ impl LogMaintenance {
     #[must_use]
     pub fn new(node: &Arc<Node>, membership: &Membership, services: &Arc<ServiceRegistry>) -> Arc<Self> {
         let Node { config, live, replicas, log_manager, shutdown, .. } = &**node;
+        let placements = Arc::new(Placements::new(node));
         Arc::new(Self {
             node: Arc::clone(node),
             log_cleaning: LogCleaning::new(config, live, replicas, log_manager, shutdown.clone()),
-            mover: Arc::new(ReplicaMover::new(node)),
+            mover: Arc::new(ReplicaMover::new(node, Arc::clone(&placements))),
             scrubbing: Scrubbing::new(node),
-            log_dirs: LogDirMonitor { node: Arc::clone(node), lifecycle: Arc::clone(&membership.lifecycle) },
+            log_dirs: LogDirMonitor {
+                node: Arc::clone(node),
+                lifecycle: Arc::clone(&membership.lifecycle),
+                placements,
+            },
             log_dir_watch: Mutex::default(),
             checkpoint_jobs: Mutex::default(),
             services: Arc::clone(services),
@@ -105,6 +111,8 @@ impl Service for LogMaintenance {
         self.node.spawn_until_shutdown("scrubbing", Arc::clone(&self.scrubbing), Scrubbing::schedule);
         // A restart would forget the moves that are running, and start them a second time.
         Task::critical("replica-mover").spawn(Arc::clone(&self.mover).move_replicas());
+        // A restart would forget the directories that are yet to be reported.
+        Task::critical("placements").spawn(Arc::clone(&self.log_dirs.placements).run());
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {

@@ -17,6 +17,7 @@ use storage::log_manager::{FutureLog, LogDir, LogManagerError};
 use supervisor::Task;
 use tokio::sync::Notify;
 
+use crate::placements::Placements;
 use crate::throttle::Throttle;
 
 /// Bytes copied per round.
@@ -33,12 +34,13 @@ pub(crate) struct ReplicaMover {
     node: Arc<Node>,
     /// Signals a new move.
     wake: Notify,
+    placements: Arc<Placements>,
     throttle: Throttle,
 }
 
 impl ReplicaMover {
-    pub(crate) fn new(node: &Arc<Node>) -> Self {
-        Self { node: Arc::clone(node), wake: Notify::new(), throttle: Throttle::default() }
+    pub(crate) fn new(node: &Arc<Node>, placements: Arc<Placements>) -> Self {
+        Self { node: Arc::clone(node), wake: Notify::new(), placements, throttle: Throttle::default() }
     }
 
     /// Assigns the partition's replica to the directory `to`. An existing log is copied there in the
@@ -148,8 +150,9 @@ impl ReplicaMover {
 
     /// Returns false if the broker is stopping or the move was cancelled.
     fn copy_and_finish(&self, id: &TopicPartition, future: &Arc<FutureLog>) -> Result<bool, PartitionError> {
-        let mut unflushed = 0;
-        while !self.node.shutdown.is_cancelled() && self.node.log_manager.is_moving(future) {
+        let goes_on = || !self.node.shutdown.is_cancelled() && self.node.log_manager.is_moving(future);
+        let (mut unflushed, mut withdrawal) = (0, None);
+        while goes_on() {
             let topic = self.node.replicas.topic(&id.topic);
             let partition = topic.and_then(|topic| topic.partition(id.partition));
             let partition = partition.ok_or(PartitionError::Deleted)?;
@@ -161,7 +164,9 @@ impl ReplicaMover {
                 unflushed = 0;
             }
             self.wait_for_throttle(copied.bytes, future);
-            if is_near && partition.finish_move(CHUNK_BYTES, clock::now())? {
+            if is_near && withdrawal.is_none() {
+                withdrawal = self.placements.withdraw((partition.topic_id(), id.partition), goes_on);
+            } else if is_near && partition.finish_move(CHUNK_BYTES, clock::now())? {
                 return Ok(true);
             }
         }

@@ -184,9 +184,10 @@ impl ReplicaManager {
             if dir == Some(Uuid::LOST_DIR) {
                 log_manager.was_unreadable(partition.id(), topic.id);
             }
-            let Some(dir) = dir.filter(|dir| !dir.is_reserved() && !log_manager.is_online(*dir)) else {
-                continue;
-            };
+            // An unassigned log may be in an offline directory. If it has other replicas, the controller does not trust it.
+            let may_be_hidden = |dir| dir == Uuid::UNASSIGNED_DIR && !all_online && image.replicas.len() == 1;
+            let is_missing = |dir: Uuid| !dir.is_reserved() && !log_manager.is_online(dir);
+            let Some(dir) = dir.filter(|dir| is_missing(*dir) || may_be_hidden(*dir)) else { continue };
             let id = partition.id();
             if found.contains(id) {
                 // The log was moved by hand, or its disk is back. Opening it reports its directory to the controller.
@@ -341,8 +342,8 @@ impl ReplicaManager {
         let Some(dir) = image.directory(me) else { return false };
         // A report of the log's directory from before the deletion can reach the controller after the restore.
         let is_counted_on = image.partition_epoch > 0 && (image.isr.contains(&me) || image.elr.contains(&me));
-        dir == Uuid::DELETED_DIR
-            || is_counted_on && log_manager.is_online(dir) && log_manager.has_only_deleted_log(id, topic_id)
+        let is_here = dir == Uuid::UNASSIGNED_DIR || log_manager.is_online(dir);
+        dir == Uuid::DELETED_DIR || is_counted_on && is_here && log_manager.has_only_deleted_log(id, topic_id)
     }
 
     fn insert(&self, image: &TopicImage) -> Arc<Topic> {

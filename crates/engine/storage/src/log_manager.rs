@@ -311,6 +311,12 @@ impl LogManager {
         std::mem::take(&mut *self.placed.lock())
     }
 
+    /// Returns the ID of the log directory that holds the partition's log.
+    #[must_use]
+    pub fn dir_id_of(&self, partition: &TopicPartition) -> Option<Uuid> {
+        self.logs.lock().get(partition).map(|entry| entry.dir.id())
+    }
+
     /// Returns the partitions whose logs are in offline directories.
     #[must_use]
     pub fn offline_partitions(&self) -> Vec<TopicPartition> {
