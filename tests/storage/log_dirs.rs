@@ -279,6 +279,60 @@ fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kil
     assert_eq!(output.lines().count(), RECORDS + 4);
 }
 
+#[test]
+fn a_log_does_not_restart_empty_if_its_new_directory_is_offline_after_a_kill() {
+    for is_moved in [false, true] {
+        let Fixture { _base, dirs, mut broker } = start(&["a", "b"], &[]);
+        broker.client().create_topic(topic(TOPIC, 1, 1));
+        assert_eq!(produce(&broker, TOPIC, 0), 0);
+        let mut at = replica_dirs(&broker).0.unwrap();
+        if is_moved {
+            at = dirs.iter().find(|dir| **dir != at).unwrap().clone();
+            assert_eq!(move_to(&broker, at.to_str().unwrap(), TOPIC), ErrorCode::None);
+            until("it has moved", || replica_dirs(&broker) == (Some(at.clone()), None));
+        }
+        // The controller may not have learned of the directory yet.
+        broker.kill();
+        let away = at.with_extension("away");
+        fs::rename(&at, &away).unwrap();
+        fs::write(&at, b"no directory").unwrap();
+        let mut broker = broker.restart();
+        assert_ne!(produce(&broker, TOPIC, 0), 0, "moved: {is_moved}");
+
+        broker.stop();
+        fs::remove_file(&at).unwrap();
+        fs::rename(&away, &at).unwrap();
+        let broker = broker.restart();
+        let append = || broker.connect().produce(&produce_request(TOPIC, 0));
+        let mut offset = None;
+        until("it leads again", || {
+            offset = append().ok();
+            offset.is_some()
+        });
+        assert_eq!(offset, Some(2));
+    }
+}
+
+#[test]
+fn the_broker_starts_after_a_topic_was_recreated_while_its_directory_was_offline() {
+    let Fixture { _base, dirs, mut broker } = start(&["a", "b"], &[]);
+    broker.client().create_topic(topic(TOPIC, 1, 1));
+    assert_eq!([produce(&broker, TOPIC, 0), produce(&broker, TOPIC, 0)], [0, 0]);
+    let at = dirs.iter().find(|dir| partitions_in(dir) == [0]).unwrap();
+    break_dir(at);
+    until("the directory is offline", || produce(&broker, TOPIC, 0) != 0);
+    drop(broker.ottla(&["topic", "delete", TOPIC, "--yes"]).stdout());
+    broker.client().create_topic(topic(TOPIC, 1, 1));
+    assert_eq!(produce(&broker, TOPIC, 0), 0);
+    broker.stop();
+    assert!(dirs.iter().all(|dir| partitions_in(dir) == [0]));
+
+    repair_dir(at);
+    let broker = broker.restart();
+    assert_eq!(broker.connect().produce(&produce_request(TOPIC, 0)), Ok(2));
+    assert_eq!(partitions_in(at), Vec::<i32>::new());
+}
+
 fn names_of(dir: &Path) -> Vec<String> {
     fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
 }

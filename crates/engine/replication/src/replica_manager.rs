@@ -124,6 +124,7 @@ impl ReplicaManager {
     /// leader; without a leader it waits for the operator. Returns the same as [`Self::apply`].
     pub fn load(&self, image: &MetadataImage) -> bool {
         self.update_throttled_rates();
+        self.resolve_duplicates(image);
         let has_deleted = self.apply_missed_deletions(image);
         let found: HashSet<TopicPartition> = self.host.log_manager.partitions().into_iter().collect();
         for topic in image.topics() {
@@ -144,6 +145,21 @@ impl ReplicaManager {
             }
         }
         has_deleted
+    }
+
+    /// Chooses among logs with one name: that of the live topic, and then the one in the directory that the metadata names.
+    fn resolve_duplicates(&self, image: &MetadataImage) {
+        let me = self.host.node_id;
+        self.host.log_manager.resolve_duplicates(|id, topic_id, dir| {
+            let live = image.topic(&id.topic).filter(|live| topic_id.is_none_or(|found| found == live.id));
+            let topic = live.or_else(|| Some(&image.deleted_topic(topic_id?)?.topic));
+            let partition = topic.and_then(|topic| topic.partitions.get(usize::try_from(id.partition).ok()?));
+            let replica = partition.filter(|partition| partition.replicas.contains(&me));
+            let is_named = replica.is_some_and(|it| it.directory(me) == Some(dir));
+            let is_needed = replica.is_some_and(|it| redundancy(it, me) != Redundancy::OutOfSync);
+            // The directory's ID breaks a tie if either log will do.
+            (live.is_some(), is_named, topic_id.is_some(), (live.is_none() || !is_needed).then_some(dir))
+        });
     }
 
     fn keep_as_stray(&self, stray: &TopicPartition) {

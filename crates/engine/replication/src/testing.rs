@@ -54,21 +54,26 @@ impl Brokers for Cluster {
 }
 
 #[derive(Debug)]
-struct Same;
+struct Counting(u128);
 
-impl Random for Same {
+impl Random for Counting {
     fn next_u128(&mut self) -> u128 {
-        9 << 100
+        self.0 += 1;
+        self.0 << 100
     }
 }
 
 pub(crate) fn log_manager(fs: &SimFs) -> Arc<LogManager> {
+    log_manager_of(fs, &["/data"])
+}
+
+pub(crate) fn log_manager_of(fs: &SimFs, dirs: &[&str]) -> Arc<LogManager> {
     let options = LogManagerOptions {
-        log_dirs: vec![PathBuf::from("/data")],
+        log_dirs: dirs.iter().map(PathBuf::from).collect(),
         metadata_log_dir: None,
         node_id: BrokerId(1),
         cluster_id: None,
-        random: &mut Same,
+        random: &mut Counting(7),
     };
     Arc::new(LogManager::open(Arc::new(fs.clone()), options).unwrap())
 }

@@ -18,6 +18,7 @@ mod changes;
 mod closed;
 mod closing;
 mod deletions;
+mod duplicates;
 mod future_dir;
 mod future_log;
 mod log_dir;
@@ -52,6 +53,7 @@ use crate::reserve::{ReservedFs, User};
 use active_logs::ActiveLogs;
 pub use closed::ClosedLog;
 use deletions::Deletions;
+use duplicates::Duplicates;
 pub use future_log::FutureLog;
 pub use log_dir::{CLEAN_SHUTDOWN, LOCK_FILE, LogDir, RESTORED, is_of_kafka};
 pub(crate) use log_dir::{IDENTITY, Suspicion};
@@ -130,7 +132,7 @@ pub enum LogManagerError {
 
 /// All logs of the broker except the metadata log.
 ///
-/// Lock order: an entry's state, then `deletions`, then `logs`, then a log's own lock. Never wait for an
+/// Lock order: an entry's state, then `deletions` or `duplicates`, then `logs`, then a log's own lock. Never wait for an
 /// entry's state while holding `logs`.
 #[derive(Debug)]
 pub struct LogManager {
@@ -139,6 +141,8 @@ pub struct LogManager {
     dirs: Vec<Arc<LogDir>>,
     metadata_dir: Option<Arc<LogDir>>,
     logs: Mutex<HashMap<TopicPartition, Arc<Entry>>>,
+    /// Empty once the node serves.
+    duplicates: Mutex<Duplicates>,
     /// Logs opened since the last call to `take_placements`.
     placed: Mutex<Vec<LogPlacement>>,
     /// The future logs of partitions that are moving to another directory.
@@ -230,18 +234,17 @@ impl LogManager {
             .filter_map(|dir| Some((dir.path(), Arc::clone(dir.reserve()?))))
             .collect();
         let fs = ReservedFs::over(&fs, reserves.into_values().collect(), User::Metadata);
-        let mut logs = HashMap::new();
+        let (mut logs, mut duplicates) = (HashMap::new(), Duplicates::new());
         let mut deleted = Vec::new();
         for dir in &dirs {
             for name in dir.names() {
                 if name.ends_with(DELETE_SUFFIX) {
                     deleted.push(dir.path().join(name));
                 } else if let Some(partition) = parse_dir_name(name) {
-                    let entry = Entry::new(Arc::clone(dir), State::Closed);
+                    let entry = Arc::new(Entry::new(Arc::clone(dir), State::Closed));
                     dir.add_log(&partition)?;
-                    if let Some(other) = logs.insert(partition, Arc::new(entry)) {
-                        let (first, second) = (other.dir.path().join(name), dir.path().join(name));
-                        return Err(LogManagerError::DuplicatePartition { first, second });
+                    if let Some(other) = logs.insert(partition.clone(), Arc::clone(&entry)) {
+                        duplicates.entry(partition).or_insert_with(|| vec![other]).push(entry);
                     }
                 }
             }
@@ -256,6 +259,7 @@ impl LogManager {
             dirs,
             metadata_dir,
             logs,
+            duplicates: Mutex::new(duplicates),
             placed,
             futures,
             preferred_dirs,
@@ -270,6 +274,7 @@ impl LogManager {
             has_flush_times,
             is_closing,
         };
+        manager.refuse_restored_duplicates()?;
         manager.mark_recovered();
         manager.find_futures();
         if manager.refuses_records() {

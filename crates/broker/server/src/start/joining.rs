@@ -42,6 +42,7 @@ pub(super) async fn join(
     controller.vote_regained().await;
     run_blocking(|| log_manager.clear_restored());
     controller.go_live();
+    log_manager.check_duplicates()?;
     let node = Arc::new(Node {
         node_id,
         registration,

@@ -81,7 +81,7 @@ fn is_zookeeper_mode(dir: &Path) -> bool {
     properties.into_iter().flatten().any(|(key, value)| key == "version" && value.trim() == "0")
 }
 
-/// Finds two log directories with the same id or the same partition. The log manager refuses these too, but only after the takeover.
+/// Finds two log directories with the same id or the same partition. The log manager would notice them only after the takeover.
 fn conflict(config: &Config, fs: &dyn Fs) -> Option<String> {
     let (mut ids, mut partitions) = (HashMap::new(), HashMap::new());
     let is_partition = |name: &String| {

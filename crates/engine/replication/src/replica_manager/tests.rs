@@ -1,13 +1,17 @@
+use std::path::Path;
+
 use metadata::MetadataRecord;
 use model::{BatchBuilder, LeaderEpoch, Offset};
 use protocol::records::metadata::partition_record::PartitionRecord;
 use protocol::records::metadata::topic_record::TopicRecord;
+use storage::fs::Fs;
 use storage::log::LogConfig;
+use storage::log_manager::LogManager;
 use storage::sim_fs::SimFs;
 use storage::validate::{ValidationRules, validate};
 
 use super::*;
-use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+use crate::testing::{NOW, TOPIC_ID, host, log_manager, log_manager_of};
 
 #[test]
 fn deleted_log_is_restored_although_a_late_report_has_named_its_directory() {
@@ -84,4 +88,63 @@ fn a_directory_is_reported_again_if_a_snapshot_hides_a_deletion_and_a_restore() 
     replicas.apply(&restored.delta_from(&before));
     logs.retry_unreadable(&|_| Some((TOPIC_ID, config.clone())), NOW);
     assert_eq!(logs.take_placements().len(), 1);
+}
+
+/// Restarts a broker whose log in `dirs[old]` has topic ID `old_id` and could not be deleted. The other directory has the current log.
+fn load_with_obsolete_log(old: usize, old_id: Uuid, is_reported: bool, isr: i32) -> (SimFs, Arc<LogManager>) {
+    let (fs, config, id) = (SimFs::new(), LogConfig::default(), TopicPartition::new("t", 0));
+    let logs = log_manager_of(&fs, &["/a", "/b"]);
+    let mut batch = BatchBuilder::new();
+    batch.push(NOW.0, None, Some(b"x"), &[]);
+    let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
+    let write = |topic_id, records| {
+        let log = logs.get_or_create(&id, topic_id, config.clone(), NOW).unwrap();
+        for _ in 0..records {
+            log.lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), NOW).unwrap();
+        }
+    };
+    logs.set_preferred_dir(&id, &logs.dirs()[old]);
+    write(old_id, 2);
+    logs.keep_deleted(old_id);
+    logs.dirs()[old].take_offline(&std::io::Error::other("the disk fails"));
+    logs.delete_later(&id);
+    write(TOPIC_ID, 1);
+
+    let fs = fs.crash_of_process();
+    let logs = log_manager_of(&fs, &["/a", "/b"]);
+    let partition = PartitionRecord {
+        topic_id: TOPIC_ID,
+        partition_id: 0,
+        replicas: vec![1, 2],
+        isr: vec![isr],
+        leader: isr,
+        directories: vec![if is_reported { logs.dirs()[1 - old].id() } else { Uuid::UNASSIGNED_DIR }; 2],
+        ..Default::default()
+    };
+    let topic = TopicRecord { name: "t".into(), topic_id: TOPIC_ID, ..Default::default() };
+    let mut image = MetadataImage::default();
+    image.apply(&[topic.into(), partition.into()], Offset(1)).unwrap();
+    ReplicaManager::new(host(Arc::clone(&logs), &config)).load(&image);
+    (fs, logs)
+}
+
+#[test]
+fn a_log_that_stayed_in_an_offline_directory_yields_to_its_successor() {
+    let older_topic = Uuid::from_u128(77 << 100);
+    for (old, dir) in ["/a", "/b"].into_iter().enumerate() {
+        for (old_id, is_reported) in [(older_topic, false), (older_topic, true), (TOPIC_ID, true)] {
+            let (fs, logs) = load_with_obsolete_log(old, old_id, is_reported, 1);
+            logs.check_duplicates().unwrap();
+            let log = logs.get_or_create(&TopicPartition::new("t", 0), TOPIC_ID, LogConfig::default(), NOW);
+            assert_eq!(log.unwrap().lock().unwrap().log_end_offset(), Offset(1));
+            let names = fs.read_dir(Path::new(dir)).unwrap();
+            assert!(names.iter().any(|name| name.ends_with("-stray")), "{names:?}");
+        }
+    }
+}
+
+#[test]
+fn two_logs_that_the_metadata_cannot_tell_apart_are_refused_if_the_replica_is_in_sync() {
+    assert!(load_with_obsolete_log(0, TOPIC_ID, false, 1).1.check_duplicates().is_err());
+    assert!(load_with_obsolete_log(0, TOPIC_ID, false, 2).1.check_duplicates().is_ok());
 }

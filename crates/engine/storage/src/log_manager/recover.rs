@@ -101,8 +101,10 @@ impl LogManager {
     }
 
     pub(super) fn logs_in(&self, dir: &Arc<LogDir>) -> Vec<(TopicPartition, Arc<Entry>)> {
-        let logs = self.logs.lock();
-        let of_dir = logs.iter().filter(|(_, entry)| Arc::ptr_eq(&entry.dir, dir));
+        let (duplicates, logs) = (self.duplicates.lock(), self.logs.lock());
+        let single = logs.iter().filter(|(id, _)| !duplicates.contains_key(id));
+        let others = duplicates.iter().flat_map(|(id, entries)| entries.iter().map(move |entry| (id, entry)));
+        let of_dir = single.chain(others).filter(|(_, entry)| Arc::ptr_eq(&entry.dir, dir));
         of_dir.map(|(id, entry)| (id.clone(), Arc::clone(entry))).collect()
     }
 }

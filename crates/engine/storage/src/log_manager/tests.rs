@@ -393,8 +393,16 @@ fn one_partition_in_two_directories_stops_the_start() {
     let fs = SimFs::new();
     plant(&fs, "/a", "orders-0", 7);
     plant(&fs, "/b", "orders-0", 7);
-    let message = open_as(&fs, &["/a", "/b"], 1, None).unwrap_err().to_string();
+    let logs = open(&fs, &["/a", "/b"]);
+    logs.resolve_duplicates(|_, topic_id, _| topic_id);
+    let message = logs.check_duplicates().unwrap_err().to_string();
     assert!(message.contains("/a/orders-0") && message.contains("/b/orders-0"), "{message}");
+    logs.close(1);
+    assert!(!fs.exists(&Path::new("/a").join(CLEAN_SHUTDOWN)), "its log was not recovered");
+    drop(logs);
+
+    crate::checkpoint::store_text(&fs, &Path::new("/a").join(super::RESTORED), "").unwrap();
+    assert_eq!(open_as(&fs, &["/a", "/b"], 1, None).unwrap_err().to_string(), message);
 }
 
 #[test]
@@ -404,16 +412,6 @@ fn damaged_checkpoints_are_taken_as_empty() {
     let file = fs.open(&Path::new("/a").join(RECOVERY_POINT_CHECKPOINT), Open::CreateNew).unwrap();
     file.write_at(&[std::io::IoSlice::new(b"garbage")], 0).unwrap();
     assert!(!open(&fs, &["/a"]).dirs()[0].is_offline());
-}
-
-#[test]
-fn a_directory_that_cannot_be_read_is_offline_and_the_others_serve() {
-    let fs = SimFs::new();
-    fs.open(Path::new("/file"), Open::CreateNew).unwrap();
-    let logs = open(&fs, &["/file", "/b"]);
-    assert!(logs.dirs()[0].is_offline());
-    assert_eq!(create(&logs, &partition("orders", 0), 7).dir().path(), Path::new("/b"));
-    assert!(matches!(open_as(&fs, &["/file"], 1, None), Err(LogManagerError::NoneOnline)));
 }
 
 #[test]
@@ -439,6 +437,16 @@ fn a_directory_whose_identity_cannot_be_read_does_not_pass_for_the_original() {
     };
     let logs = LogManager::open(Arc::new(crate::fs::RealFs::default()), options).unwrap();
     assert!(logs.dirs()[0].is_offline() && !logs.dirs()[1].is_offline());
+}
+
+#[test]
+fn a_directory_that_cannot_be_read_is_offline_and_the_others_serve() {
+    let fs = SimFs::new();
+    fs.open(Path::new("/file"), Open::CreateNew).unwrap();
+    let logs = open(&fs, &["/file", "/b"]);
+    assert!(logs.dirs()[0].is_offline());
+    assert_eq!(create(&logs, &partition("orders", 0), 7).dir().path(), Path::new("/b"));
+    assert!(matches!(open_as(&fs, &["/file"], 1, None), Err(LogManagerError::NoneOnline)));
 }
 
 #[test]
