@@ -123,11 +123,12 @@ async fn ambush(world: &World, selection: &RandomState, fault: Fault, duration: 
 /// Lets some runs lose another disk, if the cluster soon recovers from the last loss.
 async fn allow_next_disk_loss(world: &World) {
     let plan = &world.plan;
-    // A flipped bit does not show in the health checks.
+    // Neither a flipped bit nor the lost replica of a deleted topic shows in the health checks.
     if matches!(plan.focus, Focus::Metadata | Focus::Undelete)
         && plan.replicas() == 3
         && plan.quorum == Quorum::Static
         && !world.has_flipped_bit.get()
+        && !world.keeps_topics_deleted.get()
         && world.is_disk_loss_claimed.get()
     {
         let starts = || {

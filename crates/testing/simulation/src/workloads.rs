@@ -55,7 +55,6 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         records::tiered if plan.is_tiered;
         transactions::prepare if focus == Compaction && one_in(2) || is_mostly(Undelete) || by_chance(2);
         groups::prepare if by_chance(4);
-        ownership::prepare if by_chance(3);
         queue::prepare if by_chance(4);
         import::prepare if is_mostly(Deletions) || by_chance(4);
         records::unsynced if focus == Unsynced;
@@ -64,6 +63,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         tables::prepare if plan.has_tables;
         lossy::prepare if focus == LossyElections || plan.brokers.len() > 1 && may_disturb && by_chance(3);
         offsets::prepare if plan.brokers.len() == 1 || by_chance(2);
+        ownership::prepare if by_chance(3);
         schemas::prepare if by_chance(4);
         metadata::topics if is_mostly(Metadata) || by_chance(3);
         metadata::settings if focus == Metadata || by_chance(2);

@@ -44,6 +44,8 @@ pub(crate) struct World {
     pub(crate) restores_topics: Cell<bool>,
     /// The topics that it has tried to delete.
     pub(crate) deleted_topics: RefCell<BTreeSet<&'static str>>,
+    /// A workload leaves topics deleted for long. Nothing replaces their lost replicas meanwhile.
+    pub(crate) keeps_topics_deleted: Cell<bool>,
     /// The number of acknowledged records and metadata changes that no ledger has.
     pub(crate) other_writes: Cell<i64>,
     /// Ends the faults early.
@@ -75,6 +77,7 @@ impl World {
             has_few_replicas: Cell::new(false),
             restores_topics: Cell::new(false),
             deleted_topics: RefCell::default(),
+            keeps_topics_deleted: Cell::new(false),
             other_writes: Cell::new(0),
             repair: Notify::new(),
             next_id: Cell::new(0),

@@ -26,6 +26,7 @@ const TOPICS_MAX: usize = 8;
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
     world.restores_topics.set(true);
+    world.keeps_topics_deleted.set(true);
     // Only a single replica lets a leader that lags commit anything.
     let replicas = (!one_in(4)).then_some(1);
     world.has_few_replicas.update(|has_few| has_few || replicas.is_some());
