@@ -44,6 +44,8 @@ pub(crate) struct Disk {
     identity: u64,
     timing: Arc<Mutex<Timing>>,
     has_failed_sync: Arc<AtomicBool>,
+    /// Of the reads whose path ends in this, one in so many fails.
+    read_errors: Arc<Mutex<Option<(String, u32)>>>,
     appends: Arc<Mutex<Appends>>,
 }
 
@@ -96,6 +98,7 @@ impl Disk {
                 trigger: None,
             })),
             has_failed_sync: Arc::default(),
+            read_errors: Arc::default(),
             appends: Arc::default(),
         }
     }
@@ -128,6 +131,21 @@ impl Disk {
     /// file's next sync, even if that comes from a later process, long after the fault.
     pub(crate) fn has_failed_sync(&self) -> bool {
         self.has_failed_sync.load(Ordering::Relaxed)
+    }
+
+    /// Makes this process fail one in `count` reads of the files and directories that end in `suffix`. The data stays intact.
+    pub(crate) fn fail_reads(&self, suffix: String, count: u32) {
+        *self.read_errors.lock() = Some((suffix, count));
+    }
+
+    fn begin_read(&self, path: &Path) -> io::Result<()> {
+        let fails =
+            |(suffix, count): &(String, u32)| path.to_string_lossy().ends_with(suffix) && one_in(*count);
+        if path == Path::new(BOOT_ID_PATH) || !self.read_errors.lock().as_ref().is_some_and(fails) {
+            return Ok(());
+        }
+        tracing::debug!("a read of {} fails", path.display());
+        Err(Errno::IO.into())
     }
 
     pub(crate) fn set_sync_time(&self, time: Duration) {
@@ -245,6 +263,7 @@ impl Fs for Disk {
         }))
     }
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
+        self.begin_read(path)?;
         self.fs.read_dir(path).map(crate::random::shuffled)
     }
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
@@ -310,6 +329,7 @@ impl File for DiskFile {
         self.file.write_at(parts, at)
     }
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
+        self.disk.begin_read(&self.path)?;
         self.file.read_at(buffer, at)
     }
     fn len(&self) -> io::Result<u64> {

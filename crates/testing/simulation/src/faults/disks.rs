@@ -1,6 +1,7 @@
 //! Faults of one node's disk.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use model::BatchHeader;
@@ -25,6 +26,8 @@ pub(crate) enum DiskFault {
     Hung,
     Full,
     Failing,
+    /// Some reads fail, often during a start.
+    Unreadable,
     /// A bit of a committed batch flips.
     Decay,
     Replaced,
@@ -34,11 +37,17 @@ pub(crate) enum DiskFault {
 use DiskFault::*;
 
 impl DiskFault {
-    pub(super) const ALL: [Self; 7] = [Slow, Hung, Full, Failing, Decay, Replaced, RestoredBackup];
+    pub(super) const ALL: [Self; 8] =
+        [Slow, Hung, Full, Failing, Unreadable, Decay, Replaced, RestoredBackup];
 
     pub(super) async fn strike(self, world: &World, node: &Node, duration: Duration) {
+        if self == Unreadable && !one_in(3) {
+            pick(&[Node::kill, Node::cut_power])(node);
+            node.start();
+        }
         let (disk, mut loss) = (node.disk.borrow().clone(), None);
-        if matches!(self, Full | Failing) {
+        let causes_errors = matches!(self, Full | Failing | Unreadable);
+        if causes_errors {
             alarms::expect_damage();
         }
         match self {
@@ -48,10 +57,12 @@ impl DiskFault {
             Full => disk.fs.set_capacity(Some(disk.fs.used_bytes() + rand::random_range(0..20_000))),
             Failing if one_in(2) => disk.fs.fail_sync(rand::random_range(0..20), Errno::IO),
             Failing => disk.fs.fail_operation(rand::random_range(0..100), Errno::IO),
+            Unreadable if one_in(4) => disk.fail_reads(String::new(), pick(&[10, 100])),
+            Unreadable => disk.fail_reads(any_kind_of_file(&disk), pick(&[1, 2, 5])),
             Replaced | RestoredBackup => loss = Loss::prepare(world, node, self == RestoredBackup),
         }
         disk.fs.set_cold(self == Slow);
-        node.may_fail.set(matches!(self, Full | Failing));
+        node.may_fail.set(causes_errors);
         // Long enough for the node to notice, at times.
         let is_long = self == Hung && !world.plan.checks_availability() && one_in(2);
         world.endure(duration + Duration::from_secs(if is_long { 10 } else { 0 })).await;
@@ -64,8 +75,8 @@ impl DiskFault {
         disk.fs.heal();
         match self {
             Replaced | RestoredBackup => loss.into_iter().for_each(|loss| loss.apply(node)),
-            Failing if one_in(2) => node.cut_power(),
-            Failing => node.kill(),
+            Failing | Unreadable if one_in(2) => node.cut_power(),
+            Failing | Unreadable => node.kill(),
             // Time for a node that is about to exit.
             Full => sleep(Duration::from_secs(3)).await,
             Slow | Hung | Decay => {}
@@ -73,6 +84,18 @@ impl DiskFault {
         node.reap();
         node.may_fail.set(self == Full && node.process().is_some());
     }
+}
+
+/// Returns the end of a path on the disk, after its last digit. Rare kinds of files are as likely as segments.
+fn any_kind_of_file(disk: &Disk) -> String {
+    let (mut kinds, mut dirs) = (BTreeSet::from([String::new()]), vec![PathBuf::from("/disk")]);
+    while let Some(dir) = dirs.pop() {
+        for name in disk.fs.read_dir(&dir).unwrap_or_default() {
+            kinds.extend(format!("/{name}").rsplit(|it: char| it.is_ascii_digit()).next().map(str::to_owned));
+            dirs.push(dir.join(name));
+        }
+    }
+    shuffled(kinds.into_iter().collect()).remove(0)
 }
 
 /// Damages the first batch of a segment. It counts as the loss of the one disk that the cluster must survive.
