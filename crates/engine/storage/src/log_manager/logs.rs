@@ -11,6 +11,7 @@ use model::{Millis, TopicPartition, Uuid};
 use super::log_dir::LogDir;
 use super::managed_log::ManagedLog;
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, STRAY_SUFFIX, State, dir_name};
+use crate::fault::Fault;
 use crate::fs::{Open, remove_if_exists, serving};
 use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log::RecoveryReport;
@@ -159,7 +160,12 @@ impl LogManager {
         topic_id: Uuid,
     ) -> Result<bool, LogManagerError> {
         let path = dir.path().join(dir_name(partition)).join(PARTITION_METADATA);
-        Ok(load_topic_id(&*self.fs, &path)?.is_none_or(|found| found == topic_id))
+        let found = load_topic_id(&*self.fs, &path).inspect_err(|error| {
+            if error.fault() == Fault::Broken {
+                dir.take_offline(&io::Error::other(error.to_string()));
+            }
+        });
+        Ok(found?.is_none_or(|found| found == topic_id))
     }
 
     /// Returns whether this partition has a log that belongs to `topic_id`, and not to another topic of the

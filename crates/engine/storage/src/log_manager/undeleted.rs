@@ -23,6 +23,7 @@ use super::unreadable::Search;
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, State, dir_name};
 use crate::checkpoint::{TextFileError, load_text};
 use crate::error::StorageError;
+use crate::fault::Fault;
 use crate::fs::serving::run_blocking;
 use crate::fs::{Open, remove_if_exists};
 use crate::moved_dir::rename_dir;
@@ -156,27 +157,29 @@ impl LogManager {
         let saved = match state {
             State::Open(log) if is_kept(&log.topic_id()) => {
                 let log = log.lock().ok().filter(|log| log.recovery_point() < log.log_end_offset());
-                log.map_or(Ok(()), |log| log.sync_files())
-                    .inspect_err(|error| take_offline_if_broken(&entry.dir, error))
-                    .map_err(|error| error.to_string())
+                let synced = log.map_or(Ok(()), |log| log.sync_files());
+                synced.map_err(|source| LogManagerError::Log { partition: partition.clone(), source })
             }
             // The journal may also have records of other topics that had the name.
             State::Closed if !entry.dir.journaled(partition).is_empty() => {
                 match self.topic_id_in(&entry.dir.path().join(dir_name(partition))) {
                     Ok(Some(topic_id)) if is_kept(&topic_id) => {
                         // Opening the log replays the journal. The topic's configuration is gone, and the replay does not depend on it.
-                        let opened =
-                            self.open_log(entry, partition, topic_id, &LogConfig::default(), Millis(0));
-                        opened.map(drop).map_err(|error| error.to_string())
+                        self.open_log(entry, partition, topic_id, &LogConfig::default(), Millis(0)).map(drop)
                     }
                     Ok(_) => return,
-                    Err(error) => Err(error.to_string()),
+                    Err(error) => Err(error.into()),
                 }
             }
             State::New | State::Closed | State::Open(_) | State::Gone => return,
         };
-        if let Err(error) = saved {
-            tracing::warn!(%partition, error, "failed to sync a deleted log; its last records may be missing if the topic is restored");
+        let Err(error) = saved else { return };
+        // A log that was not recovered may lack acknowledged records. In an offline directory, the journal keeps them for the next start.
+        if error.fault() == Fault::Broken || error.fault() == Fault::Process && matches!(state, State::Closed)
+        {
+            entry.dir.take_offline(&io::Error::other(error.to_string()));
+        } else {
+            tracing::warn!(%partition, %error, "failed to sync a deleted log; its last records may be missing if the topic is restored");
         }
     }
 

@@ -253,8 +253,11 @@ impl LogManagerError {
     /// Returns whether the error is transient: a retry may succeed without repairing the disk.
     #[must_use]
     pub fn is_transient(&self) -> bool {
-        matches!(self, Self::Hung { .. } | Self::Closing)
-            || io_error(self).is_some_and(|error| Fault::of(error).is_transient())
+        matches!(self, Self::Hung { .. } | Self::Closing) || self.fault().is_transient()
+    }
+
+    pub(super) fn fault(&self) -> Fault {
+        io_error(self).map_or(Fault::Other, Fault::of)
     }
 }
 

@@ -398,3 +398,36 @@ fn deleted_log_does_not_get_the_journaled_records_of_another_topic_with_its_name
     logs.finish_deletions();
     assert_eq!(restore(&logs), Offset(1));
 }
+
+#[test]
+fn a_deleted_log_keeps_its_journaled_records_if_their_replay_fails() {
+    let (fs, tp) = (SimFs::new(), partition("orders", 0));
+    fs.set_flushes_manually(true);
+    let logs = open(&fs, &["/a"]);
+    let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+    let log = logs.get_or_create(&tp, id(7), config, NOW).unwrap();
+    for _ in 0..3 {
+        log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW).unwrap();
+        log.request_flush();
+        let mut round = log.dir().flusher().begin_round().unwrap();
+        round.sync();
+        round.end();
+    }
+    let start = |fs: &SimFs| {
+        let logs = open(fs, &["/a"]);
+        logs.keep_deleted(id(7));
+        logs
+    };
+    for errno in [Errno::IO, Errno::MFILE] {
+        let fs = fs.only_synced();
+        let logs = start(&fs);
+        fs.fail_operation(0, errno);
+        assert!(logs.delete_later(&tp));
+        logs.finish_deletions();
+
+        let logs = start(&fs.crash_of_process());
+        logs.delete_later(&tp);
+        logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+        assert_eq!(restored_end(&logs, &tp, 7), Offset(3), "{errno}");
+    }
+}
