@@ -138,6 +138,11 @@ impl Disk {
         *self.read_errors.lock() = Some((suffix, count));
     }
 
+    pub(crate) fn heal(&self) {
+        self.fs.heal();
+        *self.read_errors.lock() = None;
+    }
+
     fn begin_read(&self, path: &Path) -> io::Result<()> {
         let fails =
             |(suffix, count): &(String, u32)| path.to_string_lossy().ends_with(suffix) && one_in(*count);

@@ -72,7 +72,7 @@ impl DiskFault {
         disk.set_hung(None);
         disk.fs.set_cold(false);
         disk.fs.set_capacity(None);
-        disk.fs.heal();
+        disk.heal();
         match self {
             Replaced | RestoredBackup => loss.into_iter().for_each(|loss| loss.apply(node)),
             Failing | Unreadable if one_in(2) => node.cut_power(),
