@@ -17,7 +17,7 @@ use super::stored::Stored;
 use super::{AppendError, Gaps, Log, StorageError};
 use crate::epoch_cache::{LeaderEpochCache, replace_checkpoint};
 use crate::fs::serving::run_blocking;
-use crate::fs::{File, Open, remove_if_exists};
+use crate::fs::{File, Open, read_exact_at, remove_if_exists};
 use crate::location::LOG_SUFFIX;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
 use crate::segment::Segment;
@@ -341,7 +341,12 @@ impl Log {
         let (fs, path) = (&*self.location.fs, self.location.dir.join(PARTITION_METADATA));
         let open = || {
             if load_topic_id(fs, &path).is_ok_and(|found| found.is_some()) {
-                return fs.open(&path, Open::Write);
+                // After a failed sync, the contents stay readable, but no later sync writes them unless they are written again.
+                let file = fs.open(&path, Open::Write)?;
+                let mut text = vec![0; usize::try_from(file.len()?).map_err(std::io::Error::other)?];
+                read_exact_at(&*file, &mut text, 0)?;
+                file.write_at(&[IoSlice::new(&text)], 0)?;
+                return Ok(file);
             }
             // A failed attempt may have left the file behind.
             remove_if_exists(fs, &path)?;

@@ -431,3 +431,31 @@ fn a_deleted_log_keeps_its_journaled_records_if_their_replay_fails() {
         assert_eq!(restored_end(&logs, &tp, 7), Offset(3), "{errno}");
     }
 }
+
+#[test]
+fn a_log_whose_first_flush_failed_keeps_its_topic_id_in_a_later_power_cut() {
+    let tp = partition("orders", 0);
+    let append_and_flush = |logs: &LogManager| {
+        let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+        let log = logs.get_or_create(&tp, id(7), config, NOW).unwrap();
+        log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(0), NOW).unwrap();
+        log.request_flush();
+        let mut round = log.dir().flusher().begin_round().unwrap();
+        round.sync();
+        round.end();
+    };
+    for after in 0..6 {
+        let fs = SimFs::new();
+        fs.set_flushes_manually(true);
+        let logs = open(&fs, &["/a"]);
+        drop(create(&logs, &tp, 7));
+        fs.fail_sync(after, Errno::IO);
+        append_and_flush(&logs);
+
+        let fs = fs.crash_of_process();
+        fs.heal();
+        fs.set_flushes_manually(true);
+        append_and_flush(&open(&fs, &["/a"]));
+        assert!(open(&fs.only_synced(), &["/a"]).has_log_of(&tp, id(7)), "sync {after} failed");
+    }
+}
