@@ -234,7 +234,8 @@ impl Log {
             tiered,
         };
         if !journaled.is_empty() {
-            log.is_checkpointed = hint.recovery_point.is_some() && hint.log_start_offset.is_some();
+            log.is_checkpointed =
+                hint.recovery_point.is_some() && hint.log_start_offset.is_some() && origin == Origin::Own;
             log.append_journaled(journaled, checkpointed_start, now)?;
         }
         log.check();

@@ -62,7 +62,9 @@ impl LogManager {
         let mut logs = self.active_in(log.dir());
         logs.retain(|other| !Arc::ptr_eq(other, log));
         logs.push(Arc::clone(log));
-        log.dir().write_checkpoints(&*self.fs, &logs).map_err(StorageError::from).inspect_err(|error| {
+        let written = log.dir().write_checkpoints(&*self.fs, &logs);
+        let verified = written.and_then(|()| log.dir().mark_verified(&*self.fs, &logs));
+        verified.map_err(StorageError::from).inspect_err(|error| {
             log.dir().failed(error);
         })?;
         logs.iter().for_each(|log| log.set_checkpointed());

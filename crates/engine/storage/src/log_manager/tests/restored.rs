@@ -298,3 +298,18 @@ fn a_killed_kafka_follower_keeps_the_records_after_its_gaps() {
     assert_eq!(points[&partition("t", 0)], Offset(31));
     assert!(!dir.join(".unverified-kafka").exists());
 }
+
+#[test]
+fn a_copy_rolls_over_unflushed_records_only_once_it_is_verified() {
+    let fs = restore(&files(&eleven_records(false)));
+    let logs = open(&fs, &["/a"]);
+    let log = open_log(&logs, Redundancy::OnlyReplica).unwrap();
+    let append = || {
+        log.lock().unwrap().append_as_leader(&BatchOf::default().valid(), LeaderEpoch(9), NOW).unwrap();
+        log.lock().unwrap().segment_count()
+    };
+    assert_eq!([append(), append()], [3, 3]);
+    logs.note_in_checkpoints(&log).unwrap();
+    assert!(!fs.only_synced().exists(Path::new("/a/.unverified-copied")));
+    assert_eq!(append(), 4);
+}
