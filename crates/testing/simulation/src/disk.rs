@@ -44,7 +44,7 @@ pub(crate) struct Disk {
     identity: u64,
     timing: Arc<Mutex<Timing>>,
     has_failed_sync: Arc<AtomicBool>,
-    /// Of the reads whose path ends in this, one in so many fails.
+    /// The arguments of `fail_reads`, while that fault lasts.
     read_errors: Arc<Mutex<Option<(String, u32)>>>,
     appends: Arc<Mutex<Appends>>,
 }
