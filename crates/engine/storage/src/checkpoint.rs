@@ -64,6 +64,13 @@ impl TextFileError {
     }
 }
 
+/// Treats a torn file as absent. An I/O error proves nothing.
+pub(crate) fn unless_malformed<T>(
+    loaded: Result<Option<T>, TextFileError>,
+) -> Result<Option<T>, TextFileError> {
+    if matches!(loaded, Err(TextFileError::Malformed { .. })) { Ok(None) } else { loaded }
+}
+
 /// Reads the checkpoint at `path`. A missing file counts as empty.
 ///
 /// # Errors

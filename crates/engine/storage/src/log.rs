@@ -234,8 +234,7 @@ impl Log {
             tiered,
         };
         if !journaled.is_empty() {
-            log.is_checkpointed =
-                hint.recovery_point.is_some() && hint.log_start_offset.is_some() && origin == Origin::Own;
+            log.is_checkpointed = hint.is_verified(origin);
             log.append_journaled(journaled, checkpointed_start, now)?;
         }
         log.check();

@@ -58,6 +58,14 @@ pub struct OpenHint {
     pub clean_shutdown: bool,
 }
 
+impl OpenHint {
+    /// Returns whether the checkpoints describe the log. Until they do, a recovery would take a lost end of a segment for a gap that
+    /// compaction left.
+    pub(crate) fn is_verified(self, origin: Origin) -> bool {
+        self.recovery_point.is_some() && self.log_start_offset.is_some() && origin == Origin::Own
+    }
+}
+
 /// The work done to open a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RecoveryReport {

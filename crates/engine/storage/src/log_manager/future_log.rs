@@ -101,9 +101,7 @@ impl FutureLog {
 
     /// Like [`ManagedLog::check_disk`], for errors returned by the copy.
     pub fn check_disk(&self, error: &StorageError) {
-        if error.is_disk_failure() {
-            self.dir.take_offline(&io::Error::other(error.to_string()));
-        }
+        self.dir.check_disk(error);
     }
 }
 

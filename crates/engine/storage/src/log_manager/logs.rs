@@ -137,10 +137,8 @@ impl LogManager {
                 self.placed.lock().push(LogPlacement { partition, topic_id, dir: dir.id() });
             }
             Err(error) => {
-                if let LogManagerError::Log { source, .. } = error
-                    && source.is_disk_failure()
-                {
-                    dir.take_offline(&io::Error::other(source.to_string()));
+                if let LogManagerError::Log { source, .. } = error {
+                    dir.check_disk(source);
                 }
                 // Keep the entry if the directory has failed: it may hold more of the log than could be seen.
                 if is_new && !dir.is_offline() {

@@ -30,8 +30,7 @@ impl LogManager {
         }
         dir.flusher().resume();
         let logs = self.active_in(dir);
-        let written = dir.write_checkpoints(&*self.fs, &logs);
-        if let Err(error) = written.and_then(|()| dir.mark_verified(&*self.fs, &logs)) {
+        if let Err(error) = dir.write_verified_checkpoints(&*self.fs, &logs) {
             return dir.failed(&error.into());
         }
         for log in &logs {
@@ -62,11 +61,8 @@ impl LogManager {
         let mut logs = self.active_in(log.dir());
         logs.retain(|other| !Arc::ptr_eq(other, log));
         logs.push(Arc::clone(log));
-        let written = log.dir().write_checkpoints(&*self.fs, &logs);
-        let verified = written.and_then(|()| log.dir().mark_verified(&*self.fs, &logs));
-        verified.map_err(StorageError::from).inspect_err(|error| {
-            log.dir().failed(error);
-        })?;
+        let written = log.dir().write_verified_checkpoints(&*self.fs, &logs);
+        written.map_err(StorageError::from).inspect_err(|error| log.dir().failed(error))?;
         logs.iter().for_each(|log| log.set_checkpointed());
         Ok(())
     }

@@ -306,9 +306,8 @@ impl ManagedLog {
 
     /// Acts on an error of one of the log's methods: a disk failure takes the directory offline, and a corrupt segment is examined.
     pub fn check_disk(&self, error: &StorageError) {
-        if error.is_disk_failure() {
-            self.dir.take_offline(&io::Error::other(error.to_string()));
-        } else if let StorageError::Corrupt { path, .. } = error
+        self.dir.check_disk(error);
+        if let StorageError::Corrupt { path, .. } = error
             && let Some((base_offset, _)) = path.file_name().and_then(|name| parse_file_name(name.to_str()?))
         {
             self.dir.suspect(&self.partition, base_offset, Suspicion::ReadFailed);

@@ -103,9 +103,7 @@ impl LogManager {
             opened => opened,
         };
         let (mut log, report) = opened.map_err(failed)?;
-        // Until its checkpoints verify it, the next recovery would take a lost end of a segment for a gap that compaction left.
-        let has_hints = hint.recovery_point.is_some() && hint.log_start_offset.is_some();
-        log.set_checkpointed(has_hints && origin == Origin::Own);
+        log.set_checkpointed(hint.is_verified(origin));
         let may_be_unflushed = hint.recovery_point <= Some(log.log_start_offset());
         if origin == Origin::Own && !hint.clean_shutdown && may_be_unflushed {
             log.restore_topic_id().map_err(failed)?;

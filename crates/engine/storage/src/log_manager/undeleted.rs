@@ -21,7 +21,7 @@ use model::{Millis, Offset, TopicPartition, Uuid};
 use super::log_dir::{LogDir, LogOffsets};
 use super::unreadable::Search;
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, State, dir_name};
-use crate::checkpoint::{TextFileError, load_text};
+use crate::checkpoint::{TextFileError, load_text, unless_malformed};
 use crate::error::StorageError;
 use crate::fault::Fault;
 use crate::fs::serving::run_blocking;
@@ -224,7 +224,7 @@ impl LogManager {
         });
         if let Err(error) = written {
             tracing::debug!(path = %path.display(), %error, "failed to record the state of a deleted log; it will be verified in full if the topic is restored");
-            take_offline_if_broken(&entry.dir, &StorageError::io(&path, error));
+            entry.dir.check_disk(&StorageError::io(&path, error));
         }
     }
 
@@ -458,21 +458,10 @@ fn may_be_of(deleted: &Path, name: &str) -> bool {
     found.is_some_and(|(found, _)| name.starts_with(found))
 }
 
-fn take_offline_if_broken(dir: &LogDir, error: &StorageError) {
-    if error.is_disk_failure() {
-        dir.failed(error);
-    }
-}
-
 fn name_in_use() -> LogManagerError {
     LogManagerError::Unreadable {
         reason: "the topic was deleted again, or another one has its name".to_owned(),
     }
-}
-
-/// Treats a torn file as absent. An I/O error proves nothing.
-fn unless_malformed<T>(loaded: Result<Option<T>, TextFileError>) -> Result<Option<T>, TextFileError> {
-    if matches!(loaded, Err(TextFileError::Malformed { .. })) { Ok(None) } else { loaded }
 }
 
 fn parse(note: &str) -> Option<Note> {

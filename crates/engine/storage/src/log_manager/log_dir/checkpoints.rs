@@ -272,6 +272,17 @@ impl LogDir {
         self.store_entries(fs, HIGH_WATERMARKS, &[(partition, offsets.high_watermark)])
     }
 
+    /// Writes the checkpoints, and records that they describe these logs correctly, whatever the logs' origin.
+    pub(in crate::log_manager) fn write_verified_checkpoints(
+        &self,
+        fs: &dyn Fs,
+        open: &[Arc<impl CheckpointedLog>],
+    ) -> Result<(), TextFileError> {
+        self.write_checkpoints(fs, open)?;
+        open.iter().for_each(|log| self.provenance.forget(log.partition()));
+        self.provenance.store(fs, &self.path)
+    }
+
     /// Writes each of the three checkpoints that differs from its file on disk. Logs that are not open keep
     /// their entries.
     pub(in crate::log_manager) fn write_checkpoints<L: CheckpointedLog + ?Sized>(

@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 use super::{BOOT_ID, CLEAN_SHUTDOWN, parse_broker_epoch};
 use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, Offsets, TextFileError, load_offsets, load_text, store_offsets, store_text,
+    unless_malformed,
 };
 use crate::fs::{Fs, Open, remove_if_exists};
 use crate::log_manager::parse_dir_name;
@@ -184,11 +185,7 @@ fn all_logs(fs: &dyn Fs, dir: &Path) -> io::Result<Offsets> {
 /// A missing or incomplete file proves nothing: earlier versions wrote none, or did not sync it.
 fn is_copy(fs: &dyn Fs, dir: &Path) -> io::Result<bool> {
     let path = dir.join(IDENTITY);
-    let text = match load_text(fs, &path) {
-        Ok(Some(text)) => text,
-        Ok(None) | Err(TextFileError::Malformed { .. }) => return Ok(false),
-        Err(error) => return Err(io::Error::other(error)),
-    };
+    let text = unless_malformed(load_text(fs, &path)).map_err(io::Error::other)?.unwrap_or_default();
     Ok(text.strip_suffix('\n').zip(fs.file_identity(&path)).is_some_and(|(stored, actual)| stored != actual))
 }
 
