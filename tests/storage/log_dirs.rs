@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
-use model::ErrorCode;
+use model::{ErrorCode, Uuid};
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
 };
@@ -280,8 +280,8 @@ fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kil
 }
 
 #[test]
-fn a_log_does_not_restart_empty_if_its_new_directory_is_offline_after_a_kill() {
-    for is_moved in [false, true] {
+fn a_log_does_not_restart_empty_if_its_new_directory_is_missing_after_a_kill() {
+    for (is_moved, looks_new) in [(false, false), (false, true), (true, false), (true, true)] {
         let Fixture { _base, dirs, mut broker } = start(&["a", "b"], &[]);
         broker.client().create_topic(topic(TOPIC, 1, 1));
         assert_eq!(produce(&broker, TOPIC, 0), 0);
@@ -295,22 +295,106 @@ fn a_log_does_not_restart_empty_if_its_new_directory_is_offline_after_a_kill() {
         broker.kill();
         let away = at.with_extension("away");
         fs::rename(&at, &away).unwrap();
-        fs::write(&at, b"no directory").unwrap();
+        if !looks_new {
+            fs::write(&at, b"no directory").unwrap();
+        }
         let mut broker = broker.restart();
-        assert_ne!(produce(&broker, TOPIC, 0), 0, "moved: {is_moved}");
+        assert_ne!(produce(&broker, TOPIC, 0), 0, "moved: {is_moved}, looks new: {looks_new}");
 
         broker.stop();
-        fs::remove_file(&at).unwrap();
+        if looks_new { fs::remove_dir_all(&at) } else { fs::remove_file(&at) }.unwrap();
         fs::rename(&away, &at).unwrap();
-        let broker = broker.restart();
-        let append = || broker.connect().produce(&produce_request(TOPIC, 0));
-        let mut offset = None;
-        until("it leads again", || {
-            offset = append().ok();
-            offset.is_some()
-        });
-        assert_eq!(offset, Some(2));
+        assert_eq!(next_offset(&broker.restart()), 2);
     }
+}
+
+#[test]
+fn a_log_without_a_known_directory_leads_after_another_disk_was_replaced() {
+    let Fixture { _base, dirs, mut broker } = start(&["a", "b"], &[]);
+    broker.client().create_topic(topic(TOPIC, 1, 1));
+    assert_eq!(produce(&broker, TOPIC, 0), 0);
+    broker.kill();
+    fs::remove_dir_all(dirs.iter().find(|dir| partitions_in(dir).is_empty()).unwrap()).unwrap();
+    let broker = broker.restart();
+    assert_eq!(next_offset(&broker), 2);
+}
+
+/// Produces to partition 0 once it has a leader.
+fn next_offset(broker: &BrokerProcess) -> i64 {
+    let mut offset = None;
+    until("it leads again", || {
+        offset = broker.connect().produce(&produce_request(TOPIC, 0)).ok();
+        offset.is_some()
+    });
+    offset.unwrap()
+}
+
+/// Returns each directory that the metadata log has assigned to the only replica, oldest first.
+fn assignments(base: &Path) -> Vec<Uuid> {
+    let log = base.join("metadata/__cluster_metadata-0/00000000000000000000.log");
+    let dump = Tool::ottla("", &["storage", "dump", "--records"]).arg(log).run().stdout;
+    let changes = dump.split("directories: Some([").skip(1);
+    changes.map(|change| change.split_once(']').unwrap().0.parse().unwrap()).collect()
+}
+
+#[test]
+fn a_move_unassigns_the_old_directory_before_the_new_one_is_assigned() {
+    let Fixture { _base: base, dirs, broker } = start(&["a", "b"], &[]);
+    broker.client().create_topic(topic(TOPIC, 1, 1));
+    assert_eq!(produce(&broker, TOPIC, 0), 0);
+    let old = replica_dirs(&broker).0.unwrap();
+    let new = dirs.iter().find(|dir| **dir != old).unwrap();
+    let id_of = |dir: &Path| {
+        let properties = fs::read_to_string(dir.join("meta.properties")).unwrap();
+        properties.lines().find_map(|line| line.strip_prefix("directory.id=")).unwrap().parse().unwrap()
+    };
+    assert_eq!(move_to(&broker, new.to_str().unwrap(), TOPIC), ErrorCode::None);
+    until("the new directory is assigned", || assignments(base.path()).contains(&id_of(new)));
+    assert_eq!(assignments(base.path()), [id_of(&old), Uuid::UNASSIGNED_DIR, id_of(new)]);
+}
+
+#[test]
+fn the_broker_exits_if_the_metadata_names_neither_of_two_logs_of_a_partition() {
+    let Fixture { _base: base, dirs, mut broker } = start(&["a", "b", "c"], &[]);
+    broker.client().create_topic(topic(TOPIC, 1, 1));
+    assert_eq!(produce(&broker, TOPIC, 0), 0);
+    broker.stop();
+    let (own, others): (Vec<_>, Vec<_>) = dirs.iter().partition(|dir| partitions_in(dir) == [0]);
+    let log = own[0].join("spread-0");
+    others.iter().for_each(|other| Tool::new("cp").arg("-r").arg(&log).arg(other).succeeds());
+    fs::remove_dir_all(&log).unwrap();
+
+    let list: Vec<&str> = dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
+    let metadata = format!("metadata.log.dir={}/metadata", base.path().display());
+    let printed = refused_start(&list.join(","), &[&metadata]);
+    assert!(printed.contains("found two directories for one partition"), "{printed}");
+    fs::remove_dir_all(others[0].join("spread-0")).unwrap();
+    assert_eq!(next_offset(&broker.restart()), 2);
+}
+
+/// Returns what a broker prints when it refuses these directories.
+fn refused_start(dirs: &str, overrides: &[&str]) -> String {
+    let listeners = ["listeners=PLAINTEXT://127.0.0.1:0", "ottla.registry.listener=none"];
+    let overrides = listeners.iter().chain(overrides).flat_map(|setting| ["--override", setting]);
+    Tool::ottla("", &["serve", "--data-dir", dirs]).args(overrides).fails().stderr
+}
+
+#[test]
+fn a_directory_with_an_unreadable_checkpoint_is_offline_until_the_file_is_removed() {
+    let Fixture { _base, mut broker, .. } = start(&["a", "b"], &[]);
+    broker.client().create_topic(topic(TOPIC, 1, 1));
+    assert_eq!(produce(&broker, TOPIC, 0), 0);
+    let at = replica_dirs(&broker).0.unwrap();
+    broker.stop();
+    // Reading a directory is an I/O error, even for root.
+    let checkpoint = at.join("log-start-offset-checkpoint");
+    fs::remove_file(&checkpoint).unwrap();
+    fs::create_dir(&checkpoint).unwrap();
+    let mut broker = broker.restart();
+    assert_eq!(described(&broker)[&at].0, ErrorCode::KafkaStorageError.code());
+    broker.stop();
+    fs::remove_dir(&checkpoint).unwrap();
+    assert_eq!(next_offset(&broker.restart()), 2);
 }
 
 #[test]
@@ -390,13 +474,8 @@ fn a_disk_of_another_cluster_is_refused_by_name() {
     let own = base.path().join("own");
     drop(BrokerProcess::start_on(&own, &[]));
     let list = format!("{},{}", own.display(), others[0].display());
-    let output = std::process::Command::new(tests::broker_process::binary())
-        .args(["serve", "--data-dir", &list, "--override", "listeners=PLAINTEXT://127.0.0.1:0"])
-        .args(["--override", "ottla.registry.listener=none"])
-        .output()
-        .unwrap();
-    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(!output.status.success() && printed.contains("x/meta.properties: cluster.id is"), "{printed}");
+    let printed = refused_start(&list, &[]);
+    assert!(printed.contains("x/meta.properties: cluster.id is"), "{printed}");
     assert!(printed.contains("belongs to another node or cluster"), "{printed}");
     drop(other_base);
 }

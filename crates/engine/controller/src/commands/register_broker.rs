@@ -114,12 +114,13 @@ fn note_crash_in_deleted_topics(
     (!ids.is_empty()).then(|| crash_in_deleted_topics(crashed.id, &ids))
 }
 
-/// If all disks of the broker are new, assigns its replicas without a known directory to one of the old directories. They would
-/// otherwise count as present on the new disks, and an empty replica could be elected.
+/// If a new disk has taken the place of an old one, assigns the broker's replicas without a known directory to the old one. They would
+/// otherwise count as present, and an empty replica could be elected. The broker reports those that it finds elsewhere.
 fn pin_to_replaced_disk(image: &MetadataImage, broker: &BrokerRegistration) -> Vec<MetadataRecord> {
     let old = image.broker(broker.id).map(|known| known.log_dirs.as_slice()).unwrap_or_default();
-    let is_replaced = !broker.log_dirs.is_empty() && !old.iter().any(|dir| broker.log_dirs.contains(dir));
-    let Some(directory) = old.first().copied().filter(|_| is_replaced) else { return Vec::new() };
+    let has_new = broker.log_dirs.iter().any(|dir| !old.contains(dir));
+    let gone = old.iter().copied().find(|dir| !broker.log_dirs.contains(dir));
+    let Some(directory) = gone.filter(|_| has_new) else { return Vec::new() };
     let is_unknown = |dir: Uuid| dir.is_reserved() && dir != Uuid::DELETED_DIR;
     let mut records = Vec::new();
     for topic in image.topics() {

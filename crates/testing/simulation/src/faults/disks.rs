@@ -123,8 +123,13 @@ fn flip_bit(world: &World, disk: &Disk) -> Option<()> {
     disk.fs.flip_bits(&path, at, 1 << rand::random_range(0..7)).ok()
 }
 
-/// The disk that will replace a node's own: an empty one, or a backup.
-pub(super) struct Loss(Disk);
+/// What will replace a node's storage.
+pub(super) enum Loss {
+    /// An empty disk or a backup replaces everything.
+    Disk(Disk),
+    /// An empty directory replaces one that does not hold the metadata log.
+    LogDir(&'static str),
+}
 
 impl Loss {
     /// Returns `None` if the cluster is not promised to survive the loss.
@@ -133,13 +138,29 @@ impl Loss {
         // A quorum that is being changed may have only two voters.
         let is_allowed =
             plan.controllers != [node.id] && plan.quorum != Quorum::Changing && world.claim_disk_loss();
-        is_allowed.then(|| Self(if has_backup { node.disk.borrow().copy() } else { Disk::new() }))
+        is_allowed.then(|| match plan.log_dirs.get(1) {
+            _ if has_backup => Self::Disk(node.disk.borrow().copy()),
+            Some(dir) if one_in(2) => Self::LogDir(dir),
+            _ => Self::Disk(Disk::new()),
+        })
     }
 
     pub(super) fn apply(self, node: &Node) {
         alarms::expect_damage();
         node.cut_power();
-        node.disk.replace(self.0);
-        info!("node {} has another disk", node.id);
+        match self {
+            Self::Disk(disk) => {
+                node.disk.replace(disk);
+                info!("node {} has another disk", node.id);
+            }
+            Self::LogDir(dir) => {
+                let fs = &node.disk.borrow().fs;
+                // The node may never have created it.
+                if fs.exists(Path::new(dir)) {
+                    fs.remove_dir_all(Path::new(dir)).and_then(|()| fs.sync_dir(Path::new("/disk"))).unwrap();
+                }
+                info!("node {} has another disk for {dir}", node.id);
+            }
+        }
     }
 }

@@ -76,6 +76,22 @@ fn a_single_replica_leads_again_once_it_reports_its_new_disk() {
 }
 
 #[test]
+fn a_replica_without_a_known_directory_is_missing_if_any_disk_was_replaced() {
+    let [kept, other] = [Uuid([1; 16]), Uuid([100; 16])];
+    let cases = [(vec![kept, NEW_DISK], false), (vec![kept], true), (vec![kept, other, NEW_DISK], true)];
+    for (log_dirs, leads) in cases {
+        let mut world = World::of("t", &[1]);
+        world.register(&BrokerRegistration { log_dirs: vec![kept, other], ..broker(1, 100, None) }).unwrap();
+        world.reports_directory(1, Uuid::UNASSIGNED_DIR);
+        world.register(&BrokerRegistration { log_dirs, is_fenced: true, ..broker(1, 200, None) }).unwrap();
+        world.catches_up(1);
+        assert_eq!(world.partition().leader.is_some(), leads);
+        world.reports_directory(1, kept);
+        assert_eq!(world.partition().leader, Some(BrokerId(1)), "the log is on the disk that was kept");
+    }
+}
+
+#[test]
 fn an_eligible_replica_takes_over_when_the_last_isr_member_returns_empty() {
     let mut world = World::with_elr("min2", &[1, 2]);
     world.silent(&[2]);
