@@ -301,3 +301,32 @@ fn follower_that_has_diverged_within_a_partly_deleted_batch_starts_over() {
     let position = partition.fetch_position(LeaderEpoch(0), NOW).unwrap();
     assert_eq!((position.log_start_offset, position.offset), (Offset(1), Offset(3)));
 }
+
+#[test]
+fn follower_forgets_its_transactions_if_it_may_have_diverged_below_the_leaders_start() {
+    // The epoch of its batch, whether it is in the ISR, its high watermark, and whether the transaction stays open.
+    let cases = [(0, false, 1, false), (0, true, 0, false), (0, true, 1, true), (1, true, 0, true)];
+    for (written_in, is_in_sync, committed, stays_open) in cases {
+        let (id, epoch) = (TopicPartition::new("orders", 0), LeaderEpoch(1));
+        let image = PartitionImage {
+            replicas: vec![BrokerId(1), BrokerId(2)],
+            isr: [BrokerId(2)].into_iter().chain(is_in_sync.then_some(BrokerId(1))).collect(),
+            leader: Some(BrokerId(2)),
+            leader_epoch: epoch,
+            ..PartitionImage::default()
+        };
+        let (logs, config) = (log_manager(&SimFs::new()), LogConfig::default());
+        let log = logs.get_or_create(&id, TOPIC_ID, config.clone(), NOW).unwrap();
+        let partition = Partition::new(id, TOPIC_ID, host(logs, &config), Arc::new(image), Arc::new(config));
+        let batch = BatchBuilder::new().with_leader_epoch(LeaderEpoch(written_in));
+        let mut batch = batch.with_producer(ProducerId(1), ProducerEpoch(0), 0).transactional();
+        batch.push(NOW.0, None, Some(b"x"), &[]);
+        let before = LeaderOffsets { high_watermark: Offset(committed), log_start_offset: Offset(0) };
+        partition.append_as_follower(epoch, batch.build(), before, NOW).unwrap();
+
+        let deleted = LeaderOffsets { high_watermark: Offset(1), log_start_offset: Offset(1) };
+        partition.append_as_follower(epoch, Bytes::new(), deleted, NOW).unwrap();
+        let is_open = log.lock().unwrap().first_unstable_offset(Offset(1)).is_some();
+        assert_eq!(is_open, stays_open, "{written_in} {is_in_sync} {committed}");
+    }
+}

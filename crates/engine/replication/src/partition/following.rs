@@ -88,10 +88,14 @@ impl Partition {
     ) -> Result<Option<Offset>, PartitionError> {
         self.host.log_manager.release_descriptors();
         let mut state = self.following(leader_epoch, now)?;
+        let is_electable = self.is_electable(&state);
         let open = self.open_mut(&mut state)?;
+        let committed = is_electable.then(|| open.high_watermark());
         let mut log = open.log.lock()?;
-        if is_replaced_by(&log, &records, leader.log_start_offset) {
-            let end = log.log_end_offset();
+        let end = log.log_end_offset();
+        if end == leader.log_start_offset
+            && (may_have_diverged(&log, leader_epoch, committed) || ends_within_first(&log, &records))
+        {
             drop(log);
             run_blocking(|| self.restart(open, end, now))?;
             log = open.log.lock()?;
@@ -219,7 +223,7 @@ impl Partition {
         now: Millis,
     ) -> Result<(), PartitionError> {
         let mut state = self.following(leader_epoch, now)?;
-        let is_electable = state.image.isr.iter().chain(&state.image.elr).any(|id| *id == self.host.node_id);
+        let is_electable = self.is_electable(&state);
         let open = self.open_mut(&mut state)?;
         let log = open.log.lock()?;
         let offset = truncation_offset(&*log, diverging);
@@ -273,6 +277,10 @@ impl Partition {
         Ok(())
     }
 
+    fn is_electable(&self, state: &State) -> bool {
+        state.image.isr.iter().chain(&state.image.elr).any(|id| *id == self.host.node_id)
+    }
+
     /// Locks the state and opens the log, after checking that this broker is a follower in `leader_epoch`.
     pub(super) fn following(
         &self,
@@ -300,12 +308,16 @@ impl Partition {
     }
 }
 
-/// Returns whether the leader has deleted all records of `log`, up to the middle of its first batch in `records`. The log has diverged
-/// within that batch, which the epochs of deleted records cannot show. Only an empty log can take the batch.
-fn is_replaced_by(log: &Log, records: &[u8], leader_start: Offset) -> bool {
+/// Returns whether `log` may differ from the records that the leader has deleted, along with the epochs that would show it. It could
+/// then keep a transaction open forever. `committed` is the high watermark of a replica in the ISR or ELR.
+fn may_have_diverged(log: &Log, leader_epoch: LeaderEpoch, committed: Option<Offset>) -> bool {
     let end = log.log_end_offset();
-    end == leader_start
-        && BatchHeader::parse(records).is_ok_and(|first| first.base_offset < end)
+    log.earliest_offset() < end && log.latest_epoch() < Some(leader_epoch) && committed < Some(end)
+}
+
+/// Returns whether `log` ends within the first batch of `records`. Only an empty log can take that batch.
+fn ends_within_first(log: &Log, records: &[u8]) -> bool {
+    BatchHeader::parse(records).is_ok_and(|first| first.base_offset < log.log_end_offset())
         && log.size_bytes() > 0
 }
 
