@@ -146,8 +146,9 @@ async fn endure(world: &World, victim: &Node, fault: Fault) {
     let (written_at, changed_at) = ([(); PARTITIONS].map(|()| Cell::new(elapsed())), Cell::new(elapsed()));
     let can_write = !matches!(fault, Fault::Network(NoReplication | RejectedReplication));
     // Changes also do the work of the quorum's heartbeats, so some faults must meet a quorum that is idle.
-    let changes_metadata =
-        can_write && !is_brief(fault) && !(matches!(fault, Fault::Network(SlowLinks(_))) && one_in(2));
+    let changes_metadata = can_write
+        && !is_brief(fault)
+        && !(matches!(fault, Fault::Network(SlowLinks(_)) | Fault::Disk(Hung)) && one_in(2));
     let has_resumed = || {
         let times = written_at.iter().filter(|_| can_write).chain(changes_metadata.then_some(&changed_at));
         times.map(Cell::get).all(|at| elapsed() - at < Duration::from_secs(2))

@@ -15,6 +15,8 @@ use super::types::{Meta, ReplicaKey, Vote};
 pub(super) struct Contact {
     /// Number of messages received from a leader that had not resigned.
     pub(super) leader_messages: AtomicU64,
+    /// The vote of the last of those messages.
+    pub(super) last_leader: Mutex<Option<Vote>>,
     /// The last activity, once it is older than the timeout.
     pub(super) expired: watch::Sender<Option<Activity>>,
     /// The time at which a majority last acknowledged this leader, as of the last tick. `None` if it needs no other voter.

@@ -132,7 +132,7 @@ impl LogStore {
     /// quorum. While it waits, this node neither leads nor votes.
     async fn write(&self, mut batches: Bytes, now: Millis) -> io::Result<()> {
         let mut has_waited = false;
-        while let Err(error) = self.try_write(&mut batches, now) {
+        while let Err(error) = run_blocking(|| self.try_write(&mut batches, now)) {
             if !error.fault().is_transient() {
                 return Err(failed(error));
             }
@@ -313,7 +313,8 @@ impl RaftLogStorage<Meta> for LogStore {
             let mut quorum_state = lock(&self.0.quorum_state);
             let state = quorum_state.get();
             if state.vote.is_some_and(|given| given.leader_id == vote.leader_id) {
-                return quorum_state.store_unsynced(State { vote: Some(*vote), ..state });
+                let state = State { vote: Some(*vote), ..state };
+                return run_blocking(|| quorum_state.store_unsynced(state));
             }
         }
         self.store(|state| state.vote = Some(*vote)).await
@@ -324,7 +325,7 @@ impl RaftLogStorage<Meta> for LogStore {
         let committed = committed.map(|committed| self.durable_part(committed)).transpose()?.flatten();
         let mut quorum_state = lock(&self.0.quorum_state);
         let state = State { committed, ..quorum_state.get() };
-        quorum_state.store_unsynced(state)
+        run_blocking(|| quorum_state.store_unsynced(state))
     }
 
     async fn read_committed(&mut self) -> io::Result<Option<LogId>> {

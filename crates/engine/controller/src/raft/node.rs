@@ -37,7 +37,7 @@ use super::log_store::{LogStore, LogStoreOptions, METADATA_LOG_DIR};
 use super::network::Network;
 use super::snapshot::{Incoming, SnapshotFiles, SnapshotId, SnapshotOptions};
 use super::state_machine::StateMachine;
-use super::types::{Meta, ReplicaKey};
+use super::types::{Meta, ReplicaKey, Vote};
 use crate::published::Published;
 use crate::quorum::QuorumOptions;
 use abstention::Trust;
@@ -233,6 +233,9 @@ impl RaftNode {
         if self.is_isolated() {
             return None;
         }
+        if let Some(Vote { leader_id, .. }) = self.newer_leader() {
+            return Some((leader_id.voted_for.id, LeaderEpoch(i32::try_from(leader_id.term).ok()?)));
+        }
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let term = i32::try_from(metrics.current_term).ok()?;
@@ -288,6 +291,7 @@ impl RaftNode {
         if !self.raft.is_leader()
             || self.state_machine.applied_term() != Some(leader.term())
             || self.is_isolated()
+            || self.newer_leader().is_some()
         {
             return Err(RaftError::NotController);
         }

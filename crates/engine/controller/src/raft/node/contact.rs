@@ -23,7 +23,14 @@ impl RaftNode {
     pub(in crate::raft) fn note_leader_message(&self, vote: Vote) {
         if vote >= self.activity().vote {
             self.network.contact.leader_messages.fetch_add(1, Ordering::Relaxed);
+            *self.network.contact.last_leader.lock() = Some(vote);
         }
+    }
+
+    /// Returns the vote of a leader that openraft does not report yet. It must store the vote first, which a hung disk prevents.
+    pub(super) fn newer_leader(&self) -> Option<Vote> {
+        let last = *self.network.contact.last_leader.lock();
+        last.filter(|vote| *vote > self.activity().vote)
     }
 
     /// Returns whether this node must neither act as the leader nor name one.

@@ -1,7 +1,10 @@
 //! Slow links, and links that work in one direction only.
 
+use model::LeaderEpoch;
+
 use super::operations::{active, commit_everywhere, start_static, static_three};
 use super::*;
+use crate::raft::types::Vote;
 
 #[tokio::test]
 async fn a_leader_that_the_majority_cannot_connect_to_hands_over() {
@@ -47,6 +50,20 @@ async fn a_leader_that_has_begun_to_hand_over_doubts_its_office_at_once() {
     // No other task runs meanwhile, so it cannot have heard of a successor.
     assert!(futures_util::FutureExt::now_or_never(leader.resign()).is_none());
     assert!(leader.may_be_replaced());
+}
+
+#[tokio::test]
+async fn a_leader_names_its_successor_before_it_has_stored_the_new_vote() {
+    let world = World::default();
+    let (nodes, _) = static_three(&world).await;
+    until("a node leads", || active(&world).is_some()).await;
+    let leader = active(&world).unwrap();
+    let successor = nodes.iter().map(RaftNode::key).find(|key| *key != leader.key()).unwrap();
+    let term = LeaderEpoch(leader.term().unwrap().0 + 1);
+    // No other task runs meanwhile, as if the disk hung.
+    leader.note_leader_message(Vote::new_committed(term.0.try_into().unwrap(), successor));
+    assert!(leader.term().is_err());
+    assert_eq!(leader.leader(), Some((successor.id, term)));
 }
 
 #[tokio::test]
