@@ -1,4 +1,6 @@
 //! openraft's log storage over our log engine and the quorum-state file.
+//!
+//! Even writes to the page cache use `run_blocking`. A hung disk can trap them, and this thread also sends the broker's heartbeats.
 
 use std::fmt::Debug;
 use std::io;

@@ -308,8 +308,8 @@ impl Partition {
     }
 }
 
-/// Returns whether `log` may differ from the records that the leader has deleted, along with the epochs that would show it. It could
-/// then keep a transaction open forever. `committed` is the high watermark of a replica in the ISR or ELR.
+/// Returns whether `log`, which ends at the leader's log start, may have diverged unnoticed: the leader forgets the epochs of deleted
+/// records. Such a log could keep a transaction open forever. `committed` is the high watermark of a replica in the ISR or ELR.
 fn may_have_diverged(log: &Log, leader_epoch: LeaderEpoch, committed: Option<Offset>) -> bool {
     let end = log.log_end_offset();
     log.earliest_offset() < end && log.latest_epoch() < Some(leader_epoch) && committed < Some(end)
