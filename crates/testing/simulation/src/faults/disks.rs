@@ -123,7 +123,7 @@ fn flip_bit(world: &World, disk: &Disk) -> Option<()> {
     disk.fs.flip_bits(&path, at, 1 << rand::random_range(0..7)).ok()
 }
 
-/// What will replace a node's storage.
+/// The loss of a node's disk, or of one of its log directories.
 pub(super) enum Loss {
     /// An empty disk or a backup replaces everything.
     Disk(Disk),
