@@ -26,6 +26,14 @@ pub fn open_without_access_times(
     }
 }
 
+/// Opens an existing file for reading and writing, if the kernel can resolve `path` from its caches. Access times are left alone.
+///
+/// # Errors
+/// `EAGAIN` if that would wait for the disk. Another error before Linux 5.12, and always in the portable implementation.
+pub fn open_cached(path: &std::path::Path) -> Result<std::fs::File, Errno> {
+    Selected::open_cached(path)
+}
+
 /// Maximum number of buffers in one vectored write, on Linux, macOS and the BSDs alike.
 pub const IOV_MAX: usize = 1024;
 
@@ -40,6 +48,14 @@ pub fn write(file: impl AsFd, bytes: &[u8]) -> Result<usize, Errno> {
 pub fn write_vectored_at(file: impl AsFd, parts: &[IoSlice<'_>], at: u64) -> Result<usize, Errno> {
     // macOS rejects an empty list with `EINVAL`.
     if parts.is_empty() { Ok(0) } else { pwritev(file, parts, at) }
+}
+
+/// Writes `bytes` at position `at`, and returns once the written ones are durable (`RWF_DSYNC`).
+///
+/// # Errors
+/// `EOPNOTSUPP` or `ENOSYS` before Linux 4.7, and always in the portable implementation.
+pub fn write_durably_at(file: impl AsFd, bytes: &[u8], at: u64) -> Result<usize, Errno> {
+    Selected::write_durably_at(file.as_fd(), bytes, at)
 }
 
 /// Reads from position `at`, waiting for the disk if necessary.
@@ -83,6 +99,14 @@ pub fn disable_direct_io(file: impl AsFd) -> Result<(), Errno> {
 /// This makes nothing durable and reports no errors. The later sync does both, and has less to write.
 pub fn begin_write_back(file: impl AsFd, from: u64, to: u64) {
     Selected::begin_write_back(file.as_fd(), from, to);
+}
+
+/// Waits for the file's write-back that is in progress. This makes nothing durable. Does nothing where it is not supported.
+///
+/// # Errors
+/// A write-back has failed. The next sync does not report that again.
+pub fn await_write_back(file: impl AsFd) -> std::io::Result<()> {
+    Selected::await_write_back(file.as_fd())
 }
 
 /// Drops the file's pages from the page cache, except those that are dirty or mapped. Does nothing in the portable

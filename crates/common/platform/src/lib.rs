@@ -28,5 +28,6 @@ pub mod resolver;
 pub mod socket;
 mod system;
 pub mod systemd;
+pub mod write_ring;
 
 pub use errno::Errno;

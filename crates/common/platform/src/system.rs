@@ -11,7 +11,7 @@ mod stat;
 
 use std::fs::File;
 use std::io;
-use std::os::fd::BorrowedFd;
+use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -25,7 +25,22 @@ pub(crate) use linux::Linux as Selected;
 pub(crate) use portable::Portable as Selected;
 pub use stat::ProcessStat;
 
+/// A queue of durable writes that the kernel performs in the background. See [`crate::write_ring`].
+pub(crate) trait Ring: AsFd + Sized {
+    fn new(entries: u32) -> io::Result<Self>;
+    /// Starts a write, and returns whether the kernel has taken it.
+    ///
+    /// # Safety
+    /// If it has, `bytes` must stay valid and unchanged until `take_completed` returns `token`.
+    #[allow(unsafe_code)]
+    unsafe fn submit(&mut self, file: BorrowedFd<'_>, bytes: &[u8], at: u64, token: usize) -> bool;
+    /// Returns the token and the result of a write that has ended.
+    fn take_completed(&mut self) -> Option<(usize, Result<usize, Errno>)>;
+}
+
 pub(crate) trait System {
+    type Ring: Ring;
+
     const BOOT_ID_PATH: &str;
     /// The directory that lists this process's open descriptors.
     const DESCRIPTORS_PATH: &str;
@@ -36,9 +51,12 @@ pub(crate) trait System {
     fn monotonic_ms() -> i64;
 
     fn read_cached_at(file: BorrowedFd<'_>, buffer: &mut [u8], at: u64) -> Result<usize, Errno>;
+    fn open_cached(path: &Path) -> Result<File, Errno>;
+    fn write_durably_at(file: BorrowedFd<'_>, bytes: &[u8], at: u64) -> Result<usize, Errno>;
     fn allocate(file: BorrowedFd<'_>, at: u64, len: u64) -> Result<(), Errno>;
     fn set_direct_io(file: BorrowedFd<'_>, is_direct: bool) -> Result<(), Errno>;
     fn begin_write_back(file: BorrowedFd<'_>, from: u64, to: u64);
+    fn await_write_back(file: BorrowedFd<'_>) -> io::Result<()>;
     fn evict_from_page_cache(file: BorrowedFd<'_>) -> Result<(), Errno>;
     fn uses_large_folios(file: &File) -> bool;
     fn set_inode_marker(file: &File, is_set: bool);

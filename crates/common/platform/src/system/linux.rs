@@ -7,9 +7,10 @@ mod large_folios;
 mod memory;
 mod port_holder;
 mod process_stat;
+mod ring;
 
 use std::fs::{self, File};
-use std::io::{self, IoSliceMut};
+use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsRawFd as _, BorrowedFd, OwnedFd};
 use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::net::SocketAddr;
@@ -18,8 +19,8 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use memmap2::MmapRaw;
-use rustix::fs::{Advice, CWD, FallocateFlags, MemfdFlags, OFlags, RenameFlags};
-use rustix::io::{Errno, ReadWriteFlags, preadv2, retry_on_intr};
+use rustix::fs::{Advice, CWD, FallocateFlags, MemfdFlags, Mode, OFlags, RenameFlags, ResolveFlags};
+use rustix::io::{Errno, ReadWriteFlags, preadv2, pwritev2, retry_on_intr};
 use rustix::ioctl::{Getter, Opcode, ioctl};
 use rustix::net::{SendFlags, sockopt};
 use rustix::time::{ClockId, clock_gettime};
@@ -30,6 +31,8 @@ use super::stat::ProcessStat;
 pub(crate) struct Linux;
 
 impl System for Linux {
+    type Ring = ring::IoUring;
+
     const BOOT_ID_PATH: &str = "/proc/sys/kernel/random/boot_id";
     const NO_ACCESS_TIME: i32 = libc::O_NOATIME;
     const DESCRIPTORS_PATH: &str = "/proc/self/fd";
@@ -52,6 +55,15 @@ impl System for Linux {
         preadv2(file, &mut [IoSliceMut::new(buffer)], at, ReadWriteFlags::NOWAIT)
     }
 
+    fn open_cached(path: &Path) -> Result<File, Errno> {
+        let flags = OFlags::RDWR | OFlags::CLOEXEC | OFlags::NOATIME;
+        rustix::fs::openat2(CWD, path, flags, Mode::empty(), ResolveFlags::CACHED).map(File::from)
+    }
+
+    fn write_durably_at(file: BorrowedFd<'_>, bytes: &[u8], at: u64) -> Result<usize, Errno> {
+        pwritev2(file, &[IoSlice::new(bytes)], at, ReadWriteFlags::DSYNC)
+    }
+
     fn allocate(file: BorrowedFd<'_>, at: u64, len: u64) -> Result<(), Errno> {
         retry_on_intr(|| rustix::fs::fallocate(file, FallocateFlags::empty(), at, len))
     }
@@ -70,6 +82,19 @@ impl System for Linux {
             // SAFETY: the descriptor is open as long as it is borrowed; the call takes no pointer.
             let _hint =
                 unsafe { libc::sync_file_range(file.as_raw_fd(), from, len, libc::SYNC_FILE_RANGE_WRITE) };
+        }
+    }
+
+    fn await_write_back(file: BorrowedFd<'_>) -> io::Result<()> {
+        // SAFETY: the descriptor is open as long as it is borrowed; the call takes no pointer.
+        if unsafe { libc::sync_file_range(file.as_raw_fd(), 0, 0, libc::SYNC_FILE_RANGE_WAIT_BEFORE) } == 0 {
+            return Ok(());
+        }
+        let error = io::Error::last_os_error();
+        match Errno::from_io_error(&error) {
+            // A sandbox or the type of file rules out the call, so it has consumed no error.
+            Some(Errno::NOSYS | Errno::PERM | Errno::OPNOTSUPP | Errno::SPIPE) => Ok(()),
+            _ => Err(error),
         }
     }
 

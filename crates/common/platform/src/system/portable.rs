@@ -10,7 +10,7 @@ mod tests;
 mod variant;
 
 use std::fs::{self, File};
-use std::os::fd::BorrowedFd;
+use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -22,15 +22,40 @@ use rustix::io::{Errno, pread, retry_on_intr};
 use rustix::net::SendFlags;
 use rustix::time::{ClockId, clock_gettime};
 
-use super::System;
 use super::stat::ProcessStat;
+use super::{Ring, System};
 
 /// Most bytes that one `send_file` reads. Those that the socket does not take are read again by the next call.
 const SEND_FILE_BYTES_MAX: usize = 128 << 10;
 
 pub(crate) struct Portable;
 
+/// A ring that cannot be created.
+pub(crate) enum NoRing {}
+
+impl Ring for NoRing {
+    fn new(_: u32) -> io::Result<Self> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    unsafe fn submit(&mut self, _: BorrowedFd<'_>, _: &[u8], _: u64, _: usize) -> bool {
+        match *self {}
+    }
+
+    fn take_completed(&mut self) -> Option<(usize, Result<usize, Errno>)> {
+        match *self {}
+    }
+}
+
+impl AsFd for NoRing {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        match *self {}
+    }
+}
+
 impl System for Portable {
+    type Ring = NoRing;
+
     const BOOT_ID_PATH: &str = "/nonexistent/boot_id";
     const NO_ACCESS_TIME: i32 = 0;
     const DESCRIPTORS_PATH: &str = "/dev/fd";
@@ -50,6 +75,14 @@ impl System for Portable {
     }
 
     /// macOS has no `posix_fallocate`, and the emulation in `rustix` shortens a file that ends after the range.
+    fn open_cached(_: &Path) -> Result<File, Errno> {
+        Err(Errno::OPNOTSUPP)
+    }
+
+    fn write_durably_at(_: BorrowedFd<'_>, _: &[u8], _: u64) -> Result<usize, Errno> {
+        Err(Errno::OPNOTSUPP)
+    }
+
     fn allocate(_: BorrowedFd<'_>, _: u64, _: u64) -> Result<(), Errno> {
         Err(Errno::OPNOTSUPP)
     }
@@ -59,6 +92,10 @@ impl System for Portable {
     }
 
     fn begin_write_back(_: BorrowedFd<'_>, _: u64, _: u64) {}
+
+    fn await_write_back(_: BorrowedFd<'_>) -> io::Result<()> {
+        Ok(())
+    }
 
     fn evict_from_page_cache(_: BorrowedFd<'_>) -> Result<(), Errno> {
         Ok(())

@@ -108,6 +108,22 @@ impl PeerClient {
         }
     }
 
+    /// Sends a request that the node does not answer, on the connection of the requests in flight. Opens no connection.
+    ///
+    /// # Errors
+    /// There is no connection, or the request cannot be encoded. Success does not prove that the node received it.
+    pub async fn send_one_way<Q: Request>(&self, version: i16, request: &Q) -> Result<(), PeerError> {
+        let connection = self.state.lock().connection.clone();
+        let connection = connection.ok_or_else(|| self.unreachable("not connected".to_owned()))?;
+        let correlation_id = self.correlation_id.fetch_add(1, Ordering::Relaxed) & i32::MAX;
+        let frame = encode_request(request, version, correlation_id, &self.options.client_id)?;
+        if let Some(traffic) = &self.options.traffic {
+            traffic.sent(frame.len());
+        }
+        let sent = connection.send_one_way(&frame).await;
+        sent.map_err(|reason| PeerError::Disconnected { address: self.address.clone(), reason })
+    }
+
     /// Returns whether a response has been partially received.
     fn is_receiving(&self) -> bool {
         self.state.lock().connection.as_ref().is_some_and(|connection| connection.is_receiving())

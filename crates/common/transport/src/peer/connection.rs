@@ -184,13 +184,18 @@ impl Connection {
             self.close("an earlier request timed out");
         }
         let (answer, answered) = oneshot::channel();
-        self.write(&frame, Sent { correlation_id, answer, at: Instant::now(), timeouts }).await?;
+        self.write(&frame, Some(Sent { correlation_id, answer, at: Instant::now(), timeouts })).await?;
         answered.await.map_err(|_| self.waiting.lock().closed.clone().unwrap_or_default())
+    }
+
+    /// Sends a frame that gets no response.
+    pub(super) async fn send_one_way(&self, frame: &[u8]) -> Result<(), String> {
+        self.write(frame, None).await
     }
 
     /// Writes a whole frame. Cancelling this midway closes the connection, because the peer would read the
     /// next frame as the rest of this one.
-    async fn write(&self, frame: &[u8], sent: Sent) -> Result<(), String> {
+    async fn write(&self, frame: &[u8], sent: Option<Sent>) -> Result<(), String> {
         let turn = self.writing.acquire().await;
         let _turn = turn.map_err(|error| error.to_string())?;
         {
@@ -198,7 +203,7 @@ impl Connection {
             if let Some(reason) = &waiting.closed {
                 return Err(reason.clone());
             }
-            waiting.requests.push_back(sent);
+            waiting.requests.extend(sent);
         }
         let half = CloseUnlessDone { connection: self, done: false };
         let written = tokio::select! {
