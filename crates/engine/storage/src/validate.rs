@@ -160,6 +160,9 @@ fn try_validate(
             allowance.decompressed_bytes.saturating_sub(plain.len().max(block.len()));
         match decompressed {
             Err(CompressionError::TooLarge { .. }) if is_limited => return Ok(None),
+            Err(CompressionError::TooLarge { .. }) => {
+                return Err(InvalidBatch::TooLargeDecompressed { limit });
+            }
             other => other.map_err(|error| InvalidBatch::InvalidRecord(error.to_string()))?,
         }
         check_sizes(&plain, header.records_count, rules.max_decompressed_message_bytes)?;

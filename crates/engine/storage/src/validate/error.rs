@@ -25,6 +25,11 @@ pub enum InvalidBatch {
         "Message batch size is {size} bytes in append which exceeds the maximum configured segment size of {limit}"
     )]
     LargerThanSegment { size: usize, limit: i32 },
+    /// Kafka has no such limit. Its error code makes the Java producer split the batch and try again.
+    #[error(
+        "The record batch is larger than {limit} bytes when it is decompressed; lower the producer's batch.size, or raise max.message.bytes"
+    )]
+    TooLargeDecompressed { limit: usize },
     #[error("{0}")]
     InvalidRecord(String),
     /// Individual records are invalid. Lists the first of them, each with its index in the batch and its
@@ -42,7 +47,7 @@ impl InvalidBatch {
             }
             Self::ZstdTooEarly => ErrorCode::UnsupportedCompressionType,
             Self::Corrupt(_) => ErrorCode::CorruptMessage,
-            Self::TooLarge { .. } => ErrorCode::MessageTooLarge,
+            Self::TooLarge { .. } | Self::TooLargeDecompressed { .. } => ErrorCode::MessageTooLarge,
             Self::LargerThanSegment { .. } => ErrorCode::RecordListTooLarge,
             Self::Records { is_timestamp: true, .. } => ErrorCode::InvalidTimestamp,
             Self::Records { .. } => ErrorCode::InvalidRecord,

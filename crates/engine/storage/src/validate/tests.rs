@@ -256,7 +256,7 @@ fn a_block_that_decompresses_past_the_limit_is_refused() {
         let bytes = Sent::block(1, bomb.clone()).compressed(codec).bytes();
         assert!(bytes.len() < 1 << 20, "{codec}: {}", bytes.len());
         let error = validate(&bytes.into(), &rules("plain"), NOW).unwrap_err();
-        assert_eq!(error.error_code(), ErrorCode::InvalidRecord);
+        assert_eq!(error.error_code(), ErrorCode::MessageTooLarge, "producers split such a batch");
         assert!(error.to_string().contains("larger than 67108864 bytes"), "{error}");
     }
 }
