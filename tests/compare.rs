@@ -42,6 +42,7 @@ mod transactions;
 mod transcript;
 mod tree;
 mod update_features;
+mod waiting;
 
 use broker::Broker;
 use ledger::{Ledger, Mode};

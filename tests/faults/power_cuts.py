@@ -2,6 +2,7 @@
 
     python -m tests.faults.power_cuts --cuts 30             three nodes, on ext4 and XFS
     python -m tests.faults.power_cuts --nodes 1 --fs xfs
+    python -m tests.faults.power_cuts --log-dirs 1          io_uring writes the flush journal; with two directories, threads do
     python -m tests.faults.power_cuts --no-fsync            the control: with Kafka's default flush.messages, it must report a loss
 
 The clients keep running, so their retries are tested too. The seed fixes the sequence of faults, but not their timing.
@@ -10,12 +11,14 @@ The clients keep running, so their retries are tested too. The seed fixes the se
 import argparse
 import os
 import random
+import re
 import signal
 import sys
 import threading
 import time
 import traceback
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from itertools import cycle
 from pathlib import Path
 
@@ -41,11 +44,22 @@ CONFIG = {
 }
 
 
-class ClusterOnDisks(Cluster):
-    """Each node has one disk with two log directories. Remote storage is a folder that keeps its power."""
+def io_uring_writes(pid: int) -> int:
+    """Returns the number of writes that the process has submitted to io_uring."""
+    count = 0
+    for info in Path(f"/proc/{pid}/fdinfo").glob("*"):
+        with suppress(OSError):
+            count += sum(int(tail) for tail in re.findall(r"^SqTail:\s*(\d+)", info.read_text(), re.MULTILINE))
+    return count
 
-    def __init__(self, nodes: int, kinds: list[str], config: Mapping[str, object]) -> None:
+
+class ClusterOnDisks(Cluster):
+    """Each node has one disk with its log directories. Remote storage is a folder that keeps its power."""
+
+    def __init__(self, nodes: int, kinds: list[str], config: Mapping[str, object], log_dirs: int = 2) -> None:
         super().__init__(nodes, config=config)
+        self.log_dir_names = ("first", "second")[:log_dirs]
+        self.io_uring_writes = 0
         self.disks = [Disk(self.dir / str(node + 1) / "disk", kind) for node, kind in zip(self.nodes, cycle(kinds))]
         (self.dir / "remote").mkdir()
 
@@ -53,7 +67,7 @@ class ClusterOnDisks(Cluster):
         return self.log_dirs(node)[0]
 
     def log_dirs(self, node: int) -> list[Path]:
-        return [self.disks[node].path / name for name in ("first", "second")]
+        return [self.disks[node].path / name for name in self.log_dir_names]
 
     def properties(self, node: int) -> dict[str, object]:
         return super().properties(node) | {
@@ -65,6 +79,7 @@ class ClusterOnDisks(Cluster):
         """Cuts the power of these nodes at once, and mounts their disks again. The nodes stay down."""
         for node in nodes:
             self.processes[node].send_signal(signal.SIGSTOP)
+            self.io_uring_writes += io_uring_writes(self.processes[node].pid)
         for node in nodes:
             self.disks[node].cut()
         self.kill(*nodes)
@@ -146,7 +161,7 @@ class Faults:
 
 def create_workloads(cluster: ClusterOnDisks) -> dict[str, Workload]:
     tiered = {"remote.storage.enable": "true", "internal.segment.bytes": 20000, "local.retention.bytes": 20000}
-    return {
+    loads: dict[str, Workload] = {
         "records": workloads.Records(cluster, "one-segment"),
         "rolls": workloads.Records(cluster, "small-segments", {"internal.segment.bytes": 300000, "segment.ms": 1500}, large_share=0.01),
         "tiering": workloads.Records(cluster, "tiered", tiered),
@@ -156,8 +171,11 @@ def create_workloads(cluster: ClusterOnDisks) -> dict[str, Workload]:
         "transactions": workloads.Transactions(cluster),
         "commits": workloads.Commits(cluster),
         "topics": workloads.Topics(cluster),
-        "moves": workloads.Moves(cluster, ["small-segments", "tiered", "trimmed", "expiring", "compacted", "transactions"], cluster.log_dirs),
     }
+    if len(cluster.log_dir_names) > 1:
+        moved = ["small-segments", "tiered", "trimmed", "expiring", "compacted", "transactions"]
+        loads["moves"] = workloads.Moves(cluster, moved, cluster.log_dirs)
+    return loads
 
 
 def anomalies(loads: list[Workload]) -> list[str]:
@@ -209,7 +227,7 @@ def run_one_cut(faults: Faults, prelude: Callable[[], None], loads: list[Workloa
 
 def run(args: argparse.Namespace) -> bool:
     config = CONFIG | {"log.flush.interval.messages": 2**63 - 1 if args.no_fsync else 1}
-    with ClusterOnDisks(args.nodes, args.fs.split(","), config) as cluster:
+    with ClusterOnDisks(args.nodes, args.fs.split(","), config, args.log_dirs) as cluster:
         faults, loads = Faults(cluster, args.seed), create_workloads(cluster)
         for number, prelude in zip(range(1, args.cuts + 1), cycle(faults.preludes)):
             wrong = run_one_cut(faults, prelude, list(loads.values()))
@@ -218,6 +236,7 @@ def run(args: argparse.Namespace) -> bool:
                 cluster.keep = True
                 return False
     print(f"{args.cuts} cuts on {args.fs} lost nothing of:", ", ".join(f"{name} {load.acknowledged}" for name, load in loads.items()))
+    print(f"io_uring wrote {cluster.io_uring_writes} frames of the flush journals")
     return True
 
 
@@ -225,6 +244,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--fs", default="ext4,xfs", help="the nodes' file systems, in turn")
+    parser.add_argument("--log-dirs", type=int, choices=[1, 2], default=2)
     parser.add_argument("--cuts", type=int, default=6)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--no-fsync", action="store_true")

@@ -15,6 +15,9 @@
 //!
 //! Sessions count against the memory budget. One that does not fit is not cached, and its client continues
 //! with full requests.
+//!
+//! librdkafka uses no sessions. A connection therefore keeps the partitions of its last sessionless fetch, unknown to the client, so that
+//! the next one checks only those that have changed.
 
 mod partitions;
 
@@ -70,6 +73,8 @@ pub(crate) struct FetchSession {
     privileged: bool,
     last_used: Monotonic,
     isolation: FetchIsolation,
+    /// The metadata offset at the last sessionless request.
+    metadata_offset: Offset,
     pub partitions: SessionPartitions,
     /// Receives the partitions' change notifications.
     pub watch: Arc<Watch>,
@@ -89,6 +94,9 @@ pub(crate) struct FetchMetadata {
     pub isolation: FetchIsolation,
     /// The most partitions that the session may have.
     pub partitions_max: usize,
+    pub metadata_offset: Offset,
+    /// The connection that keeps the partitions if the request is sessionless, if any.
+    pub connection: Option<u64>,
 }
 
 /// The sessions of a broker, at most `max.incremental.fetch.session.cache.slots`.
@@ -96,6 +104,8 @@ pub(crate) struct FetchMetadata {
 pub(crate) struct FetchSessionCache {
     slots_max: usize,
     sessions: Mutex<HashMap<i32, Arc<Mutex<FetchSession>>, foldhash::fast::RandomState>>,
+    /// The partitions of sessionless fetches, by connection. They take no slot, and give their memory up to sessions.
+    of_connections: Mutex<HashMap<u64, Arc<Mutex<FetchSession>>, foldhash::fast::RandomState>>,
     /// Number of sessions evicted.
     pub evictions: AtomicU64,
     account: Arc<Account>,
@@ -109,6 +119,9 @@ pub(crate) struct FetchContext {
     pub is_full: bool,
     /// The session id that the response carries; 0 for none.
     pub session_id: i32,
+    /// Whether the session outlives the request.
+    pub is_kept: bool,
+    pub is_from_follower: bool,
     /// Whether the session had any partition once the request was merged. Like `due_len`, this spares the handler a lock.
     pub has_partitions: bool,
     /// Number of partitions that were due for a check at that time.
@@ -122,7 +135,9 @@ impl FetchContext {
 
     fn full(session: FetchSession, session_id: i32) -> Self {
         let (has_partitions, due_len) = (!session.partitions.is_empty(), session.partitions.due_len());
-        Self { session: Arc::new(Mutex::new(session)), is_full: true, session_id, has_partitions, due_len }
+        let (is_kept, is_from_follower) = (session_id != INVALID_SESSION_ID, session.privileged);
+        let session = Arc::new(Mutex::new(session));
+        Self { session, is_full: true, session_id, is_kept, is_from_follower, has_partitions, due_len }
     }
 }
 
@@ -131,6 +146,7 @@ impl FetchSessionCache {
         Self {
             slots_max,
             sessions: Mutex::default(),
+            of_connections: Mutex::default(),
             evictions: AtomicU64::new(0),
             account: Account::new(budget),
         }
@@ -164,7 +180,11 @@ impl FetchSessionCache {
             if request.session_id != INVALID_SESSION_ID {
                 self.close(request.session_id);
             }
-            let mut session = FetchSession::new(request, partition_params, now);
+            if let Some(connection) = request.connection.filter(|_| request.epoch == FINAL_EPOCH) {
+                return Ok(self.begin_on_connection(connection, request, partition_params, now));
+            }
+            let mut session = FetchSession::new(request, now);
+            session.partitions.replace(partition_params);
             if request.epoch == FINAL_EPOCH
                 || session.partitions.is_empty()
                 || !self.reserve(&mut session, request, now)
@@ -173,8 +193,7 @@ impl FetchSessionCache {
             }
             return Ok(self.open(session, now, next_id));
         }
-        let session = self.sessions.lock().get(&request.session_id).cloned();
-        let session = session.ok_or(ErrorCode::FetchSessionIdNotFound)?;
+        let session = self.get(request.session_id).ok_or(ErrorCode::FetchSessionIdNotFound)?;
         let mut locked = lock(&session);
         let is_empty = locked.merge(request, partition_params, forgotten, now)?;
         let fits = self.reserve(&mut locked, request, now);
@@ -189,7 +208,65 @@ impl FetchSessionCache {
             self.close(request.session_id);
         }
         let session_id = if is_empty { INVALID_SESSION_ID } else { request.session_id };
-        Ok(FetchContext { session, is_full: is_empty, session_id, has_partitions: !is_empty, due_len })
+        let (is_kept, is_from_follower) = (!is_empty, request.is_from_follower);
+        Ok(FetchContext {
+            session,
+            is_full: is_empty,
+            session_id,
+            is_kept,
+            is_from_follower,
+            has_partitions: !is_empty,
+            due_len,
+        })
+    }
+
+    pub(crate) fn get(&self, session_id: i32) -> Option<Arc<Mutex<FetchSession>>> {
+        self.sessions.lock().get(&session_id).cloned()
+    }
+
+    /// Resolves a sessionless request with the partitions that its connection has kept. They stay if there is memory for them.
+    fn begin_on_connection(
+        &self,
+        connection: u64,
+        request: FetchMetadata,
+        partition_params: impl IntoIterator<Item = (FetchKey, FetchParams)>,
+        now: Monotonic,
+    ) -> FetchContext {
+        let kept = self.of_connections.lock().remove(&connection);
+        let session = kept.unwrap_or_else(|| Arc::new(Mutex::new(FetchSession::new(request, now))));
+        let mut locked = lock(&session);
+        // The metadata holds the ACLs too.
+        if (locked.isolation, locked.metadata_offset) != (request.isolation, request.metadata_offset) {
+            locked.partitions.mark_all();
+        }
+        (locked.isolation, locked.metadata_offset, locked.last_used) =
+            (request.isolation, request.metadata_offset, now);
+        locked.partitions.replace(partition_params);
+        let missing_bytes = locked.partitions.heap_bytes().saturating_sub(locked.reserved_bytes());
+        let empty = || self.account.reservation(Kind::FetchSessions);
+        let is_kept = locked.partitions.len() <= request.partitions_max
+            && (missing_bytes == 0 || locked.memory.get_or_insert_with(empty).try_add(missing_bytes));
+        let (has_partitions, due_len) = (!locked.partitions.is_empty(), locked.partitions.due_len());
+        drop(locked);
+        if is_kept {
+            self.of_connections.lock().insert(connection, Arc::clone(&session));
+        }
+        let session_id = INVALID_SESSION_ID;
+        FetchContext {
+            session,
+            is_full: true,
+            session_id,
+            is_kept,
+            is_from_follower: false,
+            has_partitions,
+            due_len,
+        }
+    }
+
+    /// Frees the partitions that a connection has kept.
+    pub(crate) fn forget_connection(&self, connection: u64) {
+        let kept = self.of_connections.lock().remove(&connection);
+        drop(kept);
     }
 
     /// Reserves the memory that `session` has grown by, evicting stale or less valuable sessions if necessary. Returns whether it fits.
@@ -206,6 +283,11 @@ impl FetchSessionCache {
         }
         let empty = || self.account.reservation(Kind::FetchSessions);
         while !session.memory.get_or_insert_with(empty).try_add(missing_bytes) {
+            let connection = self.of_connections.lock().keys().next().copied();
+            if let Some(connection) = connection {
+                self.forget_connection(connection);
+                continue;
+            }
             let (evicted, _) = evict_for_slot(&mut self.sessions.lock(), 0, session, now);
             if evicted.is_none() {
                 return false;
@@ -225,6 +307,12 @@ impl FetchSessionCache {
             .extract_if(|_, session| session.try_lock().is_some_and(|session| is_expired(&session)))
             .collect();
         self.evictions.fetch_add(expired.len() as u64, Ordering::Relaxed);
+        let idle: Vec<_> = self
+            .of_connections
+            .lock()
+            .extract_if(|_, session| session.try_lock().is_some_and(|session| session.is_stale(now)))
+            .collect();
+        drop(idle);
         expired.iter().map(|(_, session)| session.lock().reserved_bytes()).sum()
     }
 
@@ -296,24 +384,24 @@ fn evict_for_slot(
 }
 
 impl FetchSession {
-    fn new(
-        request: FetchMetadata,
-        partition_params: impl IntoIterator<Item = (FetchKey, FetchParams)>,
-        now: Monotonic,
-    ) -> Self {
-        let mut partitions = SessionPartitions::default();
-        partition_params.into_iter().for_each(|(key, params)| partitions.upsert(key, params));
+    fn new(request: FetchMetadata, now: Monotonic) -> Self {
         Self {
             epoch: 1,
             uses_topic_ids: request.uses_topic_ids,
             privileged: request.is_from_follower,
             last_used: now,
             isolation: request.isolation,
-            partitions,
+            metadata_offset: request.metadata_offset,
+            partitions: SessionPartitions::default(),
             watch: Arc::default(),
             scanned_at: now,
             memory: None,
         }
+    }
+
+    /// Returns whether this is a follower's session whose latest fetch had `epoch`.
+    pub(crate) fn is_last_follower_fetch(&self, epoch: i32) -> bool {
+        self.privileged && epoch > INITIAL_EPOCH && self.epoch == epoch.checked_add(1).unwrap_or(1)
     }
 
     fn is_stale(&self, now: Monotonic) -> bool {
@@ -343,7 +431,8 @@ impl FetchSession {
         if std::mem::replace(&mut self.isolation, request.isolation) != request.isolation {
             self.partitions.mark_all();
         }
-        partition_params.into_iter().for_each(|(key, params)| self.partitions.upsert(key, params));
+        self.partitions.begin_request();
+        partition_params.into_iter().for_each(|(key, params)| _ = self.partitions.upsert(key, params));
         forgotten.iter().for_each(|key| self.partitions.forget(key));
         Ok(self.partitions.is_empty())
     }

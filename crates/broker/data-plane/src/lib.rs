@@ -118,6 +118,10 @@ impl Service for Records {
         })
     }
 
+    fn disconnected(&self, connection: u64) {
+        self.fetch_sessions.forget_connection(connection);
+    }
+
     fn stop(&self) {
         self.fetchers.stop();
     }

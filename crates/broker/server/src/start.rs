@@ -25,6 +25,7 @@ mod takeover;
 pub(crate) mod test_node;
 #[cfg(test)]
 mod tests;
+mod write_queue;
 
 use std::collections::BTreeMap;
 use std::io;

@@ -24,7 +24,6 @@ use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
-use storage::wakeups::together;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
@@ -33,6 +32,7 @@ use transport::stream::Stream;
 
 use super::limits::{Activity, ConnectionEntry, ConnectionSlot};
 use super::memory::{Account, Reservation};
+use super::relay::{passing_on, relay};
 use super::response::Response;
 use super::watchdog;
 use crate::counters::requests::RequestStamp;
@@ -157,8 +157,9 @@ pub async fn serve(
         // Checking a token takes its lock, so avoid the token that all connections share.
         shutdown: shutdown.child_token(),
     };
+    let requests = pin!(connection.run(&mut service));
     let end = tokio::select! {
-        end = connection.run(&mut service) => end,
+        end = passing_on(requests) => end,
         () = entry.closed(|| platform::socket::unsent_bytes(stream.socket())) => Err(End::Closed),
     };
     let is_tls = match (&end, &stream) {
@@ -226,7 +227,7 @@ impl Connection<'_> {
         let mut next = None;
         loop {
             let started = match next.take() {
-                Some(frame) => together(|| self.start_arrived(service, frame)),
+                Some(frame) => relay(|| self.start_arrived(service, frame)),
                 None if self.deferred.is_some() => poll_fn(|context| self.poll_deferred(context)).await,
                 None => Ok(()),
             };

@@ -19,6 +19,7 @@ pub mod limits;
 pub mod listener;
 pub mod memory;
 mod peer_pool;
+pub mod relay;
 pub mod response;
 pub mod unauthenticated;
 pub mod watchdog;

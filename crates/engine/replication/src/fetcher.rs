@@ -2,17 +2,17 @@
 //!
 //! ```text
 //!          ┌────────────────────────────── again ◀──────────────────────────────┐
-//! changed partitions ─▶ LeaderEndpoint::fetch ─▶ append, truncate, restart ─▶ fsync, where that counts
+//! changed partitions ─▶ LeaderEndpoint::fetch ─▶ append, truncate, restart ─▶ request an fsync
 //!                              │ error                    │ error
 //!                              ▼ all wait                 ▼ the partition waits, or is dropped
 //! ```
 //!
 //! The endpoint keeps a fetch session with the leader and receives only the partitions whose fetch position
-//! has changed, so idle partitions cost nothing. If the leader counts only fsynced records, the next fetch
-//! waits for the fsync, so that its offset is durable and one round trip acknowledges it. Under heavy load,
-//! fetching continues during the fsync.
+//! has changed, so idle partitions cost nothing. The next fetch does not wait for the fsync: durable ends are
+//! reported while it is outstanding (`unflushed.rs`).
 
 mod disk_work;
+mod unflushed;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -29,6 +29,8 @@ use crate::follower::FetchPosition;
 use crate::partition::{LeaderOffsets, Partition, PartitionError};
 use crate::throttle::Rate;
 use disk_work::{Append, Stuck, wait_until_durable};
+pub use unflushed::DurableEndReporter;
+use unflushed::{NoReports, Unflushed};
 
 /// Backoff after the first error. It doubles with each further error, up to `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
@@ -37,7 +39,7 @@ const CORRECTIONS_MAX: u32 = 3;
 /// How long new partitions wait for the fetch in progress before it is abandoned.
 const NEW_PARTITION_WAIT: Duration = Duration::from_millis(15);
 
-/// A response with this many record bytes suggests that the leader has more.
+/// A response with this many record bytes suggests that the leader has more, so fetching continues during the fsync even without reports.
 const BUSY_BYTES: usize = 128 << 10;
 /// Maximum number of fetched bytes that may be awaiting an fsync.
 const UNFLUSHED_BYTES_MAX: usize = 16 << 20;
@@ -99,6 +101,10 @@ pub struct EndpointError {
 pub trait LeaderEndpoint: Send {
     /// Limits how long the next fetch waits for records. `None` leaves it at the configured time.
     fn limit_wait(&mut self, _limit: Option<Duration>) {}
+    /// Returns the channel for durable ends during the next fetch, or `None` if the leader learns them only from fetches.
+    fn reporter(&self) -> Option<impl DurableEndReporter + use<Self>> {
+        None::<NoReports>
+    }
     /// Fetches with updated positions for `changed`, without `forgotten`, and with the previous positions for
     /// all other partitions. Waits for records as long as configured. If `interrupted` completes first,
     /// returns `None` and the session state is lost. A response that has started to arrive is always read to
@@ -191,14 +197,6 @@ pub struct Fetcher<E> {
     failures: u32,
 }
 
-/// Fetched records that are acknowledged once they are fsynced.
-#[derive(Debug, Default)]
-struct Unflushed {
-    /// The end offset to wait for in each partition.
-    ends: HashMap<PartitionKey, (Arc<Partition>, Offset)>,
-    bytes: usize,
-}
-
 impl<E: LeaderEndpoint> Fetcher<E> {
     pub fn new(endpoint: E, mailbox: Arc<Mailbox>, clock: fn() -> Millis, backoff_max: Duration) -> Self {
         Self {
@@ -271,7 +269,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
 
     fn forget(&mut self, key: PartitionKey) {
         // The partition may be truncated under another leader from now on, so stop waiting for its flush.
-        self.unflushed.ends.remove(&key);
+        self.unflushed.remove(key);
         if let Some(followed) = self.partitions.remove(&key)
             && followed.requested.is_some()
         {
@@ -293,10 +291,12 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         });
         let mut changed = Vec::new();
         let mut refused = Vec::new();
-        let mut seen = std::collections::HashSet::new();
-        for key in std::mem::take(&mut self.dirty) {
+        let mut dirty = std::mem::take(&mut self.dirty);
+        dirty.sort_unstable();
+        dirty.dedup();
+        for key in dirty {
             let Some(followed) = self.partitions.get_mut(&key) else { continue };
-            if followed.delayed_until.is_some() || !seen.insert(key) {
+            if followed.delayed_until.is_some() {
                 continue;
             }
             followed.stuck.take_if(|stuck| stuck.is_finished());
@@ -319,6 +319,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             if followed.rate.is_some() {
                 self.dirty.push(key);
             }
+            self.unflushed.note_sent(key, position.durable_end);
             if followed.requested.replace(position) != Some(position) {
                 self.forgotten.remove(&key);
                 changed.push(PartitionFetch {
@@ -376,14 +377,12 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     }
 
     async fn round(&mut self, changed: Vec<PartitionFetch>) {
-        // The response must come in time to acknowledge unflushed records, or to resume a delayed partition. Interrupting the
-        // fetch instead would cost the connection and the session.
+        // The response must come in time to resume a delayed partition, or for the next fetch to acknowledge unflushed records.
+        // Interrupting the fetch instead would cost the connection and the session.
         let until_due = self.next_delayed().map(|due| due.saturating_duration_since(Instant::now()));
-        self.endpoint.limit_wait(if self.unflushed.ends.is_empty() {
-            until_due
-        } else {
-            Some(Duration::ZERO)
-        });
+        let reporter = self.endpoint.reporter();
+        let may_wait = self.unflushed.is_empty() || reporter.is_some();
+        self.endpoint.limit_wait(if may_wait { until_due } else { Some(Duration::ZERO) });
         let forgotten = std::mem::take(&mut self.forgotten).into_iter().collect();
         let signal = &self.mailbox.signal;
         let interrupted = async {
@@ -391,7 +390,12 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             sleep(NEW_PARTITION_WAIT).await;
         };
         let began = Instant::now();
-        let fetched = self.endpoint.fetch(changed, forgotten, interrupted).await;
+        let fetched = tokio::select! {
+            // The leader takes only reports that follow their fetch.
+            biased;
+            fetched = self.endpoint.fetch(changed, forgotten, interrupted) => fetched,
+            never = self.unflushed.report(reporter) => match never {},
+        };
         match &fetched {
             Ok(Some(_)) if self.failures > 0 => self.note_fetch(None),
             Err(error) if !error.is_session_lost => self.note_fetch(Some(began.elapsed())),
@@ -466,8 +470,9 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 followed.stuck = stuck.take();
                 Err(PartitionError::Hung)
             });
-            let unflushed = |end| (*key, (Arc::clone(&followed.partition), end));
-            let done = appended.map(|end| self.unflushed.ends.extend(end.map(unflushed)));
+            let unflushed =
+                |end| self.unflushed.insert(*key, (&followed.partition, followed.leader_epoch), end);
+            let done = appended.map(|end| end.into_iter().for_each(unflushed));
             self.note(*key, done);
         }
         received
@@ -531,14 +536,12 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 }
             }
         }
-        self.unflushed.bytes += received;
-        if received < BUSY_BYTES || self.unflushed.bytes > UNFLUSHED_BYTES_MAX {
-            let Unflushed { ends, .. } = std::mem::take(&mut self.unflushed);
-            self.dirty.extend(ends.keys());
-            wait_until_durable(ends.into_values()).await;
-        } else {
-            // The next fetch reports how much has been fsynced by then.
-            self.dirty.extend(self.unflushed.ends.keys());
+        // The next fetch states how much has been fsynced by then.
+        self.dirty.extend(self.unflushed.keys());
+        // A leader of an older version takes no reports. Waiting lets one round trip acknowledge the records.
+        let awaits_fsync = received < BUSY_BYTES && self.endpoint.reporter().is_none();
+        if self.unflushed.add_bytes(received) > UNFLUSHED_BYTES_MAX || awaits_fsync {
+            wait_until_durable(self.unflushed.take()).await;
         }
     }
 

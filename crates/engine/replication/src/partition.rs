@@ -54,6 +54,7 @@ use stand_in::{Settings, StandIn};
 pub use status::{LogSize, PartitionStatus};
 pub use tiered::{RemoteBatches, RemoteReadRequest, RemoteRecords};
 use unflushed_partitions::UnflushedPartitions;
+pub use waiters::Signal;
 use waiters::Waiters;
 use watch::{Watcher, Watchers};
 

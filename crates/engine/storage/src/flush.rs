@@ -1,74 +1,85 @@
-//! Makes logs durable: group commit, one thread per log directory.
+//! Makes the logs of one directory durable, with group commit.
 //!
-//! In each round, the thread takes all logs that requested a flush since the last round, syncs each distinct
-//! file once, and notifies the logs. The longer a round takes, the more appends the next one covers. A round
-//! is delayed only where the disk's limits make that faster (`journal/policy.rs`).
+//! ```text
+//!                    small tails   ┌───────────────────────────────────────┐
+//!                 ┌───────────────▶│ a frame of the journal (`frames.rs`)  │──▶ later, the logs' own files (`settler.rs`)
+//! request ─▶ queue┤                └───────────────────────────────────────┘
+//!                 └───────────────▶ a direct round: the logs' own files (`direct.rs`)
+//!                    all the rest
+//! ```
 //!
-//! The files of a round are synced concurrently (`sync_pool.rs`), so that they share commits of the file
-//! system's journal. Small unflushed tails are instead copied into a single file (`journal.rs`). A second
-//! thread later syncs those logs' own files in the background (`settler.rs`). Hundreds of files
-//! are synced with one call for their whole file system.
+//! A round covers all logs that have requested a flush since the last one, so the longer rounds take, the more appends each
+//! covers. Up to four frames are in flight at a time, beside one direct round.
 //!
 //! A failed sync is never repeated. The kernel reports it once and drops what it could not write, so a second one
 //! would succeed and mean nothing: the log directory is offline for as long as the process lives.
 
+mod direct;
+mod frames;
+mod requests;
 mod settler;
 mod sync_pool;
 #[cfg(test)]
 mod tests;
+mod writers;
 
-use std::collections::{BTreeSet, HashSet, VecDeque};
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
 
 use model::{Offset, TopicPartition, Uuid};
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Mutex;
 use supervisor::Task;
-use timebase::Monotonic;
 
 use crate::boot_marker;
 use crate::fault::Fault;
 use crate::flush_target::address_of;
-pub use crate::flush_target::{FlushHandle, FlushTarget};
+pub use crate::flush_target::{Chore, FlushHandle, FlushTarget};
 use crate::fs::serving::run_blocking;
 use crate::fs::{File, Fs};
-use crate::journal::{Journal, Written};
+use crate::journal::{Frame, Journal};
 use crate::wakeups;
+use direct::{DirectQueue, DirectRound};
+use frames::Framing;
+use requests::Requests;
 use settler::Settling;
 use sync_pool::SyncPool;
+use writers::Writers;
 
-/// One group commit, for callers that drive flushes manually (see [`Fs::flushes_manually`]).
+/// One group commit, for callers that drive flushes manually (see [`Fs::flushes_manually`]). Several can be in progress.
 pub struct FlushRound {
     shared: Arc<Shared>,
-    handles: Handles,
-    synced: io::Result<Written>,
+    /// The frame, and whether it is durable.
+    frame: Option<(Frame, bool)>,
+    direct: Option<(DirectRound, io::Result<()>)>,
 }
 
-/// The logs of a round, each with its flush handle.
-type Handles = Vec<(Arc<dyn FlushTarget>, FlushHandle)>;
-
-/// The flusher of one log directory. Its thread starts with the first request and ends when it is dropped, after
+/// The flusher of one log directory. Its threads start when they are needed, and end when it is dropped, after
 /// a last round.
 pub struct Flusher {
     shared: Arc<Shared>,
-    thread: Mutex<Option<JoinHandle<()>>>,
 }
 
+/// Lock order: `framing`, then a log's lock. All other locks here are taken last.
 struct Shared {
     fs: Arc<dyn Fs>,
     dir: PathBuf,
     offline: AtomicBool,
     rounds: AtomicU64,
     files_synced: AtomicU64,
-    queue: Mutex<Queue>,
-    work: Condvar,
+    /// The number of flush requests so far.
+    request_count: AtomicU64,
+    /// Logs that wait for the next frame, where it is decided how they become durable.
+    requests: Mutex<Requests>,
+    framing: Mutex<Framing>,
+    /// The next frame must wait for one in flight, whose end then begins it.
+    is_journal_busy: AtomicBool,
+    writers: Writers,
+    direct: DirectQueue,
     pool: SyncPool,
-    journal: Mutex<Journal>,
     settling: Settling,
     file_system: OnceLock<FileSystem>,
 }
@@ -93,59 +104,50 @@ impl FileSystem {
     }
 }
 
-/// Logs that wait for a flush. Each is queued at most once, so the number of logs bounds the queue.
-#[derive(Default)]
-struct Queue {
-    targets: VecDeque<Arc<dyn FlushTarget>>,
-    /// The addresses of `targets`, which stay valid while they are queued.
-    queued: HashSet<usize>,
-    stopping: bool,
-}
-
 impl Flusher {
     #[must_use]
     pub fn new(fs: Arc<dyn Fs>, dir: PathBuf) -> Self {
         let shared = Shared {
-            journal: Mutex::new(Journal::new(Arc::clone(&fs), dir.clone())),
+            framing: Mutex::new(Framing::new(Journal::new(fs.journal_sizes()))),
             fs,
             dir,
             offline: AtomicBool::new(false),
             rounds: AtomicU64::new(0),
             files_synced: AtomicU64::new(0),
-            queue: Mutex::default(),
-            work: Condvar::new(),
+            request_count: AtomicU64::new(0),
+            requests: Mutex::default(),
+            is_journal_busy: AtomicBool::new(false),
+            writers: Writers::default(),
+            direct: DirectQueue::default(),
             pool: SyncPool::default(),
             settling: Settling::default(),
             file_system: OnceLock::new(),
         };
-        Self { shared: Arc::new(shared), thread: Mutex::new(None) }
+        Self { shared: Arc::new(shared) }
     }
 
     /// Requests a flush of everything written to `target` so far. Does not block or invoke callbacks itself.
     /// A target that is already queued is not queued again.
     pub fn request(&self, target: Arc<dyn FlushTarget>) {
-        let address = address_of(&target);
-        let mut queue = self.shared.queue.lock();
-        if !queue.queued.insert(address) {
-            return;
+        let shared = &self.shared;
+        shared.request_count.fetch_add(1, Ordering::Relaxed);
+        let now = shared.fs.now();
+        shared.requests.lock().push(target, now);
+        // The end of a frame clears the flag before it looks at the requests.
+        if !shared.is_journal_busy.load(Ordering::SeqCst) && !shared.fs.flushes_manually() {
+            wakeups::wake_flusher(Arc::clone(shared).into());
         }
-        queue.targets.push_back(target);
-        drop(queue);
-        if self.shared.fs.flushes_manually() {
-            return;
-        }
-        let shared = Arc::clone(&self.shared);
-        wakeups::wake(move || _ = shared.work.notify_one());
-        self.start();
     }
 
-    /// Dequeues the waiting logs and collects their flush handles. Returns `None` if no log is waiting.
+    /// Begins a round with the waiting logs. Returns `None` if there are none. Logs that need a direct sync keep waiting while an earlier
+    /// round has one.
     #[must_use]
     pub fn begin_round(&self) -> Option<FlushRound> {
-        self.shared.settle_manually();
-        let handles = with_handles(&self.shared.take_queue());
-        let round = FlushRound { shared: Arc::clone(&self.shared), handles, synced: Ok(Written::default()) };
-        (!round.handles.is_empty()).then_some(round)
+        let shared = Arc::clone(&self.shared);
+        shared.settle_manually();
+        let frame = shared.build_frame(shared.framing.lock(), true).map(|frame| (frame, false));
+        let direct = shared.direct.take().map(|requests| (shared.begin_direct(&requests), Ok(())));
+        (frame.is_some() || direct.is_some()).then_some(FlushRound { shared, frame, direct })
     }
 
     /// Requests a background sync of the target's own files. Use it for data that is already durable in the
@@ -172,20 +174,15 @@ impl Flusher {
         topic_id: Uuid,
         end: Offset,
     ) -> io::Result<()> {
-        let written = self.shared.journal.lock().write_end(partition, topic_id, end);
-        let synced = written.and_then(|written| {
-            self.shared.settle(written.to_settle);
-            if written.file.is_none() {
-                tracing::debug!(%partition, "the flush journal cannot record a truncation");
-            }
-            written.file.map_or(Ok(()), |file| file.sync_data())
-        });
-        synced.inspect_err(|error| self.take_offline(error))
+        if !self.shared.write_end(partition, topic_id, end) {
+            tracing::debug!(%partition, "the flush journal cannot record a truncation");
+        }
+        if self.is_offline() { Err(offline()) } else { Ok(()) }
     }
 
     /// Starts using the journal in `dir`. It must no longer hold data from an earlier process.
-    pub(crate) fn begin_journal(&self, dir: PathBuf) {
-        self.shared.journal.lock().begin(dir);
+    pub(crate) fn begin_journal(&self, dir: &Path) {
+        self.shared.framing.lock().journal.begin(&self.shared.fs, dir);
     }
 
     /// Allows syncs of the whole file system, if it supports them. `file` lies in the log directory.
@@ -229,64 +226,71 @@ impl Flusher {
         self.shared.rounds.load(Ordering::Relaxed)
     }
 
-    /// Returns the number of file syncs so far.
+    /// Returns the number of file syncs so far. A frame of the journal counts as one.
     #[must_use]
     pub fn files_synced(&self) -> u64 {
         self.shared.files_synced.load(Ordering::Relaxed)
     }
 
-    fn start(&self) {
-        let mut thread = self.thread.lock();
-        if thread.is_some() {
-            return;
-        }
-        let shared = Arc::clone(&self.shared);
-        match Task::critical("flush").spawn_thread(thread::Builder::new(), move || shared.run()) {
-            Ok(started) => *thread = Some(started),
-            // The next request, or `resume`, tries again.
-            Err(error) => {
-                tracing::warn!(log_dir = %self.shared.dir.display(), %error, "failed to start the flush thread; flushes are delayed until it starts");
-            }
-        }
-    }
-
-    /// Starts the flush thread if requests are queued and an earlier attempt to spawn it failed. Call this
-    /// periodically.
+    /// Starts the threads that have work but failed to start earlier. Call this periodically.
     pub(crate) fn resume(&self) {
-        if !self.shared.fs.flushes_manually() && !self.shared.queue.lock().targets.is_empty() {
-            self.start();
-        }
+        self.shared.wake_writer();
+        self.shared.wake_direct();
     }
 }
 
 impl Drop for Flusher {
     fn drop(&mut self) {
-        self.shared.queue.lock().stopping = true;
-        self.shared.work.notify_one();
-        let threads = self.thread.lock().take().into_iter().chain(self.shared.settling.stop());
         // A target may own the flusher and be dropped by one of its threads.
-        for thread in threads.filter(|thread| thread.thread().id() != thread::current().id()) {
-            // The result can be ignored: a panic has been reported.
-            drop(thread.join());
-        }
+        let join = |thread: JoinHandle<()>| {
+            if thread.thread().id() != thread::current().id() {
+                // The result can be ignored: a panic has been reported.
+                drop(thread.join());
+            }
+        };
+        // In this order, because each passes work on to the next.
+        self.shared.writers.stop().into_iter().for_each(join);
+        self.shared.direct.stop().into_iter().for_each(join);
+        self.shared.settling.stop().into_iter().for_each(join);
     }
 }
 
 impl FlushRound {
-    /// Syncs the files as the flush thread would, without notifying the logs yet.
+    /// Writes and syncs as the flusher would, without notifying the logs yet.
     pub fn sync(&mut self) {
-        self.synced = self.shared.sync(&self.handles);
+        if let Some((frame, is_durable)) = &mut self.frame {
+            *is_durable = self.shared.write_frame(frame);
+        }
+        if let Some((round, synced)) = &mut self.direct {
+            *synced = self.shared.sync_direct(round);
+        }
     }
 
-    /// Notifies the logs of the result.
+    /// Notifies the logs of the result, unless the frame of an earlier round is still in flight. If the frame has failed, its logs are
+    /// synced directly.
     pub fn end(self) {
-        self.shared.report(&self.handles, self.synced);
+        let Self { shared, frame, direct } = self;
+        let has_failed = frame.as_ref().is_some_and(|(_, is_durable)| !is_durable);
+        if let Some((frame, is_durable)) = frame {
+            shared.end_frame(frame.write, is_durable);
+        }
+        if let Some((round, synced)) = direct {
+            shared.end_direct(round, synced);
+            shared.direct.end_round();
+        }
+        if has_failed && let Some(requests) = shared.direct.take() {
+            let direct = Some((shared.begin_direct(&requests), Ok(())));
+            let mut round = Self { shared: Arc::clone(&shared), frame: None, direct };
+            round.sync();
+            round.end();
+        }
+        shared.do_chores_manually();
     }
 }
 
 impl fmt::Debug for FlushRound {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("FlushRound").field("logs", &self.handles.len()).finish_non_exhaustive()
+        f.debug_struct("FlushRound").field("dir", &self.shared.dir).finish_non_exhaustive()
     }
 }
 
@@ -297,105 +301,8 @@ impl fmt::Debug for Flusher {
 }
 
 impl Shared {
-    fn run(self: &Arc<Self>) {
-        while self.await_request() {
-            let started = self.fs.now();
-            let delay = self.journal.lock().round_delay();
-            if let Some(delay) = delay {
-                thread::sleep(delay);
-            }
-            let targets = self.take_queue();
-            if Task::isolated("flush").catch(|| self.flush(&targets, started)).is_none() {
-                let error = io::Error::other("the flusher panicked");
-                self.take_offline(&error);
-                self.fail(targets, &error);
-            }
-        }
-    }
-
-    /// Waits for a request. Returns `false` once the flusher is dropped and the queue is empty.
-    fn await_request(&self) -> bool {
-        let mut queue = self.queue.lock();
-        self.work.wait_while(&mut queue, |queue| queue.targets.is_empty() && !queue.stopping);
-        !queue.targets.is_empty()
-    }
-
-    fn take_queue(&self) -> Vec<Arc<dyn FlushTarget>> {
-        let mut queue = self.queue.lock();
-        queue.queued.clear();
-        queue.targets.drain(..).collect()
-    }
-
-    fn flush(self: &Arc<Self>, targets: &[Arc<dyn FlushTarget>], started: Monotonic) {
-        if self.is_offline() {
-            return targets.iter().for_each(|target| target.failed(&offline()));
-        }
-        let handles = with_handles(targets);
-        let mut written = Written::default();
-        let synced = self.fs.observe_flush(&mut || {
-            written = self.sync(&handles)?;
-            Ok(())
-        });
-        self.report(&handles, synced.map(|()| written));
-        // Includes the write-back that journaled tails cause.
-        let duration = Duration::from_millis(self.fs.now().ms_since(started).unsigned_abs());
-        self.journal
-            .lock()
-            .observe_round(handles.iter().filter_map(|(_, handle)| handle.tail.as_ref()), duration);
-    }
-
-    /// Notifies the logs of the result of a round.
-    fn report(self: &Arc<Self>, handles: &Handles, synced: io::Result<Written>) {
-        let written = match synced {
-            Ok(written) => written,
-            Err(error) => {
-                self.take_offline(&error);
-                return handles.iter().for_each(|(target, _)| target.failed(&error));
-            }
-        };
-        self.rounds.fetch_add(1, Ordering::Relaxed);
-        let journaled = || written.journaled.iter().filter_map(|index| handles.get(*index));
-        wakeups::together(|| journaled().for_each(|(target, handle)| target.journaled(handle.up_to)));
-        // The following callbacks may block on disk I/O.
-        let own = || written.not_journaled(handles);
-        own().for_each(|(target, handle)| target.flushed(handle.up_to));
-        let refused = own()
-            .filter(|(_, handle)| handle.tail.as_ref().is_some_and(|tail| self.journal.lock().wants(tail)));
-        refused.for_each(|(target, _)| target.prepare_space());
-        let copied = journaled().filter_map(|(target, handle)| Some((target, handle.tail.as_ref()?.len)));
-        copied.filter(|(_, len)| *len > 0).for_each(|(target, len)| target.begin_write_back(len));
-        self.settle(written.to_settle);
-    }
-
     fn is_offline(&self) -> bool {
         self.offline.load(Ordering::Acquire)
-    }
-
-    fn sync(&self, handles: &Handles) -> io::Result<Written> {
-        if self.is_offline() {
-            return Err(offline());
-        }
-        let written = self.journal.lock().write(handles)?;
-        let own: Vec<&FlushHandle> = written.not_journaled(handles).map(|(_, handle)| handle).collect();
-        let own = if self.sync_file_system(&own)? { &[][..] } else { &own };
-        let mut seen = HashSet::new();
-        let files: Vec<Arc<dyn File>> = own
-            .iter()
-            .flat_map(|handle| &handle.files)
-            .chain(&written.file)
-            .filter(|file| own.is_empty() || seen.insert(Arc::as_ptr(file).cast::<()>() as usize))
-            .map(Arc::clone)
-            .collect();
-        let count = files.len() as u64;
-        if self.fs.flushes_manually() {
-            files.iter().try_for_each(|file| file.sync_data())?;
-        } else {
-            self.pool.sync(files)?;
-        }
-        self.files_synced.fetch_add(count, Ordering::Relaxed);
-        let dirs: BTreeSet<&PathBuf> = own.iter().flat_map(|handle| &handle.dirs).collect();
-        dirs.into_iter().try_for_each(|dir| self.sync_dir(dir))?;
-        if self.is_offline() { Err(offline()) } else { Ok(written) }
     }
 
     /// Syncs the handles with one call if they have many files. Returns whether it did.
@@ -431,16 +338,31 @@ impl Shared {
         }
     }
 
+    /// Runs `work`, which calls into logs. A panic there may have lost a flush, so it takes the directory offline.
+    fn catch<T>(&self, work: impl FnOnce() -> T) -> Option<T> {
+        let done = Task::isolated("flush").catch(work);
+        if done.is_none() {
+            self.take_offline(&io::Error::other("the flusher panicked"));
+        }
+        done
+    }
+
     /// Reports the failure to every target, even if one of them panics.
-    fn fail(&self, targets: Vec<Arc<dyn FlushTarget>>, error: &io::Error) {
+    fn fail(&self, targets: impl IntoIterator<Item = Arc<dyn FlushTarget>>, error: &io::Error) {
         for target in targets {
             Task::isolated("flush").catch(|| target.failed(error));
         }
     }
-}
 
-fn with_handles(targets: &[Arc<dyn FlushTarget>]) -> Handles {
-    targets.iter().map(|target| (Arc::clone(target), target.flush_handle())).collect()
+    /// Starts one of the flusher's threads. After a failure, the next request or [`Flusher::resume`] tries again.
+    fn spawn(self: &Arc<Self>, name: &'static str, run: fn(&Arc<Self>)) -> Option<JoinHandle<()>> {
+        let shared = Arc::clone(self);
+        let spawned = Task::critical(name).spawn_thread(thread::Builder::new(), move || run(&shared));
+        let failed = |error: &io::Error| {
+            tracing::warn!(log_dir = %self.dir.display(), %error, "failed to start a flush thread; flushes are delayed until it starts");
+        };
+        spawned.inspect_err(failed).ok()
+    }
 }
 
 fn offline() -> io::Error {

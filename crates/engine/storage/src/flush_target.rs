@@ -7,6 +7,7 @@ use std::sync::Arc;
 use model::{LeaderEpoch, Offset, TopicPartition, Uuid};
 
 use crate::fs::File;
+use crate::reader::LogSlice;
 
 /// The files and directories to sync to make a log durable up to `up_to`. Holds no lock on the log.
 #[derive(Clone, Debug)]
@@ -15,8 +16,8 @@ pub struct FlushHandle {
     pub files: Vec<Arc<dyn File>>,
     /// Directories with unsynced entries for such files.
     pub dirs: Vec<PathBuf>,
-    /// All non-durable data of the log, if copying it into the journal can replace syncing the files.
-    pub tail: Option<Tail>,
+    /// The size of the log's next tail, if the journal could replace syncing the files.
+    pub tail: Option<TailSize>,
     /// Exclusive end offset of the flush.
     pub up_to: Offset,
 }
@@ -27,19 +28,31 @@ impl FlushHandle {
     }
 }
 
-/// A log, as the flusher sees it. Called on the flusher's thread, with none of its locks held.
+/// A log, as the flusher sees it. It may have several tails in flight, and one direct sync.
 pub trait FlushTarget: Send + Sync {
+    /// Takes the next tail, if there is one and `admits` accepts its topic and size. Unless it `may_block`, the caller can hold any lock.
+    fn take_tail(&self, _may_block: bool, _admits: &mut dyn FnMut(&str, TailSize) -> bool) -> Pending {
+        Pending::Files
+    }
+    /// Reports that a tail is durable in the journal, and returns the write-back that has become due. May run on a serving thread.
+    ///
+    /// # Errors
+    /// The tail does not continue the log's durable records, so the log's own files must be synced.
+    fn journaled(&self, _tail: TailId) -> Result<Option<WriteBack>, TailOutdated> {
+        Err(TailOutdated)
+    }
+    /// If everything is durable already, reports that as a flush would, and returns true.
+    fn confirm_flushed(&self) -> bool {
+        false
+    }
     /// Returns the files and directories that need a sync now.
     fn flush_handle(&self) -> FlushHandle;
     /// Reports that all records below `up_to` are durable in the log's own files.
     fn flushed(&self, up_to: Offset);
-    /// Called after `flushed` if the journal had no room for the log's tail. May prepare file space to speed
-    /// up later flushes, and may block on disk I/O.
-    fn prepare_space(&self) {}
-    /// Reports that all records below `up_to` are durable because the tail is in the journal.
-    fn journaled(&self, up_to: Offset);
-    /// Called after `journaled` with the length of the tail, once every log of the round was notified. May wait for the disk.
-    fn begin_write_back(&self, _tail_len: usize) {}
+    /// Returns file space to prepare, to speed up later syncs. Called after `flushed` if the journal had no room for the log's tail.
+    fn prepare_space(self: Arc<Self>) -> Option<Chore> {
+        None
+    }
     /// Like `flush_handle`, but for a background sync. One sync of each kind may be in progress at a time.
     fn settling_handle(&self) -> FlushHandle;
     /// Reports that all records below the `up_to` of a `settling_handle` are durable in the log's own files.
@@ -48,21 +61,60 @@ pub trait FlushTarget: Send + Sync {
     fn failed(&self, error: &io::Error);
 }
 
-/// The non-durable end of a log, as whole batches.
+/// Background work that speeds up later flushes. It may block on disk I/O.
+pub type Chore = Box<dyn FnOnce() + Send>;
+
+/// What a log needs in order to become durable.
+#[derive(Debug)]
+pub enum Pending {
+    Tail(Tail),
+    /// A direct round, which syncs the log's own files.
+    Files,
+    /// Nothing more: its last tail is being written.
+    InFlight,
+    /// Only a thread that may block can find out.
+    WouldBlock,
+}
+
+/// Whole batches at the end of a log. All earlier records are durable or in an earlier tail.
 #[derive(Clone, Debug)]
 pub struct Tail {
     pub partition: TopicPartition,
     pub topic_id: Uuid,
-    /// First offset of the tail. All earlier records are durable.
-    pub from: Offset,
-    /// Leader epoch of the record before `from`, if the log knows it.
+    pub id: TailId,
+    /// Leader epoch of the record before the tail, if the log knows it.
     pub epoch_before: Option<LeaderEpoch>,
-    pub file: Arc<dyn File>,
-    /// Position of the tail in `file`.
-    pub position: u64,
+    pub batches: LogSlice,
+}
+
+/// Identifies a tail to its log.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TailId {
+    pub from: Offset,
+    /// Exclusive.
+    pub up_to: Offset,
     pub len: usize,
-    /// Size of the last batch in bytes.
+    /// The number of times that the log had been truncated.
+    pub truncations: u64,
+}
+
+/// The sizes by which the journal decides whether to take a tail, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct TailSize {
+    pub len: usize,
     pub last_batch_len: usize,
+}
+
+/// See [`FlushTarget::journaled`].
+#[derive(Clone, Copy, Debug)]
+pub struct TailOutdated;
+
+/// A range of a segment that is durable in the journal, and should be written to its own file.
+#[derive(Debug)]
+pub struct WriteBack {
+    pub file: Arc<dyn File>,
+    pub from: u64,
+    pub to: u64,
 }
 
 /// Returns a value that identifies `target` for as long as it is allocated.

@@ -17,16 +17,17 @@ pub mod mapped_reads;
 mod real_fs;
 pub mod serving;
 mod watched_fs;
+mod write_queue;
 
 use std::fmt::Debug;
 use std::io::{self, IoSlice};
 use std::os::fd::BorrowedFd;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use model::{Millis, clamp};
-use timebase::Monotonic;
 
 pub use device::{CHECK_INTERVAL, Device};
 pub(crate) use file_cache::Descriptor;
@@ -35,6 +36,8 @@ pub use map_cache::MapCache;
 pub use platform::mapping::Viewed;
 pub use real_fs::{FlushObserver, RealFs};
 pub(crate) use watched_fs::WatchedFs;
+pub(crate) use write_queue::WriteListener;
+pub use write_queue::{BackgroundWrite, WriteQueue};
 
 /// Chunk size for copying between files.
 const COPIED_BYTES: usize = 1 << 20;
@@ -46,7 +49,7 @@ pub struct JournalSizes {
     pub(crate) file_max: u64,
     /// Limit for a frame, which must fit into an empty file. Tails that exceed it are synced in their logs.
     pub(crate) frame_max: usize,
-    /// A file is zeroed ahead in such steps, so that a sync seldom has to store a new length.
+    /// A file is zeroed ahead in multiples of this, so that writing a frame changes no metadata.
     pub(crate) step: u64,
     /// The alignment for direct I/O: an upper bound on the disk block size, whatever the page size. See [`File::bypass_page_cache`].
     pub(crate) block: usize,
@@ -83,6 +86,10 @@ pub trait Fs: Send + Sync + Debug {
     /// # Errors
     /// The OS error. Callers can distinguish `NotFound` and `AlreadyExists`.
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>>;
+    /// Opens an existing file for reading and writing, if that is possible without waiting for the disk.
+    fn open_cached(&self, _path: &Path) -> Option<Arc<dyn File>> {
+        None
+    }
     /// Lists the names in a directory in arbitrary order, without `.` and `..`.
     ///
     /// # Errors
@@ -130,16 +137,11 @@ pub trait Fs: Send + Sync + Debug {
     fn file_identity(&self, _path: &Path) -> Option<String> {
         None
     }
-    /// Runs a round of flushes. This hook lets the caller time it for its metrics.
-    ///
-    /// # Errors
-    /// The error of `flush`, which is called once.
-    fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
-        flush()
-    }
-    /// Reads the clock that times flush rounds. With a constant clock, the flusher never tries direct syncs.
-    fn now(&self) -> Monotonic {
-        Monotonic(0)
+    /// Reports the duration of a flush round, for metrics.
+    fn observe_flush(&self, _duration: Duration) {}
+    /// Reads the clock that times flush rounds. With a constant clock, rounds do not overlap, and the flusher never tries direct syncs.
+    fn now(&self) -> Duration {
+        Duration::ZERO
     }
     /// Returns the sizes of the flush journal, which must be the same at every start.
     fn journal_sizes(&self) -> JournalSizes {
@@ -172,6 +174,21 @@ pub trait File: Send + Sync + Debug {
     /// # Errors
     /// Some of the bytes may have been written.
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()>;
+    /// Writes whole blocks, and returns once they are durable. Concurrent calls each get their own result.
+    ///
+    /// # Errors
+    /// `Unsupported` unless the file bypasses the page cache; use `write_at` and `sync_data` then. After any other error, the contents of
+    /// these blocks are unknown, and all others are intact.
+    fn write_durably(&self, _blocks: &[u8], _at: u64) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+    /// Like `write_durably`, but returns at once. The write is completed later, on a thread that serves connections.
+    ///
+    /// # Errors
+    /// Returns the write if this file or thread cannot write in the background.
+    fn begin_write(&self, write: BackgroundWrite) -> Result<(), BackgroundWrite> {
+        Err(write)
+    }
     /// Fills `buffer` from `at`, stopping at the end of the file. Returns the number of bytes read.
     ///
     /// # Errors
@@ -226,6 +243,13 @@ pub trait File: Send + Sync + Debug {
     /// Starts write-back of the range from `from` to `to`, so that a later `sync_data` is faster. Does not
     /// wait for completion and guarantees nothing.
     fn begin_write_back(&self, _from: u64, _to: u64) {}
+    /// Waits for the write-back that is in progress. This makes nothing durable.
+    ///
+    /// # Errors
+    /// As with `sync_data`: written data may be permanently lost, and no later call would report that.
+    fn await_write_back(&self) -> io::Result<()> {
+        Ok(())
+    }
     /// Switches to direct I/O where it is supported, for as long as reads and writes are whole 4 KiB blocks, aligned
     /// both in the file and in memory. They block on the disk, and writes still need `sync_data` to be durable.
     fn bypass_page_cache(&self) {}

@@ -15,33 +15,34 @@
 //!       a frame each round       its logs are synced
 //! ```
 //!
-//! The current file keeps growing until the other one is settled. Rounds fall back to syncing the logs
-//! directly when it reaches its limit, and until the journal of the previous process is settled. They also sync
-//! logs with large tails directly if the disk is faster that way (`policy.rs`).
+//! The current file keeps growing until the other one is settled. Logs are synced directly when it reaches its
+//! limit, and until the journal of the previous process is settled. So are logs with large tails, if the disk is
+//! faster that way (`policy.rs`).
+//!
+//! Several frames can be in flight. They share no block, and each write has its own result. This module decides and does no I/O: it
+//! assigns frames their place, and releases their logs in order.
 
-mod blocks;
+mod file;
 mod frame;
 mod location;
 mod policy;
 mod previous;
 
-use std::collections::{BTreeSet, HashSet};
-use std::fmt;
-use std::io;
-use std::path::PathBuf;
+use std::collections::{HashSet, VecDeque};
+use std::hash::{BuildHasher as _, RandomState};
+use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use model::{Offset, TopicPartition, Uuid};
+use platform::write_ring::Write;
 
-use crate::fault::Fault;
-use crate::flush_target::{FlushHandle, FlushTarget, Tail, address_of};
-use crate::fs::{File, Fs, JournalSizes, Open};
-use blocks::BlockWriter;
-use frame::FrameWriter;
-pub(crate) use frame::JournaledTail;
+use crate::flush_target::{FlushTarget, Tail, TailId, TailSize, address_of};
+use crate::fs::{Fs, JournalSizes};
+pub(crate) use file::{JournalFile, WriteError};
+use frame::{FrameWriter, Stamp};
+pub(crate) use frame::{JournaledTail, encoded_len};
 pub(crate) use location::Location;
-use policy::{Policy, Round};
+pub(crate) use policy::{Policy, Round, Way};
 pub(crate) use previous::{RecoveredTails, load, remove};
 
 /// Kafka ignores unknown files in a log directory. The names avoid the suffix `-0`, which would look like a
@@ -60,9 +61,19 @@ const TAIL_OF_MEDIUM_BATCHES_MAX: usize = 128 << 10;
 const TAIL_OF_SMALL_BATCHES_MAX: usize = 512 << 10;
 const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
 
-impl Tail {
+/// More frames in flight would shorten the wait for a free one by less than a quarter of a write.
+pub(crate) const FRAMES_IN_FLIGHT_MAX: usize = 4;
+/// One frame may be in flight for each such period that a write takes. On a faster disk, a further write costs more CPU time than it saves
+/// waiting.
+const WRITE_TIME_PER_FRAME: Duration = Duration::from_micros(300);
+/// A file grows by half, but by at most this many steps at a time: frames queue behind the zeros.
+const GROWTH_STEPS_MAX: u64 = 32;
+/// A buffer that grew beyond this for one large frame is freed afterwards.
+const RETAINED_BYTES_MAX: usize = 512 << 10;
+
+impl TailSize {
     /// Returns whether copying the tail into the journal is cheaper than syncing its log.
-    pub(crate) fn is_worth_journaling(&self) -> bool {
+    fn is_worth_journaling(self) -> bool {
         let max = if self.last_batch_len <= SMALL_BATCH_BYTES_MAX {
             TAIL_OF_SMALL_BATCHES_MAX
         } else if self.last_batch_len <= TAIL_BYTES_MAX {
@@ -74,192 +85,226 @@ impl Tail {
     }
 }
 
+/// The logs whose tails are in one frame.
+pub(crate) type FrameLogs = Vec<(Arc<dyn FlushTarget>, TailId)>;
+
 /// The two journal files of a log directory. Used only by its flusher.
 pub(crate) struct Journal {
-    fs: Arc<dyn Fs>,
-    dir: PathBuf,
     sizes: JournalSizes,
-    files: [JournalFile; 2],
+    /// `None` while the files hold data from an earlier process.
+    files: Option<[Arc<JournalFile>; 2]>,
     current: usize,
     /// Generation of the current file's frames. Incremented on each switch of files.
     generation: u64,
-    /// Number of the next frame.
+    /// Number and position of the next frame.
     number: u32,
-    writer: BlockWriter,
+    position: u64,
+    /// For each file, the number of frames at its start that are durable.
+    durable: [u32; 2],
+    /// Oldest first.
+    in_flight: VecDeque<InFlight>,
+    next_id: u64,
+    /// Moving average of the time that a frame's write takes.
+    write_time: Duration,
     /// Logs with data in the current file. `known` holds their addresses.
     members: Vec<Weak<dyn FlushTarget>>,
     known: HashSet<usize>,
     /// Logs with data in the other file that have not been synced since.
     settling: HashSet<usize>,
-    /// The journal holds no data from an earlier process, so it may be written.
-    is_ready: bool,
-    policy: Policy,
+    /// A durable frame states that the other file is settled. Only then may that be overwritten, or recovery would take it for damaged.
+    is_other_released: bool,
+    /// Reused between frames: allocating and zeroing one would cost more than copying the records.
+    buffers: Vec<Vec<u8>>,
+    pub(crate) policy: Policy,
 }
 
-#[derive(Default)]
-struct JournalFile {
-    file: Option<Arc<dyn File>>,
-    /// The preallocated length: writes up to here do not grow the file.
-    prepared: u64,
+struct InFlight {
+    id: u64,
+    stamp: Stamp,
+    /// The index of its file, and its position there.
+    place: (usize, u64),
+    logs: FrameLogs,
+    round: Round,
+    /// `None` until the write has ended.
+    is_durable: Option<bool>,
 }
 
-/// The result of writing one round to the journal.
+/// A frame that is ready to be written. Pass the result to [`Journal::end_write`].
+pub(crate) struct Frame {
+    pub(crate) file: Arc<JournalFile>,
+    /// Its context is the frame's id.
+    pub(crate) write: Write<u64>,
+}
+
+/// The work that a new frame causes besides its write.
 #[derive(Default)]
-pub(crate) struct Written {
-    /// The journal file to sync. After that, the tails of `journaled` are durable.
-    pub(crate) file: Option<Arc<dyn File>>,
-    /// Indexes of the targets whose tails were journaled.
-    pub(crate) journaled: BTreeSet<usize>,
-    /// Logs to sync in the background, so that the journal file that holds their data can be reused.
+pub(crate) struct Effects {
+    /// Logs whose tails were truncated or could not be read. They must be synced directly.
+    pub(crate) unreadable: Vec<Arc<dyn FlushTarget>>,
+    /// Logs to sync in the background, so that the file that holds their data can be reused.
     pub(crate) to_settle: Vec<Arc<dyn FlushTarget>>,
-}
-
-impl Written {
-    /// Returns the `targets` of the round that were not journaled and must sync their own files.
-    pub(crate) fn not_journaled<'a, T>(&self, targets: &'a [T]) -> impl Iterator<Item = &'a T> {
-        let own = targets.iter().enumerate().filter(|(index, _)| !self.journaled.contains(index));
-        own.map(|(_, target)| target)
-    }
+    /// A file to extend to this length in the background.
+    pub(crate) to_grow: Option<(Arc<JournalFile>, u64)>,
 }
 
 impl Journal {
-    pub(crate) fn new(fs: Arc<dyn Fs>, dir: PathBuf) -> Self {
-        let sizes = fs.journal_sizes();
+    pub(crate) fn new(sizes: JournalSizes) -> Self {
         Self {
-            fs,
-            dir,
             sizes,
-            files: Default::default(),
+            files: None,
             current: 0,
-            generation: 1,
+            // Random, so that a record cannot imitate a frame.
+            generation: RandomState::new().hash_one(()) >> 1,
             number: 0,
-            writer: BlockWriter::new(sizes.block),
+            position: 0,
+            durable: [0; 2],
+            in_flight: VecDeque::new(),
+            next_id: 0,
+            write_time: Duration::ZERO,
             members: Vec::new(),
             known: HashSet::new(),
             settling: HashSet::new(),
-            is_ready: false,
-            policy: Policy::default(),
+            is_other_released: true,
+            buffers: Vec::new(),
+            policy: Policy::new(4 * sizes.large_tail),
         }
     }
 
-    /// Enables the journal, once it holds no data from an earlier process.
-    pub(crate) fn begin(&mut self, dir: PathBuf) {
-        (self.dir, self.is_ready) = (dir, true);
+    /// Enables the journal in `dir`, once that holds no data from an earlier process.
+    pub(crate) fn begin(&mut self, fs: &Arc<dyn Fs>, dir: &Path) {
+        self.files = Some(FILE_NAMES.map(|name| Arc::new(JournalFile::new(Arc::clone(fs), dir.join(name)))));
     }
 
-    /// Returns whether the journal takes this tail if it has room.
-    pub(crate) fn wants(&self, tail: &Tail) -> bool {
-        tail.is_worth_journaling() && (self.policy.journals_large() || !self.is_large(tail))
+    /// Returns whether the journal takes such a tail if it has room.
+    pub(crate) fn wants(&self, tail: TailSize) -> bool {
+        tail.is_worth_journaling() && (self.policy.way() == Way::Journal || !self.is_large(tail))
     }
 
     /// Returns whether some disks are faster if the tail's log is synced directly. Many small batches are the backlog of a stall.
-    fn is_large(&self, tail: &Tail) -> bool {
+    pub(crate) fn is_large(&self, tail: TailSize) -> bool {
         tail.len >= self.sizes.large_tail && tail.last_batch_len > self.sizes.large_tail / 2
     }
 
-    /// Returns how long the next round waits for more appends.
-    pub(crate) fn round_delay(&self) -> Option<Duration> {
-        self.policy.round_delay()
+    /// Returns whether the next frame must wait until one in flight has ended.
+    pub(crate) fn is_busy(&self) -> bool {
+        let by_time = self.write_time.as_micros() / WRITE_TIME_PER_FRAME.as_micros();
+        self.in_flight.len() as u128 >= by_time.clamp(1, FRAMES_IN_FLIGHT_MAX as u128)
     }
 
-    /// Records how long a round with these tails took.
-    pub(crate) fn observe_round<'a>(&mut self, tails: impl Iterator<Item = &'a Tail>, duration: Duration) {
-        let mut round = Round { duration, ..Round::default() };
-        for tail in tails {
-            round.bytes += tail.len;
-            round.large_bytes += if self.is_large(tail) { tail.len } else { 0 };
-        }
-        let journaled_large = self.policy.journals_large();
-        self.policy.observe(round);
-        if journaled_large != self.policy.journals_large() {
-            tracing::debug!(dir = %self.dir.display(), uses_journal = !journaled_large, "changed how large writes are flushed");
-        }
+    /// Returns the largest sum of [`encoded_len`] that the next frame can take. One block stays free for [`Self::needs_release`].
+    pub(crate) fn room(&self) -> usize {
+        let free = match &self.files {
+            None => 0,
+            Some(_) if self.is_other_released => self.sizes.file_max,
+            Some(_) => self.sizes.file_max - self.position,
+        };
+        let free = usize::try_from(free).unwrap_or(usize::MAX);
+        free.saturating_sub(self.sizes.block + frame::OVERHEAD_LEN).min(self.sizes.frame_max)
     }
 
-    /// Writes the tails of the targets for which journaling is cheaper than a sync.
-    ///
-    /// # Errors
-    /// The disk has failed. As after a failed sync, the earlier contents of the block are then unknown.
-    pub(crate) fn write(&mut self, targets: &[(Arc<dyn FlushTarget>, FlushHandle)]) -> io::Result<Written> {
-        let mut written = Written::default();
-        if !self.is_ready {
-            return Ok(written);
-        }
-        let (mut tails, mut tails_len) = (Vec::new(), 0);
-        for (index, (_, handle)) in targets.iter().enumerate() {
-            let Some(tail) = handle.tail.as_ref().filter(|tail| self.wants(tail)) else { continue };
-            if tail.len == 0 {
-                written.journaled.insert(index);
-            } else if tails_len + frame::encoded_len(tail) <= self.sizes.frame_max {
-                tails_len += frame::encoded_len(tail);
-                tails.push((index, tail));
-            }
-        }
-        if tails.is_empty() {
-            return Ok(written);
-        }
-        let written = self.write_frame(tails, written)?;
-        for index in &written.journaled {
-            let target = &targets[*index].0;
-            if self.known.insert(address_of(target)) {
-                self.members.push(Arc::downgrade(target));
-            }
-        }
-        Ok(written)
+    /// Returns whether only a frame's statement keeps the other file from being reused. If no tail fits, an empty frame must make it.
+    pub(crate) fn needs_release(&self) -> bool {
+        let has_block = self.position < self.sizes.file_max;
+        self.settling.is_empty() && !self.is_other_released && self.in_flight.is_empty() && has_block
     }
 
-    /// Writes an empty tail at a log's `end`, which keeps replay from restoring the log's earlier tails beyond it.
-    ///
-    /// # Errors
-    /// Same as [`Self::write`].
-    pub(crate) fn write_end(
+    /// Returns whether this process has begun a frame.
+    pub(crate) fn is_in_use(&self) -> bool {
+        self.next_id > 0
+    }
+
+    /// Builds the next frame from `tails`, which must fit into [`Self::room`]. A tail without a log only marks a truncation. Returns
+    /// `None` if the journal is not enabled.
+    pub(crate) fn begin_frame(
         &mut self,
-        partition: &TopicPartition,
-        topic_id: Uuid,
-        end: Offset,
-    ) -> io::Result<Written> {
-        // Without a file there are no tails. An empty tail reads nothing, so any file serves as its source.
-        let Some(file) = self.files.iter().find_map(|it| it.file.clone()) else {
-            return Ok(Written::default());
+        tails: &mut Vec<(Option<Arc<dyn FlushTarget>>, Tail)>,
+        round: Round,
+        effects: &mut Effects,
+    ) -> Option<Frame> {
+        let block = self.sizes.block;
+        let tails_len: usize =
+            tails.iter().map(|(_, tail)| encoded_len(&tail.partition.topic, tail.id.len)).sum();
+        let len_max = (tails_len + frame::OVERHEAD_LEN).next_multiple_of(block);
+        if self.is_other_released && self.position > 0 && self.position + len_max as u64 > self.full_at() {
+            effects.to_settle = self.turn();
+        }
+        let file = Arc::clone(&self.files.as_ref()?[self.current]);
+        // One block more, to align the address.
+        let mut buffer = self
+            .buffers
+            .pop()
+            .filter(|it| it.len() >= len_max + block)
+            .unwrap_or_else(|| vec![0; len_max + block]);
+        let start = buffer.as_ptr().addr().next_multiple_of(block) - buffer.as_ptr().addr();
+        let (mut writer, mut logs) = (FrameWriter::new(&mut buffer[start..start + len_max]), Vec::new());
+        for (log, tail) in tails.drain(..) {
+            let is_added = writer.add(&tail).is_ok();
+            match log {
+                Some(log) if is_added => logs.push((log, tail.id)),
+                log => effects.unreadable.extend(log),
+            }
+        }
+        let stamp = Stamp {
+            generation: self.generation,
+            number: self.number,
+            durable: self.durable[self.current],
+            needed_before: (!self.settling.is_empty()).then_some(self.durable[1 - self.current]),
         };
-        let partition = partition.clone();
-        let tail = Tail {
-            partition,
-            topic_id,
-            from: end,
-            epoch_before: None,
-            file,
-            position: 0,
-            len: 0,
-            last_batch_len: 0,
-        };
-        self.write_frame(vec![(0, &tail)], Written::default())
+        let len = writer.finish(stamp, block);
+        for (log, _) in logs.iter().filter(|(log, _)| self.known.insert(address_of(log))) {
+            self.members.push(Arc::downgrade(log));
+        }
+        let (id, at) = (self.next_id, self.position);
+        self.in_flight.push_back(InFlight {
+            id,
+            stamp,
+            place: (self.current, at),
+            logs,
+            round,
+            is_durable: None,
+        });
+        (self.next_id, self.number, self.position) = (id + 1, self.number + 1, at + len as u64);
+        effects.to_grow = self.growth(&file).map(|to| (Arc::clone(&file), to));
+        Some(Frame { file, write: Write { buffer, range: start..start + len, at, context: id } })
     }
 
-    /// Writes `tails`, each with its target's index, and adds the result to `written`.
-    fn write_frame(&mut self, mut tails: Vec<(usize, &Tail)>, mut written: Written) -> io::Result<Written> {
-        let frame_len = frame::padded_len(tails.iter().map(|(_, tail)| frame::encoded_len(tail)).sum());
-        let end = self.writer.position() + frame_len as u64;
-        if end > self.full_at()
-            && let Some(to_settle) = self.turn()
-        {
-            written.to_settle = to_settle;
-        } else if end > self.sizes.file_max {
-            return Ok(Written::default());
+    /// Returns the file of a frame in flight.
+    pub(crate) fn file_of(&self, id: u64) -> Option<Arc<JournalFile>> {
+        let frame = self.in_flight.iter().find(|frame| frame.id == id)?;
+        Some(Arc::clone(&self.files.as_ref()?[frame.place.0]))
+    }
+
+    /// Records the result of a frame's write. Returns how long it took.
+    pub(crate) fn end_write(&mut self, write: Write<u64>, is_durable: bool, now: Duration) -> Duration {
+        if write.buffer.len() <= RETAINED_BYTES_MAX && self.buffers.len() < FRAMES_IN_FLIGHT_MAX {
+            self.buffers.push(write.buffer);
         }
-        match self.append(&mut tails, frame_len) {
-            Ok(file) => {
-                written.file = Some(file);
-                written.journaled.extend(tails.iter().map(|(index, _)| index));
-            }
-            Err(error) if Fault::of(&error) == Fault::Broken => return Err(error),
-            Err(error) => {
-                // A full disk is reported by the logs' own writes, not by their copies.
-                tracing::warn!(log_dir = %self.dir.display(), %error, "failed to write the flush journal");
-                written.journaled.clear();
-            }
+        let Some(frame) = self.in_flight.iter_mut().find(|frame| frame.id == write.context) else {
+            return Duration::ZERO;
+        };
+        frame.is_durable = Some(is_durable);
+        let duration = now.saturating_sub(frame.round.began);
+        if is_durable {
+            self.write_time = (self.write_time * 7 + duration) / 8;
+            self.policy.observe_write(duration);
         }
-        Ok(written)
+        duration
+    }
+
+    /// Takes the oldest frame if its write has ended. Returns its logs and whether it is durable.
+    pub(crate) fn take_ended(&mut self, now: Duration) -> Option<(FrameLogs, bool)> {
+        let is_durable = self.in_flight.front()?.is_durable?;
+        let InFlight { stamp, place: (file, position), logs, round, .. } = self.in_flight.pop_front()?;
+        let is_current = stamp.generation == self.generation;
+        if is_durable {
+            self.durable[file] += u32::from(self.durable[file] == stamp.number);
+            self.is_other_released |= is_current && stamp.needed_before.is_none();
+            self.policy.observe(round, now);
+        } else if is_current && self.in_flight.is_empty() {
+            // The next frame replaces this one. If a later one had begun, the gap would stay, which recovery accepts.
+            (self.number, self.position) = (stamp.number, position);
+        }
+        Some((logs, is_durable))
     }
 
     /// Returns the generation that is currently being written.
@@ -276,102 +321,50 @@ impl Journal {
         }
     }
 
-    /// Returns the size beyond which the journal switches to the other file, as soon as that is settled.
-    fn full_at(&self) -> u64 {
+    /// Returns the size that the current file should have. Switching files costs one sync per log, so each log adds to it.
+    fn wanted_len(&self) -> u64 {
         let max = self.sizes.file_max;
-        // A file that is abandoned without a new frame would still hold the frames of two generations ago.
-        if self.writer.position() == 0 {
-            return max;
-        }
-        // Rounds wait while a file grows, so it grows only as needed. Switching files costs one sync per log, so each log adds to the size.
-        let wanted = max / 64 + max / 256 * self.members.len() as u64;
         let for_frames = if self.number < FRAMES_MIN { max / 4 } else { 0 };
-        wanted.max(for_frames).max(self.files[self.current].prepared).min(max)
+        (max / 64 + max / 256 * self.members.len() as u64).max(for_frames).min(max)
     }
 
-    /// Writes `tails` as one frame of at most `frame_len` bytes. Removes from `tails` those that were truncated meanwhile or cannot be
-    /// read: their logs are synced directly.
-    fn append(&mut self, tails: &mut Vec<(usize, &Tail)>, frame_len: usize) -> io::Result<Arc<dyn File>> {
-        let file = self.prepare(self.writer.position() + frame_len as u64)?;
-        self.writer.append(&*file, frame_len, |buffer| {
-            let mut frame = FrameWriter::new(buffer);
-            tails.retain(|(_, tail)| frame.add(tail).is_ok());
-            frame.finish(self.generation, self.number)
-        })?;
-        self.number += 1;
-        Ok(file)
+    /// Returns the size beyond which the journal switches to the other file, as soon as that is released.
+    fn full_at(&self) -> u64 {
+        let len = self.files.as_ref().map_or(0, |files| files[self.current].len());
+        self.wanted_len().max(len).min(self.sizes.file_max - self.sizes.block as u64)
     }
 
-    /// Returns the current file, preallocated up to `end`.
-    fn prepare(&mut self, end: u64) -> io::Result<Arc<dyn File>> {
-        let (journal_file, name) = (&mut self.files[self.current], FILE_NAMES[self.current]);
-        let file = match &journal_file.file {
-            Some(file) => Arc::clone(file),
-            None => {
-                let file = self.fs.open(&self.dir.join(name), Open::CreateNew)?;
-                self.fs.sync_dir(&self.dir)?;
-                file.bypass_page_cache();
-                journal_file.file.insert(file).clone()
-            }
-        };
-        if journal_file.prepared < end {
-            let to = end.next_multiple_of(self.sizes.step);
-            file.allocate_zeroed(journal_file.prepared, to)?;
-            journal_file.prepared = to;
-        }
-        Ok(file)
+    /// Returns the length to which the current `file` should grow before frames reach its end.
+    fn growth(&self, file: &JournalFile) -> Option<u64> {
+        let JournalSizes { step, file_max, .. } = self.sizes;
+        let limit = if self.settling.is_empty() { self.wanted_len() } else { file_max };
+        let ahead = (self.position / 2).min(GROWTH_STEPS_MAX * step);
+        let to =
+            (self.position + 2 * ahead).min(limit).max(self.position).next_multiple_of(step).min(file_max);
+        (self.position + ahead > file.len() && file.plan_len(to)).then_some(to)
     }
 
-    /// Switches to the other file if it is settled. Returns the logs to sync before the previous file can be
-    /// reused.
-    fn turn(&mut self) -> Option<Vec<Arc<dyn FlushTarget>>> {
-        if !self.settling.is_empty() {
-            return None;
-        }
+    /// Switches to the other file. Returns the logs to sync before the previous file can be reused.
+    fn turn(&mut self) -> Vec<Arc<dyn FlushTarget>> {
         // A log that was dropped needs no sync.
         let members: Vec<_> = self.members.drain(..).filter_map(|member| member.upgrade()).collect();
         self.known.clear();
         self.settling = members.iter().map(address_of).collect();
         self.current = 1 - self.current;
         self.generation += 1;
-        self.number = 0;
-        self.writer.rewind();
-        Some(members)
+        (self.number, self.position, self.durable[self.current]) = (0, 0, 0);
+        self.is_other_released = false;
+        members
     }
 }
 
-impl fmt::Debug for Journal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Journal").field("dir", &self.dir).field("generation", &self.generation).finish()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::path::Path;
-
-    use model::{Offset, TopicPartition, Uuid};
-
-    use super::*;
-    use crate::sim_fs::SimFs;
-
-    #[test]
-    fn the_smaller_the_batches_the_longer_the_tail_that_is_journaled() {
-        let tail = |len, last_batch_len| Tail {
-            partition: TopicPartition::new("orders", 0),
-            topic_id: Uuid::from_u128(7),
-            from: Offset(0),
-            epoch_before: None,
-            file: SimFs::new().open(Path::new("/any"), Open::CreateNew).unwrap(),
-            position: 0,
-            len,
-            last_batch_len,
-        };
-        assert!(tail(20 << 10, 20 << 10).is_worth_journaling());
-        assert!(tail(300 << 10, 1 << 10).is_worth_journaling());
-        assert!(tail(5 * (16 << 10), 16 << 10).is_worth_journaling());
-        assert!(!tail(300 << 10, 16 << 10).is_worth_journaling());
-        assert!(!tail(64 << 10, 64 << 10).is_worth_journaling());
-        assert!(!tail(16 << 20, 1 << 10).is_worth_journaling());
-    }
+#[test]
+fn the_smaller_the_batches_the_longer_the_tail_that_is_journaled() {
+    let is_worth_journaling = |len, last_batch_len| TailSize { len, last_batch_len }.is_worth_journaling();
+    assert!(is_worth_journaling(20 << 10, 20 << 10));
+    assert!(is_worth_journaling(300 << 10, 1 << 10));
+    assert!(is_worth_journaling(5 * (16 << 10), 16 << 10));
+    assert!(!is_worth_journaling(300 << 10, 16 << 10));
+    assert!(!is_worth_journaling(64 << 10, 64 << 10));
+    assert!(!is_worth_journaling(16 << 20, 1 << 10));
 }

@@ -32,6 +32,7 @@ pub mod log;
 pub mod log_manager;
 pub mod meta_properties;
 mod moved_dir;
+mod newest;
 mod offset_index;
 pub mod partition_metadata;
 mod producer_replay;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use model::Offset;
 
-use crate::fs::serving::{run_blocking, run_blocking_read};
+use crate::fs::serving::{is_serving, run_blocking, run_blocking_read};
 use crate::fs::{File, FileSlot, Fs, Open, remove_if_exists};
 
 pub(crate) const LOG_SUFFIX: &str = ".log";
@@ -58,8 +58,12 @@ impl LogLocation {
 
     /// Returns the file of `slot`, opening it if necessary.
     pub(crate) fn open(&self, slot: &FileSlot, offset: Offset, suffix: &str) -> io::Result<Arc<dyn File>> {
-        let open = || self.fs.open(&self.path(offset, suffix), Open::Write);
-        self.fs.file_cache().get(slot, || run_blocking_read(open))
+        self.fs.file_cache().get(slot, || {
+            let path = self.path(offset, suffix);
+            // With more busy logs than descriptors, most appends reopen a file. Handing over the serving thread costs more than that.
+            let cached = is_serving().then(|| self.fs.open_cached(&path)).flatten();
+            cached.map_or_else(|| run_blocking_read(|| self.fs.open(&path, Open::Write)), Ok)
+        })
     }
 
     /// Like `open`, but creates the file if it does not exist.

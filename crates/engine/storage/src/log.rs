@@ -30,6 +30,7 @@ mod producers;
 mod read;
 pub(crate) mod retention;
 mod stored;
+mod tails;
 mod tiered;
 mod timestamps;
 mod transactions;
@@ -81,11 +82,13 @@ pub struct Log {
     log_end_offset: Offset,
     recovery_point: Offset,
     durable_end: Offset,
-    /// Upper bound on the offset that the flush in progress may report as durable. Lowered by a truncation,
+    /// Upper bound on the offset that the direct sync in progress may report as durable. Lowered by a truncation,
     /// or by a late transaction index entry, after the flush began.
     flush_ceiling: AtomicI64,
     /// Like `flush_ceiling`, for the background sync in progress.
     settling_ceiling: AtomicI64,
+    /// The number of truncations. A tail that was taken before the last one proves nothing about the records at its offsets.
+    truncations: u64,
     epochs: LeaderEpochCache,
     producers: ProducerState,
     /// `None` before the first append.
@@ -220,6 +223,7 @@ impl Log {
             recovery_point,
             durable_end: recovery_point,
             flush_ceiling: AtomicI64::new(i64::MAX),
+            truncations: 0,
             settling_ceiling: AtomicI64::new(i64::MAX),
             gaps,
             epochs,

@@ -14,6 +14,7 @@ use crate::error::StorageError;
 use crate::fs::in_memory::InMemory;
 use crate::fs::mapped_reads::{append_to, copy_at};
 use crate::fs::{File, Viewed, read_exact_at};
+use crate::newest::NewestBatches;
 
 /// A range of record batches in a segment file that has not been read yet. It stays readable after the
 /// segment is deleted.
@@ -25,6 +26,8 @@ pub struct LogSlice {
     /// Time of the log's last append, if the slice is among its latest batches.
     appended: Option<Millis>,
     is_new: bool,
+    /// A copy in memory that has the slice's bytes.
+    copy: Option<Arc<NewestBatches>>,
 }
 
 /// The result of a read.
@@ -35,11 +38,31 @@ pub struct LogRead {
     pub slice: Option<LogSlice>,
     /// The offset after the slice's last batch, where the next read starts.
     pub next_offset: Offset,
+    /// The bytes between the slice's start and the bound, whether or not they fit. `usize::MAX` if they continue in another segment, so
+    /// that waiting for more would not lengthen the slice.
+    pub available_bytes: usize,
 }
 
 impl LogSlice {
     pub(crate) fn new(file: Arc<dyn File>, position: u64, len: usize) -> Self {
-        Self { file, position, len, appended: None, is_new: false }
+        Self { file, position, len, appended: None, is_new: false, copy: None }
+    }
+
+    /// Reads from `newest` instead of the file, if it has the whole slice.
+    pub(crate) fn with_copy(self, newest: Option<&Arc<NewestBatches>>) -> Self {
+        let copy = newest.filter(|newest| newest.get(self.position, self.len).is_some()).cloned();
+        Self { copy, ..self }
+    }
+
+    fn copied(&self) -> Option<&[u8]> {
+        self.copy.as_ref()?.get(self.position, self.len)
+    }
+
+    /// Fills `buffer`, which must have the slice's length.
+    pub(crate) fn read_exact(&self, buffer: &mut [u8]) -> io::Result<()> {
+        let Some(bytes) = self.copied() else { return read_exact_at(&*self.file, buffer, self.position) };
+        buffer.copy_from_slice(bytes);
+        Ok(())
     }
 
     pub(crate) fn appended(self, appended: Option<Millis>) -> Self {
@@ -164,7 +187,9 @@ impl LogSlice {
 
     /// Passes the bytes to `visit` straight from the segment's map. See [`File::view`].
     pub fn view(&self, visit: &mut dyn FnMut(&[u8])) -> Viewed {
-        self.file.view(self.position, self.len, visit)
+        let Some(bytes) = self.copied() else { return self.file.view(self.position, self.len, visit) };
+        visit(bytes);
+        Viewed::Valid
     }
 
     /// Appends the bytes to `out`.
@@ -182,7 +207,7 @@ impl LogSlice {
     pub fn read_unmapped_to(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let start = out.len();
         out.resize(start + self.len, 0);
-        let read = read_exact_at(&*self.file, out.get_mut(start..).unwrap_or_default(), self.position);
+        let read = self.read_exact(out.get_mut(start..).unwrap_or_default());
         read.inspect_err(|_| out.truncate(start))
     }
 }

@@ -349,6 +349,15 @@ impl File for SimFile {
         result
     }
 
+    fn write_durably(&self, blocks: &[u8], at: u64) -> io::Result<()> {
+        refuse("write_durably");
+        self.write_at(&[IoSlice::new(blocks)], at)?;
+        self.fs.change(Operation::Sync, |disk| {
+            disk.file_mut(self.node)?.sync_writes_at(at);
+            Ok(())
+        })
+    }
+
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         let is_cold = self.fs.disk.lock().is_cold;
         if is_cold { run_blocking_read(|| self.read(buffer, at)) } else { self.read(buffer, at) }

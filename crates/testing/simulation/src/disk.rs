@@ -14,16 +14,17 @@ use model::{Batches, Millis, Offset};
 use parking_lot::{Mutex, MutexGuard};
 use platform::Errno;
 use platform::host::BOOT_ID_PATH;
-use storage::fs::{File, FileCache, Fs, JournalSizes, Open, Viewed};
+use storage::fs::serving::{allow_blocking, is_serving};
+use storage::fs::{BackgroundWrite, File, FileCache, Fs, JournalSizes, Open, Viewed};
 use storage::sim_fs::SimFs;
-use timebase::Monotonic;
 use tokio::sync::oneshot;
 use virtual_os::elapsed;
 
-use crate::random::one_in;
+use crate::random::{one_in, pick};
 
 /// Without a fault.
 const SYNC_TIME_MAX: Duration = Duration::from_millis(8);
+const HANG_POLL: Duration = Duration::from_millis(200);
 
 /// The operations that occur in rare sequences, such as a checkpoint, a truncation or a deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,12 +37,24 @@ pub(crate) enum Operation {
     SyncFile,
 }
 
+/// How a process can write its journal's frames.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum DurableWrites {
+    /// With a write and a sync, as without direct I/O.
+    Synced,
+    /// Each by a thread that waits for it.
+    Blocking,
+    /// Also in the background, as with io_uring.
+    Background,
+}
+
 /// One process's view of the disk.
 #[derive(Clone)]
 pub(crate) struct Disk {
     pub(crate) fs: SimFs,
     /// Differs between a disk and a copy of its files.
     identity: u64,
+    writes: DurableWrites,
     timing: Arc<Mutex<Timing>>,
     has_failed_sync: Arc<AtomicBool>,
     /// The arguments of `fail_reads`, while that fault lasts.
@@ -86,10 +99,12 @@ impl Disk {
     }
 
     fn over(fs: SimFs, identity: u64) -> Self {
+        use DurableWrites::{Background, Blocking, Synced};
         let sync_time = rand::random_range(SYNC_TIME_MAX / 40..SYNC_TIME_MAX);
         Self {
             fs,
             identity,
+            writes: pick(&[Synced, Blocking, Background, Background]),
             timing: Arc::new(Mutex::new(Timing {
                 sync_time,
                 is_idle: false,
@@ -209,9 +224,13 @@ impl Disk {
         self.appends.lock().retain(|dir, appended| !is_cut(dir, appended));
     }
 
+    fn is_hung(&self, path: &Path) -> bool {
+        self.timing.lock().hung_below.is_some_and(|dir| path.starts_with(dir))
+    }
+
     fn wait_while_hung(&self, path: &Path) {
-        while self.timing.lock().hung_below.is_some_and(|dir| path.starts_with(dir)) {
-            sleep(Duration::from_millis(200));
+        while self.is_hung(path) {
+            sleep(HANG_POLL);
         }
     }
 
@@ -225,12 +244,22 @@ impl Disk {
     /// The operation takes effect halfway through its time, if it takes any.
     fn timed<T>(&self, operation: Operation, path: &Path, work: impl FnOnce() -> T) -> T {
         self.wait_while_hung(path);
-        let is_sync = matches!(operation, Operation::SyncDir | Operation::SyncFile);
-        let half = self.timing.lock().sync_time.mul_f64(rand::random::<f64>()) / if is_sync { 1 } else { 20 };
+        let half = self.half_time(operation);
         if half.is_zero() {
             return work();
         }
         sleep(half);
+        let result = self.perform(operation, work);
+        sleep(half + Duration::from_micros(20));
+        result
+    }
+
+    fn half_time(&self, operation: Operation) -> Duration {
+        let is_sync = matches!(operation, Operation::SyncDir | Operation::SyncFile);
+        self.timing.lock().sync_time.mul_f64(rand::random::<f64>()) / if is_sync { 1 } else { 20 }
+    }
+
+    fn perform<T>(&self, operation: Operation, work: impl FnOnce() -> T) -> T {
         self.fs.set_time(Millis(client::now_ms()));
         let result = work();
         let is_due = |(awaited, count, _): &mut (Operation, u32, _)| {
@@ -241,8 +270,33 @@ impl Disk {
         if let Some((.., sender)) = due {
             sender.send(()).unwrap_or_default();
         }
-        sleep(half + Duration::from_micros(20));
         result
+    }
+
+    fn note_sync(&self, result: io::Result<()>) -> io::Result<()> {
+        if result.as_ref().is_err_and(|error| Errno::from_io_error(error) == Some(Errno::IO)) {
+            self.has_failed_sync.store(true, Ordering::Relaxed);
+        }
+        result
+    }
+
+    /// Performs a write as io_uring does. Each takes its own time, during which a power cut can tear it.
+    async fn write_in_background(self, path: PathBuf, file: Arc<dyn File>, write: BackgroundWrite) {
+        // As when the thread that began it has exited.
+        if one_in(200) {
+            return write.complete(Err(Errno::CANCELED.into()));
+        }
+        while self.is_hung(&path) {
+            tokio::time::sleep(HANG_POLL).await;
+        }
+        let ((blocks, at), half) = (write.blocks(), self.half_time(Operation::SyncFile));
+        let begun = file.write_at(&[IoSlice::new(blocks)], at);
+        tokio::time::sleep(half).await;
+        let finish =
+            || self.perform(Operation::SyncFile, || begun.and_then(|()| file.write_durably(blocks, at)));
+        let result = self.note_sync(allow_blocking(finish)());
+        tokio::time::sleep(half).await;
+        write.complete(result);
     }
 }
 
@@ -305,8 +359,8 @@ impl Fs for Disk {
     fn file_identity(&self, path: &Path) -> Option<String> {
         self.fs.exists(path).then(|| self.identity.to_string())
     }
-    fn now(&self) -> Monotonic {
-        Monotonic(platform::clock::monotonic_ms())
+    fn now(&self) -> Duration {
+        platform::clock::precise()
     }
     fn journal_sizes(&self) -> JournalSizes {
         self.fs.journal_sizes()
@@ -348,11 +402,23 @@ impl File for DiskFile {
         self.file.allocate_zeroed(from, to)
     }
     fn sync_data(&self) -> io::Result<()> {
-        let result = self.disk.timed(Operation::SyncFile, &self.path, || self.file.sync_data());
-        if result.as_ref().is_err_and(|error| Errno::from_io_error(error) == Some(Errno::IO)) {
-            self.disk.has_failed_sync.store(true, Ordering::Relaxed);
+        self.disk.note_sync(self.disk.timed(Operation::SyncFile, &self.path, || self.file.sync_data()))
+    }
+    fn write_durably(&self, blocks: &[u8], at: u64) -> io::Result<()> {
+        if self.disk.writes == DurableWrites::Synced {
+            return Err(io::ErrorKind::Unsupported.into());
         }
-        result
+        // Until the second call, a power cut can tear the write.
+        let write =
+            || self.disk.timed(Operation::SyncFile, &self.path, || self.file.write_durably(blocks, at));
+        self.disk.note_sync(self.write_at(&[IoSlice::new(blocks)], at).and_then(|()| write()))
+    }
+    fn begin_write(&self, write: BackgroundWrite) -> Result<(), BackgroundWrite> {
+        if self.disk.writes != DurableWrites::Background || !is_serving() {
+            return Err(write);
+        }
+        tokio::spawn(self.disk.clone().write_in_background(self.path.clone(), Arc::clone(&self.file), write));
+        Ok(())
     }
     fn file_system_sync_min(&self) -> Option<usize> {
         self.file.file_system_sync_min()

@@ -1,13 +1,13 @@
 //! The partitions of a fetch session, and which of them are due for a check.
 //!
-//! A partition is due when the request lists it, when it has changed, and for as long as it has data that the
+//! A partition is due when the request lists it, when it has changed, and in each request for as long as it has data that the
 //! reader has not fetched. The others cost nothing, however many there are.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use model::{ErrorCode, Offset};
-use replication::Watching;
+use replication::{PartitionOffsets, PartitionRead, Watching};
 
 use super::{FetchKey, FetchParams};
 
@@ -23,7 +23,10 @@ pub(crate) struct FetchOutcome {
     pub has_more: bool,
     pub has_diverging_epoch: bool,
     pub has_preferred_replica: bool,
+    /// Checking again gives the same result until the partition reports a change.
+    pub is_stable: bool,
     pub high_watermark: Offset,
+    pub last_stable_offset: Offset,
     pub log_start_offset: Offset,
 }
 
@@ -56,7 +59,7 @@ impl FetchOutcome {
         }
     }
 
-    /// Returns whether the next request must check the partition again, even without a notification.
+    /// Returns whether the partition must be checked again, even without a notification.
     fn needs_recheck(&self) -> bool {
         self.has_records
             || self.has_more
@@ -75,10 +78,17 @@ pub(crate) struct SessionPartition {
     pub watching: Option<Watching>,
     /// Name of the topic, if it was deleted while being fetched by id.
     pub deleted_topic: Option<Arc<str>>,
+    /// Where the request in progress keeps the partition's result, if it has one.
+    pub result_index: usize,
     /// The offsets last sent to the reader.
     high_watermark: Offset,
+    last_stable_offset: Offset,
     log_start_offset: Offset,
     is_due: bool,
+    /// The partition is in `due_next`.
+    is_due_next: bool,
+    /// The partition is in `listed`.
+    is_listed: bool,
     /// Result of the last check, or `None` if the reader has listed the partition since.
     found: Option<ErrorCode>,
     is_unknown: bool,
@@ -93,6 +103,10 @@ pub(crate) struct SessionPartitions {
     by_key: HashMap<FetchKey, u32, foldhash::fast::RandomState>,
     free: Vec<u32>,
     due: Vec<u32>,
+    /// Partitions that have returned records, and are due again in the next request.
+    due_next: Vec<u32>,
+    /// The partitions of the last full request, in its order.
+    listed: Vec<u32>,
     /// An empty list that becomes `due` at the next check, so that checks allocate nothing.
     spare: Vec<u32>,
     servings: u64,
@@ -125,24 +139,75 @@ impl SessionPartitions {
         self.slots.len() * SLOT_BYTES + self.name_bytes
     }
 
-    /// Adds or updates a partition that the request lists.
-    pub(crate) fn upsert(&mut self, key: FetchKey, params: FetchParams) {
+    /// Begins a request: the partitions that returned records in the last one are due.
+    pub(crate) fn begin_request(&mut self) {
+        while let Some(slot) = self.due_next.pop() {
+            self.get_mut(slot).into_iter().for_each(|partition| partition.is_due_next = false);
+            self.mark(slot);
+        }
+    }
+
+    /// Replaces the partitions with those of a full request. One whose parameters are unchanged is due only if it has changed itself.
+    pub(crate) fn replace(&mut self, partition_params: impl IntoIterator<Item = (FetchKey, FetchParams)>) {
+        self.begin_request();
+        self.listed.clear();
+        self.slots.iter_mut().flatten().for_each(|partition| partition.is_listed = false);
+        for (key, params) in partition_params {
+            let is_unchanged =
+                |it: &SessionPartition| it.params == params && it.found == Some(ErrorCode::None);
+            let known = self.by_key.get(&key).copied();
+            let unchanged = known.filter(|slot| self.get_mut(*slot).is_some_and(|it| is_unchanged(it)));
+            let slot = unchanged.unwrap_or_else(|| self.upsert(key, params));
+            if self.get_mut(slot).is_some_and(|partition| !std::mem::replace(&mut partition.is_listed, true))
+            {
+                self.listed.push(slot);
+            }
+        }
+        if self.listed.len() < self.len() {
+            let unlisted = self.slots.iter().flatten().filter(|partition| !partition.is_listed);
+            let unlisted: Vec<FetchKey> = unlisted.map(|partition| partition.key.clone()).collect();
+            unlisted.iter().for_each(|key| self.forget(key));
+        }
+    }
+
+    /// Calls `visit` with the slot and partition of each entry of the last full request, in its order.
+    pub(crate) fn visit_listed(&mut self, mut visit: impl FnMut(u32, &mut SessionPartition)) {
+        for slot in &self.listed {
+            if let Some(partition) = self.slots.get_mut(*slot as usize).and_then(Option::as_mut) {
+                visit(*slot, partition);
+            }
+        }
+    }
+
+    /// Marks a partition as due, and returns it.
+    pub(crate) fn mark_key(&mut self, key: &FetchKey) -> Option<&mut SessionPartition> {
+        let slot = *self.by_key.get(key)?;
+        self.mark(slot);
+        self.get_mut(slot)
+    }
+
+    /// Adds or updates a partition that the request lists, and returns its slot.
+    pub(crate) fn upsert(&mut self, key: FetchKey, params: FetchParams) -> u32 {
         if let Some(slot) = self.by_key.get(&key).copied() {
             if let Some(partition) = self.get_mut(slot) {
                 partition.params = params;
                 partition.found = None;
             }
             self.mark(slot);
-            return;
+            return slot;
         }
         let partition = SessionPartition {
             key: key.clone(),
             params,
             watching: None,
             deleted_topic: None,
+            result_index: 0,
             high_watermark: Offset::NONE,
+            last_stable_offset: Offset::NONE,
             log_start_offset: Offset::NONE,
             is_due: false,
+            is_due_next: false,
+            is_listed: false,
             found: None,
             is_unknown: false,
             served: 0,
@@ -158,6 +223,7 @@ impl SessionPartitions {
             self.by_key.insert(key, slot);
             self.mark(slot);
         }
+        slot
     }
 
     pub(crate) fn forget(&mut self, key: &FetchKey) {
@@ -213,11 +279,6 @@ impl SessionPartitions {
         self.spare = due;
     }
 
-    #[must_use]
-    pub(crate) fn is_due(&self, slot: u32) -> bool {
-        self.slots.get(slot as usize).and_then(Option::as_ref).is_some_and(|partition| partition.is_due)
-    }
-
     /// Returns whether at least one partition exists, according to the checks so far.
     #[must_use]
     pub(crate) fn has_known(&self) -> bool {
@@ -231,7 +292,15 @@ impl SessionPartitions {
             let servings = self.servings;
             self.get_mut(slot).into_iter().for_each(|partition| partition.served = servings);
         }
-        if outcome.needs_recheck() {
+        // A waiting request keeps these records, so that an append to another partition does not make it read them again.
+        if outcome.has_records && outcome.is_stable {
+            if self
+                .get_mut(slot)
+                .is_some_and(|partition| !std::mem::replace(&mut partition.is_due_next, true))
+            {
+                self.due_next.push(slot);
+            }
+        } else if outcome.needs_recheck() {
             self.mark(slot);
         }
         let Some(partition) = self.get_mut(slot) else { return Urgency::Waits };
@@ -243,6 +312,20 @@ impl SessionPartitions {
 }
 
 impl SessionPartition {
+    /// Returns the result of a partition that has no records, and has not changed since the last response.
+    pub(crate) fn unchanged(&self) -> PartitionRead {
+        let Self { high_watermark, last_stable_offset, log_start_offset, .. } = *self;
+        let offsets = PartitionOffsets {
+            log_start_offset,
+            local_log_start_offset: log_start_offset,
+            last_stable_offset,
+            high_watermark,
+            log_end_offset: high_watermark,
+            epoch_start: Offset::NONE,
+        };
+        PartitionRead::empty(offsets, None)
+    }
+
     /// Returns whether the partition belongs in an incremental response, and records the offsets as sent.
     pub(crate) fn record_for_response(&mut self, outcome: &FetchOutcome) -> bool {
         let has_changed = self.high_watermark != outcome.high_watermark
@@ -251,7 +334,8 @@ impl SessionPartition {
             || outcome.error.is_error()
             || outcome.has_diverging_epoch
             || outcome.has_preferred_replica;
-        self.log_start_offset = outcome.log_start_offset;
+        (self.log_start_offset, self.last_stable_offset) =
+            (outcome.log_start_offset, outcome.last_stable_offset);
         // A reader ignores the offsets that come with an error or a diverging epoch, so the partition is sent
         // again as soon as it recovers.
         let is_ignored = outcome.error.is_error() || outcome.has_diverging_epoch;

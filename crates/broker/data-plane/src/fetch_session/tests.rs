@@ -25,6 +25,8 @@ fn request(session_id: i32, epoch: i32) -> FetchMetadata {
         is_from_follower: false,
         isolation: FetchIsolation::HighWatermark,
         partitions_max: 100_000,
+        metadata_offset: Offset(0),
+        connection: None,
     }
 }
 
@@ -39,7 +41,9 @@ fn idle(high_watermark: i64) -> FetchOutcome {
         has_more: false,
         has_diverging_epoch: false,
         has_preferred_replica: false,
+        is_stable: true,
         high_watermark: Offset(high_watermark),
+        last_stable_offset: Offset(high_watermark),
         log_start_offset: Offset(0),
     }
 }
@@ -243,4 +247,58 @@ fn an_abandoned_session_expires_only_if_it_is_large() {
     assert_eq!(cache.expire_large_sessions(Monotonic(EVICTION_MS)), 0);
     assert_eq!(cache.expire_large_sessions(Monotonic(EVICTION_MS + 1)), 3000 * 512);
     assert_eq!(cache.partition_count(), 3);
+}
+
+#[test]
+fn a_waiting_request_does_not_check_its_records_again_but_the_next_one_does() {
+    let cache = cache_of(1);
+    let first = open(&cache, 3);
+    assert_eq!(scan(&first, |_| with_records()).len(), 3);
+    first.session.lock().partitions.mark(1);
+    assert_eq!(scan(&first, |_| with_records()), [(1, true)]);
+    assert_eq!(scan(&next(&cache, 1, &[]), |_| idle(9)).len(), 3);
+}
+
+#[test]
+fn a_sessionless_fetch_checks_only_what_has_changed_on_its_connection() {
+    let cache = cache_of(0);
+    let fetch = |metadata_offset, partitions: &[(i32, i64)]| {
+        let request = FetchMetadata {
+            connection: Some(1),
+            metadata_offset: Offset(metadata_offset),
+            ..request(0, FINAL_EPOCH)
+        };
+        let listed = partitions.iter().map(|(index, offset)| (key(*index), params(*offset)));
+        let context = cache.begin(request, listed, &[], Monotonic(0), || 5).unwrap();
+        assert_eq!((context.session_id, context.is_full), (0, true));
+        let mut checked: Vec<i32> = scan(&context, |_| idle(4)).into_iter().map(|(index, _)| index).collect();
+        checked.sort_unstable();
+        let mut answered = Vec::new();
+        context.session.lock().partitions.visit_listed(|_, partition| {
+            assert_eq!(partition.unchanged().high_watermark, Offset(4));
+            answered.push(partition.key.partition);
+        });
+        (checked, answered)
+    };
+    assert_eq!(fetch(0, &[(0, 4), (1, 4), (2, 4)]), (vec![0, 1, 2], vec![0, 1, 2]));
+    assert_eq!(fetch(0, &[(2, 4), (0, 4), (1, 3)]), (vec![1], vec![2, 0, 1]));
+    assert_eq!(fetch(0, &[(3, 4), (0, 4), (3, 4)]), (vec![3], vec![3, 0]));
+    assert_eq!(fetch(0, &[(2, 4), (0, 4)]), (vec![2], vec![2, 0]), "partition 2 was forgotten");
+    assert_eq!(fetch(1, &[(2, 4), (0, 4)]).0, [0, 2], "an ACL may have changed");
+    cache.forget_connection(1);
+    assert_eq!(fetch(1, &[(2, 4), (0, 4)]).0, [0, 2]);
+}
+
+#[test]
+fn a_report_counts_only_for_the_latest_fetch_of_a_follower() {
+    for is_from_follower in [false, true] {
+        let cache = cache_of(1);
+        let fetch = |session_id, epoch| {
+            let request = FetchMetadata { is_from_follower, ..request(session_id, epoch) };
+            cache.begin(request, [(key(0), params(0))], &[], Monotonic(0), || 5).unwrap()
+        };
+        let session = [fetch(0, 0), fetch(5, 1), fetch(5, 2)][2].session.clone();
+        let taken = [1, 2, 3].map(|epoch| session.lock().is_last_follower_fetch(epoch));
+        assert_eq!(taken, [false, is_from_follower, false]);
+    }
 }

@@ -10,12 +10,12 @@
 //! - Version 16 (KIP-951): NOT_LEADER_OR_FOLLOWER comes with the current leader.
 //!
 //! The first partition with records returns at least one batch, however large; after that the limits are
-//! strict. A request waits up to `max.wait.ms` for `min.bytes`, unless there is an error or nothing to wait
+//! strict. A request waits up to `max.wait.ms` until `min.bytes` are available, unless there is an error or nothing to wait
 //! for. Record bytes are not touched here: the response refers to slices of segment files. A session's
 //! partitions are checked only when they change (`scan.rs`), so idle ones cost nothing.
 //!
 //! Followers fetch like consumers, but up to the log end offset. A private tagged field carries the end of
-//! their fsynced log (docs/formats.md). Their fetch offset is an acknowledgement, and is recorded before the
+//! their fsynced log (docs/formats.md), which they update while the fetch waits (`report.rs`). Their fetch offset is an acknowledgement, and is recorded before the
 //! partition is read. Any fetch, even an empty one, shows that the follower can reach this broker.
 //!
 //! Requesting records that are only in remote storage starts their download. The request waits for them as
@@ -27,12 +27,14 @@
 mod copy;
 mod memory_permit;
 mod read;
+mod report;
 mod scan;
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use config::keys;
 use model::{BrokerEpoch, BrokerId, ErrorCode, Offset, clamp};
 use network::compute::Lane;
@@ -54,11 +56,11 @@ use storage::log::LogSlice;
 use timebase::Monotonic;
 use tokio::time::Instant;
 
-use crate::fetch_session::{FetchContext, FetchKey, FetchMetadata, FetchParams};
-use crate::replica_fetchers::DURABLE_END_TAG;
+use crate::fetch_session::{FetchContext, FetchKey, FetchMetadata, FetchParams, SessionPartition};
+use crate::replica_fetchers::{DURABLE_END_TAG, REPORT_TAG};
 use memory_permit::MemoryWait;
 use read::{Limits, ReadOutcome};
-use scan::ScanResults;
+use scan::{PartitionResult, ScanResults};
 
 use crate::Context;
 
@@ -69,11 +71,16 @@ const TOPIC_IDS_SINCE: i16 = 13;
 const FOLLOWERS_SINCE: i16 = 11;
 /// A small request that makes its session check more partitions than this continues in the compute pool.
 const INLINE_PARTITIONS_MAX: usize = 1000;
+/// A consumer without a session has its partitions kept between requests if it lists this many. Checking fewer anew costs little.
+const KEPT_PARTITIONS_MIN: usize = 8;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: FetchRequest = context.decode(input)?;
     if request.unknown_tags.get(protocol::damaged_records::COPY_TAG).is_some() {
         return Ok(copy::handle(context, &request));
+    }
+    if let Some(entries) = request.unknown_tags.get(REPORT_TAG).filter(|entries| !entries.is_empty()) {
+        return Ok(report::handle(&context, &request, entries));
     }
     if !is_isolation_level(request.isolation_level) {
         return Ok(context.reply(&refused_all(context.api_version, &request)));
@@ -104,13 +111,24 @@ fn start(mut fetch: Fetch, wait: Duration) -> Reply {
     }
     let wait = fetch.remote_wait().map_or(wait, |remote| wait.max(remote));
     let deadline = Instant::now() + wait;
-    Reply::Exclusive(Box::pin(async move {
+    let takes_reports = fetch.takes_reports;
+    if takes_reports {
+        // The id is a slice of the frame, which stops counting against the memory budget.
+        fetch.context.request.client_id = fetch.context.client_id.as_str().into();
+    }
+    let response = Box::pin(async move {
         let service = Arc::clone(&fetch.context.service);
         let wait = service.node.metrics.waiting.begin(Operation::Fetch);
         let fetch = fetch.wait(deadline).await;
         drop(wait);
         fetch.respond()
-    }))
+    });
+    // Reports are further requests on the connection.
+    if takes_reports {
+        Reply::Overlapping { response, muted_for: Duration::ZERO }
+    } else {
+        Reply::Exclusive(response)
+    }
 }
 
 /// Builds Kafka's response to an unknown isolation level. In versions with topic ids, it has only the
@@ -176,6 +194,7 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
         let until = Monotonic(now.0.saturating_add(request.max_wait_ms.max(0).into()));
         context.node.replicas.host().follower_contacts.heard_from(id, until);
     }
+    let partition_count: usize = request.topics.iter().map(|topic| topic.partitions.len()).sum();
     let metadata = FetchMetadata {
         session_id: request.session_id,
         epoch: request.session_epoch,
@@ -184,6 +203,9 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
         is_from_follower: follower.is_some(),
         isolation: isolation(request),
         partitions_max: image.partition_count() + UNKNOWN_PARTITIONS_MAX,
+        metadata_offset: image.offset(),
+        connection: (replica(request).is_none() && partition_count >= KEPT_PARTITIONS_MIN)
+            .then_some(context.connection),
     };
     let next_id = || rand::random::<i32>() & i32::MAX;
     context.service.fetch_sessions.begin(metadata, partition_params, &forgotten, now, next_id)
@@ -228,9 +250,11 @@ struct Fetch {
     rack: Option<Str>,
     min_bytes: usize,
     may_wait: bool,
-    /// Whether the request subscribes to partition changes. Without a session, that only pays off once it has
+    /// Whether the request subscribes to partition changes. Unless its session is kept, that only pays off once it has
     /// to wait.
     is_watching: bool,
+    /// Whether the follower reports its durable ends while the request waits.
+    takes_reports: bool,
     round: ScanResults,
     memory_wait: MemoryWait,
     /// Time spent waiting for new records, which is not latency.
@@ -253,10 +277,25 @@ impl Fetch {
         let limits = Limits { max_bytes, isolation, replica, may_follow };
         let is_sent = may_follow && context.node.settings.rack_aware && !request.rack_id.is_empty();
         let rack = is_sent.then(|| request.rack_id.clone());
-        let is_watching = session.session_id != 0;
+        let is_watching = session.is_kept;
+        let takes_reports = session.is_from_follower
+            && session.session_id != 0
+            && request.unknown_tags.get(REPORT_TAG).is_some();
         let (round, memory_wait) = (ScanResults::default(), MemoryWait::default());
         let polled = Duration::ZERO;
-        Self { context, session, limits, rack, min_bytes, may_wait, is_watching, round, memory_wait, polled }
+        Self {
+            context,
+            session,
+            limits,
+            rack,
+            min_bytes,
+            may_wait,
+            is_watching,
+            takes_reports,
+            round,
+            memory_wait,
+            polled,
+        }
     }
 
     /// Returns a redirect if another replica is in the consumer's rack.
@@ -276,10 +315,7 @@ impl Fetch {
     /// Returns the wait time for records that are being fetched from remote storage, or `None` if there are
     /// none.
     fn remote_wait(&self) -> Option<Duration> {
-        let is_awaited = |found: &ReadOutcome| matches!(found, ReadOutcome::Read(read) if read.is_remote && read.slice.is_none());
-        let is_any =
-            self.round.partition_results.iter().any(|partition_result| is_awaited(&partition_result.found));
-        let service = is_any.then_some(&self.context.service)?;
+        let service = (self.round.remote_reads_awaited > 0).then_some(&self.context.service)?;
         let wait_ms = service.node.live.broker_number(keys::REMOTE_FETCH_MAX_WAIT_MS)?;
         Some(clamp::timeout(wait_ms))
     }
@@ -287,7 +323,7 @@ impl Fetch {
     /// Returns whether the response can be sent now.
     fn is_done(&self) -> bool {
         !self.round.is_cut_short
-            && (!self.may_wait || self.round.bytes >= self.min_bytes || self.round.is_urgent)
+            && (!self.may_wait || self.round.counted_bytes >= self.min_bytes as u128 || self.round.is_urgent)
     }
 
     /// Rechecks the partitions whenever one changes, until there is enough data or the deadline passes.
@@ -352,7 +388,7 @@ impl Fetch {
     /// Updates the partitions' byte counters and, for consumers only, their request counters and the latency.
     fn count(&self) {
         if self.limits.replica.is_some() {
-            for partition_result in &self.round.partition_results {
+            for partition_result in self.round.results() {
                 if let (Some(partition), ReadOutcome::Read(read)) =
                     (&partition_result.partition, &partition_result.found)
                 {
@@ -364,7 +400,7 @@ impl Fetch {
         }
         let latency = self.context.stamp.received.elapsed().saturating_sub(self.polled);
         self.context.node.metrics.fetch_latency.here().record(latency);
-        for partition_result in &self.round.partition_results {
+        for partition_result in self.round.results() {
             let Some(partition) = &partition_result.partition else {
                 self.context.node.metrics.unknown_partitions.fetch.add(1);
                 continue;
@@ -392,20 +428,34 @@ impl Fetch {
         }
         self.count();
         let (mut slices, mut responses, mut now) = (Vec::new(), Vec::new(), None);
-        let mut session = self.session.session.lock();
-        for partition_result in self.round.take(self.session.is_full) {
-            let Some(partition) = session.partitions.get_mut(partition_result.slot) else { continue };
-            let has_changed = partition.record_for_response(&partition_result.found.outcome());
+        let (mut session, isolation) = (self.session.session.lock(), self.limits.isolation);
+        let mut add = |partition: &mut SessionPartition, found: ReadOutcome| {
+            let has_changed = partition.record_for_response(&found.outcome());
             if has_changed || self.session.is_full {
-                let (data, slice) =
-                    partition_result.found.into_data(partition.key.partition, self.limits.isolation);
+                let (data, slice) = found.into_data(partition.key.partition, isolation);
                 slices.extend(slice.map(|slice| slice.seen_at(*now.get_or_insert_with(clock::now))));
                 push(&mut responses, &partition.key, data);
+            }
+        };
+        if self.session.is_full {
+            session.partitions.visit_listed(|slot, partition| {
+                let found = self.round.take(slot, partition.result_index).map(|result| result.found);
+                let found = found.unwrap_or_else(|| ReadOutcome::Read(partition.unchanged()));
+                add(partition, found);
+            });
+        } else {
+            for PartitionResult { slot, found, .. } in self.round.take_all() {
+                if let Some(partition) = session.partitions.get_mut(slot) {
+                    add(partition, found);
+                }
             }
         }
         drop(session);
         let mut response =
             FetchResponse { session_id: self.session.session_id, responses, ..Default::default() };
+        if self.takes_reports {
+            response.unknown_tags.push(REPORT_TAG, Bytes::new());
+        }
         if self.context.api_version >= 16 {
             fill_endpoints(&self.context, &mut response);
         } else {
@@ -417,12 +467,12 @@ impl Fetch {
     /// Responds with only a throttle time. The session is left unchanged, so the next request finds the same
     /// records.
     fn respond_without_records(self, wait: Duration) -> Option<Response> {
+        self.session.session.lock().partitions.discard_unsent();
         let session_id = if self.session.is_full {
             // Close the new session: the reader starts over and never learns its id.
             self.context.service.fetch_sessions.close(self.session.session_id);
             0
         } else {
-            self.session.session.lock().partitions.discard_unsent();
             self.session.session_id
         };
         let response = FetchResponse { session_id, ..FetchResponse::default() };

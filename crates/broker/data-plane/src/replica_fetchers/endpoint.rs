@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
+use bytes::{BufMut as _, Bytes};
 use config::{Config, keys};
 use indexmap::IndexMap;
 use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
@@ -13,11 +13,11 @@ use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData, ReplicaState,
 };
 use protocol::{Records, UnknownTags};
-use replication::fetcher::{Answer, EndpointError, PartitionKey};
+use replication::fetcher::{Answer, DurableEndReporter, EndpointError, PartitionKey};
 use replication::{Fetched, LeaderEndpoint, LeaderOffsets, PartitionFetch};
 use tokio::time::Instant;
 
-use super::DURABLE_END_TAG;
+use super::{DURABLE_END_TAG, REPORT_ENTRY_LEN, REPORT_TAG};
 use crate::fetch_session::{FINAL_EPOCH, INITIAL_EPOCH};
 
 /// The first Fetch version with both the follower's broker epoch and topic ids.
@@ -69,7 +69,9 @@ pub(super) struct PeerEndpoint {
     leader: (BrokerId, usize),
     settings: FetchSettings,
     live: Arc<LiveConfigs>,
-    client: Option<PeerClient>,
+    client: Option<Arc<PeerClient>>,
+    /// Whether the leader of this session takes reports. Older versions do not.
+    takes_reports: bool,
     /// Duration of the last fetch, whether or not it succeeded.
     last_duration: Duration,
     session_id: i32,
@@ -80,6 +82,40 @@ pub(super) struct PeerEndpoint {
     /// All fetched partitions: the contents of the session, or of every request if the leader keeps no
     /// session.
     requested: IndexMap<PartitionKey, PartitionFetch>,
+}
+
+/// The fields by which the leader recognizes a fetch and its reports.
+#[derive(Clone, Copy, Debug)]
+struct Sender {
+    replica: (BrokerId, BrokerEpoch),
+    session_id: i32,
+    session_epoch: i32,
+}
+
+impl Sender {
+    fn request(self, report: Bytes) -> FetchRequest {
+        let Self { replica: (id, epoch), session_id, session_epoch } = self;
+        let mut unknown_tags = UnknownTags::default();
+        unknown_tags.push(REPORT_TAG, report);
+        let replica_state =
+            ReplicaState { replica_id: id.0, replica_epoch: epoch.0, ..ReplicaState::default() };
+        FetchRequest { replica_state, session_id, session_epoch, unknown_tags, ..FetchRequest::default() }
+    }
+}
+
+/// Sends reports on the connection of their fetch, so that the leader sees both in order.
+struct Reporter(Arc<PeerClient>, Sender);
+
+impl DurableEndReporter for Reporter {
+    async fn report(&self, durable_ends: &[(PartitionKey, Offset)]) -> bool {
+        let mut entries = Vec::with_capacity(durable_ends.len() * REPORT_ENTRY_LEN);
+        for ((topic_id, partition), durable_end) in durable_ends {
+            entries.put_u128(topic_id.as_u128());
+            entries.put_i32(*partition);
+            entries.put_i64(durable_end.0);
+        }
+        self.0.send_one_way(VERSION, &self.1.request(entries.into())).await.is_ok()
+    }
 }
 
 impl PeerEndpoint {
@@ -96,6 +132,7 @@ impl PeerEndpoint {
             settings,
             live,
             client: None,
+            takes_reports: false,
             last_duration: Duration::ZERO,
             session_id: 0,
             session_epoch: INITIAL_EPOCH,
@@ -115,22 +152,22 @@ impl PeerEndpoint {
         let Some(endpoint) = endpoint else {
             return Err(failed(format!("broker {leader} has no listener {name}")));
         };
-        let has_same_address = |client: &PeerClient| {
+        let has_same_address = |client: &Arc<PeerClient>| {
             let options = client.options();
             options.host == *endpoint.host && options.port == endpoint.port
         };
         if !self.client.as_ref().is_some_and(has_same_address) {
             let max_bytes = clamp::limit(self.settings.max_bytes);
             let client_id = format!("broker-{}-fetcher-{number}", self.replica.0);
-            self.client = Some(PeerClient::new(PeerOptions {
+            self.client = Some(Arc::new(PeerClient::new(PeerOptions {
                 expected: Some(ExpectedNode::new(image.cluster_id(), leader)),
                 in_flight_max: 1,
                 security: self.live.peers.brokers.clone(),
                 response_bytes_max: max_bytes.saturating_add(RESPONSE_SLACK_BYTES),
                 ..PeerOptions::new(&endpoint.host, endpoint.port, &client_id)
-            }));
+            })));
         }
-        self.client.as_ref().ok_or_else(|| failed("no client".to_owned()))
+        self.client.as_deref().ok_or_else(|| failed("no client".to_owned()))
     }
 
     /// Sends a fetch without partitions, which shows the leader that this broker can reach it.
@@ -171,22 +208,18 @@ impl PeerEndpoint {
             });
             entry.partitions.push(*index);
         }
-        let (replica_id, replica_epoch) = self.replica;
         FetchRequest {
-            replica_state: ReplicaState {
-                replica_id: replica_id.0,
-                replica_epoch: replica_epoch.0,
-                ..ReplicaState::default()
-            },
             max_wait_ms: self.max_wait_ms,
             min_bytes: self.settings.min_bytes,
             max_bytes: self.settings.max_bytes,
-            session_id: self.session_id,
-            session_epoch: self.session_epoch,
             topics: topics.into_values().collect(),
             forgotten_topics_data: forgotten_topics.into_values().collect(),
-            ..FetchRequest::default()
+            ..self.sender().request(Bytes::new())
         }
+    }
+
+    fn sender(&self) -> Sender {
+        Sender { replica: self.replica, session_id: self.session_id, session_epoch: self.session_epoch }
     }
 
     fn partition(&self, fetch: &PartitionFetch) -> FetchPartition {
@@ -207,6 +240,7 @@ impl PeerEndpoint {
     }
 
     fn note_session(&mut self, response: &FetchResponse) {
+        self.takes_reports = response.session_id != 0 && response.unknown_tags.get(REPORT_TAG).is_some();
         if response.session_id == 0 {
             (self.session_id, self.session_epoch) = (0, INITIAL_EPOCH);
             return;
@@ -218,6 +252,7 @@ impl PeerEndpoint {
 
     fn forget_session(&mut self) {
         self.requested.clear();
+        self.takes_reports = false;
         // The old session is closed with the next request.
         self.session_epoch = INITIAL_EPOCH;
     }
@@ -227,6 +262,10 @@ impl LeaderEndpoint for PeerEndpoint {
     fn limit_wait(&mut self, limit: Option<Duration>) {
         let limit_ms = limit.and_then(|limit| i32::try_from(limit.as_micros().div_ceil(1_000)).ok());
         self.max_wait_ms = self.settings.max_wait_ms.min(limit_ms.unwrap_or(i32::MAX));
+    }
+
+    fn reporter(&self) -> Option<impl DurableEndReporter + use<>> {
+        Some(Reporter(Arc::clone(self.client.as_ref().filter(|_| self.takes_reports)?), self.sender()))
     }
 
     async fn fetch(

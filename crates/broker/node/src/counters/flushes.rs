@@ -1,21 +1,16 @@
 //! Flush latency.
 
-use std::io;
-
-use storage::fs::FlushObserver;
-use tokio::time::Instant;
+use std::time::Duration;
 
 use network::counters::histogram::Histogram;
+use storage::fs::FlushObserver;
 
 /// Durations of flush rounds, across all log directories.
 #[derive(Debug, Default)]
 pub struct FlushTimes(pub Histogram);
 
 impl FlushObserver for FlushTimes {
-    fn observe(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
-        let started = Instant::now();
-        let flushed = flush();
-        self.0.record(started.elapsed());
-        flushed
+    fn observe(&self, duration: Duration) {
+        self.0.record(duration);
     }
 }

@@ -11,7 +11,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-use super::systemd;
+use super::{systemd, write_queue};
 use crate::banner::{ReadyInfo, announce_ready, json_line};
 
 #[derive(Clone, Copy, Debug)]
@@ -46,7 +46,7 @@ impl<'a> Mode<'a> {
     pub(super) fn file_system(self, observer: Arc<dyn FlushObserver>) -> Arc<dyn Fs> {
         match self {
             Self::Embedded(Embedding { fs: Some(fs), .. }) => Arc::clone(fs),
-            Self::Embedded(_) | Self::Standalone => Arc::new(RealFs::observed(observer)),
+            Self::Embedded(_) | Self::Standalone => Arc::new(RealFs::of_node(observer, write_queue::start())),
             Self::Ephemeral(_) => Arc::new(RealFs::ephemeral()),
         }
     }

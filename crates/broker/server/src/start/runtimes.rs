@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use network::watchdog;
+use network::{relay, watchdog};
 use storage::fs::serving;
 use supervisor::{Supervisor, Task};
 use tokio::runtime::{Builder, Runtime};
@@ -28,7 +28,7 @@ impl Runtimes {
         if cores() < SERVING_WORKERS_MIN {
             serving.worker_threads(SERVING_WORKERS_MIN);
         }
-        let serving = serving.build()?;
+        let serving = relay::enable(&mut serving).build()?;
         // Multi-threaded, because `block_in_place` needs that.
         let control = builder().worker_threads(1).thread_name("control").build()?;
         Task::critical("watchdog").spawn_on(control.handle(), watchdog::watch(serving.handle().clone()));

@@ -11,11 +11,10 @@ use storage::fs::serving::allow_blocking;
 use storage::log_manager::LogManager;
 use storage::wakeups::together;
 use supervisor::Task;
-use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use crate::partition::{LeaderOffsets, Partition, PartitionError};
+use crate::partition::{LeaderOffsets, Partition, PartitionError, Signal};
 
 /// Work that is stuck in a partition. The partition must not be fetched until it has ended.
 pub(super) type Stuck = JoinHandle<Result<(), PartitionError>>;
@@ -71,7 +70,7 @@ pub(super) async fn append(appends: Vec<Append>, now: Millis) -> (Vec<Appended>,
 }
 
 pub(super) async fn wait_until_durable(unflushed: impl IntoIterator<Item = (Arc<Partition>, Offset)>) {
-    let signal = Arc::new(Notify::new());
+    let signal = Arc::new(Signal::default());
     for (partition, end) in unflushed {
         // If the partition is gone or its disk hangs, its next use reports that.
         while let Ok(false) = partition.is_durable_or_register(end, &signal) {

@@ -101,15 +101,93 @@ async fn more_is_fetched_while_much_is_fsynced_and_all_of_it_is_acknowledged() {
     assert!(!fetcher.apply_commands().await);
     let mut expected = Vec::new();
     for _ in 0..4 {
-        // Whether records are still unflushed depends on the disk's speed.
-        expected.push(fetcher.unflushed.ends.is_empty());
         let changed = fetcher.changed();
+        // Whether records are still unflushed depends on the disk's speed.
+        expected.push(fetcher.unflushed.is_empty());
         fetcher.round(changed).await;
     }
     assert_eq!(fetcher.endpoint.waited, expected);
-    assert!(fetcher.unflushed.ends.is_empty());
+    assert!(fetcher.unflushed.is_empty());
     let position = partition.fetch_position(LeaderEpoch(0), NOW).unwrap();
     assert_eq!((position.offset, position.durable_end), (Offset(4), Offset(4)));
+}
+
+/// A leader that takes reports. Once its batches are served, a fetch waits forever.
+struct Reported(Prepared, Reports);
+
+#[derive(Clone, Default)]
+struct Reports(Arc<Mutex<Vec<Offset>>>);
+
+impl DurableEndReporter for Reports {
+    async fn report(&self, durable_ends: &[(PartitionKey, Offset)]) -> bool {
+        self.0.lock().extend(durable_ends.iter().map(|(_, end)| end));
+        true
+    }
+}
+
+impl LeaderEndpoint for Reported {
+    fn limit_wait(&mut self, limit: Option<Duration>) {
+        assert_eq!(limit, None, "a fetch with reports may always wait");
+    }
+
+    fn reporter(&self) -> Option<impl DurableEndReporter + use<>> {
+        Some(self.1.clone())
+    }
+
+    async fn fetch(
+        &mut self,
+        changed: Vec<PartitionFetch>,
+        forgotten: Vec<(PartitionKey, Arc<str>)>,
+        interrupted: impl Future<Output = ()> + Send,
+    ) -> Result<Option<Vec<Fetched>>, EndpointError> {
+        if self.0.batches.is_empty() {
+            std::future::pending::<()>().await;
+        }
+        self.0.fetch(changed, forgotten, interrupted).await
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn fetching_continues_during_an_fsync_and_each_durable_end_is_reported_in_its_own_epoch() {
+    for changes_leader in [false, true] {
+        let (fs, config) = (SimFs::new(), LogConfig { flush_messages: 1, ..LogConfig::default() });
+        let partition = follower(&fs, &TopicPartition::new("orders", 0), config);
+        let flusher = partition.log_manager().dirs()[0].flusher();
+        let flush = |mut round: storage::flush::FlushRound| {
+            round.sync();
+            round.end();
+        };
+        partition.flush_as_follower(LeaderEpoch(0), NOW).unwrap();
+        flush(flusher.begin_round().unwrap());
+        let (mailbox, reports) = (Arc::new(Mailbox::default()), Reports::default());
+        let leader = Prepared { batches: [10, 10].into(), next: Offset(1), waited: Vec::new() };
+        let mut fetcher =
+            Fetcher::new(Reported(leader, reports.clone()), Arc::clone(&mailbox), || NOW, Duration::ZERO);
+        mailbox.follow(&partition, LeaderEpoch(0));
+        assert!(!fetcher.step().await);
+        let first = flusher.begin_round().unwrap();
+        assert!(!fetcher.step().await, "the first batch is not durable yet");
+        let mut waiting = std::pin::pin!(fetcher.step());
+        let mut reported = async || {
+            tokio::time::timeout(Duration::from_secs(1), &mut waiting).await.unwrap_err();
+            std::mem::take(&mut *reports.0.lock())
+        };
+        assert_eq!(reported().await, []);
+        flush(first);
+        assert_eq!(reported().await, [Offset(2)]);
+        if changes_leader {
+            let replicas = vec![BrokerId(1), BrokerId(2), BrokerId(3)];
+            let image = PartitionImage {
+                replicas,
+                leader: Some(BrokerId(3)),
+                leader_epoch: LeaderEpoch(1),
+                ..Default::default()
+            };
+            partition.follow(&Arc::new(image));
+        }
+        flush(flusher.begin_round().unwrap());
+        assert_eq!(reported().await, if changes_leader { vec![] } else { vec![Offset(3)] });
+    }
 }
 
 /// A leader with a backlog in every partition. It serves one batch per fetch, to each partition of the session in turn.

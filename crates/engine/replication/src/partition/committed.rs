@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use model::{LeaderEpoch, Offset};
-use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
 use super::open::OpenPartition;
-use super::{Partition, PartitionError};
+use super::{Partition, PartitionError, Signal};
 use crate::leader::Event;
 
 impl Partition {
@@ -71,7 +70,7 @@ impl Partition {
         appended: (LeaderEpoch, Offset),
         deadline: Instant,
     ) -> Result<(), PartitionError> {
-        let signal = Arc::new(Notify::new());
+        let signal = Arc::new(Signal::default());
         loop {
             if self.is_committed_or_register(appended, &signal)? {
                 return Ok(());
@@ -86,7 +85,7 @@ impl Partition {
     fn is_committed_or_register(
         &self,
         (leader_epoch, end): (LeaderEpoch, Offset),
-        signal: &Arc<Notify>,
+        signal: &Arc<Signal>,
     ) -> Result<bool, PartitionError> {
         let mut state = self.lock();
         self.check_leading(&state)?;

@@ -14,10 +14,9 @@ use std::time::Duration;
 
 use model::{BrokerEpoch, LeaderEpoch, Millis, Offset};
 use storage::ManagedLog;
-use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
-use super::{Partition, PartitionError, State, failed, offsets};
+use super::{Partition, PartitionError, Signal, State, failed, offsets};
 use crate::leader::Event;
 
 /// Polling interval while waiting for the low watermark. A dead broker's replica stops counting, but no event
@@ -96,7 +95,7 @@ impl Partition {
         offset: Offset,
         deadline: Instant,
     ) -> Result<Offset, PartitionError> {
-        let signal = Arc::new(Notify::new());
+        let signal = Arc::new(Signal::default());
         loop {
             {
                 let mut state = self.lock();

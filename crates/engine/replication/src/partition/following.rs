@@ -12,10 +12,9 @@ use parking_lot::MutexGuard;
 use storage::fs::serving::run_blocking;
 use storage::log::Log;
 use storage::log_manager::LogManager;
-use tokio::sync::Notify;
 
 use super::open::{OpenPartition, Role};
-use super::{Closed, Partition, PartitionError, State, failed};
+use super::{Closed, Partition, PartitionError, Signal, State, failed};
 use crate::follower::{Epochs, FetchPosition, high_watermark, truncation_offset};
 use crate::throttle::Rate;
 
@@ -197,7 +196,7 @@ impl Partition {
     ///
     /// # Errors
     /// The partition is closed.
-    pub fn is_durable_or_register(&self, end: Offset, signal: &Arc<Notify>) -> Result<bool, PartitionError> {
+    pub fn is_durable_or_register(&self, end: Offset, signal: &Arc<Signal>) -> Result<bool, PartitionError> {
         let mut state = self.lock();
         let Some(open) = state.open.as_ref() else { return Err(PartitionError::Offline) };
         let log = open.log.lock()?;
@@ -209,6 +208,29 @@ impl Partition {
             state.waiters.register_durable(end, signal);
         }
         Ok(is_durable)
+    }
+
+    /// Returns the durable end of a follower's log. If that is not the log's end, registers `signal` to be notified when it advances.
+    ///
+    /// # Errors
+    /// The partition is closed, or the leader epoch is stale: the log may then hold another leader's records.
+    pub(crate) fn watch_durable_end(
+        &self,
+        leader_epoch: LeaderEpoch,
+        signal: &Arc<Signal>,
+    ) -> Result<Offset, PartitionError> {
+        let mut state = self.lock();
+        let current = state.leader_epoch();
+        if current != leader_epoch {
+            return Err(PartitionError::FencedLeaderEpoch { requested: leader_epoch, current });
+        }
+        let log = state.open.as_ref().ok_or(PartitionError::Offline)?.log.lock()?;
+        let (durable_end, end) = (log.durable_end(), log.log_end_offset());
+        drop(log);
+        if durable_end < end {
+            state.waiters.register_durable(Offset(durable_end.0 + 1), signal);
+        }
+        Ok(durable_end)
     }
 
     /// Truncates the log to the last offset at which it agrees with the leader's, according to `diverging`.

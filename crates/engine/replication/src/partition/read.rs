@@ -54,6 +54,8 @@ pub struct PartitionRead {
     pub slice: Option<LogSlice>,
     /// The number of offsets from the requested one to the end of the slice. 0 for records from remote storage.
     pub offset_count: u64,
+    /// See `LogRead::available_bytes` and [`Self::counted_bytes`].
+    pub available_bytes: usize,
     /// There are records for this reader, even if they did not fit.
     pub has_more: bool,
     /// The records are only in remote storage. If there is no slice, they are still being fetched.
@@ -106,7 +108,19 @@ impl PartitionOffsets {
 }
 
 impl PartitionRead {
-    pub(super) fn empty(offsets: PartitionOffsets, diverging_epoch: Option<(LeaderEpoch, Offset)>) -> Self {
+    /// Returns how much the partition counts towards a request's minimum size, given its own limit. As in Kafka, that is what is available
+    /// rather than the whole batches that fit, and a reader that is behind the last segment has nothing to wait for.
+    #[must_use]
+    pub fn counted_bytes(&self, max_bytes: usize) -> usize {
+        match self.available_bytes {
+            usize::MAX => usize::MAX,
+            available => available.min(max_bytes).max(self.slice.as_ref().map_or(0, LogSlice::len)),
+        }
+    }
+
+    /// Returns a result without records.
+    #[must_use]
+    pub fn empty(offsets: PartitionOffsets, diverging_epoch: Option<(LeaderEpoch, Offset)>) -> Self {
         Self {
             high_watermark: offsets.high_watermark,
             last_stable_offset: offsets.last_stable_offset,
@@ -114,6 +128,7 @@ impl PartitionRead {
             log_end_offset: offsets.log_end_offset,
             slice: None,
             offset_count: 0,
+            available_bytes: 0,
             has_more: false,
             is_remote: false,
             aborted_transactions: Vec::new(),
@@ -237,7 +252,7 @@ impl Partition {
             if found.slice.as_ref().is_some_and(|slice| !slice.is_recent()) {
                 open.log.note_old_read(request.offset);
             }
-            read.slice = found.slice;
+            (read.slice, read.available_bytes) = (found.slice, found.available_bytes);
         } else if request.isolation != FetchIsolation::LogEnd {
             drop(log);
             let effects = open.step(Event::CommitAwaited);

@@ -5,6 +5,7 @@
 //! woken or gives up.
 
 use std::sync::Arc;
+use std::task::Wake;
 
 use model::Offset;
 use storage::wakeups;
@@ -12,6 +13,22 @@ use tokio::sync::Notify;
 
 use super::FetchIsolation;
 use super::watch::Watchers;
+
+/// Wakes one task. It keeps a wake-up that comes before the task waits.
+#[derive(Debug, Default)]
+pub struct Signal(Notify);
+
+impl Signal {
+    pub async fn notified(&self) {
+        self.0.notified().await;
+    }
+}
+
+impl Wake for Signal {
+    fn wake(self: Arc<Self>) {
+        self.0.notify_one();
+    }
+}
 
 /// The waiters of one partition. Bounded by the requests in flight and the fetch sessions.
 #[derive(Debug, Default)]
@@ -30,24 +47,26 @@ pub(crate) struct Waiters {
 struct Waiter {
     /// The waiter is woken when the awaited offset reaches this value.
     offset: Offset,
-    signal: Arc<Notify>,
+    signal: Arc<Signal>,
 }
 
 impl Waiters {
-    pub(crate) fn register_committed(&mut self, high_watermark: Offset, signal: &Arc<Notify>) {
+    pub(crate) fn register_committed(&mut self, high_watermark: Offset, signal: &Arc<Signal>) {
         self.committed.push(Waiter { offset: high_watermark, signal: signal.clone() });
     }
 
-    pub(crate) fn register_durable(&mut self, durable_end: Offset, signal: &Arc<Notify>) {
+    /// Replaces an earlier registration of `signal`.
+    pub(crate) fn register_durable(&mut self, durable_end: Offset, signal: &Arc<Signal>) {
+        self.durable.retain(|waiter| !Arc::ptr_eq(&waiter.signal, signal));
         self.durable.push(Waiter { offset: durable_end, signal: signal.clone() });
     }
 
     /// Registers a waiter for the next follower fetch.
-    pub(crate) fn register_deleted(&mut self, signal: &Arc<Notify>) {
+    pub(crate) fn register_deleted(&mut self, signal: &Arc<Signal>) {
         self.deleted.push(Waiter { offset: Offset(0), signal: signal.clone() });
     }
 
-    pub(crate) fn unregister(&mut self, signal: &Arc<Notify>) {
+    pub(crate) fn unregister(&mut self, signal: &Arc<Signal>) {
         for list in [&mut self.committed, &mut self.durable, &mut self.deleted] {
             list.retain(|waiter| !Arc::ptr_eq(&waiter.signal, signal));
             shrink_if_empty(list);
@@ -86,7 +105,7 @@ fn wake(list: &mut Vec<Waiter>, offset: Offset) {
         return;
     }
     for waiter in list.extract_if(.., |waiter| waiter.offset <= offset) {
-        wakeups::wake(move || waiter.signal.notify_one());
+        wakeups::wake(waiter.signal.into());
     }
     shrink_if_empty(list);
 }
@@ -103,14 +122,13 @@ mod tests {
     use std::sync::Arc;
 
     use model::Offset;
-    use tokio::sync::Notify;
 
-    use super::Waiters;
+    use super::{Signal, Waiters};
 
     #[tokio::test]
     async fn only_waiters_for_that_offset_are_woken() {
         let mut waiters = Waiters::default();
-        let (early, late) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
+        let (early, late) = (Arc::new(Signal::default()), Arc::new(Signal::default()));
         waiters.register_committed(Offset(5), &early);
         waiters.register_committed(Offset(6), &late);
         waiters.wake_committed(Offset(5));

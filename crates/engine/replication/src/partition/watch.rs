@@ -18,15 +18,14 @@ use std::sync::Arc;
 use model::Offset;
 use parking_lot::Mutex;
 use storage::wakeups;
-use tokio::sync::Notify;
 
-use super::{FetchIsolation, Partition};
+use super::{FetchIsolation, Partition, Signal};
 
 /// Collects the change notifications for one reader.
 #[derive(Debug, Default)]
 pub struct Watch {
     changed_tokens: Mutex<Vec<u32>>,
-    signal: Notify,
+    signal: Arc<Signal>,
     callback: Option<Arc<dyn WatchCallback>>,
 }
 
@@ -61,13 +60,10 @@ impl Watch {
         }
     }
 
-    fn wake(self: &Arc<Self>) {
+    fn wake(&self) {
         match &self.callback {
             Some(callback) => callback.on_change(),
-            None => {
-                let watch = Arc::clone(self);
-                wakeups::wake(move || watch.signal.notify_one());
-            }
+            None => wakeups::wake(Arc::clone(&self.signal).into()),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Syncs the segment files of logs whose latest records are durable only in the journal: one log at a time, or all of a long queue at once.
 //!
-//! The thread is idle until it is first needed, and is independent of requests that wait for a flush.
+//! The thread also does the chores that no request waits for: write-back and zeroing. It is idle until it is first needed.
 
 use std::collections::{HashSet, VecDeque};
 use std::io;
@@ -13,9 +13,14 @@ use parking_lot::{Condvar, Mutex};
 use supervisor::Task;
 
 use super::{FlushHandle, FlushTarget, Shared, address_of, offline};
+use crate::flush_target::Chore;
 use crate::fs::serving::HANG_POLL_INTERVAL;
 
 const STACK_BYTES: usize = 128 << 10;
+/// Further chores are dropped. They only speed up later flushes.
+const CHORES_MAX: usize = 256;
+
+type Targets = Vec<Arc<dyn FlushTarget>>;
 
 /// The queue of background syncs and its thread.
 #[derive(Default)]
@@ -35,6 +40,7 @@ struct Queue {
     queued: HashSet<usize>,
     /// The addresses of the targets whose files are being synced.
     current: HashSet<usize>,
+    chores: Vec<Chore>,
     thread: Option<JoinHandle<()>>,
     stopping: bool,
 }
@@ -61,36 +67,56 @@ impl Settling {
         queue.stopping = true;
         self.work.notify_one();
         self.done.notify_all();
-        queue.thread.take()
+        let (chores, thread) = (std::mem::take(&mut queue.chores), queue.thread.take());
+        drop(queue);
+        drop(chores);
+        thread
     }
 
-    /// Waits for work, and returns the next target, or all of them if there are at least `together_from`.
-    fn next(&self, together_from: usize) -> Option<Vec<Arc<dyn FlushTarget>>> {
+    /// Waits for work. Returns the chores, and the next target or all of them if there are at least `together_from`.
+    fn next(&self, together_from: usize) -> Option<(Vec<Chore>, Targets)> {
         let mut queue = self.queue.lock();
-        self.work.wait_while(&mut queue, |queue| queue.targets.is_empty() && !queue.stopping);
+        self.work.wait_while(&mut queue, |queue| {
+            queue.targets.is_empty() && queue.chores.is_empty() && !queue.stopping
+        });
         if queue.stopping {
             return None;
         }
-        let Queue { targets, queued, current, .. } = &mut *queue;
-        let count = if targets.len() >= together_from { targets.len() } else { 1 };
+        let Queue { targets, queued, current, chores, .. } = &mut *queue;
+        let count = if targets.len() >= together_from { targets.len() } else { targets.len().min(1) };
         let next: Vec<_> = targets.drain(..count).collect();
         for address in next.iter().map(address_of) {
             queued.remove(&address);
             current.insert(address);
         }
-        Some(next)
+        Some((std::mem::take(chores), next))
     }
 }
 
 impl Shared {
     pub(super) fn settle(self: &Arc<Self>, targets: Vec<Arc<dyn FlushTarget>>) {
+        if targets.is_empty() {
+            return;
+        }
         let mut queue = self.settling.queue.lock();
         for target in targets {
             if queue.queued.insert(address_of(&target)) {
                 queue.targets.push_back(target);
             }
         }
-        if queue.targets.is_empty() || queue.stopping || self.fs.flushes_manually() {
+        self.wake_settler(&mut queue);
+    }
+
+    pub(super) fn add_chore(self: &Arc<Self>, chore: Chore) {
+        let mut queue = self.settling.queue.lock();
+        if queue.chores.len() < CHORES_MAX && !queue.stopping {
+            queue.chores.push(chore);
+            self.wake_settler(&mut queue);
+        }
+    }
+
+    fn wake_settler(self: &Arc<Self>, queue: &mut Queue) {
+        if queue.stopping || self.fs.flushes_manually() {
             return;
         }
         self.settling.work.notify_one();
@@ -115,11 +141,19 @@ impl Shared {
         targets.into_iter().for_each(|target| self.settle_next(vec![target]));
     }
 
+    pub(super) fn do_chores_manually(&self) {
+        let chores = std::mem::take(&mut self.settling.queue.lock().chores);
+        chores.into_iter().for_each(|chore| chore());
+    }
+
     fn settle_all(&self) {
         // A log has up to four files to sync.
         let together_from = self.file_system.get().map_or(usize::MAX, |it| it.files_min.div_ceil(4));
-        while let Some(targets) = self.settling.next(together_from) {
-            self.settle_next(targets);
+        while let Some((chores, targets)) = self.settling.next(together_from) {
+            chores.into_iter().for_each(|chore| _ = self.catch(chore));
+            if !targets.is_empty() {
+                self.settle_next(targets);
+            }
         }
     }
 
@@ -141,7 +175,7 @@ impl Shared {
         if self.is_offline() {
             return Err(offline());
         }
-        let generation = self.journal.lock().generation();
+        let generation = self.framing.lock().journal.generation();
         let handles: Vec<FlushHandle> = targets.iter().map(|target| target.settling_handle()).collect();
         let are_synced = self.sync_file_system(&handles.iter().collect::<Vec<_>>())?;
         for (target, handle) in targets.iter().zip(handles) {
@@ -152,7 +186,7 @@ impl Shared {
             }
             target.settled(handle.up_to);
             if handle.up_to != Offset::NONE {
-                self.journal.lock().synced(target, generation);
+                self.framing.lock().journal.synced(target, generation);
             }
         }
         Ok(())

@@ -37,10 +37,6 @@ impl FlushTarget for Target {
         FlushHandle { files: self.files.clone(), dirs: vec![PathBuf::from("/data")], tail: None, up_to }
     }
 
-    fn journaled(&self, _: Offset) {
-        unreachable!("without a tail")
-    }
-
     fn settling_handle(&self) -> FlushHandle {
         self.flush_handle()
     }
@@ -177,7 +173,6 @@ fn a_panicking_target_takes_the_directory_offline_and_fails_the_others() {
             panic!("in a test")
         }
         fn flushed(&self, _: Offset) {}
-        fn journaled(&self, _: Offset) {}
         fn settling_handle(&self) -> FlushHandle {
             panic!("in a test")
         }

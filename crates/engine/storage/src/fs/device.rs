@@ -11,6 +11,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -37,6 +38,16 @@ pub struct Device {
     is_stalled: AtomicBool,
     syncs: Mutex<Syncs>,
     sync_ended: Condvar,
+}
+
+/// An operation that runs in the background. It counts as running until this is dropped.
+#[derive(Debug)]
+pub(super) struct Operation(Arc<Device>, usize);
+
+impl Drop for Operation {
+    fn drop(&mut self) {
+        self.0.running[self.1].fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 /// Files by the hash of their path.
@@ -123,6 +134,13 @@ impl Device {
         counted(&self.running[self.current.load(Ordering::Relaxed)], operation)
     }
 
+    /// Like [`Self::watch`], for an operation that no thread waits for.
+    pub(super) fn begin(self: &Arc<Self>) -> Operation {
+        let current = self.current.load(Ordering::Relaxed);
+        self.running[current].fetch_add(1, Ordering::Relaxed);
+        Operation(Arc::clone(self), current)
+    }
+
     /// Runs an operation that may take long on a healthy disk.
     pub(super) fn run_lengthy<T>(&self, operation: impl FnOnce() -> T) -> T {
         counted(&self.lengthy, operation)
@@ -206,6 +224,17 @@ mod tests {
             assert!(device.has_lengthy_operation() && !device.is_stalled());
         });
         assert!(!device.has_lengthy_operation());
+    }
+
+    #[test]
+    fn a_background_operation_that_does_not_end_is_a_hang() {
+        let device = Arc::new(Device::default());
+        let operation = device.begin();
+        (0..=HUNG_AGE).for_each(|_| device.check());
+        assert!(device.is_hung());
+        drop(operation);
+        device.check();
+        assert!(!device.is_hung());
     }
 
     #[test]

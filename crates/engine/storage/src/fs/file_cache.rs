@@ -17,6 +17,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 use super::File;
+use crate::newest::Budget;
 
 /// Upper limit on the cache size, regardless of the descriptor limit.
 const FILES_MAX: usize = 4096;
@@ -33,6 +34,8 @@ pub struct FileCache {
     /// Number of open files, including those held outside the cache.
     descriptors: Arc<AtomicUsize>,
     clock: Mutex<Clock>,
+    /// The memory for copies of the files' newest batches.
+    pub(crate) newest_batches: Budget,
 }
 
 #[derive(Debug, Default)]
@@ -70,6 +73,7 @@ impl FileCache {
             exhausted_from: usize::MAX,
             descriptors: Arc::default(),
             clock: Mutex::default(),
+            newest_batches: Budget::default(),
         }
     }
 

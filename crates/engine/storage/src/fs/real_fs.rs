@@ -14,12 +14,11 @@ use model::{Millis, clamp};
 use parking_lot::RwLock;
 use platform::file::{IOV_MAX, read_cached_at};
 use platform::{Errno, file_system, inode_marker, large_folios};
-use timebase::Monotonic;
 
 use super::file_cache::Descriptor;
 use super::map_cache::{FileMaps, MapCache};
 use super::serving::{self, refuse};
-use super::{File, FileCache, Fs, Open, Viewed, ZEROS};
+use super::{BackgroundWrite, File, FileCache, Fs, Open, Viewed, WriteQueue, ZEROS};
 
 /// Enough space for roughly ten thousand metadata changes.
 const RESERVE_BYTES: u64 = 8 << 20;
@@ -37,6 +36,7 @@ pub struct RealFs {
     cache: Arc<FileCache>,
     maps: Arc<MapCache>,
     observer: Option<Arc<dyn FlushObserver>>,
+    write_queue: Option<Arc<WriteQueue>>,
     /// A spare descriptor, released for a directory sync when no other is available. Without it a flush could
     /// deadlock: files are closed when a flush ends, and a flush syncs directories. Every open holds the read
     /// lock, so that it cannot take the released descriptor.
@@ -47,11 +47,7 @@ pub struct RealFs {
 
 /// Measures flush rounds.
 pub trait FlushObserver: Send + Sync + std::fmt::Debug {
-    /// Runs `flush`, once.
-    ///
-    /// # Errors
-    /// The error of `flush`.
-    fn observe(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()>;
+    fn observe(&self, duration: Duration);
 }
 
 impl Default for RealFs {
@@ -61,6 +57,7 @@ impl Default for RealFs {
             cache: Arc::new(FileCache::for_this_process()),
             maps: MapCache::of_process(),
             observer: None,
+            write_queue: None,
             spare,
             is_ephemeral: false,
         }
@@ -68,9 +65,10 @@ impl Default for RealFs {
 }
 
 impl RealFs {
+    /// Creates the file system of a node. Without a `write_queue`, threads write the flush journals.
     #[must_use]
-    pub fn observed(observer: Arc<dyn FlushObserver>) -> Self {
-        Self { observer: Some(observer), ..Self::default() }
+    pub fn of_node(observer: Arc<dyn FlushObserver>, write_queue: Option<Arc<WriteQueue>>) -> Self {
+        Self { observer: Some(observer), write_queue, ..Self::default() }
     }
 
     /// Creates a file system for data that is deleted when the process exits. Syncs do nothing, so **nothing becomes durable**, and no
@@ -84,6 +82,21 @@ impl RealFs {
     #[must_use]
     pub fn with_maps(maps: Arc<MapCache>) -> Self {
         Self { maps, ..Self::default() }
+    }
+
+    fn wrap(&self, file: fs::File) -> Arc<dyn File> {
+        let (was_truncated, is_direct, maps, has_large_pages) = Default::default();
+        Arc::new(RealFile {
+            maps,
+            map_cache: Arc::clone(&self.maps),
+            write_queue: self.write_queue.clone(),
+            file,
+            _descriptor: self.cache.descriptor(),
+            was_truncated,
+            is_direct,
+            has_large_pages,
+            is_ephemeral: self.is_ephemeral,
+        })
     }
 
     /// Retries `open` while descriptors are exhausted. Waiting is better than failing where a failure would
@@ -125,18 +138,12 @@ impl Fs for RealFs {
             Open::CreateNew => options.write(true).create_new(true),
         };
         let file = self.with_descriptor(|| platform::file::open_without_access_times(&options, path))?;
-        let descriptor = self.cache.descriptor();
-        let (was_truncated, is_direct, maps, has_large_pages) = Default::default();
-        Ok(Arc::new(RealFile {
-            maps,
-            map_cache: Arc::clone(&self.maps),
-            file,
-            _descriptor: descriptor,
-            was_truncated,
-            is_direct,
-            has_large_pages,
-            is_ephemeral: self.is_ephemeral,
-        }))
+        Ok(self.wrap(file))
+    }
+
+    fn open_cached(&self, path: &Path) -> Option<Arc<dyn File>> {
+        let _spare = self.spare.try_read()?;
+        Some(self.wrap(platform::file::open_cached(path).ok()?))
     }
 
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
@@ -226,15 +233,12 @@ impl Fs for RealFs {
         })
     }
 
-    fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
-        match &self.observer {
-            Some(observer) => observer.observe(flush),
-            None => flush(),
-        }
+    fn observe_flush(&self, duration: Duration) {
+        self.observer.iter().for_each(|observer| observer.observe(duration));
     }
 
-    fn now(&self) -> Monotonic {
-        Monotonic(platform::clock::monotonic_ms())
+    fn now(&self) -> Duration {
+        platform::clock::precise()
     }
 
     fn file_cache(&self) -> &FileCache {
@@ -251,6 +255,7 @@ struct RealFile {
     /// Dropped before `file` is closed: an inode number identifies a file only while it is open.
     maps: OnceLock<Arc<FileMaps>>,
     map_cache: Arc<MapCache>,
+    write_queue: Option<Arc<WriteQueue>>,
     file: fs::File,
     _descriptor: Descriptor,
     /// The file was truncated. Whether `fdatasync` makes that durable depends on the file system, so the next
@@ -363,6 +368,33 @@ impl File for RealFile {
         Ok(())
     }
 
+    fn write_durably(&self, blocks: &[u8], at: u64) -> io::Result<()> {
+        refuse("write_durably");
+        let mut done = 0;
+        // Writes through the page cache share one error state, so another thread's call could take this one's error.
+        while self.is_direct.load(Ordering::SeqCst) {
+            let Some(rest) = blocks.get(done..).filter(|rest| !rest.is_empty()) else { return Ok(()) };
+            match platform::file::write_durably_at(&self.file, rest, at + done as u64) {
+                Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+                Ok(written) => done += written,
+                Err(Errno::INTR) => {}
+                Err(Errno::INVAL | Errno::OPNOTSUPP | Errno::NOSYS) => break,
+                Err(errno) => return Err(errno.into()),
+            }
+        }
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    fn begin_write(&self, write: BackgroundWrite) -> Result<(), BackgroundWrite> {
+        match &self.write_queue {
+            // Any other thread may exit or wait for the disk, and the kernel needs this one to complete the write.
+            Some(queue) if serving::is_serving() && self.is_direct.load(Ordering::SeqCst) => {
+                queue.submit(self.file.as_fd(), write)
+            }
+            _ => Err(write),
+        }
+    }
+
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         if !serving::is_serving() {
             return self.read_blocking(buffer, at);
@@ -431,6 +463,11 @@ impl File for RealFile {
         if !self.is_ephemeral {
             platform::file::begin_write_back(&self.file, from, to);
         }
+    }
+
+    fn await_write_back(&self) -> io::Result<()> {
+        refuse("await_write_back");
+        platform::file::await_write_back(&self.file).inspect_err(|_| inode_marker::clear(&self.file))
     }
 
     fn bypass_page_cache(&self) {

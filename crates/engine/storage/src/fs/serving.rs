@@ -62,6 +62,7 @@ pub fn is_serving() -> bool {
 /// Runs `work`, which may block on disk I/O, without stalling the other tasks of this thread.
 pub fn run_blocking<T>(work: impl FnOnce() -> T) -> T {
     wakeups::wake_now();
+    wakeups::wake_all_held_back();
     let Some(hand_over) = HAND_OVER.get() else { return work() };
     let (mut work, mut done) = (Some(work), None);
     hand_over(&mut || done = work.take().map(waiting));
@@ -75,15 +76,14 @@ pub fn try_nonblocking<T>(work: impl FnOnce() -> T) -> Option<T> {
     if !is_serving() {
         return Some(work());
     }
-    /// Ends the attempt even after a panic, which the thread survives.
-    struct End;
+    /// Returns to the enclosing attempt even after a panic, which the thread survives.
+    struct End(Attempt);
     impl Drop for End {
         fn drop(&mut self) {
-            ATTEMPT.set(Attempt::None);
+            ATTEMPT.set(self.0);
         }
     }
-    ATTEMPT.set(Attempt::InProgress);
-    let _end = End;
+    let _end = End(ATTEMPT.replace(Attempt::InProgress));
     let done = work();
     (ATTEMPT.get() == Attempt::InProgress).then_some(done)
 }
@@ -173,6 +173,7 @@ impl InlineWrites {
         if self.running.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_slot).is_err() {
             return run_blocking(write);
         }
+        wakeups::wake_all_held_back();
         SHARE_TASKS.get()();
         let written = write();
         self.running.fetch_sub(1, Ordering::Relaxed);

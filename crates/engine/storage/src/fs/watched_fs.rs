@@ -6,14 +6,14 @@ use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use model::Millis;
 use parking_lot::RwLock;
-use timebase::Monotonic;
 
 use super::device::Device;
 use super::serving::InlineWrites;
-use super::{File, FileCache, Fs, JournalSizes, Open, Viewed};
+use super::{BackgroundWrite, File, FileCache, Fs, JournalSizes, Open, Viewed};
 
 /// A sync of more bytes than this may take long on a healthy disk, so it has no deadline. Nor has a removal.
 const WATCHED_SYNC_BYTES_MAX: u64 = 64 << 20;
@@ -45,6 +45,12 @@ impl WatchedFs {
         of_path.max_by_key(|(dir, _)| dir.as_os_str().len()).map(|(_, device)| Arc::clone(device))
     }
 
+    fn watched(&self, path: &Path, file: Arc<dyn File>, device: Arc<Device>) -> WatchedFile {
+        let key = BuildHasherDefault::<DefaultHasher>::default().hash_one(path);
+        let inline_writes = self.inline_writes.clone();
+        WatchedFile { file, device, key, unsynced_bytes: AtomicU64::new(0), inline_writes }
+    }
+
     fn run_lengthy<T>(&self, path: &Path, operation: impl FnOnce() -> T) -> T {
         match self.device_of(path) {
             Some(device) => device.run_lengthy(operation),
@@ -64,12 +70,17 @@ impl Fs for WatchedFs {
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>> {
         let Some(device) = self.device_of(path) else { return self.inner.open(path, how) };
         let file = device.watch(|| self.inner.open(path, how))?;
-        let key = BuildHasherDefault::<DefaultHasher>::default().hash_one(path);
+        let file = self.watched(path, file, device);
         if how == Open::CreateNew {
-            device.created(key);
+            file.device.created(file.key);
         }
-        let inline_writes = self.inline_writes.clone();
-        Ok(Arc::new(WatchedFile { file, device, key, unsynced_bytes: AtomicU64::new(0), inline_writes }))
+        Ok(Arc::new(file))
+    }
+
+    fn open_cached(&self, path: &Path) -> Option<Arc<dyn File>> {
+        let Some(device) = self.device_of(path) else { return self.inner.open_cached(path) };
+        let file = device.watch(|| self.inner.open_cached(path))?;
+        Some(Arc::new(self.watched(path, file, device)))
     }
 
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
@@ -116,11 +127,11 @@ impl Fs for WatchedFs {
         self.inner.file_identity(path)
     }
 
-    fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
-        self.inner.observe_flush(flush)
+    fn observe_flush(&self, duration: Duration) {
+        self.inner.observe_flush(duration);
     }
 
-    fn now(&self) -> Monotonic {
+    fn now(&self) -> Duration {
         self.inner.now()
     }
 
@@ -151,6 +162,22 @@ struct WatchedFile {
     inline_writes: Option<Arc<InlineWrites>>,
 }
 
+impl WatchedFile {
+    /// Runs `write_out`, which waits for `bytes` to reach the disk and consumes the file's write errors.
+    fn sync(
+        &self,
+        bytes: impl FnOnce() -> u64,
+        write_out: impl FnOnce() -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.device.sync(self.key, || {
+            if bytes() > WATCHED_SYNC_BYTES_MAX {
+                return self.device.run_lengthy(write_out);
+            }
+            self.device.watch(write_out)
+        })
+    }
+}
+
 impl File for WatchedFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
         self.unsynced_bytes.fetch_add(parts.iter().map(|part| part.len() as u64).sum(), Ordering::Relaxed);
@@ -159,6 +186,19 @@ impl File for WatchedFile {
             Some(inline_writes) => inline_writes.run(write),
             None => write(),
         }
+    }
+
+    fn write_durably(&self, blocks: &[u8], at: u64) -> io::Result<()> {
+        self.device.watch(|| self.file.write_durably(blocks, at))
+    }
+
+    fn begin_write(&self, mut write: BackgroundWrite) -> Result<(), BackgroundWrite> {
+        // The kernel completes a write on the thread that began it. If another disk trapped that thread, this one would seem to hang too.
+        if self.inline_writes.is_some() {
+            return Err(write);
+        }
+        write.count_as(self.device.begin());
+        self.file.begin_write(write)
     }
 
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
@@ -182,12 +222,7 @@ impl File for WatchedFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.device.sync(self.key, || {
-            if self.unsynced_bytes.swap(0, Ordering::Relaxed) > WATCHED_SYNC_BYTES_MAX {
-                return self.device.run_lengthy(|| self.file.sync_data());
-            }
-            self.device.watch(|| self.file.sync_data())
-        })
+        self.sync(|| self.unsynced_bytes.swap(0, Ordering::Relaxed), || self.file.sync_data())
     }
 
     fn file_system_sync_min(&self) -> Option<usize> {
@@ -203,7 +238,16 @@ impl File for WatchedFile {
     }
 
     fn begin_write_back(&self, from: u64, to: u64) {
-        self.device.watch(|| self.file.begin_write_back(from, to));
+        let begin = || self.file.begin_write_back(from, to);
+        // The call waits while the disk's queue is full.
+        if self.unsynced_bytes.load(Ordering::Relaxed).min(to.saturating_sub(from)) > WATCHED_SYNC_BYTES_MAX {
+            return self.device.run_lengthy(begin);
+        }
+        self.device.watch(begin);
+    }
+
+    fn await_write_back(&self) -> io::Result<()> {
+        self.sync(|| self.unsynced_bytes.load(Ordering::Relaxed), || self.file.await_write_back())
     }
 
     fn bypass_page_cache(&self) {

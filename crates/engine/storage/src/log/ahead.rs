@@ -1,7 +1,7 @@
 //! Preallocates zeros after the active segment's last batch, for small flushes that the journal cannot take.
 //! They are trimmed in the same way as those of `padding.rs`.
 //!
-//! Overwriting zeros does not change the file length, so the sync is fast. The flusher's thread writes the
+//! Overwriting zeros does not change the file length, so the sync is fast. A background thread writes the
 //! zeros without the log's lock, in steps that grow while the log is in use. An append that catches up with
 //! it raises the `Floor` and takes precedence.
 //!

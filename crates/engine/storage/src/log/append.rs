@@ -19,6 +19,7 @@ use crate::epoch_cache::{LeaderEpochCache, replace_checkpoint};
 use crate::fs::serving::run_blocking;
 use crate::fs::{File, Open, read_exact_at, remove_if_exists};
 use crate::location::LOG_SUFFIX;
+use crate::newest::NewestBatches;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
 use crate::segment::Segment;
 use crate::validate::ValidBatch;
@@ -277,6 +278,13 @@ impl Log {
         if position == 0 {
             stored.active_mut().created = now;
         }
+        let budget = &self.location.fs.file_cache().newest_batches;
+        NewestBatches::append(
+            &mut stored.newest,
+            (parts, position),
+            self.durable_end < self.log_end_offset,
+            budget,
+        );
         stored.unflushed_bytes += bytes;
         stored.bytes_since_snapshot += bytes;
         let mut next = self.log_end_offset;
@@ -467,7 +475,7 @@ impl Log {
         }
         stored.segments.push(segment);
         stored.unsynced.dir(base_offset);
-        stored.recent.clear();
+        stored.forget_recent();
         stored.held = None;
         stored.file_len = new_len;
         Ok(())

@@ -5,36 +5,26 @@ use std::sync::atomic::Ordering;
 
 use model::Offset;
 
+use super::stored::LogPosition;
 use super::{Log, StorageError, Stored};
-use crate::flush_target::{FlushHandle, Tail};
+use crate::flush_target::FlushHandle;
 use crate::fs::File;
-
-/// Journaled records are written back to the log's own file in steps. One large write would delay the flush
-/// rounds that producers wait for, while small steps under heavy load would add a disk request to every
-/// round. A step therefore covers about `WRITE_BACK_ROUNDS` rounds of the log's appends.
-const WRITE_BACK_BYTES_MIN: u64 = 64 << 10;
-const WRITE_BACK_BYTES_MAX: u64 = 512 << 10;
-const WRITE_BACK_ROUNDS: u64 = 32;
 
 /// Unflushed size that triggers a flush. It roughly bounds how much recovery must scan after a crash.
 const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;
 
 impl Log {
     /// Returns the files and directories to sync to make all appends so far durable. Afterwards call
-    /// `mark_flushed` or `mark_journaled`.
+    /// `mark_flushed`.
     #[must_use]
     pub fn flush_handle(&self) -> FlushHandle {
         self.flush_ceiling.store(i64::MAX, Ordering::Relaxed);
         let Some(stored) = &self.stored else { return FlushHandle::nothing(self.recovery_point) };
-        *stored.flushing_position.lock() = None;
         let handle = self.unsynced(stored);
-        if handle.up_to == Offset::NONE {
-            return handle;
-        }
-        *stored.flushing_position.lock() = Some((stored.active().base_offset, stored.active().size));
-        // If the active segment has unsynced data, its file is last in the list.
-        let tail = handle.files.last().and_then(|file| self.tail(stored, file));
-        FlushHandle { tail, ..handle }
+        let (segment, position) = (stored.active().base_offset, stored.active().size);
+        let end = LogPosition { segment, position, offset: self.log_end_offset };
+        *stored.flushing_end.lock() = (handle.up_to != Offset::NONE).then_some(end);
+        FlushHandle { tail: self.pending_tail().map(|(_, size)| size), ..handle }
     }
 
     /// Like `flush_handle`, for a concurrent background sync. Afterwards call `mark_settled`.
@@ -80,69 +70,15 @@ impl Log {
         FlushHandle { files, dirs, tail: None, up_to: self.log_end_offset }
     }
 
-    /// Returns the non-durable data if it consists only of the end of the active segment. The tail may be
-    /// empty.
-    fn tail(&self, stored: &Stored, file: &Arc<dyn File>) -> Option<Tail> {
-        let (segment, position) = stored.durable_position?;
-        let active = stored.active();
-        let has_unflushed = position < active.size && self.durable_end < self.log_end_offset;
-        // The previous round already flushed everything that this one was asked for.
-        let is_done = position == active.size && self.durable_end == self.log_end_offset;
-        // A gap can be checkpointed only after the log's own files are synced.
-        let can_wait = stored.unsynced.can_wait() && self.gaps.is_none();
-        if segment != active.base_offset || !(has_unflushed || is_done) || !can_wait {
-            return None;
-        }
-        let len = usize::try_from(active.size - position).ok()?;
-        let last_batch = stored.recent.last_position().and_then(|start| active.size.checked_sub(start));
-        Some(Tail {
-            partition: self.partition.clone(),
-            topic_id: self.topic_id,
-            from: self.durable_end,
-            epoch_before: self.epoch_before(self.durable_end),
-            file: Arc::clone(file),
-            position,
-            len,
-            last_batch_len: last_batch.and_then(|len| usize::try_from(len).ok()).unwrap_or(len),
-        })
-    }
-
-    /// Records that the tail of a `flush_handle` ending at `up_to` is in the journal, and that the journal is
-    /// synced.
-    pub fn mark_journaled(&mut self, up_to: Offset) {
-        self.note_durable(up_to);
-    }
-
-    /// Returns the file and byte range whose write-back is due. Call it after `mark_journaled`, with the length of the journaled tail.
-    pub(crate) fn take_write_back(&mut self, tail_len: usize) -> Option<(Arc<dyn File>, u64, u64)> {
-        let stored = self.stored.as_mut()?;
-        let (segment, position) = stored.durable_position?;
-        // Round down to whole pages, which can be this large: the last page will soon be written again.
-        let to = position - position % WRITE_BACK_BYTES_MIN;
-        let step = (tail_len as u64 * WRITE_BACK_ROUNDS).clamp(WRITE_BACK_BYTES_MIN, WRITE_BACK_BYTES_MAX);
-        let from = if stored.written_back.0 == segment { stored.written_back.1 } else { 0 };
-        if segment != stored.active().base_offset || to < from + step {
-            return None;
-        }
-        stored.written_back = (segment, to);
-        Some((Arc::clone(stored.held.as_ref()?), from, to))
-    }
-
-    /// Marks the records below `up_to` as durable, except those truncated since the flush began.
-    fn note_durable(&mut self, up_to: Offset) -> Offset {
+    /// Records that all files of a `flush_handle` ending at `up_to` are synced. Records that were truncated since do not count.
+    pub fn mark_flushed(&mut self, up_to: Offset) {
         let ceiling = Offset(self.flush_ceiling.load(Ordering::Relaxed));
         let up_to = up_to.min(ceiling).min(self.log_end_offset);
         self.durable_end = self.durable_end.max(up_to);
         if let Some(stored) = &mut self.stored {
-            let position = stored.flushing_position.lock().take();
-            stored.durable_position = position.filter(|_| ceiling == Offset(i64::MAX));
+            let end = stored.flushing_end.get_mut().take().filter(|_| ceiling == Offset(i64::MAX));
+            stored.tail_start = stored.tail_start.max(end);
         }
-        up_to
-    }
-
-    /// Records that all files of a `flush_handle` ending at `up_to` are synced.
-    pub fn mark_flushed(&mut self, up_to: Offset) {
-        let up_to = self.note_durable(up_to);
         self.mark_synced(up_to);
     }
 
@@ -195,8 +131,11 @@ impl Log {
 
     /// Returns whether periodic maintenance has nothing to do until the log changes.
     pub(crate) fn is_at_rest(&self) -> bool {
-        let is_tidy =
-            |stored: &Stored| stored.padding.end == 0 && stored.segment_of(self.log_start_offset) == 0;
+        let is_tidy = |stored: &Stored| {
+            stored.padding.end == 0
+                && stored.newest.is_none()
+                && stored.segment_of(self.log_start_offset) == 0
+        };
         let is_synced =
             self.recovery_point == self.log_end_offset && self.gaps.is_none() && !self.holds_files();
         is_synced && !self.is_behind() && self.stored.as_deref().is_none_or(is_tidy)

@@ -33,7 +33,7 @@ impl Log {
             });
         }
         let upper_bound = upper_bound.min(self.log_end_offset);
-        let nothing = LogRead { slice: None, next_offset: from };
+        let nothing = LogRead { slice: None, next_offset: from, available_bytes: 0 };
         let Some(stored) = self.stored.as_ref().filter(|_| from < upper_bound) else { return Ok(nothing) };
         // Each slice keeps a file open, and one response can have thousands.
         if !min_one_batch && self.location.fs.file_cache().is_exhausted() {
@@ -142,6 +142,8 @@ impl Reading<'_> {
             next_offset = behind.map_or(self.end, |(base_offset, _)| base_offset).min(bounds.upper_bound);
             end = behind.map_or(end, |(_, position)| position);
         }
+        let available_bytes =
+            if bounds.upper_bound > self.end { usize::MAX } else { clamp::size(end.saturating_sub(start)) };
         let limit = start.saturating_add(bounds.max_bytes as u64);
         if end > limit {
             (end, next_offset) = self.cut(start, limit, bounds.from)?;
@@ -150,7 +152,7 @@ impl Reading<'_> {
             }
         }
         if end <= start {
-            return Ok(LogRead { slice: None, next_offset: bounds.from });
+            return Ok(LogRead { slice: None, next_offset: bounds.from, available_bytes });
         }
         if next_offset <= bounds.from {
             // A caller that continues at `next_offset` would never finish.
@@ -160,8 +162,11 @@ impl Reading<'_> {
         }
         let len = clamp::size(end - start);
         let appended = self.stored.appended.filter(|_| self.is_active && self.stored.recent.reach(start));
-        let slice = LogSlice::new(self.segment.file()?, start, len).appended(appended);
-        Ok(LogRead { slice: Some(slice), next_offset })
+        let slice = match self.is_active {
+            true => self.stored.active_slice(start, len)?,
+            false => LogSlice::new(self.segment.file()?, start, len),
+        };
+        Ok(LogRead { slice: Some(slice.appended(appended)), next_offset, available_bytes })
     }
 
     /// Returns the position and offset of the last batch boundary at or before `limit`.

@@ -9,7 +9,10 @@ use model::{Millis, Offset};
 use parking_lot::Mutex;
 
 use super::zeros::{Floor, Padding};
+use crate::error::StorageError;
 use crate::fs::File;
+use crate::newest::NewestBatches;
+use crate::reader::LogSlice;
 use crate::recovery::LoadedFiles;
 use crate::segment::Segment;
 use crate::tombstones::Tombstones;
@@ -32,6 +35,8 @@ pub(crate) struct Stored {
     pub(super) flushes: u32,
     pub(super) last_flush_bytes: u64,
     pub(crate) recent: RecentBatches,
+    /// A copy of the last few of them, while the log is in use.
+    pub(super) newest: Option<Arc<NewestBatches>>,
     /// Time of the last addition to `recent`.
     pub(super) appended: Option<Millis>,
     pub(crate) unsynced: Unsynced,
@@ -44,17 +49,25 @@ pub(crate) struct Stored {
     pub(crate) epochs_changed: bool,
     /// Bytes written since the last flush.
     pub(crate) unflushed_bytes: u64,
-    /// End of the active segment's durable batches, if known, as the segment's base offset and a file
-    /// position.
-    pub(super) durable_position: Option<(Offset, u64)>,
+    /// The end of the batches that are durable or in a frame of the journal, if it is known. The next tail begins there.
+    pub(super) tail_start: Option<LogPosition>,
     /// End of the range whose write-back has been started; see `take_write_back`.
     pub(super) written_back: (Offset, u64),
-    /// The value that `durable_position` will have when the flush in progress completes.
-    pub(super) flushing_position: Mutex<Option<(Offset, u64)>>,
+    /// The end of the batches that the direct sync in progress covers.
+    pub(super) flushing_end: Mutex<Option<LogPosition>>,
     pub(crate) bytes_since_snapshot: u64,
     /// Offset of the last producer snapshot.
     pub(crate) snapshot_offset: Offset,
     pub(super) tombstones: Tombstones,
+}
+
+/// A boundary between two batches. Later ones compare as greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct LogPosition {
+    /// The base offset of the segment.
+    pub(super) segment: Offset,
+    pub(super) position: u64,
+    pub(super) offset: Offset,
 }
 
 impl Stored {
@@ -69,15 +82,16 @@ impl Stored {
             flushes: 0,
             last_flush_bytes: 0,
             recent: RecentBatches::default(),
+            newest: None,
             appended: None,
             unsynced: Unsynced::default(),
             has_torn_end: false,
             unindexed: Vec::new(),
             epochs_changed: false,
             unflushed_bytes: 0,
-            durable_position: None,
+            tail_start: None,
             written_back: (Offset::NONE, 0),
-            flushing_position: Mutex::new(None),
+            flushing_end: Mutex::new(None),
             bytes_since_snapshot: 0,
             snapshot_offset: Offset::NONE,
             tombstones: Tombstones::default(),
@@ -107,6 +121,18 @@ impl Stored {
 
     pub(crate) fn active_mut(&mut self) -> &mut Segment {
         self.segments.last_mut().unwrap_or_else(|| unreachable!("there is always a segment"))
+    }
+
+    /// Returns `len` bytes of the active segment at `position`. It opens no second descriptor for a file that is held, but no longer cached.
+    pub(super) fn active_slice(&self, position: u64, len: usize) -> Result<LogSlice, StorageError> {
+        let file = self.held.clone().map_or_else(|| self.active().file(), Ok)?;
+        Ok(LogSlice::new(file, position, len).with_copy(self.newest.as_ref()))
+    }
+
+    /// Forgets the recent batches, because the active segment is truncated or replaced.
+    pub(super) fn forget_recent(&mut self) {
+        self.recent.0.clear();
+        self.newest = None;
     }
 
     /// Returns the index of the segment that holds `offset`, or of the last one before it.
@@ -141,10 +167,6 @@ impl RecentBatches {
             self.0.pop_front();
         }
         self.0.push_back((from, position));
-    }
-
-    pub(crate) fn clear(&mut self) {
-        self.0.clear();
     }
 
     /// Returns the batch that holds or follows `offset`, or `None` if that is not a recent batch.

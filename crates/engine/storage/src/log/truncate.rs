@@ -40,13 +40,14 @@ impl Log {
         self.lower_start(end);
         self.recovery_point = self.recovery_point.min(end);
         self.durable_end = self.durable_end.min(end);
+        self.truncations += 1;
         self.flush_ceiling.fetch_min(end.0, Ordering::Relaxed);
         self.settling_ceiling.fetch_min(end.0, Ordering::Relaxed);
         if let Some(stored) = &mut self.stored {
             stored.held = Some(stored.active().file()?);
             stored.file_len = stored.active().size;
-            stored.recent.clear();
-            stored.durable_position = None;
+            stored.forget_recent();
+            stored.tail_start = None;
             stored.unindexed.retain(|aborted| aborted.last_offset < end);
             stored.unsynced.truncate_to(end);
             stored.unsynced.dir(end);
@@ -143,6 +144,7 @@ impl Log {
         }
         self.epochs.clear();
         self.forget_copies_from(Offset(0));
+        self.truncations += 1;
         self.flush_ceiling.store(offset.0, Ordering::Relaxed);
         self.settling_ceiling.store(offset.0, Ordering::Relaxed);
         self.lower_start(offset);

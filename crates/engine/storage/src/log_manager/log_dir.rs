@@ -112,9 +112,17 @@ impl LogDir {
         let logs: BTreeSet<TopicPartition> =
             self.names.iter().filter_map(|name| parse_dir_name(name)).collect();
         if self.clean.is_none() {
-            let journaled = self.journaled.get_mut();
-            *journaled = journal::load(&**fs, &self.journal_location.previous)?;
+            let (mut journaled, damaged_frames) = journal::load(&**fs, &self.journal_location.previous)?;
             journaled.retain(|partition, _| logs.contains(partition));
+            *self.journaled.get_mut() = journaled;
+            // Without a reboot the logs have all their records, and a copy of a running node has frames of different times anyway.
+            if damaged_frames > 0 && !boot_marker::is_current(&**fs, path) && !self.provenance.is_restored() {
+                tracing::error!(
+                    log_dir = %path.display(), damaged_frames,
+                    "the flush journal is damaged, so logs may lack acknowledged records; treating the directory like a restored backup"
+                );
+                self.provenance = Provenance::declare_restored(&**fs, path)?;
+            }
         }
         if self.journaled.get_mut().is_empty() {
             self.begin_journal(self.fs())?;
@@ -145,7 +153,7 @@ impl LogDir {
     /// Replaces the journal of the previous process, which must hold nothing that the logs lack.
     fn begin_journal(&self, fs: &dyn Fs) -> io::Result<()> {
         self.journal_location.switch(fs, &self.path)?;
-        self.flusher.begin_journal(self.journal_location.current.clone());
+        self.flusher.begin_journal(&self.journal_location.current);
         Ok(())
     }
 

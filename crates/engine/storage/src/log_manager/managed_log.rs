@@ -14,7 +14,9 @@ use timebase::Monotonic;
 use super::active_logs::ActiveLogs;
 use super::log_dir::{CheckpointedLog, LogDir, LogOffsets, Suspicion};
 use crate::error::StorageError;
-use crate::flush::{FlushHandle, FlushTarget};
+use crate::flush_target::{
+    Chore, FlushHandle, FlushTarget, Pending, TailId, TailOutdated, TailSize, WriteBack,
+};
 use crate::fs::{File, serving};
 use crate::location::parse_file_name;
 use crate::log::retention::SEGMENTS_PER_STEP;
@@ -100,7 +102,7 @@ impl Drop for LogGuard<'_> {
     }
 }
 
-/// Callbacks to the owner of a log. Called on one of the flusher's threads, with no lock held.
+/// Callbacks to the owner of a log. Called with no lock held, possibly on a serving thread.
 pub trait LogListener: Send + Sync {
     /// Reports that all records below `up_to` are durable.
     fn flushed(&self, up_to: Offset);
@@ -324,6 +326,9 @@ impl ManagedLog {
         let caught_up = log.catch_up();
         let end = log.log_end_offset();
         let is_idle = self.end_at_last_maintenance.swap(end.0, Ordering::Relaxed) == end.0;
+        if is_idle {
+            log.forget_newest();
+        }
         let cut = log.cut_unused_padding();
         if let Err(error) = caught_up.as_ref().and(cut.as_ref()).and(log.maybe_store_snapshot().as_ref()) {
             tracing::warn!(partition = %self.partition, %error, "failed to run log maintenance");
@@ -505,30 +510,40 @@ impl FlushTarget for ManagedLog {
         }
     }
 
-    fn prepare_space(&self) {
-        let Some(preparation) = self.lock().ok().and_then(|mut log| log.preparation()) else { return };
-        if let Err(error) = preparation.run() {
-            self.dir.take_offline(&error);
-        }
-        if let Ok(mut log) = self.lock() {
-            log.prepared(preparation);
-        }
+    fn prepare_space(self: Arc<Self>) -> Option<Chore> {
+        let preparation = self.lock().ok()?.preparation()?;
+        Some(Box::new(move || {
+            if let Err(error) = preparation.run() {
+                self.dir.take_offline(&error);
+            }
+            if let Ok(mut log) = self.lock() {
+                log.prepared(preparation);
+            }
+        }))
     }
 
-    fn journaled(&self, up_to: Offset) {
-        let Ok(mut log) = self.lock() else { return };
-        log.mark_journaled(up_to);
+    fn take_tail(&self, may_block: bool, admits: &mut dyn FnMut(&str, TailSize) -> bool) -> Pending {
+        // Taking a tail needs no maintenance, so a plain guard will do.
+        let log = if may_block { Some(self.log.lock()) } else { self.log.try_lock() };
+        log.map_or(Pending::WouldBlock, |mut log| {
+            log.as_mut().map_or(Pending::Files, |log| log.take_tail(may_block, admits))
+        })
+    }
+
+    fn journaled(&self, tail: TailId) -> Result<Option<WriteBack>, TailOutdated> {
+        let Ok(mut log) = self.lock() else { return Ok(None) };
+        if !log.mark_journaled(tail) {
+            return Err(TailOutdated);
+        }
+        let write_back = log.take_write_back(tail.len);
         drop(log);
-        if let Some(listener) = self.listener() {
-            listener.flushed(up_to);
-        }
+        self.notify_flushed(tail.up_to);
+        Ok(write_back)
     }
 
-    fn begin_write_back(&self, tail_len: usize) {
-        let write_back = self.lock().ok().and_then(|mut log| log.take_write_back(tail_len));
-        if let Some((file, from, to)) = write_back {
-            file.begin_write_back(from, to);
-        }
+    fn confirm_flushed(&self) -> bool {
+        let end = self.lock().ok().filter(|log| log.is_flushed()).map(|log| log.log_end_offset());
+        end.inspect(|end| self.notify_flushed(*end)).is_some()
     }
 
     fn failed(&self, error: &io::Error) {

@@ -4,9 +4,9 @@ use std::io::{self, IoSlice};
 use std::os::fd::BorrowedFd;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use model::Millis;
-use timebase::Monotonic;
 
 use super::{Reserve, SHARE, User};
 use crate::fault::Fault;
@@ -61,6 +61,12 @@ impl Fs for ReservedFs {
         Ok(Arc::new(ReservedFile { file, reserve, user: self.user }))
     }
 
+    fn open_cached(&self, path: &Path) -> Option<Arc<dyn File>> {
+        let file = self.inner.open_cached(path)?;
+        let Some(reserve) = self.reserve_of(path).cloned() else { return Some(file) };
+        Some(Arc::new(ReservedFile { file, reserve, user: self.user }))
+    }
+
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
         self.inner.read_dir(path)
     }
@@ -101,11 +107,11 @@ impl Fs for ReservedFs {
         self.inner.file_identity(path)
     }
 
-    fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
-        self.inner.observe_flush(flush)
+    fn observe_flush(&self, duration: Duration) {
+        self.inner.observe_flush(duration);
     }
 
-    fn now(&self) -> Monotonic {
+    fn now(&self) -> Duration {
         self.inner.now()
     }
 
@@ -180,6 +186,10 @@ impl File for ReservedFile {
 
     fn begin_write_back(&self, from: u64, to: u64) {
         self.file.begin_write_back(from, to);
+    }
+
+    fn await_write_back(&self) -> io::Result<()> {
+        self.file.await_write_back()
     }
 
     fn bypass_page_cache(&self) {

@@ -68,6 +68,14 @@ impl SimInode {
         }
     }
 
+    /// Makes the writes that begin at `position` durable, and no others.
+    pub(super) fn sync_writes_at(&mut self, position: u64) {
+        let is_chosen = |change: &mut Change| matches!(change, Change::Write { at, .. } if *at == position);
+        for change in self.unsynced.extract_if(.., is_chosen) {
+            change.apply(&mut self.durable, |_| true);
+        }
+    }
+
     /// Like `sync`, but reports a failed write-back, once.
     pub(super) fn sync_or_report(&mut self) -> io::Result<()> {
         if std::mem::take(&mut self.has_unreported_error) {

@@ -70,7 +70,7 @@ fn batches_of_16_kib_take_one_sync_per_round_and_survive_power_cuts() {
     let mut written = vec![Vec::new(); logs.len()];
     let (mut rounds, mut rounds_with_several_syncs) = (0, 0);
     // Until the first file is overwritten.
-    while generations(&fs)[0] < 3 {
+    while generations(&fs)[1] == 0 || generations(&fs)[0] < generations(&fs)[1] {
         let durable: Vec<usize> = written.iter().map(Vec::len).collect();
         for (log, written) in logs.iter().zip(&mut written) {
             // Up to five requests are in flight.

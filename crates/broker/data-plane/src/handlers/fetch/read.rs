@@ -101,6 +101,8 @@ impl ReadOutcome {
             has_diverging_epoch: read.is_some_and(|read| read.diverging_epoch.is_some()),
             has_preferred_replica: read.is_some_and(|read| read.preferred_read_replica.is_some()),
             high_watermark: read.map_or(Offset::NONE, |read| read.high_watermark),
+            is_stable: read.is_some_and(|read| !read.is_remote && read.throttled.is_none()),
+            last_stable_offset: read.map_or(Offset::NONE, |read| read.last_stable_offset),
             log_start_offset: read.map_or(Offset::NONE, |read| read.log_start_offset),
         }
     }

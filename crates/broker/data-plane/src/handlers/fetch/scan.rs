@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::ErrorCode;
+use model::{ErrorCode, clamp};
 use node::clock;
 use replication::throttle::Throttle;
 use replication::{Partition, PartitionRead, ReplicaManager, Throttled, Topic, Watching};
@@ -14,16 +14,21 @@ use timebase::Now;
 
 use super::Fetch;
 use super::read::{ReadOutcome, read_one};
-use crate::fetch_session::{FetchKey, SessionPartition, SessionPartitions, Urgency};
+use crate::fetch_session::{FetchKey, SessionPartition, Urgency};
 
-/// The results collected so far.
+/// The results collected so far. A partition that has not changed keeps its result while the request waits.
 #[derive(Default)]
 pub(super) struct ScanResults {
-    pub(super) partition_results: Vec<PartitionResult>,
+    /// Each partition knows its index here.
+    partition_results: Vec<Option<PartitionResult>>,
     /// Bytes of records.
     pub(super) bytes: usize,
     /// The part of `bytes` that came from remote storage.
     pub(super) remote_bytes: usize,
+    /// Bytes that count towards the request's minimum. One partition can count `usize::MAX`.
+    pub(super) counted_bytes: u128,
+    /// Number of partitions whose records are being fetched from remote storage.
+    pub(super) remote_reads_awaited: usize,
     /// Whether a result must be sent at once. Never set for a persistent condition, or the client would poll
     /// in a tight loop.
     pub(super) is_urgent: bool,
@@ -36,30 +41,16 @@ pub(super) struct PartitionResult {
     pub(super) slot: u32,
     pub(super) partition: Option<Arc<Partition>>,
     pub(super) found: ReadOutcome,
+    counted_bytes: usize,
 }
 
 impl ScanResults {
-    /// Discards the results of the partitions that are checked again. That always includes those with records
-    /// or an error. `throttle` gets back what it charged for the records.
-    fn begin(&mut self, partitions: &SessionPartitions, throttle: &Throttle) {
-        for read in self.reads() {
-            if let (Some(Throttled::Charged(rate)), Some(slice)) = (read.throttled, &read.slice) {
-                throttle.refund(rate, slice.len());
-            }
-        }
-        self.partition_results.retain(|partition_result| !partitions.is_due(partition_result.slot));
-        self.partition_results.reserve(partitions.due_len());
-        // Keep the flag when resuming an interrupted check, because a session reports an error as urgent only
-        // once.
-        self.is_urgent &= self.is_cut_short;
-        (self.bytes, self.remote_bytes, self.is_cut_short) = (0, 0, false);
+    pub(super) fn results(&self) -> impl Iterator<Item = &PartitionResult> {
+        self.partition_results.iter().flatten()
     }
 
     fn reads(&self) -> impl Iterator<Item = &PartitionRead> {
-        self.partition_results.iter().filter_map(|partition_result| match &partition_result.found {
-            ReadOutcome::Read(read) => Some(read),
-            ReadOutcome::Failed { .. } => None,
-        })
+        self.results().filter_map(PartitionResult::read)
     }
 
     /// Returns the time until the leader's throttle releases the first records that it withholds.
@@ -71,20 +62,60 @@ impl ScanResults {
         self.reads().filter_map(pause).min()
     }
 
-    fn add(&mut self, partition_result: PartitionResult) {
-        if let ReadOutcome::Read(read) = &partition_result.found {
+    /// Stores a result, at `index` if the partition's last one was taken from there. Returns its index.
+    fn add(&mut self, result: PartitionResult, index: Option<usize>) -> usize {
+        self.counted_bytes += result.counted_bytes as u128;
+        if let Some(read) = result.read() {
             self.bytes += read.slice.as_ref().map_or(0, LogSlice::len);
+            self.remote_reads_awaited += usize::from(read.is_remote && read.slice.is_none());
+            // Remote records are cached only briefly, so do not wait for other records. Kafka does the same.
+            self.is_urgent |= read.is_remote && read.slice.is_some();
         }
-        self.partition_results.push(partition_result);
+        let index = index.unwrap_or_else(|| {
+            self.partition_results.push(None);
+            self.partition_results.len() - 1
+        });
+        self.partition_results[index] = Some(result);
+        index
     }
 
-    /// Takes the results. With `is_full`, they are in the order of the request.
-    pub(super) fn take(&mut self, is_full: bool) -> Vec<PartitionResult> {
-        let mut partition_results = std::mem::take(&mut self.partition_results);
-        if is_full {
-            partition_results.sort_by_key(|partition_result| partition_result.slot);
+    /// Takes the result of the partition in `slot`. `index` may be left over from an earlier request.
+    pub(super) fn take(&mut self, slot: u32, index: usize) -> Option<PartitionResult> {
+        self.partition_results.get_mut(index)?.take_if(|result| result.slot == slot)
+    }
+
+    /// Takes back the result of a partition that is checked again, and returns its index. `throttle` gets back what it charged.
+    fn discard(&mut self, slot: u32, index: usize, throttle: &Throttle) -> Option<usize> {
+        let result = self.take(slot, index)?;
+        self.counted_bytes -= result.counted_bytes as u128;
+        if let Some(read) = result.read() {
+            let len = read.slice.as_ref().map_or(0, LogSlice::len);
+            self.bytes -= len;
+            self.remote_bytes -= if read.is_remote { len } else { 0 };
+            self.remote_reads_awaited -= usize::from(read.is_remote && read.slice.is_none());
+            if let Some(Throttled::Charged(rate)) = read.throttled {
+                throttle.refund(rate, len);
+            }
         }
-        partition_results
+        Some(index)
+    }
+
+    pub(super) fn take_all(&mut self) -> impl Iterator<Item = PartitionResult> + use<> {
+        std::mem::take(&mut self.partition_results).into_iter().flatten()
+    }
+}
+
+impl PartitionResult {
+    fn new(slot: u32, partition: Option<Arc<Partition>>, found: ReadOutcome, max_bytes: usize) -> Self {
+        let result = Self { slot, partition, found, counted_bytes: 0 };
+        Self { counted_bytes: result.read().map_or(0, |read| read.counted_bytes(max_bytes)), ..result }
+    }
+
+    fn read(&self) -> Option<&PartitionRead> {
+        match &self.found {
+            ReadOutcome::Read(read) => Some(read),
+            ReadOutcome::Failed { .. } => None,
+        }
     }
 }
 
@@ -112,7 +143,7 @@ impl Fetch {
         self.scan();
     }
 
-    /// Checks the partitions that the request lists, that have changed, or that had records before.
+    /// Checks the partitions that the request lists, that have changed, or that had records in the previous response.
     pub(super) fn scan(&mut self) {
         let Now { wall: now, monotonic } = clock::read();
         let session = Arc::clone(&self.session.session);
@@ -126,8 +157,10 @@ impl Fetch {
             session.scanned_at = monotonic;
             partitions.mark_all();
         }
-        self.round.begin(partitions, &self.context.node.replicas.host().throttles.leader);
+        // Keep the flag when resuming an interrupted check, because a session reports an error as urgent only once.
+        self.round.is_urgent &= std::mem::take(&mut self.round.is_cut_short);
         let due = partitions.take_due();
+        self.round.partition_results.reserve(due.len().saturating_sub(self.round.partition_results.len()));
         let (mut is_one_missing, mut last_topic) = (false, None);
         for &slot in &due {
             if self.round.is_cut_short {
@@ -135,6 +168,8 @@ impl Fetch {
                 continue;
             }
             let Some(requested) = partitions.get_mut(slot) else { continue };
+            let throttle = &self.context.node.replicas.host().throttles.leader;
+            let index = self.round.discard(slot, requested.result_index, throttle);
             let partition =
                 find(&self.context.node.replicas, &requested.key, self.uses_topic_ids(), &mut last_topic);
             let partition = self.authorized(&requested.key, partition);
@@ -170,15 +205,14 @@ impl Fetch {
                     *error,
                 )),
             };
-            match partitions.note(slot, &found.outcome()) {
+            let (outcome, max_bytes) = (found.outcome(), clamp::limit(requested.params.max_bytes));
+            requested.result_index =
+                self.round.add(PartitionResult::new(slot, partition.ok(), found, max_bytes), index);
+            match partitions.note(slot, &outcome) {
                 Urgency::Waits => {}
                 Urgency::WaitsForOthers => is_one_missing = true,
                 Urgency::Immediate => self.round.is_urgent = true,
             }
-            // Remote records are cached only briefly, so do not wait for other records. Kafka does the same.
-            self.round.is_urgent |=
-                matches!(&found, ReadOutcome::Read(read) if read.is_remote && read.slice.is_some());
-            self.round.add(PartitionResult { slot, partition: partition.ok(), found });
         }
         partitions.recycle(due);
         // A follower has its own backoff for partitions that its leader does not know yet.

@@ -175,7 +175,7 @@ impl PendingFetch {
     /// as enough.
     fn has_bytes_min(&self) -> bool {
         let now = Instant::now();
-        let mut bytes = 0;
+        let mut bytes: usize = 0;
         for (_, partition) in &self.partitions {
             let requested = AcquireRequest {
                 member_id: &self.member_id,
@@ -184,7 +184,7 @@ impl PendingFetch {
                 needs_one_batch: bytes == 0,
             };
             let Some(available) = partition.available_bytes(now, &requested) else { return true };
-            bytes += available;
+            bytes = available.saturating_add(bytes);
             if bytes >= self.limits.bytes_min {
                 return true;
             }

@@ -84,7 +84,7 @@ impl GroupPartition {
         Acquired::Nothing
     }
 
-    /// Returns the number of bytes that a fetch would read here, up to `requested.bytes_max`. Returns `None` if
+    /// Returns how much this partition counts towards a fetch's minimum size. Returns `None` if
     /// the records should be acquired now regardless of their size, or if the read would block on the disk.
     #[must_use]
     pub(crate) fn available_bytes(&self, now: Instant, requested: &AcquireRequest<'_>) -> Option<usize> {
@@ -95,7 +95,7 @@ impl GroupPartition {
         match read {
             // Records from remote storage are cached only briefly.
             Ok(PartitionRead { is_remote: true, slice: Some(_), .. }) => None,
-            read => Some(read.ok().and_then(|read| read.slice).map_or(0, |slice| slice.len())),
+            read => Some(read.map_or(0, |read| read.counted_bytes(requested.bytes_max))),
         }
     }
 

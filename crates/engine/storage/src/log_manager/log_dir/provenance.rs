@@ -101,6 +101,13 @@ impl Provenance {
         })
     }
 
+    /// Durably marks a directory that has lost records as restored, so that its replicas give way to complete ones.
+    pub(super) fn declare_restored(fs: &dyn Fs, dir: &Path) -> io::Result<Self> {
+        fs.open(&dir.join(RESTORED), Open::CreateNew)?;
+        fs.sync_dir(dir)?;
+        Self::detect(fs, dir)
+    }
+
     pub(super) fn is_restored(&self) -> bool {
         self.is_restored.load(Ordering::Relaxed)
     }

@@ -56,13 +56,24 @@ impl Busy {
         flusher.files_synced() - before
     }
 
+    /// Appends a record, and begins its round.
+    fn begin_frame(&self) -> crate::flush::FlushRound {
+        self.append(10);
+        self.log.request_flush();
+        self.log.dir().flusher().begin_round().unwrap()
+    }
+
+    fn durable_end(&self) -> Offset {
+        self.log.lock().unwrap().durable_end()
+    }
+
     fn assert_outlives_power_cuts(&self) {
         let end = self.log.lock().unwrap().log_end_offset();
         assert_eq!(self.log.lock().unwrap().durable_end(), end);
         for seed in 0..8 {
             let after = Self::on(self.fs.crash(seed));
             let log = after.log.lock().unwrap();
-            assert_eq!(log.log_end_offset(), end, "seed {seed}");
+            assert_eq!((log.log_end_offset(), after.logs.is_restored()), (end, false), "seed {seed}");
             for offset in (0..end.0).step_by(7) {
                 assert_eq!(log.read(Offset(offset), end, 1, true).unwrap().next_offset, Offset(offset + 1));
             }
@@ -121,7 +132,7 @@ fn journal_of_one_log_stays_small_and_complete_across_rotations() {
 #[test]
 fn frames_of_varying_size_survive_power_cuts_and_one_too_large_for_the_journal_is_synced_in_the_log() {
     let busy = Busy::new();
-    // Frames end at every sector of a block, also where the journal switches files.
+    // Frames take one block or several, also where the journal switches files.
     let varying = (0..30).map(|round| 10 + round * 337 % 1_500);
     for value_len in varying.chain([3_000, 10, 20 << 10, 10, 6_000, 10]) {
         busy.append(value_len);
@@ -134,14 +145,110 @@ fn frames_of_varying_size_survive_power_cuts_and_one_too_large_for_the_journal_i
 fn a_log_whose_tail_cannot_be_read_is_synced_itself() {
     let busy = Busy::new();
     busy.append(10);
+    busy.log.lock().unwrap().forget_newest();
     busy.log.request_flush();
-    let mut round = busy.log.dir().flusher().begin_round().unwrap();
     let file = busy.fs.open(Path::new(SEGMENT), Open::Write).unwrap();
     file.set_len(file.len().unwrap() - 1).unwrap();
+    let mut round = busy.log.dir().flusher().begin_round().unwrap();
     round.sync();
     round.end();
     // Only a sync of the log's own file advances the recovery point.
     assert_eq!(busy.log.lock().unwrap().recovery_point(), Offset(2));
+}
+
+#[test]
+fn the_journal_and_readers_do_not_read_back_a_small_batch() {
+    let busy = Busy::new();
+    busy.append(100);
+    let reads = busy.fs.counts().reads;
+    assert_eq!(busy.flush(), 1);
+    let slice = busy.log.lock().unwrap().read(Offset(1), Offset(2), 1 << 20, true).unwrap().slice.unwrap();
+    let (mut from_memory, mut from_file) = (Vec::new(), Vec::new());
+    slice.read_unmapped_to(&mut from_memory).unwrap();
+    assert_eq!(busy.fs.counts().reads, reads);
+    slice.read_to(&mut from_file).unwrap();
+    assert_eq!(from_memory, from_file);
+}
+
+#[test]
+fn overlapping_frames_are_acknowledged_in_order_whatever_the_order_of_their_writes() {
+    for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+        let busy = Busy::new();
+        // Enough for the frames to switch files, at a different point in each order.
+        for _ in 0..6 {
+            let start = busy.durable_end();
+            let mut rounds = [(); 3].map(|()| Some(busy.begin_frame()));
+            for index in order {
+                let mut round = rounds[index].take().unwrap();
+                round.sync();
+                round.end();
+                let ended = rounds.iter().take_while(|round| round.is_none()).count();
+                // A switch of files syncs the log itself.
+                let synced = busy.log.lock().unwrap().recovery_point();
+                assert_eq!(
+                    busy.durable_end(),
+                    synced.max(Offset(start.0 + i64::try_from(ended).unwrap())),
+                    "{order:?}"
+                );
+                for seed in 0..8 {
+                    let after = Busy::on(busy.fs.crash(seed));
+                    assert!(
+                        after.durable_end() >= busy.durable_end() && !after.logs.is_restored(),
+                        "{order:?}"
+                    );
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn a_frame_that_follows_a_failed_one_acknowledges_nothing() {
+    let busy = Busy::new();
+    busy.append(10);
+    busy.flush();
+    let [mut failed, mut next] = [busy.begin_frame(), busy.begin_frame()];
+    busy.fs.fail_write(0, Errno::NOSPC);
+    failed.sync();
+    next.sync();
+    // The log's own sync, which would make up for the failure, is held up behind another one.
+    let other = busy.logs.get_or_create(&partition("other", 0), id(8), LogConfig::default(), NOW).unwrap();
+    other.request_flush();
+    let direct = busy.log.dir().flusher().begin_round().unwrap();
+    [failed, next, direct].into_iter().for_each(crate::flush::FlushRound::end);
+    assert_eq!(busy.durable_end(), Offset(2));
+    for _ in 0..12 {
+        busy.flush();
+        busy.assert_outlives_power_cuts();
+        busy.append(10);
+    }
+}
+
+#[test]
+fn a_frame_that_was_in_flight_during_a_truncation_acknowledges_nothing() {
+    let busy = Busy::new();
+    let mut round = busy.begin_frame();
+    busy.log.truncate_to(Offset(1)).unwrap();
+    busy.append(20);
+    round.sync();
+    round.end();
+    assert_eq!(busy.durable_end(), Offset(1));
+    busy.flush();
+    busy.assert_outlives_power_cuts();
+}
+
+#[test]
+fn a_damaged_frame_makes_the_directory_count_as_restored_until_it_has_registered() {
+    let busy = Busy::new();
+    for _ in 0..3 {
+        busy.append(10);
+        busy.flush();
+    }
+    let image = busy.fs.only_synced();
+    image.flip_bits(Path::new("/a/.flush-journal.0"), 1024 + 100, 1).unwrap();
+    let after = Busy::on(image);
+    assert_eq!((after.logs.is_restored(), after.durable_end()), (true, Offset(2)));
+    assert!(Busy::on(after.fs.only_synced()).logs.is_restored(), "the journal is gone by now");
 }
 
 #[test]

@@ -1,0 +1,47 @@
+//! Takes a follower's report of its durable ends, which arrives while its fetch waits and gets no response.
+//!
+//! A report amends that fetch, as if the follower had sent it with these durable ends. It is ignored once the session has a later fetch,
+//! which states them itself.
+
+use std::time::Duration;
+
+use bytes::Buf as _;
+use model::{Offset, Uuid};
+use network::connection::Reply;
+use node::clock;
+use protocol::messages::fetch::FetchRequest;
+use replication::FetchIsolation;
+use security::acl::{CLUSTER_NAME, ResourceType};
+use storage::fs::serving::{lock, try_nonblocking};
+
+use super::read::{Limits, read_one};
+use super::replica;
+use crate::Context;
+use crate::fetch_session::FetchKey;
+use crate::replica_fetchers::REPORT_ENTRY_LEN;
+
+pub(super) fn handle(context: &Context, request: &FetchRequest, entries: &[u8]) -> Reply {
+    let replica = replica(request);
+    if replica.is_none() || !context.may(ResourceType::Cluster, CLUSTER_NAME) {
+        return Reply::Close("only a broker with ClusterAction may report durable ends".to_owned());
+    }
+    let no_response = Reply::Nothing { muted_for: Duration::ZERO };
+    let Some(session) = context.service.fetch_sessions.get(request.session_id) else { return no_response };
+    let mut session = lock(&session);
+    if !session.is_last_follower_fetch(request.session_epoch) {
+        return no_response;
+    }
+    let limits = Limits { max_bytes: 0, isolation: FetchIsolation::LogEnd, replica, may_follow: false };
+    let now = clock::now();
+    for mut entry in entries.chunks_exact(REPORT_ENTRY_LEN) {
+        let topic_id = Uuid::from_u128(entry.get_u128());
+        let key = FetchKey { topic_id, topic: Default::default(), partition: entry.get_i32() };
+        let Some(requested) = session.partitions.mark_key(&key) else { continue };
+        requested.params.durable_end = Offset(entry.get_i64());
+        // The fetch's next check of the partition repeats this, and reports any error.
+        if let Some(watching) = &requested.watching {
+            try_nonblocking(|| read_one(watching.partition(), requested.params, (0, false), limits, now));
+        }
+    }
+    no_response
+}

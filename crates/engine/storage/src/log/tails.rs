@@ -1,0 +1,109 @@
+//! Hands the log's newest batches to the flush journal, as *tails*, and records that they are durable there.
+//!
+//! ```text
+//! │ durable │ in a frame in flight │ in a later frame │ the next tail │
+//!           ▲ durable_end                             ▲ tail_start    ▲ log_end_offset
+//! ```
+
+use std::sync::Arc;
+
+use super::Log;
+use super::stored::LogPosition;
+use crate::flush_target::{Pending, Tail, TailId, TailSize, WriteBack};
+
+/// Journaled records are written back to the log's own file in steps. One large write would delay the flush
+/// rounds that producers wait for, while small steps under heavy load would add a disk request to every
+/// round. A step therefore covers about `WRITE_BACK_ROUNDS` rounds of the log's appends.
+const WRITE_BACK_BYTES_MIN: u64 = 64 << 10;
+const WRITE_BACK_BYTES_MAX: u64 = 512 << 10;
+const WRITE_BACK_ROUNDS: u64 = 32;
+
+impl Log {
+    /// Takes the batches that are in no frame yet, if the journal can make them durable and `admits` them. Afterwards call
+    /// `mark_journaled`, or sync the log's own files.
+    pub(crate) fn take_tail(
+        &mut self,
+        may_block: bool,
+        admits: &mut dyn FnMut(&str, TailSize) -> bool,
+    ) -> Pending {
+        let Some((start, size)) = self.pending_tail() else { return Pending::Files };
+        if size.len == 0 {
+            return if self.durable_end < self.log_end_offset { Pending::InFlight } else { Pending::Files };
+        }
+        let epoch_before = self.epoch_before(start.offset);
+        let Some(stored) = self.stored.as_mut().filter(|_| self.recovery_point < self.log_end_offset) else {
+            return Pending::Files;
+        };
+        // Reading the tail may have to open the file.
+        if stored.held.is_none() && !may_block {
+            return Pending::WouldBlock;
+        }
+        let is_admitted = admits(&self.partition.topic, size);
+        let Some(Ok(batches)) = is_admitted.then(|| stored.active_slice(start.position, size.len)) else {
+            return Pending::Files;
+        };
+        let end = LogPosition { position: stored.active().size, offset: self.log_end_offset, ..start };
+        stored.tail_start = Some(end);
+        let id =
+            TailId { from: start.offset, up_to: end.offset, len: size.len, truncations: self.truncations };
+        Pending::Tail(Tail {
+            partition: self.partition.clone(),
+            topic_id: self.topic_id,
+            id,
+            epoch_before,
+            batches,
+        })
+    }
+
+    /// Returns the start and size of the next tail, which may be empty. Returns `None` if more than the end of the active segment needs a
+    /// sync.
+    pub(super) fn pending_tail(&self) -> Option<(LogPosition, TailSize)> {
+        let stored = self.stored.as_ref()?;
+        let (start, active) = (stored.tail_start?, stored.active());
+        // A gap can be checkpointed only after the log's own files are synced.
+        let can_wait = stored.unsynced.can_wait() && self.gaps.is_none();
+        if start.segment != active.base_offset || !can_wait {
+            return None;
+        }
+        let len = usize::try_from(active.size.checked_sub(start.position)?).ok()?;
+        let last_batch = stored.recent.last_position().and_then(|start| active.size.checked_sub(start));
+        let last_batch_len = last_batch.and_then(|len| usize::try_from(len).ok()).unwrap_or(len);
+        ((len == 0) == (start.offset == self.log_end_offset))
+            .then_some((start, TailSize { len, last_batch_len }))
+    }
+
+    /// Returns whether all records are durable, and a flush has nothing else to do.
+    pub(crate) fn is_flushed(&self) -> bool {
+        self.durable_end == self.log_end_offset && self.pending_tail().is_some_and(|(_, size)| size.len == 0)
+    }
+
+    /// Records that a tail is durable in the journal. Returns false if that does not make its records durable: the log was truncated
+    /// meanwhile, or the tail before it was not written.
+    pub(crate) fn mark_journaled(&mut self, tail: TailId) -> bool {
+        let is_valid = tail.truncations == self.truncations && tail.from <= self.durable_end;
+        if is_valid {
+            self.durable_end = self.durable_end.max(tail.up_to);
+        }
+        is_valid
+    }
+
+    /// Returns the journaled range whose write-back is due, given the length of the last tail.
+    pub(crate) fn take_write_back(&mut self, tail_len: usize) -> Option<WriteBack> {
+        let stored = self.stored.as_mut()?;
+        let LogPosition { segment, position, .. } = stored.tail_start?;
+        // Round down to whole pages, which can be this large: the last page will soon be written again.
+        let to = position - position % WRITE_BACK_BYTES_MIN;
+        let step = (tail_len as u64 * WRITE_BACK_ROUNDS).clamp(WRITE_BACK_BYTES_MIN, WRITE_BACK_BYTES_MAX);
+        let from = if stored.written_back.0 == segment { stored.written_back.1 } else { 0 };
+        if segment != stored.active().base_offset || to < from + step {
+            return None;
+        }
+        stored.written_back = (segment, to);
+        Some(WriteBack { file: Arc::clone(stored.held.as_ref()?), from, to })
+    }
+
+    /// Frees the copy of the newest batches, for a log that has become idle.
+    pub(crate) fn forget_newest(&mut self) {
+        self.stored.iter_mut().for_each(|stored| stored.newest = None);
+    }
+}
