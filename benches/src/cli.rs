@@ -65,7 +65,7 @@ struct Compare {
     /// Maximum repetitions of a measurement that is disturbed by CPU steal time (default: 3)
     #[arg(long)]
     repetitions: Option<usize>,
-    /// Only rows whose key begins with one of these (perf-test: large, small, latency; only if named: fleet, backlog, synced)
+    /// Only rows whose key begins with one of these (perf-test: large, small, latency; only if named: fleet, backlog)
     #[arg(long, value_delimiter = ',')]
     rows: Vec<String>,
     /// Systems to measure

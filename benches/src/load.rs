@@ -1,6 +1,5 @@
 //! Load generators and their client-side results.
 
-pub mod end_to_end;
 pub mod fetch;
 pub mod paced;
 pub mod produce;

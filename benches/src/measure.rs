@@ -29,9 +29,7 @@ use anyhow::ensure;
 use crate::load::{Peer, Report};
 use crate::proc_stat;
 
-pub use cluster::{
-    Span, create_replicated, end_to_end, paced_replicated, produce_replicated, produce_single,
-};
+pub use cluster::{create_replicated, produce_replicated, produce_single};
 pub use cluster_partitions::{PartitionsReport, many_partitions};
 pub use consumer_groups::{LargeGroupReport, MemberEnd, hand_over, idle_consumers, large_group};
 pub use faults::{End, Victim, catch_up, time_to_new_controller, time_without_leader};
@@ -62,6 +60,13 @@ pub struct Target {
     pub address: SocketAddr,
     pub pid: u32,
     pub peer: Peer,
+}
+
+/// The duration of a load and of its uncounted warm-up.
+#[derive(Clone, Copy, Debug)]
+pub struct Span {
+    pub duration: Duration,
+    pub warm_up: Duration,
 }
 
 /// A load and its cost.

@@ -29,8 +29,6 @@ pub enum Group {
     Tiered,
     /// One broker: the schema registry, and validation of produced records
     Registry,
-    /// Three brokers: CPU of replication, latency of acknowledgements, end-to-end latency
-    Cluster,
     /// Three brokers: leader and controller failover, and replica catch-up
     Failover,
     /// Three brokers with thousands of partitions: memory, idle CPU, failover time
@@ -51,7 +49,6 @@ impl Group {
             Self::LogLife => rows::LOG_LIFE,
             Self::Tiered => rows::TIERED,
             Self::Registry => rows::REGISTRY,
-            Self::Cluster => rows::CLUSTER,
             Self::Failover => rows::FAILOVER,
             Self::Partitions => rows::PARTITIONS,
         }

@@ -51,7 +51,7 @@ const fn figure(name: &'static str, unit: &'static str, aim: &'static str) -> Fi
     Figure { name, unit, aim }
 }
 
-pub(super) use cluster::{CLUSTER, FAILOVER, PARTITIONS};
+pub(super) use cluster::{FAILOVER, PARTITIONS};
 pub(super) use consumer_groups::CONSUMER_GROUPS;
 pub(super) use librdkafka::LIBRDKAFKA;
 pub(super) use log_cleanup::LOG_LIFE;

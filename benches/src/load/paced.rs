@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 
-use super::{Peer, Report, Route, join, latencies, record};
+use super::{Peer, Report, join, latencies, record};
 use crate::batch::BatchShape;
 use crate::clock;
 use crate::connection::{Connection, read_i16};
@@ -37,16 +37,6 @@ impl PacedLoad {
     /// # Errors
     /// When a connection breaks or a partition answers with an error.
     pub fn run(&self) -> anyhow::Result<Report> {
-        let partitions = (0..self.partitions).cycle().take(self.connections as usize);
-        let route = |partition| Route { address: self.address, partitions: vec![partition] };
-        self.run_on(&partitions.map(route).collect::<Vec<_>>())
-    }
-
-    /// Runs the load on these routes, ignoring `address`, `connections` and `partitions`.
-    ///
-    /// # Errors
-    /// When a connection breaks or a partition answers with an error.
-    pub fn run_on(&self, routes: &[Route]) -> anyhow::Result<Report> {
         ensure!(
             self.acks != 0 && self.requests_per_second > 0,
             "a paced load needs acknowledgements and a rate"
@@ -55,12 +45,12 @@ impl PacedLoad {
         let mut frame = frame::produce(&self.topic, self.acks, &batch.bytes)?;
         let error_at = frame::produce_error_at(&self.topic)?;
         let interval = Duration::from_nanos(1_000_000_000 / self.requests_per_second);
-        let per_connection = self.requests_of_each(routes.len());
+        let per_connection = self.requests_of_each();
         let started = clock::now();
         let mut senders = Vec::new();
         let mut threads = Vec::new();
-        for route in routes {
-            let connection = Connection::open(route.address)?;
+        for _ in 0..self.connections {
+            let connection = Connection::open(self.address)?;
             let (due, dues) = mpsc::channel();
             senders.push((connection.sender()?, due));
             let error_at = (self.peer == Peer::Kafka).then_some(error_at);
@@ -70,10 +60,10 @@ impl PacedLoad {
         set_timer_slack();
         let mut due = clock::now();
         'sending: for request in 0..per_connection {
-            for (route, (sender, dues)) in routes.iter().zip(&mut senders) {
+            for (partition, (sender, dues)) in (0..self.partitions).cycle().zip(&mut senders) {
                 sleep_until(due);
                 frame.set_correlation(request as i32);
-                frame.set_partition(route.partitions[request as usize % route.partitions.len()]);
+                frame.set_partition(partition);
                 // A receiver exits early only on an error, which joining its thread reports.
                 if dues.send(due).is_err() {
                     break 'sending;
@@ -86,9 +76,9 @@ impl PacedLoad {
         Ok(Report { elapsed: self.duration, ..report })
     }
 
-    fn requests_of_each(&self, connections: usize) -> u64 {
+    fn requests_of_each(&self) -> u64 {
         let seconds = (self.warm_up + self.duration).as_secs_f64();
-        (seconds * self.requests_per_second as f64 / connections as f64) as u64
+        (seconds * self.requests_per_second as f64 / f64::from(self.connections)) as u64
     }
 }
 

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use super::end_to_end::receive_responses;
+use anyhow::ensure;
+
 use super::paced::{set_timer_slack, sleep_until};
 use super::{Report, join, latencies, record};
 use crate::batch::BatchShape;
 use crate::clock;
-use crate::connection::Connection;
+use crate::connection::{Connection, read_i16};
 use crate::frame;
 use crate::share_group::ShareMember;
 
@@ -101,4 +102,12 @@ fn read(
     }
     member.leave()?;
     Ok(report)
+}
+
+fn receive_responses(mut connection: Connection, count: u64, error_at: usize) -> anyhow::Result<Report> {
+    for _ in 0..count {
+        let code = read_i16(connection.receive()?, error_at);
+        ensure!(code == 0, "produce failed with error {code}");
+    }
+    Ok(Report { requests: 0, bytes: 0, elapsed: Duration::ZERO, latencies: latencies()? })
 }

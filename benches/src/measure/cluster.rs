@@ -9,8 +9,6 @@ use crate::admin::{self, Durability, Topic};
 use crate::batch::BatchShape;
 use crate::clock;
 use crate::connection::Connection;
-use crate::load::end_to_end::EndToEndLoad;
-use crate::load::paced::PacedLoad;
 use crate::load::produce::ProduceLoad;
 use crate::load::{Peer, Report};
 use crate::server::{ClusterServers, NODES};
@@ -93,61 +91,6 @@ fn closed_loop(cluster: &ClusterServers, topic: &str, shape: BatchShape) -> Prod
         in_flight: 1,
         requests: 0,
     }
-}
-
-/// The duration of a load and of its uncounted warm-up.
-#[derive(Clone, Copy, Debug)]
-pub struct Span {
-    pub duration: Duration,
-    pub warm_up: Duration,
-}
-
-/// Sends 10,000 requests per second with one 1 KiB record and acks=all, to 200 partitions in turn, over 16
-/// connections per broker.
-///
-/// # Errors
-/// When the topic cannot be made or the load fails.
-pub fn paced_replicated(
-    cluster: &ClusterServers,
-    topic: &str,
-    durability: Durability,
-    span: Span,
-) -> anyhow::Result<Cost> {
-    let view = create_replicated(cluster, &Topic::replicated(topic, 200, durability))?;
-    let routes = view.routes(16)?;
-    let load = PacedLoad {
-        address: cluster.address(1),
-        peer: Peer::Kafka,
-        topic: topic.to_owned(),
-        partitions: 200,
-        acks: ACKS_ALL,
-        shape: BatchShape::single(1024),
-        connections: 48,
-        requests_per_second: 10_000,
-        duration: span.duration,
-        warm_up: span.warm_up,
-    };
-    cost(cluster, || load.run_on(&routes))
-}
-
-/// Measures end-to-end latency at 50,000 records of 100 bytes per second, with 50 per batch, acks=all and 12
-/// partitions.
-///
-/// # Errors
-/// When the topic cannot be made or the load fails.
-pub fn end_to_end(cluster: &ClusterServers, topic: &str, span: Span) -> anyhow::Result<Cost> {
-    let partitions = 12;
-    let view = create_replicated(cluster, &Topic::replicated(topic, partitions, Durability::PageCache))?;
-    let leaders = (0..partitions).map(|partition| view.address_of_leader(partition).context("a leader"));
-    let load = EndToEndLoad {
-        topic: topic.to_owned(),
-        leaders: leaders.collect::<anyhow::Result<_>>()?,
-        shape: BatchShape::of_records(50, 100),
-        batches_per_second: 1_000,
-        duration: span.duration,
-        warm_up: span.warm_up,
-    };
-    cost(cluster, || load.run())
 }
 
 fn cost(cluster: &ClusterServers, load: impl FnOnce() -> anyhow::Result<Report>) -> anyhow::Result<Cost> {

@@ -13,8 +13,8 @@ use crate::proc_stat;
 use crate::server::{Broker, ClusterServers, System};
 use crate::tls::Certificates;
 
-/// Keys for `--rows`. The first includes consuming the records again. The last three run only if they are named.
-pub(super) const LOADS: [&str; 6] = ["large", "small", "latency", "fleet", "backlog", "synced"];
+/// Keys for `--rows`. The first includes consuming the records again. The last two run only if they are named.
+pub(super) const LOADS: [&str; 5] = ["large", "small", "latency", "fleet", "backlog"];
 const PARTITIONS: i32 = 6;
 /// Time for a broker to remove the files of deleted topics, so that this does not disturb the next contender.
 const DELETED_WITHIN: Duration = Duration::from_secs(1);
@@ -123,7 +123,7 @@ impl Contender {
         options: PerfTestOptions,
     ) -> anyhow::Result<Vec<Sample>> {
         let (addresses, bootstrap) = (self.addresses(), self.bootstrap());
-        let [large, small, latency, fleet, backlog, synced] = LOADS.map(|load| settings.chooses(load));
+        let [large, small, latency, fleet, backlog] = LOADS.map(|load| settings.chooses(load));
         let mut samples = Vec::new();
         if large {
             let (topic, records) = (self.create_topic(PARTITIONS)?, options.scaled(1e6));
@@ -148,9 +148,6 @@ impl Contender {
         }
         if named && backlog {
             samples.extend(self.backlog(tools, options)?);
-        }
-        if named && synced {
-            samples.extend(self.synced(tools, options)?);
         }
         samples.extend(self.memory()?);
         self.topics.drain(..).try_for_each(|topic| admin::delete_topic(addresses[0], &topic))?;

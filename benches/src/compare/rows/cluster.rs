@@ -1,55 +1,9 @@
 //! Rows for three brokers.
 
 use super::{Row, figure};
-use crate::admin::Durability;
-use crate::compare::{Bench, Settings};
-use crate::measure::{self, Cost, End, Span, Victim};
+use crate::compare::Bench;
+use crate::measure::{self, End, Victim};
 use crate::server::{ClusterServers, System};
-
-/// Rows for load on three healthy brokers.
-pub(in crate::compare) const CLUSTER: &[Row] = &[
-    Row {
-        key: "cluster-produce",
-        figures: &[
-            figure("three brokers, RF 3, min ISR 2, acks=all, 64 KiB batches: total CPU", "s/GiB", "≤ 3.0"),
-            figure("— throughput", "MiB/s", ""),
-        ],
-        fresh_brokers: true,
-        measure: produce,
-    },
-    Row {
-        key: "cluster-latency",
-        figures: &[
-            figure("10,000 single-record requests/s, 200 partitions, RF 3, page-cache acks: p50", "µs", ""),
-            figure("— p99", "µs", "≤ 2,000"),
-            figure("— p99.9", "µs", ""),
-            figure("— total CPU", "µs/request", ""),
-        ],
-        fresh_brokers: true,
-        measure: latency,
-    },
-    Row {
-        key: "cluster-durable",
-        figures: &[
-            figure("the same, flushed before the acknowledgement (Ottla's default): p50", "µs", ""),
-            figure("— p99", "µs", "≤ 5,000"),
-            figure("— p99.9", "µs", ""),
-            figure("— total CPU", "µs/request", ""),
-        ],
-        fresh_brokers: true,
-        measure: durable,
-    },
-    Row {
-        key: "cluster-end-to-end",
-        figures: &[
-            figure("producer to consumer, 50,000 records/s of 100 B, RF 3, acks=all: p50", "µs", ""),
-            figure("— p99", "µs", ""),
-            figure("— p99.9", "µs", ""),
-        ],
-        fresh_brokers: true,
-        measure: end_to_end,
-    },
-];
 
 /// Rows in which one of three brokers stops and returns.
 pub(in crate::compare) const FAILOVER: &[Row] = &[
@@ -114,44 +68,6 @@ pub(in crate::compare) const PARTITIONS: &[Row] = &[
         measure: many_partitions,
     },
 ];
-
-fn produce(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
-    let (topic, bytes) = (bench.topic(), bench.settings.cluster_bytes);
-    let cost = measure::produce_replicated(bench.cluster(system)?, &topic, bytes)?;
-    Ok(vec![cost.cpu_seconds_per_gib(), cost.mib_per_second()])
-}
-
-fn latency(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
-    paced(bench, system, Durability::PageCache)
-}
-
-/// Skips Apache Kafka, which cannot keep up when every batch is flushed and is not run that way in practice.
-fn durable(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
-    if system == System::Kafka { Ok(Vec::new()) } else { paced(bench, system, Durability::Flushed) }
-}
-
-fn paced(bench: &mut Bench, system: System, durability: Durability) -> anyhow::Result<Vec<f64>> {
-    let (topic, span) = (bench.topic(), span(&bench.settings));
-    let cost = measure::paced_replicated(bench.cluster(system)?, &topic, durability, span)?;
-    let mut figures = percentiles(&cost);
-    // The CPU time includes the warm-up.
-    let all = (span.duration + span.warm_up).as_secs_f64() / span.duration.as_secs_f64();
-    figures.push(cost.cpu_micros_per_request() / all);
-    Ok(figures)
-}
-
-fn end_to_end(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
-    let (topic, span) = (bench.topic(), span(&bench.settings));
-    Ok(percentiles(&measure::end_to_end(bench.cluster(system)?, &topic, span)?))
-}
-
-fn span(settings: &Settings) -> Span {
-    Span { duration: settings.latency_duration, warm_up: settings.latency_warm_up }
-}
-
-fn percentiles(cost: &Cost) -> Vec<f64> {
-    [50.0, 99.0, 99.9].map(|percentile| cost.latency_micros(percentile)).to_vec()
-}
 
 fn controlled_stop(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
     without_leader(bench, system, End::Controlled, Victim::LeaderOnly)

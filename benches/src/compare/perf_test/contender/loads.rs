@@ -55,24 +55,6 @@ impl Contender {
         Ok(samples)
     }
 
-    /// Measures one producer from its launch until the disk has every record, so that the page cache does not hide a slow disk.
-    pub(super) fn synced(
-        &mut self,
-        tools: &PerfTools,
-        options: PerfTestOptions,
-    ) -> anyhow::Result<Vec<Sample>> {
-        let (topic, records) = (self.create_topic(PARTITIONS)?, options.scaled(2e6));
-        let (started, disk_before) = (clock::now(), proc_stat::disk_bytes_written());
-        let mut samples =
-            Vec::from(self.throughput("produce and sync, 1 KiB records", records * RECORD_BYTES, || {
-                tools.produce(&self.bootstrap(), &topic, records, RECORD_BYTES)?;
-                rustix::fs::syncfs(std::fs::File::open(std::env::temp_dir())?)?;
-                Ok(records as f64 / (clock::now() - started).as_secs_f64())
-            })?);
-        samples.extend(self.disk_writes(disk_before, records as f64));
-        Ok(samples)
-    }
-
     fn start_fleet(&mut self, tools: &PerfTools, options: PerfTestOptions) -> anyhow::Result<Fleet> {
         let (partitions, producers, consumers, rate) = match self.brokers {
             Brokers::One(_) => (200, 10, 5, 2_000),
