@@ -7,10 +7,12 @@ mod sql;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::ensure;
 use clap::{Args, Parser, Subcommand};
 
+use crate::compare::commit_path::{self, CommitPathOptions};
 use crate::compare::perf_test::{self, PerfTestOptions};
-use crate::compare::{self, Group, Settings};
+use crate::compare::{self, ContestOptions, Group, Settings};
 use crate::floor::{self, Mode};
 use crate::server::{System, end_after, end_on_interrupt};
 
@@ -59,13 +61,14 @@ struct Compare {
     /// Use tiny sizes to check that everything runs; the figures are meaningless
     #[arg(long)]
     smoke: bool,
-    /// Rounds in which each system is measured once (single: 5, quick: 2; perf-test: 3; other groups: 1)
+    /// Rounds in which each system is measured once (single: 5, quick: 2; perf-test, commit-path: 3; other groups: 1)
     #[arg(long, visible_alias = "rounds")]
     pairs: Option<usize>,
     /// Maximum repetitions of a measurement that is disturbed by CPU steal time (default: 3)
     #[arg(long)]
     repetitions: Option<usize>,
-    /// Only rows whose key begins with one of these (perf-test: large, small, latency; only if named: fleet, backlog)
+    /// Only rows whose key begins with one of these (perf-test: large, small, latency; only if named: fleet, backlog.
+    /// commit-path: java, one-partition, many-producers, large, small, round-trip, fleet, busy-fleet; only if named: writes-in-a-row)
     #[arg(long, value_delimiter = ',')]
     rows: Vec<String>,
     /// Systems to measure
@@ -74,11 +77,15 @@ struct Compare {
     /// Log size for the recovery row, in GiB
     #[arg(long)]
     recovery_gib: Option<u64>,
-    /// Skip rows that would start after this many minutes (single, perf-test, librdkafka: 90, other groups: 5)
+    /// Skip rows that would start after this many minutes (single, perf-test, commit-path, librdkafka: 90, other groups: 5)
     #[arg(long)]
     minutes_max: Option<u64>,
     #[command(flatten)]
+    contest: ContestOptions,
+    #[command(flatten)]
     perf_test: PerfTestOptions,
+    #[command(flatten)]
+    commit_path: CommitPathOptions,
 }
 
 #[derive(Debug, Args)]
@@ -126,12 +133,17 @@ impl Cli {
 
 impl Compare {
     fn run(self) -> anyhow::Result<()> {
+        ensure!(
+            self.commit_path.volume.is_none() || self.group == Group::CommitPath,
+            "only commit-path has --volume"
+        );
+        ensure!(!self.perf_test.tls || self.group == Group::PerfTest, "only perf-test has --tls");
         end_on_interrupt()?;
         let mut settings = match (self.group, self.smoke, self.quick) {
             (_, true, _) => Settings::smoke(),
             (Group::Single, _, false) => Settings::full(),
             (Group::Single, ..) => Settings::quick(),
-            (Group::PerfTest, _, false) => Settings { pairs: 3, ..Settings::quick() },
+            (Group::PerfTest | Group::CommitPath, _, false) => Settings { pairs: 3, ..Settings::quick() },
             _ => Settings { pairs: 1, ..Settings::quick() },
         };
         settings.group = self.group;
@@ -144,12 +156,16 @@ impl Compare {
         settings.repetitions_max = self.repetitions.unwrap_or(settings.repetitions_max);
         settings.rows = self.rows;
         settings.systems = self.systems;
-        let report = match (self.group, self.smoke) {
-            (Group::PerfTest, true) => perf_test::run(&settings, self.perf_test.smoke())?,
-            (Group::PerfTest, false) => perf_test::run(&settings, self.perf_test)?,
-            _ => compare::run(&settings)?,
+        let (contest, perf_test, commit_path) = if self.smoke {
+            (self.contest.smoke(), self.perf_test.smoke(), self.commit_path.smoke())
+        } else {
+            (self.contest, self.perf_test, self.commit_path)
         };
-        println!("{report}");
+        match self.group {
+            Group::PerfTest => println!("{}", perf_test::run(&settings, contest, perf_test)?),
+            Group::CommitPath => commit_path::run(&settings, contest, commit_path)?,
+            _ => println!("{}", compare::run(&settings)?),
+        }
         Ok(())
     }
 }

@@ -2,6 +2,8 @@
 //! that background load affects all three alike.
 
 mod bench;
+pub mod commit_path;
+mod contest;
 mod group;
 pub mod perf_test;
 mod rows;
@@ -13,6 +15,7 @@ use std::time::Instant;
 
 use anyhow::Context as _;
 
+pub use contest::ContestOptions;
 pub use group::Group;
 pub use settings::Settings;
 

@@ -5,6 +5,7 @@
 
 pub mod admin;
 pub mod batch;
+mod c_program;
 pub mod cli;
 pub mod clock;
 pub mod compare;

@@ -6,6 +6,7 @@ mod consumer_groups;
 mod faults;
 mod fetch;
 mod fleet;
+mod generator;
 mod groups;
 mod librdkafka;
 mod log_cleanup;
@@ -35,6 +36,7 @@ pub use consumer_groups::{LargeGroupReport, MemberEnd, hand_over, idle_consumers
 pub use faults::{End, Victim, catch_up, time_to_new_controller, time_without_leader};
 pub use fetch::{FetchPlan, fetch};
 pub use fleet::{Fleet, FleetPlan, FleetReport};
+pub use generator::{GeneratorReport, generator, run_generator};
 pub use groups::{CommitPlan, commits, failover, heartbeats, memory_of_groups, restart_with_offsets};
 pub use librdkafka::{ClientLoad, ClientReport};
 pub use log_cleanup::{

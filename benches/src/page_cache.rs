@@ -85,6 +85,11 @@ pub(crate) fn files_below(dir: &Path) -> Vec<PathBuf> {
     files
 }
 
+/// Returns the memory that programs can allocate without swapping.
+pub(crate) fn available_kib() -> anyhow::Result<u64> {
+    field("MemAvailable:")
+}
+
 /// Returns a field of `/proc/meminfo` in KiB.
 fn field(name: &str) -> anyhow::Result<u64> {
     let path = "/proc/meminfo";

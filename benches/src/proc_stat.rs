@@ -1,5 +1,6 @@
 //! Reads a process's CPU time and memory from `/proc/PID`.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
 
@@ -32,6 +33,37 @@ pub fn memory(pid: u32) -> anyhow::Result<Memory> {
     let path = format!("/proc/{pid}/status");
     let status = fs::read_to_string(&path).with_context(|| format!("reading {path}"))?;
     parse_memory(&status).with_context(|| format!("failed to parse {path}"))
+}
+
+/// The counters of one thread since its start.
+#[derive(Clone, Debug)]
+pub struct Thread {
+    pub name: String,
+    /// Voluntary context switches.
+    pub sleeps: u64,
+    pub cpu: Duration,
+}
+
+/// Returns the running threads of a process by their IDs.
+///
+/// # Errors
+/// When the process is gone.
+pub fn threads(pid: u32) -> anyhow::Result<BTreeMap<u32, Thread>> {
+    let read = |task: fs::DirEntry| {
+        let file = |name| fs::read_to_string(task.path().join(name)).ok();
+        let (status, schedstat) = (file("status")?, file("schedstat").unwrap_or_default());
+        let field = |name| status.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
+        let cpu_ns = schedstat.split(' ').next().and_then(|field| field.parse().ok());
+        let thread = Thread {
+            name: field("Name:")?.to_owned(),
+            sleeps: field("voluntary_ctxt_switches:")?.parse().ok()?,
+            cpu: Duration::from_nanos(cpu_ns.unwrap_or(0)),
+        };
+        Some((task.file_name().to_str()?.parse().ok()?, thread))
+    };
+    let path = format!("/proc/{pid}/task");
+    // A thread may exit while the directory is read.
+    Ok(fs::read_dir(&path).with_context(|| format!("reading {path}"))?.flatten().filter_map(read).collect())
 }
 
 /// Bytes that the process has read and written with system calls so far, sockets included.
@@ -175,6 +207,7 @@ mod tests {
         let own = memory(std::process::id()).unwrap();
         assert!(own.total_kib > 0);
         cpu_time(std::process::id()).unwrap();
+        assert!(threads(std::process::id()).unwrap().contains_key(&std::process::id()));
         assert!(is_running(std::process::id()));
         assert!(!is_running(0), "no process has this id");
     }

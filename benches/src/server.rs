@@ -7,6 +7,7 @@ mod floor;
 mod kafka;
 mod ottla;
 mod store;
+mod volume;
 
 use std::fmt;
 use std::io::{BufRead as _, BufReader};
@@ -18,11 +19,12 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, ensure};
 
 pub use cleanup::{end_after, end_on_interrupt};
-pub use cluster::{ClusterServers, NODES};
+pub use cluster::{ClusterServers, ClusterSetup, NODES};
 pub use floor::FloorServer;
 pub use kafka::KafkaServer;
 pub use ottla::{OttlaServer, binary as ottla_binary, binary_of};
 pub use store::StoreFolder;
+pub use volume::{Volume, VolumeLimits};
 
 use crate::clock;
 use crate::connection::Connection;

@@ -13,6 +13,8 @@ pub enum Group {
     Single,
     /// One broker or three: Apache Kafka's producer, consumer and end-to-end latency tools with their defaults
     PerfTest,
+    /// One broker or three: throughput, latency and CPU of producing, with a client that is never the bottleneck
+    CommitPath,
     /// One broker and three: librdkafka as the client
     Librdkafka,
     /// One broker: transactions, and read_committed consumers
@@ -39,8 +41,8 @@ impl Group {
     pub(super) fn rows(self) -> &'static [Row] {
         match self {
             Self::Single => rows::SINGLE,
-            // This group has its own loads and report: see `perf_test.rs`.
-            Self::PerfTest => &[],
+            // These groups have their own loads and reports: see `perf_test.rs` and `commit_path.rs`.
+            Self::PerfTest | Self::CommitPath => &[],
             Self::Librdkafka => rows::LIBRDKAFKA,
             Self::Transactions => rows::TRANSACTIONS,
             Self::ConsumerGroups => rows::CONSUMER_GROUPS,
@@ -57,9 +59,8 @@ impl Group {
     /// Returns the time limit. Rows that would start later are skipped and noted in the report.
     #[must_use]
     pub fn limit(self) -> Duration {
-        Duration::from_secs(
-            60 * if matches!(self, Self::Single | Self::Librdkafka | Self::PerfTest) { 90 } else { 5 },
-        )
+        let is_long = matches!(self, Self::Single | Self::Librdkafka | Self::PerfTest | Self::CommitPath);
+        Duration::from_secs(60 * if is_long { 90 } else { 5 })
     }
 
     /// Returns whether a system runs all such rows before the next system. Three brokers are slow to start

@@ -3,14 +3,12 @@
 //!
 //! It costs more than our own load generator, and shares the CPU cores with the brokers as applications do.
 
-use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::OnceLock;
 
 use anyhow::{Context as _, ensure};
 use serde::Deserialize;
 
-use crate::server::workspace;
+use crate::c_program::LIBRDKAFKA_CLIENT;
 
 /// The client's results.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
@@ -33,7 +31,9 @@ impl ClientLoad {
     /// # Errors
     /// When librdkafka is not installed or the program does not start.
     pub fn start(arguments: &[&str]) -> anyhow::Result<Self> {
-        let mut command = Command::new(program()?);
+        let program =
+            LIBRDKAFKA_CLIENT.path().context("these rows need librdkafka (Debian: librdkafka-dev)")?;
+        let mut command = Command::new(program);
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped());
         Ok(Self(command.spawn().context("the librdkafka client")?))
     }
@@ -45,21 +45,4 @@ impl ClientLoad {
         ensure!(output.status.success(), "the librdkafka client: {}", output.status);
         Ok(serde_json::from_slice(&output.stdout)?)
     }
-}
-
-fn program() -> anyhow::Result<&'static PathBuf> {
-    static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
-    if let Some(program) = PROGRAM.get() {
-        return Ok(program);
-    }
-    let program = workspace().join("target/librdkafka-load");
-    let status = Command::new("cc")
-        .args(["-O2", "-Wall", "-Wextra", "-Werror", "-o"])
-        .arg(&program)
-        .arg(workspace().join("benches/clients/librdkafka.c"))
-        .args(["-lrdkafka", "-lpthread"])
-        .status()
-        .context("cc")?;
-    ensure!(status.success(), "these rows need a C compiler and librdkafka (Debian: gcc, librdkafka-dev)");
-    Ok(PROGRAM.get_or_init(|| program))
 }

@@ -1,7 +1,8 @@
-//! Cleans up child processes and their directories, even when this program is interrupted.
+//! Cleans up child processes, their directories and volumes, even when this program is interrupted.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::process::Child;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -10,6 +11,14 @@ use tokio::signal::unix::{SignalKind, signal};
 
 /// Maps each child's process ID to the directory to remove after it exits.
 static CHILDREN: Mutex<BTreeMap<u32, PathBuf>> = Mutex::new(BTreeMap::new());
+
+/// The scripts that keep volumes mounted, by process ID. Each removes its volume when its standard input
+/// closes, which `Child::wait` does, and so does any exit of this program.
+static VOLUMES: Mutex<BTreeMap<u32, Child>> = Mutex::new(BTreeMap::new());
+
+fn volumes() -> MutexGuard<'static, BTreeMap<u32, Child>> {
+    VOLUMES.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 fn children() -> MutexGuard<'static, BTreeMap<u32, PathBuf>> {
     CHILDREN.lock().unwrap_or_else(PoisonError::into_inner)
@@ -21,6 +30,19 @@ pub(super) fn register(pid: u32, dir: &Path) {
 
 pub(super) fn forget(pid: u32) {
     children().remove(&pid);
+}
+
+pub(super) fn register_volume(script: Child) {
+    volumes().insert(script.id(), script);
+}
+
+/// Returns when the volume is gone.
+pub(super) fn remove_volume(script_pid: u32) {
+    // The lock is held while waiting, so that another thread cannot exit the program meanwhile.
+    let mut volumes = volumes();
+    if let Some(mut script) = volumes.remove(&script_pid) {
+        script.wait().ok();
+    }
 }
 
 /// Sends SIGKILL to a process that we started.
@@ -40,6 +62,17 @@ fn started_by_script(dir: &Path) -> Vec<u32> {
 }
 
 fn end(code: i32) -> ! {
+    end_children();
+    let mut volumes = volumes();
+    for script in volumes.values_mut() {
+        script.wait().ok();
+    }
+    // Unmounting takes a while, in which the main thread may have started another broker.
+    end_children();
+    std::process::exit(code);
+}
+
+fn end_children() {
     let children = children().clone();
     children.keys().for_each(|pid| kill(*pid));
     children.values().flat_map(|dir| started_by_script(dir)).for_each(kill);
@@ -47,10 +80,9 @@ fn end(code: i32) -> ! {
     for dir in children.values() {
         std::fs::remove_dir_all(dir).ok();
     }
-    std::process::exit(code);
 }
 
-/// On SIGINT and SIGTERM, kills the children, removes their directories and exits.
+/// On SIGINT and SIGTERM, kills the children, removes their directories and volumes, and exits.
 ///
 /// # Errors
 /// When the signals cannot be waited for.

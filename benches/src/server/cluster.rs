@@ -1,5 +1,5 @@
-//! Three combined broker and controller nodes on loopback, running Ottla or, through `broker.sh`, Apache
-//! Kafka.
+//! Combined broker and controller nodes on loopback, usually three, running Ottla or, through `broker.sh`,
+//! Apache Kafka.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -10,7 +10,8 @@ use anyhow::{Context as _, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use super::{System, binary_of, cleanup, temporary_dir, workspace};
+use super::kafka::EXTRA_CONFIG;
+use super::{System, Volume, VolumeLimits, binary_of, cleanup, temporary_dir, workspace};
 use crate::{clock, proc_stat, view};
 
 pub const NODES: usize = 3;
@@ -19,6 +20,37 @@ const PORT_STEP: u16 = 10;
 const STARTED_WITHIN: Duration = Duration::from_secs(120);
 const ENDED_WITHIN: Duration = Duration::from_secs(60);
 const POLL_PAUSE: Duration = Duration::from_millis(1);
+
+/// The size, settings and disks of a cluster.
+#[derive(Clone, Debug, Default)]
+pub struct ClusterSetup {
+    /// At most `NODES`.
+    pub nodes: usize,
+    /// Extra `key=value` settings.
+    pub config: Vec<String>,
+    /// The limits of a volume for each node's logs. Without it, all nodes share the temporary directory's disk.
+    pub volume: Option<VolumeLimits>,
+    /// The limits of a volume for each node's flush journal; Ottla only.
+    pub journal_volume: Option<VolumeLimits>,
+    /// The library to preload that counts allocations in the file `dir()/PID`; Ottla only.
+    pub allocation_counter: Option<PathBuf>,
+}
+
+impl ClusterSetup {
+    /// Returns a setup that serves only Kafka's protocol, and soon frees the space of deleted topics.
+    #[must_use]
+    pub fn quiet(system: System, nodes: usize) -> Self {
+        let own: &[&str] = match system {
+            // Otherwise it deletes no log in its first 30 seconds.
+            System::Kafka => &["log.initial.task.delay.ms=500"],
+            _ => &["ottla.metrics.listener=", "ottla.console.listener=none", "ottla.registry.listener=none"],
+        };
+        // Not 0, with which Apache Kafka polls for deleted logs every millisecond.
+        let config =
+            own.iter().chain(&["log.segment.delete.delay.ms=500"]).map(ToString::to_string).collect();
+        Self { nodes, config, ..Self::default() }
+    }
+}
 
 /// Nodes are numbered from 1. All are killed when it is dropped.
 #[derive(Debug)]
@@ -30,6 +62,10 @@ pub struct ClusterServers {
     pids: [u32; NODES],
     /// Ottla's child processes, which must be reaped after they exit.
     children: Vec<Child>,
+    setup: ClusterSetup,
+    /// By node; empty if the setup has none.
+    volumes: Vec<Volume>,
+    journal_volumes: Vec<Volume>,
 }
 
 impl ClusterServers {
@@ -39,23 +75,50 @@ impl ClusterServers {
     /// # Errors
     /// When a process does not come up.
     pub fn start(system: System) -> anyhow::Result<Self> {
+        Self::start_with(system, ClusterSetup { nodes: NODES, ..ClusterSetup::default() })
+    }
+
+    /// Like `start`, with another size, settings or disks.
+    ///
+    /// # Errors
+    /// When a volume cannot be mounted, or a process does not come up.
+    pub fn start_with(system: System, setup: ClusterSetup) -> anyhow::Result<Self> {
         ensure!(system != System::Floor, "the floor server is not a broker");
-        let dir = temporary_dir("cluster")?;
-        let mut cluster = Self { system, dir, port: free_ports()?, pids: [0; NODES], children: Vec::new() };
+        let nodes = setup.nodes;
+        let mount = |limits: Option<VolumeLimits>| -> anyhow::Result<Vec<Volume>> {
+            (0..nodes).filter_map(|_| limits.map(Volume::mount)).collect()
+        };
+        let mut cluster = Self {
+            system,
+            volumes: mount(setup.volume)?,
+            journal_volumes: mount(setup.journal_volume)?,
+            dir: temporary_dir("cluster")?,
+            port: free_ports()?,
+            pids: [0; NODES],
+            children: Vec::new(),
+            setup,
+        };
         if system == System::Kafka {
             cluster.start_kafka()?;
         } else {
-            for id in 1..=NODES {
+            for id in 1..=nodes {
                 cluster.restart(id)?;
             }
         }
-        for id in 1..=NODES {
-            view::wait_until(cluster.address(id), &[], STARTED_WITHIN, |view| view.brokers.len() == NODES)?;
+        for id in 1..=nodes {
+            view::wait_until(cluster.address(id), &[], STARTED_WITHIN, |view| view.brokers.len() == nodes)?;
         }
         Ok(cluster)
     }
 
-    /// Returns the directory that contains all data.
+    /// Returns a directory on each disk that the nodes write to.
+    #[must_use]
+    pub fn disks(&self) -> Vec<&Path> {
+        let shared = self.volumes.is_empty().then(|| self.dir());
+        self.volumes.iter().chain(&self.journal_volumes).map(Volume::path).chain(shared).collect()
+    }
+
+    /// Returns the directory that contains all data that is not on a volume.
     #[must_use]
     pub fn dir(&self) -> &Path {
         self.dir.path()
@@ -141,9 +204,14 @@ impl ClusterServers {
         self.dir.path().join(id.to_string())
     }
 
+    /// Returns a directory below the volume's root, because Apache Kafka refuses `lost+found`.
+    fn log_dir_on_volume(&self, id: usize) -> Option<PathBuf> {
+        self.volumes.get(id - 1).map(|volume| volume.path().join("log"))
+    }
+
     fn spawn_ottla(&mut self, id: usize) -> anyhow::Result<u32> {
         let voters: Vec<String> =
-            (1..=NODES).map(|id| format!("{id}@127.0.0.1:{}", self.broker_port(id) + 1)).collect();
+            (1..=self.setup.nodes).map(|id| format!("{id}@127.0.0.1:{}", self.broker_port(id) + 1)).collect();
         let port = self.broker_port(id);
         let listeners = format!("PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{}", port + 1);
         let settings = [
@@ -158,9 +226,15 @@ impl ClusterServers {
         let mut command = Command::new(binary_of(self.system)?);
         // A variable, because an older binary refuses an override that it does not know.
         command.env("KAFKA_OTTLA_REGISTRY_LISTENER", "127.0.0.1:0");
-        command.arg("serve").arg("--data-dir").arg(self.node_dir(id));
-        for setting in settings {
-            command.args(["--override", &setting]);
+        if let Some(library) = &self.setup.allocation_counter {
+            command.env("LD_PRELOAD", library).env("ALLOCATIONS_DIR", self.dir());
+        }
+        let data_dir = self.log_dir_on_volume(id).unwrap_or_else(|| self.node_dir(id));
+        command.arg("serve").arg("--data-dir").arg(data_dir);
+        let journal = self.journal_volumes.get(id - 1);
+        let journal = journal.map(|volume| format!("ottla.flush.journal.dir={}", path(volume.path())));
+        for setting in settings.iter().chain(&self.setup.config).chain(&journal) {
+            command.args(["--override", setting]);
         }
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         let child = command.spawn().context("ottla")?;
@@ -171,8 +245,17 @@ impl ClusterServers {
 
     fn start_kafka(&mut self) -> anyhow::Result<()> {
         let dir = self.dir.path().to_path_buf();
-        let status = script(&dir, &["start", &path(&dir), &self.port.to_string(), &NODES.to_string()])?;
-        for id in 1..=NODES {
+        let nodes = self.setup.nodes;
+        for id in 1..=nodes {
+            if let Some(log_dir) = self.log_dir_on_volume(id) {
+                std::fs::create_dir(&log_dir)?;
+                std::fs::create_dir(self.node_dir(id))?;
+                std::os::unix::fs::symlink(log_dir, self.node_dir(id).join("log"))?;
+            }
+        }
+        std::fs::write(dir.join(EXTRA_CONFIG), self.setup.config.join("\n"))?;
+        let status = script(&dir, &["start", &path(&dir), &self.port.to_string(), &nodes.to_string()])?;
+        for id in 1..=nodes {
             if let Ok(pid) = self.kafka_pid(id) {
                 self.pids[id - 1] = pid;
                 cleanup::register(pid, &dir);
@@ -209,6 +292,7 @@ fn script(dir: &Path, args: &[&str]) -> anyhow::Result<std::process::ExitStatus>
     let mut script = Command::new("bash")
         .arg(workspace().join("tests/kafka/broker.sh"))
         .args(args)
+        .env("EXTRA_CONFIG", dir.join(EXTRA_CONFIG))
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .spawn()

@@ -13,8 +13,8 @@ use crate::{clock, proc_stat};
 
 /// Includes formatting the data directory, which starts a separate JVM before the broker's.
 const STARTED_WITHIN: Duration = Duration::from_secs(60);
-/// Stored next to the nodes' directory.
-const EXTRA_CONFIG: &str = "extra.properties";
+/// The file with the settings that `broker.sh` adds to those of every node.
+pub(super) const EXTRA_CONFIG: &str = "extra.properties";
 const POLL_PAUSE: Duration = Duration::from_millis(1);
 
 /// A running broker; stopped when dropped.

@@ -8,9 +8,10 @@ use std::time::Duration;
 use super::PerfTestOptions;
 use crate::admin::{self, Durability, Topic};
 use crate::compare::Settings;
+use crate::compare::contest::{Kind, Sample, Unit};
 use crate::measure::{self, PerfTools};
 use crate::proc_stat;
-use crate::server::{Broker, ClusterServers, System};
+use crate::server::{Broker, ClusterServers};
 use crate::tls::Certificates;
 
 /// Keys for `--rows`. The first includes consuming the records again. The last two run only if they are named.
@@ -19,78 +20,13 @@ const PARTITIONS: i32 = 6;
 /// Time for a broker to remove the files of deleted topics, so that this does not disturb the next contender.
 const DELETED_WITHIN: Duration = Duration::from_secs(1);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
-    Kafka,
-    Ottla,
-    /// Ottla with Kafka's default for `flush.messages`.
-    PageCache,
-    Baseline,
-}
-
-impl Kind {
-    pub(super) const ALL: [Self; 4] = [Self::Kafka, Self::Ottla, Self::PageCache, Self::Baseline];
-
-    pub(super) fn system(self) -> System {
-        match self {
-            Self::Kafka => System::Kafka,
-            Self::Ottla | Self::PageCache => System::Ottla,
-            Self::Baseline => System::Baseline,
-        }
-    }
-
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Kafka => "Apache Kafka",
-            Self::Ottla => "Ottla",
-            Self::PageCache => "Ottla, page cache",
-            Self::Baseline => "baseline",
-        }
-    }
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Unit {
-    RecordsPerSecond,
-    /// CPU seconds of all brokers per GiB of record values.
-    CpuPerGib,
-    /// CPU time of all brokers.
-    MicrosPerRecord,
-    Millis,
-    Mib,
-    Percent,
-    BytesPerByte,
-}
-
-impl Unit {
-    pub(super) fn symbol(self) -> &'static str {
-        match self {
-            Self::RecordsPerSecond => "records/s",
-            Self::CpuPerGib => "s/GiB",
-            Self::Millis => "ms",
-            Self::MicrosPerRecord => "µs/record",
-            Self::Mib => "MiB",
-            Self::Percent => "%",
-            Self::BytesPerByte => "B/B",
-        }
-    }
-}
-
-/// One figure of one pass.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Sample {
-    pub(super) name: &'static str,
-    pub(super) unit: Unit,
-    pub(super) value: f64,
-}
-
 enum Brokers {
     One(Broker),
     Three(ClusterServers),
 }
 
 pub(super) struct Contender {
-    pub(super) kind: Kind,
+    kind: Kind,
     brokers: Brokers,
     /// Topics created so far.
     topic_count: usize,
@@ -124,22 +60,23 @@ impl Contender {
     ) -> anyhow::Result<Vec<Sample>> {
         let (addresses, bootstrap) = (self.addresses(), self.bootstrap());
         let [large, small, latency, fleet, backlog] = LOADS.map(|load| settings.chooses(load));
+        let scaled = |count: f64| (count * options.scale(addresses.len())).ceil() as u64;
         let mut samples = Vec::new();
         if large {
-            let (topic, records) = (self.create_topic(PARTITIONS)?, options.scaled(1e6));
+            let (topic, records) = (self.create_topic(PARTITIONS)?, scaled(1e6));
             let produce = || tools.produce(&bootstrap, &topic, records, 1024);
             samples.extend(self.throughput("produce, 1 KiB records", records * 1024, produce)?);
             let consume = || tools.consume(&bootstrap, &topic, records);
             samples.extend(self.throughput("consume, 1 KiB records", records * 1024, consume)?);
         }
         if small {
-            let (topic, records) = (self.create_topic(PARTITIONS)?, options.scaled(4e6));
+            let (topic, records) = (self.create_topic(PARTITIONS)?, scaled(4e6));
             let produce = || tools.produce(&bootstrap, &topic, records, 100);
             samples.extend(self.throughput("produce, 100 B records", records * 100, produce)?);
         }
         if latency {
             let topic = self.create_topic(1)?;
-            let value = tools.end_to_end(&bootstrap, &topic, options.scaled(1e4))?;
+            let value = tools.end_to_end(&bootstrap, &topic, scaled(1e4))?;
             samples.push(Sample { name: "end-to-end latency, mean", unit: Unit::Millis, value });
         }
         let named = !settings.rows.is_empty();

@@ -41,7 +41,8 @@ impl Contender {
         tools: &PerfTools,
         options: PerfTestOptions,
     ) -> anyhow::Result<Vec<Sample>> {
-        let (topic, records) = (self.create_topic(PARTITIONS)?, options.scaled(1e6));
+        let records = (1e6 * options.scale(self.pids().len())).ceil() as u64;
+        let topic = self.create_topic(PARTITIONS)?;
         tools.produce(&self.bootstrap(), &topic, records, RECORD_BYTES)?;
         page_cache::evict(match &self.brokers {
             Brokers::One(broker) => broker.dir(),
@@ -84,10 +85,10 @@ impl Contender {
 
 fn latencies(report: FleetReport) -> [Sample; 4] {
     [
-        ("— acknowledged, p50", report.acknowledged_ms[0]),
-        ("— acknowledged, p99", report.acknowledged_ms[1]),
-        ("— end to end, p50", report.end_to_end_ms[0]),
-        ("— end to end, p99", report.end_to_end_ms[1]),
+        ("— acknowledged, p50", Unit::Millis, report.acknowledged_ms[0]),
+        ("— acknowledged, p99", Unit::TailMillis, report.acknowledged_ms[1]),
+        ("— end to end, p50", Unit::Millis, report.end_to_end_ms[0]),
+        ("— end to end, p99", Unit::TailMillis, report.end_to_end_ms[1]),
     ]
-    .map(|(name, value)| Sample { name, unit: Unit::Millis, value })
+    .map(|(name, unit, value)| Sample { name, unit, value })
 }
