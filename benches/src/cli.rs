@@ -1,5 +1,6 @@
 //! The command line.
 
+mod counts;
 mod partitions;
 mod single;
 mod sql;
@@ -28,6 +29,8 @@ pub struct Cli {
 enum Command {
     /// Measure the floor, Ottla and Apache Kafka in turn and print a table
     Compare(Compare),
+    /// Count system calls, sleeps and allocations per produce request; needs perf and root
+    Counts(counts::Counts),
     /// Run the floor server on a free loopback port until killed
     Floor(Floor),
     /// Measure the latency of a small write and fdatasync in DATA_DIR
@@ -117,6 +120,7 @@ impl Cli {
     pub fn run(self) -> anyhow::Result<()> {
         match self.command {
             Command::Compare(args) => args.run(),
+            Command::Counts(args) => args.run(),
             Command::Floor(args) => floor::serve(args.mode, &args.data_dir, args.fetch_bytes),
             Command::Fdatasync(args) => args.run(),
             Command::Produce(args) => args.run(),
