@@ -179,9 +179,13 @@ fn system_call_names() -> anyhow::Result<BTreeMap<u32, String>> {
 }
 
 fn output_of(command: &mut Command) -> anyhow::Result<String> {
-    let output = command.stdin(Stdio::null()).stderr(Stdio::inherit()).output();
+    let output = command.stdin(Stdio::null()).output();
     let output = output.with_context(|| format!("failed to run {command:?}"))?;
-    ensure!(output.status.success(), "failed to run {command:?}: {}", output.status);
+    ensure!(
+        output.status.success(),
+        "failed to run {command:?}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
