@@ -6,6 +6,7 @@ mod consumer_groups;
 mod faults;
 mod fetch;
 mod fleet;
+mod generator;
 mod groups;
 mod librdkafka;
 mod log_cleanup;
@@ -29,14 +30,13 @@ use anyhow::ensure;
 use crate::load::{Peer, Report};
 use crate::proc_stat;
 
-pub use cluster::{
-    Span, create_replicated, end_to_end, paced_replicated, produce_replicated, produce_single,
-};
+pub use cluster::{create_replicated, produce_replicated, produce_single};
 pub use cluster_partitions::{PartitionsReport, many_partitions};
 pub use consumer_groups::{LargeGroupReport, MemberEnd, hand_over, idle_consumers, large_group};
 pub use faults::{End, Victim, catch_up, time_to_new_controller, time_without_leader};
 pub use fetch::{FetchPlan, fetch};
 pub use fleet::{Fleet, FleetPlan, FleetReport};
+pub use generator::{GeneratorReport, generator, run_generator};
 pub use groups::{CommitPlan, commits, failover, heartbeats, memory_of_groups, restart_with_offsets};
 pub use librdkafka::{ClientLoad, ClientReport};
 pub use log_cleanup::{
@@ -62,6 +62,13 @@ pub struct Target {
     pub address: SocketAddr,
     pub pid: u32,
     pub peer: Peer,
+}
+
+/// The duration of a load and of its uncounted warm-up.
+#[derive(Clone, Copy, Debug)]
+pub struct Span {
+    pub duration: Duration,
+    pub warm_up: Duration,
 }
 
 /// A load and its cost.
