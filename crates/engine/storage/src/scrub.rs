@@ -255,7 +255,9 @@ fn is_readable(log: &ManagedLog, offset: Offset) -> bool {
     match read {
         Ok(read) => read.slice.is_none_or(|slice| {
             let mut batch = Vec::new();
-            slice.read_unmapped_to(&mut batch).is_ok() && model::batch::check_crc(&batch).is_ok()
+            // The file, not the log's copy of its newest batches.
+            slice.with_copy(None).read_unmapped_to(&mut batch).is_ok()
+                && model::batch::check_crc(&batch).is_ok()
         }),
         Err(error) => !matches!(error, StorageError::Corrupt { .. }),
     }

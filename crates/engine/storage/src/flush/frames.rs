@@ -50,9 +50,9 @@ impl Framing {
         Self { journal, requests: Requests::default(), tails: Vec::new() }
     }
 
-    /// Moves the tails of `requests` that fit into `room` to `tails`, and adds their sizes to `round`.
-    fn take_tails(&mut self, room: usize, may_block: bool, round: &mut Round) -> Others {
-        let (mut others, mut len) = (Others::default(), 0);
+    /// Moves the tails of `requests` that fit into the next frame to `tails`, and adds their sizes to `round`.
+    fn take_tails(&mut self, may_block: bool, round: &mut Round) -> Others {
+        let (mut others, mut len, room) = (Others::default(), 0, self.journal.room());
         for target in self.requests.drain() {
             if !may_block && len >= INLINE_BYTES_MAX {
                 others.postponed.push(target);
@@ -132,11 +132,13 @@ impl Shared {
         std::mem::swap(&mut framing.requests, &mut self.requests.lock());
         let requested = framing.requests.requested();
         let mut round = Round { requested, began: self.fs.now(), ..Round::default() };
-        // A direct round reports that the directory is offline.
-        let room = if self.is_offline() { 0 } else { framing.journal.room() };
-        let mut others = framing.take_tails(room, may_block, &mut round);
+        let mut others = match self.is_offline() {
+            // A direct round reports that to each log.
+            true => Others { direct: framing.requests.drain().collect(), ..Others::default() },
+            false => framing.take_tails(may_block, &mut round),
+        };
         let (Framing { journal, tails, .. }, mut effects) = (&mut *framing, Effects::default());
-        let is_needed = !tails.is_empty() || others.is_full && journal.needs_release() && !self.is_offline();
+        let is_needed = !tails.is_empty() || others.is_full && journal.needs_release();
         let frame = is_needed.then(|| journal.begin_frame(tails, round, &mut effects)).flatten();
         self.is_journal_busy.store(journal.is_busy(), Ordering::SeqCst);
         drop(framing);

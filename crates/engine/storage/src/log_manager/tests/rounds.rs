@@ -183,11 +183,11 @@ fn overlapping_frames_are_acknowledged_in_order_whatever_the_order_of_their_writ
                 round.sync();
                 round.end();
                 let ended = rounds.iter().take_while(|round| round.is_none()).count();
-                // A switch of files syncs the log itself.
-                let synced = busy.log.lock().unwrap().recovery_point();
-                assert_eq!(
-                    busy.durable_end(),
-                    synced.max(Offset(start.0 + i64::try_from(ended).unwrap())),
+                let expected = Offset(start.0 + i64::try_from(ended).unwrap());
+                // After a switch of files, a sync of the log itself can overtake the frames.
+                let was_synced = busy.log.lock().unwrap().recovery_point() > start;
+                assert!(
+                    busy.durable_end() == expected || was_synced && busy.durable_end() > expected,
                     "{order:?}"
                 );
                 for seed in 0..8 {
