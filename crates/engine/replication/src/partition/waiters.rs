@@ -5,30 +5,12 @@
 //! woken or gives up.
 
 use std::sync::Arc;
-use std::task::Wake;
 
 use model::Offset;
 use storage::wakeups;
-use tokio::sync::Notify;
 
-use super::FetchIsolation;
 use super::watch::Watchers;
-
-/// Wakes one task. It keeps a wake-up that comes before the task waits.
-#[derive(Debug, Default)]
-pub struct Signal(Notify);
-
-impl Signal {
-    pub async fn notified(&self) {
-        self.0.notified().await;
-    }
-}
-
-impl Wake for Signal {
-    fn wake(self: Arc<Self>) {
-        self.0.notify_one();
-    }
-}
+use super::{FetchIsolation, Signal};
 
 /// The waiters of one partition. Bounded by the requests in flight and the fetch sessions.
 #[derive(Debug, Default)]
