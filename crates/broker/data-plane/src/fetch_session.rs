@@ -242,10 +242,7 @@ impl FetchSessionCache {
         (locked.isolation, locked.metadata_offset, locked.last_used) =
             (request.isolation, request.metadata_offset, now);
         locked.partitions.replace(partition_params);
-        let missing_bytes = locked.partitions.heap_bytes().saturating_sub(locked.reserved_bytes());
-        let empty = || self.account.reservation(Kind::FetchSessions);
-        let is_kept = locked.partitions.len() <= request.partitions_max
-            && (missing_bytes == 0 || locked.memory.get_or_insert_with(empty).try_add(missing_bytes));
+        let is_kept = locked.partitions.len() <= request.partitions_max && self.try_reserve(&mut locked);
         let (has_partitions, due_len) = (!locked.partitions.is_empty(), locked.partitions.due_len());
         drop(locked);
         if is_kept {
@@ -269,11 +266,17 @@ impl FetchSessionCache {
         drop(kept);
     }
 
-    /// Reserves the memory that `session` has grown by, evicting stale or less valuable sessions if necessary. Returns whether it fits.
+    /// Reserves the memory that `session` has grown by, if that much is free.
+    fn try_reserve(&self, session: &mut FetchSession) -> bool {
+        let missing_bytes = session.partitions.heap_bytes().saturating_sub(session.reserved_bytes());
+        let empty = || self.account.reservation(Kind::FetchSessions);
+        missing_bytes == 0 || session.memory.get_or_insert_with(empty).try_add(missing_bytes)
+    }
+
+    /// Like [`Self::try_reserve`], but evicts stale or less valuable sessions if necessary.
     fn reserve(&self, session: &mut FetchSession, request: FetchMetadata, now: Monotonic) -> bool {
         let bytes = session.partitions.heap_bytes();
-        let missing_bytes = bytes.saturating_sub(session.reserved_bytes());
-        if missing_bytes == 0 {
+        if bytes <= session.reserved_bytes() {
             return true;
         }
         if session.partitions.len() > request.partitions_max
@@ -281,8 +284,7 @@ impl FetchSessionCache {
         {
             return false;
         }
-        let empty = || self.account.reservation(Kind::FetchSessions);
-        while !session.memory.get_or_insert_with(empty).try_add(missing_bytes) {
+        while !self.try_reserve(session) {
             let connection = self.of_connections.lock().keys().next().copied();
             if let Some(connection) = connection {
                 self.forget_connection(connection);
