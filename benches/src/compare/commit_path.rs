@@ -16,7 +16,7 @@ use crate::server::{ClusterServers, ClusterSetup, System, Volume, VolumeLimits, 
 
 /// The keys for `--rows`, each with the generator's options.
 const LOADS: [(&str, &str); 8] = [
-    // What kafka-producer-perf-test.sh sends once it has a backlog.
+    // Matches the requests of kafka-producer-perf-test.sh when its buffer is full.
     ("java", "-p 6 -k 6"),
     ("one-partition", "-p 1"),
     // Enough requests in flight to hide the sync.

@@ -64,7 +64,7 @@ pub trait FlushTarget: Send + Sync {
 /// Background work that speeds up later flushes. It may block on disk I/O.
 pub type Chore = Box<dyn FnOnce() + Send>;
 
-/// What a log needs in order to become durable.
+/// The remaining work that makes a log durable.
 #[derive(Debug)]
 pub enum Pending {
     Tail(Tail),

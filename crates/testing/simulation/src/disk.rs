@@ -282,7 +282,7 @@ impl Disk {
 
     /// Performs a write as io_uring does. Each takes its own time, during which a power cut can tear it.
     async fn write_in_background(self, path: PathBuf, file: Arc<dyn File>, write: BackgroundWrite) {
-        // As when the thread that began it has exited.
+        // io_uring cancels a write when the thread that submitted it exits.
         if one_in(200) {
             return write.complete(Err(Errno::CANCELED.into()));
         }

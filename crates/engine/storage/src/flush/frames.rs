@@ -2,7 +2,7 @@
 //!
 //! The thread that requests a flush builds the frame itself, and starts its write in the background (`File::begin_write`). Whatever it
 //! cannot do without blocking goes to the writer threads (`writers.rs`). Either way, a write ends in `end_frame`, which notifies the logs in
-//! the order of the frames and begins the next one.
+//! the order of the frames.
 
 use std::io;
 use std::sync::Arc;

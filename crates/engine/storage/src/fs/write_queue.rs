@@ -19,7 +19,7 @@ pub(crate) trait WriteListener: Send + Sync {
     fn written(self: Arc<Self>, write: Write<u64>, result: io::Result<()>);
 }
 
-/// A write for [`super::File::begin_write`]. Whoever takes it must call [`Self::complete`].
+/// A write for [`super::File::begin_write`]. Its owner must call [`Self::complete`].
 #[derive(Debug)]
 pub struct BackgroundWrite(Write<Completion>);
 

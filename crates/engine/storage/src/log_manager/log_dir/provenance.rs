@@ -101,7 +101,7 @@ impl Provenance {
         })
     }
 
-    /// Durably marks a directory that has lost records as restored, so that its replicas give way to complete ones.
+    /// Durably marks a directory that has lost records as restored, so that its replicas leave the ISR.
     pub(super) fn declare_restored(fs: &dyn Fs, dir: &Path) -> io::Result<Self> {
         fs.open(&dir.join(RESTORED), Open::CreateNew)?;
         fs.sync_dir(dir)?;
