@@ -9,7 +9,7 @@
 //! ```
 //!
 //! A round covers all logs that have requested a flush since the last one, so the longer rounds take, the more appends each
-//! covers. Up to four frames are in flight at a time, beside one direct round.
+//! covers. Up to eight frames are in flight at a time, beside one direct round.
 //!
 //! A failed sync is never repeated. The kernel reports it once and drops what it could not write, so a second one
 //! would succeed and mean nothing: the log directory is offline for as long as the process lives.

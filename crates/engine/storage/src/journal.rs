@@ -61,8 +61,8 @@ const TAIL_OF_MEDIUM_BATCHES_MAX: usize = 128 << 10;
 const TAIL_OF_SMALL_BATCHES_MAX: usize = 512 << 10;
 const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
 
-/// More frames in flight would shorten the wait for a free one by less than a quarter of a write.
-pub(crate) const FRAMES_IN_FLIGHT_MAX: usize = 4;
+/// More frames in flight would shorten the wait for a free one by less than an eighth of a write.
+pub(crate) const FRAMES_IN_FLIGHT_MAX: usize = 8;
 /// One frame may be in flight for each such period that a write takes. On a faster disk, a further write costs more CPU time than it saves
 /// waiting.
 const WRITE_TIME_PER_FRAME: Duration = Duration::from_micros(300);
