@@ -27,17 +27,20 @@ pub(crate) fn arm() {
 pub async fn watch(watched: Handle) {
     let metrics = watched.metrics();
     // A worker's count is even while it is running, and odd while it is parked.
-    let counts =
-        || (0..metrics.num_workers()).map(|worker| metrics.worker_park_unpark_count(worker)).collect();
+    let read_counts = |counts: &mut Vec<u64>| {
+        counts.clear();
+        counts.extend((0..metrics.num_workers()).map(|worker| metrics.worker_park_unpark_count(worker)));
+    };
+    let (mut before, mut now) = (Vec::new(), Vec::new());
     let is_running = |count: &u64| count.is_multiple_of(2);
     loop {
         ARMED.notified().await;
-        let mut before: Vec<u64> = counts();
+        read_counts(&mut before);
         loop {
             tokio::time::sleep(TICK).await;
             // Disarmed before the check, so that a request that begins after it arms the watchdog again.
             IS_ARMED.store(false, Ordering::SeqCst);
-            let now: Vec<u64> = counts();
+            read_counts(&mut now);
             if !now.iter().any(is_running) {
                 break;
             }
@@ -46,7 +49,7 @@ pub async fn watch(watched: Handle) {
                 // A task from outside the runtime wakes a parked worker, which polls the sockets when it parks again.
                 Task::isolated("wake-up").spawn_on(&watched, async {});
             }
-            before = now;
+            std::mem::swap(&mut before, &mut now);
         }
     }
 }

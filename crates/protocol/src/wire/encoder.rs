@@ -121,11 +121,14 @@ impl Encoder {
 
     /// Writes one tagged field: tag, size and value.
     pub fn tag(&mut self, tag: u32, write: &mut dyn FnMut(&mut Encoder) -> Result<()>) -> Result<()> {
-        let mut field = Encoder::default();
-        write(&mut field)?;
         self.unsigned_varint(tag as usize);
-        self.unsigned_varint(field.bytes.len());
-        self.put(&field.bytes);
+        let start = self.bytes.len();
+        write(self)?;
+        // The size precedes the value, but is known only afterwards.
+        let end = self.bytes.len();
+        self.unsigned_varint(end - start);
+        let size_len = self.bytes.len() - end;
+        self.bytes[start..].rotate_right(size_len);
         Ok(())
     }
 }

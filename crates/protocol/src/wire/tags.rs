@@ -6,17 +6,23 @@ use super::Encoder;
 
 /// A struct's unknown tagged fields. Boxed, so that the usual empty case costs one word per struct.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct UnknownTags(#[allow(clippy::box_collection)] Option<Box<Vec<(u32, Bytes)>>>);
+pub struct UnknownTags(Option<Box<Tags>>);
+
+/// One or more fields, each with its tag. More than one is rare, so the first needs no allocation of its own.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Tags {
+    first: (u32, Bytes),
+    others: Vec<(u32, Bytes)>,
+}
 
 impl UnknownTags {
     /// Returns the heap bytes needed to store one more tag.
     pub(super) fn cost_of_next(&self) -> usize {
-        let list = if self.is_empty() { size_of::<Vec<(u32, Bytes)>>() } else { 0 };
-        list + size_of::<(u32, Bytes)>()
+        if self.is_empty() { size_of::<Tags>() } else { size_of::<(u32, Bytes)>() }
     }
 
     pub fn len(&self) -> usize {
-        self.0.as_ref().map_or(0, |list| list.len())
+        self.0.as_ref().map_or(0, |tags| 1 + tags.others.len())
     }
 
     pub fn is_empty(&self) -> bool {
@@ -24,16 +30,26 @@ impl UnknownTags {
     }
 
     pub fn push(&mut self, tag: u32, bytes: Bytes) {
-        // More than one tag is rare, and the default capacity of four would far exceed the budget charge.
-        self.0.get_or_insert_with(|| Box::new(Vec::with_capacity(1))).push((tag, bytes));
+        match &mut self.0 {
+            None => self.0 = Some(Box::new(Tags { first: (tag, bytes), others: Vec::new() })),
+            Some(tags) => {
+                // The default capacity of four would far exceed the budget charge.
+                tags.others.reserve_exact(usize::from(tags.others.is_empty()));
+                tags.others.push((tag, bytes));
+            }
+        }
     }
 
     pub fn get(&self, tag: u32) -> Option<&Bytes> {
-        self.0.as_ref()?.iter().find(|(known, _)| *known == tag).map(|(_, bytes)| bytes)
+        self.iter().find(|(known, _)| *known == tag).map(|(_, bytes)| bytes)
+    }
+
+    fn iter(&self) -> impl Iterator<Item = &(u32, Bytes)> {
+        self.0.iter().flat_map(|tags| std::iter::once(&tags.first).chain(&tags.others))
     }
 
     pub(crate) fn encode(&self, out: &mut Encoder) {
-        for (tag, bytes) in self.0.iter().flat_map(|list| list.iter()) {
+        for (tag, bytes) in self.iter() {
             out.unsigned_varint(*tag as usize);
             out.unsigned_varint(bytes.len());
             out.put(bytes);

@@ -183,15 +183,15 @@ impl PeerEndpoint {
 
     fn request(&self, changed: &[PartitionFetch], forgotten: &[(PartitionKey, Arc<str>)]) -> FetchRequest {
         let is_incremental = self.session_epoch > INITIAL_EPOCH;
-        let mut topics: IndexMap<Uuid, FetchTopic> = IndexMap::new();
-        let mut add = |fetch: &PartitionFetch| {
-            let topic = topics.entry(fetch.key.0).or_insert_with(|| FetchTopic {
-                topic: (&*fetch.topic).into(),
+        let mut topics: Vec<FetchTopic> = Vec::new();
+        // A topic is listed again if its partitions are not adjacent, as Kafka's own followers do.
+        let mut add = |fetch: &PartitionFetch| match topics.last_mut() {
+            Some(topic) if topic.topic_id == fetch.key.0 => topic.partitions.push(self.partition(fetch)),
+            _ => topics.push(FetchTopic {
                 topic_id: fetch.key.0,
-                partitions: Vec::new(),
-                unknown_tags: UnknownTags::default(),
-            });
-            topic.partitions.push(self.partition(fetch));
+                partitions: vec![self.partition(fetch)],
+                ..FetchTopic::default()
+            }),
         };
         if is_incremental {
             changed.iter().for_each(&mut add);
@@ -212,7 +212,7 @@ impl PeerEndpoint {
             max_wait_ms: self.max_wait_ms,
             min_bytes: self.settings.min_bytes,
             max_bytes: self.settings.max_bytes,
-            topics: topics.into_values().collect(),
+            topics,
             forgotten_topics_data: forgotten_topics.into_values().collect(),
             ..self.sender().request(Bytes::new())
         }
