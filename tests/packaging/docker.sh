@@ -9,6 +9,13 @@ skip() { echo "SKIPPED: $1"; exit 77; }
 
 [ "$(id -u)" = 0 ] || skip "a docker daemon needs root"
 command -v dockerd > /dev/null || skip "needs docker; see tests/install.sh"
+command -v ip > /dev/null || skip "needs ip; see tests/install.sh"
+# The daemon adds interfaces and firewall rules. Other tests must not see them: Chromium aborts its requests whenever an interface appears.
+if [ -z "${OTTLA_PRIVATE_NETWORK:-}" ]; then
+  unshare --net true || skip "a network namespace cannot be created here"
+  OTTLA_PRIVATE_NETWORK=1 exec unshare --net bash tests/packaging/docker.sh
+fi
+ip link set lo up
 
 work=$(mktemp -d)
 daemon='' running=''
@@ -46,20 +53,11 @@ docker build -q -f docker/Dockerfile --target local -t "$OTTLA_IMAGE" "$work/ima
 kerberos=$(docker run --rm --network none "$OTTLA_IMAGE" /usr/local/bin/ottla topic list -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=GSSAPI 2>&1 || true)
 [[ $kerberos == *'run kinit'* ]] || { echo "the image cannot use Kerberos: $kerberos" >&2; exit 1; }
 
-# The brokers advertise these free ports, so they must be the same inside and outside the container.
-# They stay reserved against other tests until this script closes the input of the process that allocated them.
-coproc ports {
-  exec python3 -B -c '
-import itertools, sys
-from tests.docs.ports import free_ports
-ports = free_ports()
-print(*itertools.islice(ports, 10), flush=True)
-sys.stdin.read()'
-}
-read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 OTTLA_REGISTRY_PORT_1 OTTLA_REGISTRY_PORT_2 OTTLA_REGISTRY_PORT_3 \
-  OTTLA_CONSOLE_PORT_1 OTTLA_CONSOLE_PORT_2 OTTLA_CONSOLE_PORT_3 single <&"${ports[0]}"
-export OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 OTTLA_REGISTRY_PORT_1 OTTLA_REGISTRY_PORT_2 OTTLA_REGISTRY_PORT_3
-export OTTLA_CONSOLE_PORT_1 OTTLA_CONSOLE_PORT_2 OTTLA_CONSOLE_PORT_3
+# The brokers advertise these ports, so they must be the same inside and outside the container.
+export OTTLA_PORT_1=20001 OTTLA_PORT_2=20002 OTTLA_PORT_3=20003
+export OTTLA_REGISTRY_PORT_1=20011 OTTLA_REGISTRY_PORT_2=20012 OTTLA_REGISTRY_PORT_3=20013
+export OTTLA_CONSOLE_PORT_1=20021 OTTLA_CONSOLE_PORT_2=20022 OTTLA_CONSOLE_PORT_3=20023
+single=20031
 
 # until WHAT COMMAND…: retries COMMAND, with a timeout that is generous even for a slow machine.
 until_so() { what=$1; shift; for _ in $(seq 600); do "$@" > /dev/null 2>&1 && return; sleep 0.2; done; echo "never: $what" >&2; return 1; }
