@@ -1,5 +1,8 @@
-"""Hangs one of a broker's two disks, and checks that writes and a mirror resume, and that the broker recovers with its disk. Needs root.
+"""Hangs a broker's disk, and checks that writes and a mirror resume, and that the broker recovers with its disk. Needs root.
 
+    hung_disk.py [--only-disk]
+
+By default the broker has a second disk, which must keep serving. With one, io_uring writes its flush journal, and no thread waits for those writes.
 The disk's image lies on a file system that is frozen, so its device completes no write, like a stalled cloud volume.
 """
 
@@ -23,16 +26,18 @@ NODE, PARTITIONS, MIRRORED = 2, 4, 12
 FREEZE_SECONDS_MAX = 150
 
 
-class TwoDisks(Cluster):
-    """Three nodes, of which the last has a second log directory."""
+class FreezableCluster(Cluster):
+    """Three nodes, of which the last has a log directory on the device that hangs."""
+
+    has_healthy_dir = True
 
     @property
-    def second_dir(self) -> Path:
+    def hung_dir(self) -> Path:
         return self.dir / "device" / "disk" / "log"
 
     def properties(self, node: int) -> dict[str, object]:
-        dirs = {"log.dirs": f"{self.log_dir(node)},{self.second_dir}"} if node == NODE else {}
-        return super().properties(node) | dirs
+        dirs = f"{self.log_dir(node)},{self.hung_dir}" if self.has_healthy_dir else self.hung_dir
+        return super().properties(node) | ({"log.dirs": dirs} if node == NODE else {})
 
 
 @contextlib.contextmanager
@@ -86,7 +91,7 @@ def await_copy(source: Cluster, cluster: Cluster) -> None:
     until(has_caught_up, 60, "the mirror copies every partition")
 
 
-def check(cluster: TwoDisks, source: Cluster, device: Disk, stop: threading.Event) -> None:
+def check(cluster: FreezableCluster, source: Cluster, device: Disk, stop: threading.Event) -> None:
     cluster.start()
     source.create_topic("mirrored", [[0]] * MIRRORED)
     subprocess.run([OTTLA, "mirror", "create", "main", "--from", source.bootstrap, "--bootstrap-server", cluster.bootstrap], check=True)
@@ -101,7 +106,7 @@ def check(cluster: TwoDisks, source: Cluster, device: Disk, stop: threading.Even
         threading.Thread(target=write_until, args=(stop, cluster.bootstrap, target, written_at), daemon=True).start()
     until(lambda: len(written_at) == len(targets) and cluster.is_in_sync(), 60, "every partition takes writes")
     is_healthy = {(topic, index): (cluster.log_dir(NODE) / f"{topic}-{index}").exists() for topic, index in targets}
-    assert 0 < sum(is_healthy.values()) < len(targets), is_healthy
+    assert any(is_healthy.values()) == cluster.has_healthy_dir and not all(is_healthy.values()), is_healthy
 
     def is_in_isr() -> dict[tuple[str, int], bool]:
         return {(topic, index): NODE in cluster.partitions(topic)[index].isr for topic, index in targets}
@@ -114,16 +119,19 @@ def check(cluster: TwoDisks, source: Cluster, device: Disk, stop: threading.Even
         until(lambda: min(written_at.values()) > moved_at, 30, "every partition takes writes again")
         assert is_in_isr() == is_healthy, "the other directory must keep replicating"
         await_copy(source, cluster)
-        doctor = subprocess.run([OTTLA, "doctor", "--bootstrap-server", cluster.bootstrap], capture_output=True, text=True, check=False)
-        assert str(cluster.second_dir) in doctor.stdout and "/dev/loop" in doctor.stdout, doctor.stdout + doctor.stderr
+        assert "the disk hangs or is very slow" in (cluster.log_dir(NODE).parent / "server.log").read_text()
+        # A node whose only disk hangs may be too blocked to respond.
+        if cluster.has_healthy_dir:
+            doctor = subprocess.run([OTTLA, "doctor", "--bootstrap-server", cluster.bootstrap], capture_output=True, text=True, check=False)
+            assert str(cluster.hung_dir) in doctor.stdout and "/dev/loop" in doctor.stdout, doctor.stdout + doctor.stderr
     until(cluster.is_in_sync, 120, "the replicas have rejoined")
 
 
 def main() -> None:
     enter_private_mount_namespace()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
-    cluster, stop = TwoDisks(3), threading.Event()
-    cluster.keep = True
+    cluster, stop = FreezableCluster(3), threading.Event()
+    cluster.keep, cluster.has_healthy_dir = True, sys.argv[1:] != ["--only-disk"]
     try:
         with contextlib.ExitStack() as undo:
             undo.callback(cluster.close)

@@ -528,3 +528,9 @@ fn set(broker: &BrokerProcess, name: &str, value: &str) -> ErrorCode {
 fn a_hung_disk_hands_over_its_partitions_while_the_other_one_serves() {
     tests::tool::Tool::faults("hung_disk").succeeds();
 }
+
+#[test]
+#[ignore = "tier 2: needs root, python"]
+fn a_broker_whose_only_disk_hangs_hands_over_its_partitions() {
+    tests::tool::Tool::faults("hung_disk").arg("--only-disk").succeeds();
+}
