@@ -27,7 +27,8 @@ trap 'rm -rf "$work"' EXIT
 
 compile() {
   local target=${CARGO_TARGET_DIR:-$PWD/target} arm=aarch64-unknown-linux-gnu
-  cargo build --locked --profile dist --bin ottla
+  docker/build-dist.sh
+  # Without profile-guided optimisation, because its loads cannot run here.
   docker/cross-build.sh $arm build --locked --profile dist --bin ottla
   programs=("$target/dist/ottla" "$target/$arm/dist/ottla")
 }

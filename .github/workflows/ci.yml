@@ -48,7 +48,7 @@ jobs:
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component llvm-tools
       # docker/cross-build.sh installs its toolchain with micromamba. The runner has Docker, Helm, Maven and Python.
       - uses: mamba-org/setup-micromamba@v2
         with:
