@@ -1,10 +1,12 @@
 //! Fails a run in which a node reports damage that no fault explains. Another replica often hides such damage from the clients.
+//!
+//! A fault excuses only the messages that it explains, from its node, and for as long as its effects last.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tracing::Level;
-use virtual_os::Process;
+use virtual_os::{Machine, Process, elapsed};
 
 /// The only topics whose unclean elections may lose committed records have names that begin with this.
 pub(crate) const LOSSY_TOPIC: &str = "lossy";
@@ -36,25 +38,87 @@ const CANCELLED_QUERY: &str = "to-Raft tx send error";
 /// A copied log cannot tell a gap that compaction left from a missing file, so it refetches what follows.
 const REFETCHED: &str = "log is missing records; refetching them";
 
+/// Parts of the messages that each fault of a disk explains.
+const OF_FULL_DISK: &[&str] = &["No space left", "the disk is full"];
+const OF_DISK_ERRORS: &[&str] =
+    &["Input/output error", "offline", "no log directory is online", "metadata quorum: channel closed"];
+const OF_LOST_DISK: &[&str] = &["lacks committed entries", "the replica's disk is missing", REFETCHED];
+
 /// The topic that a failback truncates.
 pub(crate) const MIRRORED_TOPIC: &str = "mirrored";
 
-static HAS_BAD_DISK: AtomicBool = AtomicBool::new(false);
-static HAS_COPIED_DISK: AtomicBool = AtomicBool::new(false);
+/// A fault of a node's disk, which the node may report.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    Full,
+    /// Operations fail with an I/O error. That excuses only the current process.
+    Errors,
+    /// A file of this log is damaged. Without a log, the file concerns all of them.
+    Damage(Option<String>),
+    /// The disk or a log directory is empty, or a backup.
+    Lost,
+    /// The disk is a complete copy.
+    Copied,
+}
+
+struct Excuse {
+    machine: Machine,
+    cause: Cause,
+    until: Duration,
+}
+
+static EXCUSES: Mutex<Vec<Excuse>> = Mutex::new(Vec::new());
+/// The lines that contain [`UNCERTAIN`].
+static UNCERTAINTIES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 static STOPPING: Mutex<Vec<Process>> = Mutex::new(Vec::new());
 
-/// Notes that a disk is full, fails or is replaced.
-pub(crate) fn expect_damage() {
-    HAS_BAD_DISK.store(true, Ordering::Relaxed);
+/// Notes that a fault has begun. Its excuse lasts until [`end`].
+pub(crate) fn expect(machine: Machine, cause: Cause) {
+    EXCUSES.lock().push(Excuse { machine, cause, until: Duration::MAX });
 }
 
-pub(crate) fn is_damage_expected() -> bool {
-    HAS_BAD_DISK.load(Ordering::Relaxed)
+/// Ends a machine's excuses for this cause.
+pub(crate) fn end(machine: Machine, cause: &Cause) {
+    for excuse in EXCUSES.lock().iter_mut().filter(|it| it.machine == machine && it.cause == *cause) {
+        excuse.until = excuse.until.min(elapsed());
+    }
 }
 
-/// Notes that a node has a complete copy of its disk.
-pub(crate) fn expect_copy() {
-    HAS_COPIED_DISK.store(true, Ordering::Relaxed);
+/// Ends all excuses. The cluster has converged, so every repair is done.
+pub(crate) fn end_all() {
+    EXCUSES.lock().iter_mut().for_each(|excuse| excuse.until = excuse.until.min(elapsed()));
+}
+
+/// Returns whether a machine has had a fault at any time from `since` on that `explains` accepts.
+pub(crate) fn is_excused(machine: Machine, since: Duration, explains: impl Fn(&Cause) -> bool) -> bool {
+    EXCUSES.lock().iter().any(|it| it.machine == machine && it.until >= since && explains(&it.cause))
+}
+
+impl Cause {
+    pub(crate) fn fails_operations(&self) -> bool {
+        matches!(self, Self::Full | Self::Errors)
+    }
+
+    pub(crate) fn damages(&self, log: &str) -> bool {
+        matches!(self, Self::Damage(damaged) if damaged.as_ref().is_none_or(|it| it == log))
+    }
+
+    fn explains(&self, line: &str) -> bool {
+        let has = |parts: &[&str]| parts.iter().any(|part| line.contains(part));
+        match self {
+            Self::Full => has(OF_FULL_DISK),
+            Self::Errors => has(OF_DISK_ERRORS),
+            Self::Damage(log) => log.as_ref().is_none_or(|log| line.contains(log)),
+            Self::Lost => has(OF_LOST_DISK),
+            Self::Copied => has(&[REFETCHED]),
+        }
+    }
+}
+
+/// Returns whether a broker has found no files of this restored partition.
+pub(crate) fn is_uncertain(topic: &str, partition: i32) -> bool {
+    let field = format!("partition={topic}-{partition}");
+    UNCERTAINTIES.lock().iter().any(|line| line.split(' ').any(|word| word == field))
 }
 
 /// Notes that a process was asked to stop.
@@ -64,15 +128,18 @@ pub(crate) fn expect_stop(process: Process) {
 
 pub(crate) fn check(level: Level, line: &str) {
     let has = |parts: &[&str]| level <= Level::WARN && parts.iter().any(|part| line.contains(part));
-    let is_stopping = || virtual_os::current_process().is_some_and(|it| STOPPING.lock().contains(&it));
-    let is_harmless = has(&[UNCERTAIN])
-        || has(&REFUSED_CHANGE)
-        || has(&[CANCELLED_QUERY]) && is_stopping()
-        || has(&[REFETCHED]) && HAS_COPIED_DISK.load(Ordering::Relaxed);
-    let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless;
+    if has(&[UNCERTAIN]) {
+        UNCERTAINTIES.lock().push(line.to_owned());
+    }
+    let process = virtual_os::current_process();
+    let is_stopping = || process.is_some_and(|it| STOPPING.lock().contains(&it));
+    let is_harmless = has(&[UNCERTAIN]) || has(&REFUSED_CHANGE) || has(&[CANCELLED_QUERY]) && is_stopping();
+    let is_explained =
+        || process.is_some_and(|it| is_excused(it.machine(), elapsed(), |cause| cause.explains(line)));
+    let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless && !is_explained();
     let is_of = |topic| line.contains(&format!("partition={topic}"));
     let is_accepted_loss =
         || has(&[TRUNCATED]) && is_of(MIRRORED_TOPIC) || has(&[TRUNCATED, UNSUPPLIED]) && is_of(LOSSY_TOPIC);
     let is_forbidden = has(&NEVER) && !is_accepted_loss();
-    assert!((!is_damage || is_damage_expected()) && !is_forbidden, "no fault explains: {line}");
+    assert!(!is_damage && !is_forbidden, "no fault explains: {line}");
 }

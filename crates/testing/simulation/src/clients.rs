@@ -13,8 +13,10 @@ use protocol::Records;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use tracing::debug;
+use virtual_os::Machine;
 
-use crate::ledger::{Fetched, Seen};
+use crate::alarms;
+use crate::ledger::{Fetched, Seen, Sent, VALUE_LEN_MAX};
 use crate::plan::{BROKER_PORT, host};
 use crate::random::{millis, one_in, pause, pick, shuffled};
 
@@ -78,16 +80,13 @@ pub(crate) fn new_batch((id, epoch): Identity, sequence: i32) -> BatchBuilder {
     BatchBuilder::new().with_producer(ProducerId(id), ProducerEpoch(epoch), sequence)
 }
 
-/// Adds a record, whose id is in a header because a tombstone has no value.
-pub(crate) fn push(batch: &mut BatchBuilder, id: u64, key: u64, is_tombstone: bool, age_ms: i64) {
-    let value = vec![id as u8; if one_in(30) { 1_500 } else { rand::random_range(1..300) }];
-    let (id, key) = (id.to_be_bytes(), key.to_be_bytes());
-    batch.push(
-        client::now_ms() - age_ms,
-        Some(&key),
-        (!is_tombstone).then_some(&value),
-        &[("id", Some(&id))],
-    );
+/// Adds a record. Its id is in a header, because a tombstone has no value.
+pub(crate) fn push(batch: &mut BatchBuilder, id: u64, key: u64, is_tombstone: bool, age_ms: i64) -> Sent {
+    let value_len =
+        (!is_tombstone).then(|| if one_in(30) { VALUE_LEN_MAX } else { rand::random_range(1..300) });
+    let (value, timestamp) = (value_len.map(|len| vec![id as u8; len]), client::now_ms() - age_ms);
+    batch.push(timestamp, Some(&key.to_be_bytes()), value.as_deref(), &[("id", Some(&id.to_be_bytes()))]);
+    Sent { key, value_len, timestamp, transaction: None }
 }
 
 pub(crate) fn number(bytes: &[u8]) -> u64 {
@@ -154,7 +153,10 @@ pub(crate) async fn fetch(
     for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
         if let Err(error) = model::batch::check_crc(batch) {
             // The final check of every replica fails unless the damage is repaired by then.
-            assert!(crate::alarms::is_damage_expected(), "{topic}-{partition} on {broker}: {error}");
+            let log = format!("{topic}-{partition}");
+            let is_damaged =
+                |machine| alarms::is_excused(machine, Duration::ZERO, |cause| cause.damages(&log));
+            assert!(Machine::named(&host(broker.0)).is_some_and(is_damaged), "{log} on {broker}: {error}");
             return Err(ClientError::Invalid(error.to_string()));
         }
         let is_visible = !aborted.skips(&header, batch);

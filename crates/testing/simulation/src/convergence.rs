@@ -97,8 +97,8 @@ pub(crate) async fn read_whole(
         bounds.push(offsets::list(cluster, &[wanted], false).await?.remove(0).1?.offset);
     }
     let (mut start, end) = (bounds[0], bounds[1]);
+    // Each replica applies retention itself, and a former leader keeps a deletion that it had not replicated.
     if ledger.may_shrink(index) {
-        // A former leader keeps a deletion that it had not replicated.
         start = start.max(fetch(cluster, replica, (ledger.topic, index), end).await?.log_start_offset);
     }
     let mut whole = fetch(cluster, replica, (ledger.topic, index), start).await?;

@@ -20,6 +20,7 @@ use storage::sim_fs::SimFs;
 use tokio::sync::oneshot;
 use virtual_os::elapsed;
 
+use crate::alarms::{self, Cause};
 use crate::random::{one_in, pick};
 
 /// Without a fault.
@@ -153,6 +154,17 @@ impl Disk {
         *self.read_errors.lock() = Some((suffix, count));
     }
 
+    /// Returns the paths of all files and directories.
+    pub(crate) fn paths(&self) -> Vec<PathBuf> {
+        let mut paths = vec![PathBuf::from("/disk")];
+        let mut listed = 0;
+        while let Some(dir) = paths.get(listed).cloned() {
+            paths.extend(self.fs.read_dir(&dir).unwrap_or_default().iter().map(|name| dir.join(name)));
+            listed += 1;
+        }
+        paths
+    }
+
     pub(crate) fn heal(&self) {
         self.fs.heal();
         *self.read_errors.lock() = None;
@@ -276,6 +288,7 @@ impl Disk {
     fn note_sync(&self, result: io::Result<()>) -> io::Result<()> {
         if result.as_ref().is_err_and(|error| Errno::from_io_error(error) == Some(Errno::IO)) {
             self.has_failed_sync.store(true, Ordering::Relaxed);
+            alarms::expect(virtual_os::current_process().unwrap().machine(), Cause::Errors);
         }
         result
     }

@@ -1,5 +1,6 @@
 //! The faults. Each repairs itself at its end. None goes beyond what `docs/guarantees.md` promises to survive.
 
+mod damage;
 mod disks;
 mod network;
 mod processes;
@@ -13,6 +14,7 @@ use tokio::time::{sleep, timeout};
 use tracing::info;
 use virtual_os::elapsed;
 
+pub(crate) use damage::ANY_DAMAGE;
 pub(crate) use disks::DiskFault;
 pub(crate) use network::NetworkFault;
 pub(crate) use processes::ProcessFault;
@@ -22,7 +24,7 @@ use crate::nodes::Node;
 use crate::plan::Quorum;
 use crate::random::{millis, one_in, pause, pick, shuffled};
 use crate::world::World;
-use crate::{convergence, history};
+use crate::{clocks, convergence, history};
 
 const AMBUSH_WAIT_MAX: Duration = Duration::from_secs(4);
 
@@ -32,16 +34,23 @@ pub(crate) enum Fault {
     Network(NetworkFault),
     Disk(DiskFault),
     ClockStep,
+    /// A node reboots with a clock that differs from the others.
+    WrongClock,
     StoreErrors,
 }
 
 /// Injects a random subset of the faults, some of them at the same time.
 pub(crate) async fn inject(world: &World) {
     let all = ProcessFault::ALL.map(Fault::Process).into_iter().chain(DiskFault::ALL.map(Fault::Disk));
-    let all = all.chain(NetworkFault::ALL.map(Fault::Network)).chain([Fault::ClockStep, Fault::StoreErrors]);
+    let all = all.chain(NetworkFault::ALL.map(Fault::Network)).chain([
+        Fault::ClockStep,
+        Fault::WrongClock,
+        Fault::StoreErrors,
+    ]);
     let rarity = pick(&[3, 8]);
     let mut chosen: Vec<Fault> = all.filter(|_| one_in(rarity)).collect();
     chosen.extend([0, 1].map(|_| Fault::Process(pick(&ProcessFault::SEVERE))));
+    chosen.extend(damage::is_unlimited().then_some(Fault::Disk(DiskFault::Decay)));
     chosen.retain(|fault| fault.applies_to(world));
     let mut typical = typical_of(world.plan.focus);
     typical.retain(|fault| fault.applies_to(world));
@@ -50,7 +59,7 @@ pub(crate) async fn inject(world: &World) {
     // A replica misses a tombstone only if it is away for several rounds of compaction.
     let longest_ms = match world.plan.focus {
         Focus::Compaction | Focus::ReusedName => 10_000,
-        Focus::Metadata => 5_000,
+        Focus::Metadata | Focus::Transactions => 5_000,
         Focus::Undelete => 3_000,
         _ => pick(&[1_500, 5_000, 10_000]),
     };
@@ -87,25 +96,31 @@ pub(crate) async fn inject(world: &World) {
         }
     };
     tokio::join!(series, overlapping);
-    // Whatever has a timestamp from before a step back would otherwise stay young for minutes.
-    virtual_os::step_wall_clock(world.clock_lag_ms.get());
+    clocks::catch_up();
 }
 
 /// Returns the faults that a feature has most to fear.
 fn typical_of(focus: Focus) -> Vec<Fault> {
-    use DiskFault::RestoredBackup;
-    use Fault::{Disk, Network, Process};
+    use DiskFault::{Decay, RestoredBackup};
+    use Fault::{Disk, Network, Process, StoreErrors};
     use NetworkFault::{Isolation, StaleMetadata};
-    use ProcessFault::{Churn, Rotation, StaggeredCrash};
+    use ProcessFault::{Churn, Rotation, StaggeredCrash, TimedPowerCutOfAll};
     match focus {
         Focus::Compaction => vec![Process(Churn), Process(Rotation)],
         Focus::Deletions => vec![Process(Churn), Process(Rotation), Network(Isolation)],
         Focus::LossyElections => vec![Process(Churn)],
+        Focus::Damage => vec![Disk(Decay), Disk(Decay), Process(Churn)],
         Focus::Metadata => vec![Process(Rotation)],
         Focus::ReusedName => vec![Network(StaleMetadata)],
         Focus::Undelete => vec![Process(Rotation), Disk(RestoredBackup), Disk(RestoredBackup)],
         Focus::Unsynced => vec![Process(StaggeredCrash)],
-        Focus::Mixed | Focus::Availability | Focus::Reassignments => Vec::new(),
+        Focus::Transactions | Focus::Groups | Focus::Queues | Focus::Schemas => {
+            vec![Process(Churn), Process(TimedPowerCutOfAll), Network(Isolation), Network(Isolation)]
+        }
+        Focus::Tiering | Focus::Tables => vec![Process(Churn), Network(Isolation), StoreErrors],
+        Focus::Mixed | Focus::Availability | Focus::Reassignments | Focus::Mirrors | Focus::Upgrade => {
+            Vec::new()
+        }
     }
 }
 
@@ -123,11 +138,11 @@ async fn ambush(world: &World, selection: &RandomState, fault: Fault, duration: 
 /// Lets some runs lose another disk, if the cluster soon recovers from the last loss.
 async fn allow_next_disk_loss(world: &World) {
     let plan = &world.plan;
-    // Neither a flipped bit nor the lost replica of a deleted topic shows in the health checks.
+    // Neither a damaged file nor the lost replica of a deleted topic shows in the health checks.
     if matches!(plan.focus, Focus::Metadata | Focus::Undelete)
         && plan.replicas() == 3
         && plan.quorum == Quorum::Static
-        && !world.has_flipped_bit.get()
+        && !world.has_damaged_file.get()
         && !world.keeps_topics_deleted.get()
         && world.is_disk_loss_claimed.get()
     {
@@ -181,11 +196,10 @@ impl Fault {
             Self::Process(fault) => fault.strike(world, &nodes, duration).await,
             Self::Network(fault) => fault.strike(world, node, duration).await,
             Self::Disk(fault) => fault.strike(world, node, duration).await,
-            Self::ClockStep => {
-                let step_ms = pick(&[-600_000, -3_000, 3_000, 600_000]);
-                info!(step_ms, "the clock steps");
-                world.clock_lag_ms.set((world.clock_lag_ms.get() - step_ms).max(0));
-                virtual_os::step_wall_clock(step_ms);
+            Self::ClockStep => clocks::step(pick(&[-600_000, -3_000, 3_000, 600_000])),
+            Self::WrongClock => {
+                node.cut_power();
+                clocks::skew(node);
             }
             Self::StoreErrors => {
                 world.store.failures.store(pick(&[30, 100]), Ordering::Relaxed);

@@ -22,6 +22,18 @@ pub(crate) enum Focus {
     LossyElections,
     /// Records commit from the page cache, as in Kafka, and at most one node at a time loses its power.
     Unsynced,
+    /// Transactions stay open while leaders are cut off and logs are truncated, compacted, trimmed or uploaded.
+    Transactions,
+    Groups,
+    Queues,
+    Tiering,
+    Schemas,
+    Mirrors,
+    Tables,
+    /// Nodes come to support a further feature level one by one, and the cluster's levels change.
+    Upgrade,
+    /// A file of one node is damaged.
+    Damage,
 }
 
 use Focus::*;
@@ -36,32 +48,45 @@ const THREE_AND_CONTROLLER: Layout = (1..=3, 4..=4);
 const FOUR_AND_CONTROLLER: Layout = (1..=4, 5..=5);
 const FIVE: Layout = (1..=4, 3..=5);
 const MOSTLY_APART: Layout = (1..=3, 3..=5);
+const SMALL: &[Layout] = &[SINGLE, THREE, THREE_AND_CONTROLLER];
 const ANY: &[Layout] = &[THREE, THREE, THREE, FOUR, THREE_AND_CONTROLLER, FIVE];
 
 /// Consecutive seeds take these in turn, so that even a short search covers all.
-const ROTA: [(Focus, &[Layout]); 22] = [
+const ROTA: [(Focus, &[Layout]); 34] = [
     (Mixed, ANY),
-    (Availability, &[THREE]),
+    (Availability, &[THREE, THREE, THREE_AND_CONTROLLER, FOUR]),
     (Compaction, &[THREE_AND_CONTROLLER, FOUR_AND_CONTROLLER]),
-    (Undelete, &[SINGLE]),
+    (Transactions, &[THREE, THREE_AND_CONTROLLER]),
+    (Undelete, &[SINGLE, SINGLE, FOUR, FIVE]),
+    (Tiering, ANY),
     (Unsynced, &[THREE, THREE_AND_CONTROLLER, FOUR]),
+    (Mirrors, &[SINGLE, THREE]),
     (LossyElections, &[THREE_AND_CONTROLLER, THREE_AND_CONTROLLER, THREE_AND_CONTROLLER, THREE]),
-    (Availability, &[MOSTLY_APART, MOSTLY_APART, FIVE]),
+    (Tables, &[THREE, THREE_AND_CONTROLLER]),
     (Deletions, ANY),
-    (Mixed, &[SINGLE]),
+    (Groups, ANY),
     (ReusedName, &[THREE, THREE_AND_CONTROLLER]),
+    (Queues, &[THREE, THREE_AND_CONTROLLER]),
     (Metadata, &[THREE, THREE, THREE, FIVE]),
-    (Availability, &[THREE, THREE_AND_CONTROLLER, FOUR]),
+    (Transactions, ANY),
+    (Schemas, SMALL),
+    (Availability, &[MOSTLY_APART, MOSTLY_APART, FIVE]),
+    (Mixed, &[SINGLE]),
     (Compaction, ANY),
-    (Deletions, &[SINGLE]),
-    (Undelete, ANY),
+    (Tiering, SMALL),
+    (Deletions, SMALL),
+    (Mirrors, &[THREE, THREE_AND_CONTROLLER]),
     (Reassignments, &[FOUR_AND_CONTROLLER]),
-    (ReusedName, &[SINGLE]),
-    (Deletions, &[THREE, THREE_AND_CONTROLLER]),
+    (Tables, SMALL),
+    (ReusedName, &[SINGLE, SINGLE, SINGLE, THREE_AND_CONTROLLER]),
+    (Groups, SMALL),
     (Unsynced, &[THREE, THREE_AND_CONTROLLER]),
+    (Queues, SMALL),
     (Undelete, &[THREE, THREE_AND_CONTROLLER]),
-    (ReusedName, &[SINGLE, SINGLE, THREE_AND_CONTROLLER]),
+    (Transactions, SMALL),
+    (Upgrade, ANY),
     (Metadata, &[THREE]),
+    (Damage, &[THREE, THREE_AND_CONTROLLER, FOUR]),
 ];
 
 impl Focus {

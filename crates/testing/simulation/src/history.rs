@@ -109,6 +109,15 @@ pub(crate) fn contains(text: &str) -> bool {
     LINES.lock().contains(text)
 }
 
+pub(crate) fn lines_with(text: &str) -> Vec<String> {
+    LINES.lock().lines().filter(|line| line.contains(text)).map(str::to_owned).collect()
+}
+
+/// Returns the value of a field in an event's line, or an empty string.
+pub(crate) fn field<'a>(line: &'a str, name: &str) -> &'a str {
+    line.split(' ').find_map(|word| word.strip_prefix(name)?.strip_prefix('=')).unwrap_or_default()
+}
+
 pub(crate) fn has_recently(text: &str) -> bool {
     let lines = LINES.lock();
     lines[lines.floor_char_boundary(lines.len().saturating_sub(RECENT_BYTES))..].contains(text)

@@ -6,22 +6,44 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use model::BrokerId;
+use model::{BATCH_HEADER_LEN, BrokerId};
+
+use crate::clocks;
+
+/// An upper limit on the bytes that a record adds to a log besides its value, if it is alone in its batch.
+const OVERHEAD_LEN: usize = BATCH_HEADER_LEN + 40;
+/// The longest value of a record.
+pub(crate) const VALUE_LEN_MAX: usize = 1_500;
 
 /// The ways in which a topic's records may disappear, besides DeleteRecords.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Policy {
     KeepAll,
-    Retention,
+    /// With this `retention.bytes`.
+    RetentionBytes(usize),
+    /// With this `retention.ms`.
+    RetentionMs(i64),
     Compaction,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sent {
     pub(crate) key: u64,
-    pub(crate) is_tombstone: bool,
+    /// `None` for a tombstone.
+    pub(crate) value_len: Option<usize>,
+    pub(crate) timestamp: i64,
     /// The transaction that has it.
     pub(crate) transaction: Option<u64>,
+}
+
+impl Sent {
+    pub(crate) fn is_tombstone(self) -> bool {
+        self.value_len.is_none()
+    }
+
+    fn len_max(self) -> usize {
+        OVERHEAD_LEN + self.value_len.unwrap_or(0)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,15 +86,27 @@ pub(crate) struct Ledger {
 #[derive(Default)]
 struct Log {
     sent: BTreeMap<u64, Sent>,
-    /// The latest record of each key.
-    latest: BTreeMap<u64, u64>,
-    /// The records that were acknowledged or read, by offset and by id.
+    /// The records of each key. One producer writes them, so their ids have the order of the log.
+    versions: BTreeMap<u64, BTreeSet<u64>>,
+    /// The records that were acknowledged or read, by offset and by id. A record that is stored twice has its later offset.
     ids: BTreeMap<i64, u64>,
     offsets: BTreeMap<u64, i64>,
     /// The largest offset that any DeleteRecords has named.
     deletable_before: i64,
     /// Each acknowledged DeleteRecords, by the first id that was sent after it.
     deletions: BTreeMap<u64, i64>,
+}
+
+impl Log {
+    /// Returns the most bytes that a replica can have from `start` on, including those that are not committed.
+    fn len_max_from(&self, start: i64) -> usize {
+        let (known, end) =
+            (self.ids.range(start..), self.ids.last_key_value().map_or(0, |(offset, _)| offset + 1));
+        let unknown_offsets = (end - start).max(0) as usize - known.clone().count();
+        let unplaced = self.sent.keys().filter(|id| !self.offsets.contains_key(id));
+        let records = known.map(|(_, id)| id).chain(unplaced).map(|id| self.sent[id].len_max());
+        records.sum::<usize>() + unknown_offsets * (OVERHEAD_LEN + VALUE_LEN_MAX)
+    }
 }
 
 impl Ledger {
@@ -88,7 +122,7 @@ impl Ledger {
     pub(crate) fn send(&self, partition: i32, id: u64, sent: Sent) {
         let mut log = self.log(partition);
         log.sent.insert(id, sent);
-        log.latest.insert(sent.key, id);
+        log.versions.entry(sent.key).or_default().insert(id);
     }
 
     pub(crate) fn sent(&self, partition: i32, id: u64) -> Sent {
@@ -97,29 +131,54 @@ impl Ledger {
 
     /// Records where a producer was told, or a consumer saw, that a record is.
     pub(crate) fn place(&self, partition: i32, offset: i64, id: u64) {
-        let (name, may_shrink) = (format!("{}-{partition}", self.topic), self.may_shrink(partition));
-        let mut log = self.log(partition);
+        let (name, mut log) = (format!("{}-{partition}", self.topic), self.log(partition));
         let sent =
             *log.sent.get(&id).unwrap_or_else(|| panic!("{name} has record {id}, which was not sent there"));
         let other = *log.ids.entry(offset).or_insert(id);
         assert!(other == id, "offset {offset} of {name} had record {other}, and has record {id}");
-        let first = *log.offsets.entry(id).or_insert(offset);
-        // A leader that never had a batch cannot recognize its retry.
-        if !may_shrink {
-            assert!(first == offset, "record {id} of {name} is at offsets {first} and {offset}");
-            let (before, after) = (log.ids.range(..offset).next_back(), log.ids.range(offset + 1..).next());
-            let is_ordered =
-                before.is_none_or(|(_, other)| *other < id) && after.is_none_or(|(_, other)| id < *other);
-            assert!(
-                is_ordered || sent.transaction.is_some(),
-                "{name} has record {id} at offset {offset}, between {before:?} and {after:?}"
-            );
-        }
+        let known = *log.offsets.entry(id).or_insert(offset);
+        log.offsets.insert(id, known.max(offset));
+        // A leader that never had a batch cannot recognize its retry, and stores it after the batches that followed it.
+        let may_be_gone = |offset| self.may_start_at(&log, offset + 1);
+        assert!(
+            known == offset || may_be_gone(known.min(offset)),
+            "record {id} of {name} is at offsets {known} and {offset}"
+        );
+        let (before, after) = (log.ids.range(..offset).next_back(), log.ids.range(offset + 1..).next());
+        let is_ordered = before.is_none_or(|(earlier, other)| *other < id || may_be_gone(*earlier))
+            && after.is_none_or(|(_, other)| id < *other || may_be_gone(offset));
+        assert!(
+            is_ordered || sent.transaction.is_some(),
+            "{name} has record {id} at offset {offset}, between {before:?} and {after:?}"
+        );
+    }
+
+    /// Returns whether DeleteRecords or retention may have removed all offsets before `start`, on any replica.
+    fn may_start_at(&self, log: &Log, start: i64) -> bool {
+        start <= log.deletable_before
+            || match self.policy {
+                Policy::KeepAll | Policy::Compaction => false,
+                Policy::RetentionBytes(bytes) => log.len_max_from(start) >= bytes,
+                Policy::RetentionMs(ms) => {
+                    let (expired, removed) =
+                        (clocks::latest_ms() - ms, log.ids.range(log.deletable_before..start));
+                    removed.rev().all(|(_, id)| log.sent[id].timestamp <= expired)
+                }
+            }
+    }
+
+    /// Returns whether a record may have been stored and removed, though its producer has yet to learn its offset.
+    pub(crate) fn may_be_removed(&self, partition: i32, id: u64) -> bool {
+        let log = self.log(partition);
+        let lowest_offset =
+            log.ids.iter().take_while(|(_, other)| **other < id).last().map_or(0, |(offset, _)| offset + 1);
+        self.may_start_at(&log, lowest_offset + 1) || self.may_be_cleaned(&log, id)
     }
 
     /// Returns whether the start of the partition may have been deleted.
     pub(crate) fn may_shrink(&self, partition: i32) -> bool {
-        self.policy == Policy::Retention || self.log(partition).deletable_before > 0
+        !matches!(self.policy, Policy::KeepAll | Policy::Compaction)
+            || self.log(partition).deletable_before > 0
     }
 
     /// Returns the number of offsets that DeleteRecords may have deleted, in all partitions.
@@ -163,7 +222,7 @@ impl Ledger {
     /// Returns the records of all committed transactions.
     pub(crate) fn committed_ids(&self) -> Vec<u64> {
         let is_committed =
-            |sent: &Sent| sent.transaction.is_some_and(|it| self.outcome(it) == Outcome::Committed);
+            |sent: &Sent| sent.transaction.is_some() && self.outcome_of(*sent) == Outcome::Committed;
         let sent = self.logs.iter().flat_map(|log| log.borrow().sent.clone());
         sent.filter(|(_, sent)| is_committed(sent)).map(|(id, _)| id).collect()
     }
@@ -185,22 +244,27 @@ impl Ledger {
         }
         let log = self.log(partition);
         let present: BTreeSet<i64> = fetched.records.iter().map(|seen| seen.offset).collect();
-        let keys: BTreeMap<u64, u64> =
-            fetched.records.iter().rev().map(|it| (log.sent[&it.id].key, it.id)).collect();
+        let keys: BTreeMap<u64, u64> = fetched
+            .records
+            .iter()
+            .rev()
+            .filter(|it| it.is_visible)
+            .map(|it| (log.sent[&it.id].key, it.id))
+            .collect();
         for (offset, id) in
             log.ids.range(fetched.offsets.clone()).filter(|(offset, _)| !present.contains(offset))
         {
             assert!(self.may_be_cleaned(&log, *id), "{name} has lost record {id} at offset {offset}");
-            let Sent { key, is_tombstone, .. } = log.sent[id];
-            let value = keys.get(&key).filter(|_| is_tombstone);
+            let sent @ Sent { key, .. } = log.sent[id];
+            let value =
+                keys.get(&key).filter(|_| sent.is_tombstone() && self.outcome_of(sent) == Outcome::Committed);
             assert!(
                 value.is_none(),
                 "{name} has record {value:?} for key {key}, which record {id} has replaced or deleted"
             );
         }
         let start = fetched.log_start_offset;
-        let is_start_explained = self.policy == Policy::Retention || start <= log.deletable_before;
-        assert!(is_start_explained, "{name} has lost the records before offset {start}");
+        assert!(self.may_start_at(&log, start), "{name} has lost the records before offset {start}");
     }
 
     /// The first read decides an unknown outcome, for all records of the transaction.
@@ -229,11 +293,20 @@ impl Ledger {
         );
     }
 
+    /// A record outside a transaction counts as committed.
+    fn outcome_of(&self, sent: Sent) -> Outcome {
+        sent.transaction.map_or(Outcome::Committed, |transaction| self.outcome(transaction))
+    }
+
     fn may_be_cleaned(&self, log: &Log, id: u64) -> bool {
-        let Sent { key, is_tombstone, transaction } = log.sent[&id];
-        let is_aborted =
-            transaction.is_some_and(|transaction| self.outcome(transaction) != Outcome::Committed);
-        self.policy == Policy::Compaction && (is_tombstone || is_aborted || log.latest[&key] != id)
+        let sent = log.sent[&id];
+        let may_be_replaced = || {
+            log.versions[&sent.key]
+                .range(id + 1..)
+                .any(|later| self.outcome_of(log.sent[later]) != Outcome::Uncommitted)
+        };
+        self.policy == Policy::Compaction
+            && (sent.is_tombstone() || self.outcome_of(sent) != Outcome::Committed || may_be_replaced())
     }
 
     /// Checks all that a replica has, once everything has been acknowledged and replicated. Each part was checked when it was fetched.
@@ -244,13 +317,16 @@ impl Ledger {
         let log = self.log(partition);
         let (start, deleted) = (whole.log_start_offset, log.deletions.values().copied().max().unwrap_or(0));
         assert!(start >= deleted, "{name} starts at {start} again, after a deletion up to {deleted}");
+        let visible = whole.records.iter().filter(|seen| seen.is_visible);
         let last_of_keys: BTreeMap<u64, u64> =
-            whole.records.iter().map(|seen| (log.sent[&seen.id].key, seen.id)).collect();
-        for (key, id) in last_of_keys {
-            let latest = log.latest[&key];
+            visible.map(|seen| (log.sent[&seen.id].key, seen.id)).collect();
+        for (key, versions) in log.versions.iter().filter(|_| self.policy == Policy::Compaction) {
+            // The replica would have shown a transaction that is still unknown, if it were committed.
+            let latest = versions.iter().rfind(|id| self.outcome_of(log.sent[id]) == Outcome::Committed);
+            let found = last_of_keys.get(key);
             assert!(
-                id == latest,
-                "{name} has record {id} for key {key}, which record {latest} has replaced or deleted"
+                found == latest || found.is_none() && latest.is_some_and(|id| log.sent[id].is_tombstone()),
+                "{name} has record {found:?} for key {key}, which record {latest:?} has replaced or deleted"
             );
         }
     }

@@ -16,6 +16,7 @@
 mod alarms;
 mod availability;
 mod clients;
+mod clocks;
 mod convergence;
 mod disk;
 mod faults;

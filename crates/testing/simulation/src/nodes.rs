@@ -7,9 +7,9 @@ use config::Config;
 use server::start::{Embedding, run_embedded};
 use tokio_util::sync::CancellationToken;
 use tracing::info;
-use virtual_os::{Machine, Process};
+use virtual_os::{Machine, Process, elapsed};
 
-use crate::alarms;
+use crate::alarms::{self, Cause};
 use crate::disk::Disk;
 use crate::plan::{Settings, host};
 
@@ -20,8 +20,6 @@ pub(crate) struct Node {
     pub(crate) disk: RefCell<Disk>,
     /// A fault decides when the node starts and stops.
     pub(crate) is_held: Cell<bool>,
-    /// The process has met a disk fault, and so may exit with an error.
-    pub(crate) may_fail: Cell<bool>,
     running: RefCell<Option<Running>>,
 }
 
@@ -39,7 +37,6 @@ impl Node {
             settings: RefCell::new(settings),
             disk: RefCell::new(Disk::new()),
             is_held: Cell::new(false),
-            may_fail: Cell::new(false),
             running: RefCell::new(None),
         }
     }
@@ -54,6 +51,7 @@ impl Node {
             return;
         }
         info!("node {} starts", self.id);
+        alarms::end(self.machine, &Cause::Errors);
         let settings = self.settings.borrow();
         let pairs: Vec<_> = settings.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
         let config = Config::from_pairs(&pairs).unwrap_or_else(|errors| panic!("{errors}"));
@@ -102,7 +100,7 @@ impl Node {
         let exited = |running: &Running| Some((running.exit.get()?.clone(), running.stop.is_cancelled()));
         let Some((result, is_requested)) = self.running.borrow().as_ref().and_then(exited) else { return };
         info!(?result, "node {} has exited", self.id);
-        let may_fail = self.may_fail.get() || self.disk.borrow().has_failed_sync();
+        let may_fail = alarms::is_excused(self.machine, elapsed(), Cause::fails_operations);
         assert!(result.is_ok() && is_requested || may_fail, "node {} exited: {result:?}", self.id);
         self.kill();
     }

@@ -10,6 +10,7 @@ pub(crate) const CONTROLLER_PORT: u16 = 9093;
 
 pub(crate) const JOURNAL_DIR: &str = "ottla.flush.journal.dir";
 const LEADER_BALANCE_INTERVAL: &str = "leader.imbalance.check.interval.seconds";
+const SCRUB_INTERVAL: &str = "ottla.scrub.interval.ms";
 const SELF_BALANCING: &str = "ottla.balance.enable";
 
 pub(crate) type Settings = BTreeMap<String, String>;
@@ -45,7 +46,11 @@ impl Plan {
             ("log.retention.check.interval.ms", pick(&["500", "3000"])),
             ("log.segment.delete.delay.ms", pick(&["0", "1000", "60000"])),
             ("log.cleaner.backoff.ms", pick(&["200", "1000"])),
-            ("log.flush.offset.checkpoint.interval.ms", pick(&["1000", "60000"])),
+            // Batches are damaged only below the checkpoint.
+            (
+                "log.flush.offset.checkpoint.interval.ms",
+                if focus == Focus::Damage { "1000" } else { pick(&["1000", "60000"]) },
+            ),
             ("log.flush.start.offset.checkpoint.interval.ms", pick(&["1000", "60000"])),
             ("log.index.interval.bytes", pick(&["100", "4096"])),
             ("log.roll.ms", pick(&["604800000", "3000"])),
@@ -58,10 +63,12 @@ impl Plan {
             ("share.coordinator.snapshot.update.records.per.snapshot", pick(&["5", "500"])),
             ("offsets.topic.segment.bytes", pick(&["1048576", "104857600"])),
             (SELF_BALANCING, if balances && one_in(3) { "true" } else { "false" }),
-            ("ottla.scrub.interval.ms", pick(&["5000", "20000"])),
             // The workloads' topics have their own, and internal topics must ignore it.
             ("log.retention.ms", pick(&["604800000", "5000"])),
         ];
+        if focus == Focus::Damage || !one_in(3) {
+            tuning.push((SCRUB_INTERVAL, pick(&["5000", "20000"])));
+        }
         if one_in(4) {
             tuning.push((JOURNAL_DIR, "/disk/journal"));
         }
@@ -90,8 +97,10 @@ impl Plan {
             } else {
                 vec!["/disk/a"]
             },
-            is_tiered: focus.allows_one_in(3),
-            has_tables: !focus.is_orderly() && focus.allows_one_in(3),
+            is_tiered: focus == Focus::Tiering
+                || focus == Focus::Transactions && one_in(4)
+                || focus.allows_one_in(3),
+            has_tables: focus == Focus::Tables || !focus.is_orderly() && focus.allows_one_in(3),
             focus,
             tuning: settings(&tuning),
         }
@@ -119,6 +128,11 @@ impl Plan {
     /// Returns whether the controller may move leaders or replicas without a fault.
     pub(crate) fn balances(&self) -> bool {
         self.tuning[LEADER_BALANCE_INTERVAL] != "300" || self.tuning[SELF_BALANCING] == "true"
+    }
+
+    /// Returns whether the logs are scrubbed during the run. By default that takes a week.
+    pub(crate) fn scrubs(&self) -> bool {
+        self.tuning.contains_key(SCRUB_INTERVAL)
     }
 
     pub(crate) fn nodes(&self) -> Vec<i32> {

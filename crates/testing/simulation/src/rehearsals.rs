@@ -14,8 +14,10 @@ use storage::partition_metadata::{PARTITION_METADATA, load_topic_id};
 use storage::{LogConfig, LogManager};
 use tokio::time::sleep;
 use tracing::subscriber::{NoSubscriber, with_default};
+use virtual_os::elapsed;
 
 use crate::disk::Disk;
+use crate::history::field;
 use crate::nodes::Node;
 use crate::plan::JOURNAL_DIR;
 use crate::random::{pause, pick};
@@ -51,6 +53,7 @@ pub(crate) async fn run(nodes: &[Node], is_frequent: bool) {
 
 /// Checks that a power cut would keep the batches that were appended at least [`SYNC_TIME`] ago.
 async fn check_appends(node: &Node) {
+    let began = elapsed();
     let mut earlier = node.disk.borrow().appends();
     earlier.retain(|dir, _| !WITH_ACKS_1.iter().any(|topic| dir.to_string_lossy().contains(topic)));
     sleep(SYNC_TIME).await;
@@ -60,7 +63,7 @@ async fn check_appends(node: &Node) {
     let later = node.disk.borrow().appends();
     for (dir, end) in recovered {
         let (written, name) = (&earlier[dir], format!("{} on node {}", dir.display(), node.id));
-        if later.get(dir).is_some_and(|it| it.since == written.since) && !alarms::is_damage_expected() {
+        if later.get(dir).is_some_and(|it| it.since == written.since) && !is_excused(node, dir, began) {
             let end = end.unwrap_or_else(|error| panic!("a power cut would have damaged {name}: {error}"));
             assert!(end >= written.end, "a power cut would have lost {end}..{} of {name}", written.end);
         }
@@ -69,19 +72,28 @@ async fn check_appends(node: &Node) {
 
 /// Checks that a power cut would not undo the truncation that the log line reports.
 fn check_truncation(node: &Node, line: &str) {
-    let field = |name| line.split(' ').find_map(|word| word.strip_prefix(name)).unwrap();
-    let (partition, to) = (field("partition="), Offset(field("to=").parse().unwrap()));
-    let is_unrecorded = history::has_recently(&format!("{UNRECORDED} partition={partition}"));
-    if field("from=") == field("to=") || is_unrecorded || alarms::is_damage_expected() {
+    let (partition, to) = (field(line, "partition"), Offset(field(line, "to").parse().unwrap()));
+    let is_about_it =
+        |line: &String| line.contains(&node.machine.name()) && field(line, "partition") == partition;
+    let is_unrecorded =
+        history::lines_with(UNRECORDED).iter().any(|line| is_about_it(line) && history::has_recently(line));
+    if field(line, "from") == field(line, "to") || is_unrecorded {
         return;
     }
-    let dirs: Vec<_> = log_dirs(node).iter().map(|dir| dir.join(partition)).collect();
+    let mut dirs: Vec<_> = log_dirs(node).iter().map(|dir| dir.join(partition)).collect();
+    dirs.retain(|dir| !is_excused(node, dir, elapsed()));
     for (dir, end) in recover(node, dirs.iter().map(PathBuf::as_path)) {
         let name = format!("{} on node {}", dir.display(), node.id);
         let end = end.unwrap_or_else(|error| panic!("a power cut would damage {name}: {error}"));
         let has_appended = node.disk.borrow().has_appended_to(dir);
         assert!(end <= to || has_appended, "a power cut would restore the truncated {to}..{end} of {name}");
     }
+}
+
+/// Returns whether the disk has failed operations since that time, or the log in `dir` is damaged.
+fn is_excused(node: &Node, dir: &Path, since: Duration) -> bool {
+    let log = dir.file_name().unwrap_or_default().to_string_lossy();
+    alarms::is_excused(node.machine, since, |cause| cause.fails_operations() || cause.damages(&log))
 }
 
 /// Returns the offsets at which these logs would end after a power cut.
@@ -121,7 +133,7 @@ fn recover<'a>(
 /// Returns `None` for the metadata log, and for tiered logs, whose recovery depends on their settings.
 fn identify(disk: &Disk, dir: &Path) -> Option<(TopicPartition, Uuid)> {
     let (topic, index) = dir.file_name()?.to_str()?.rsplit_once('-')?;
-    if ["__cluster_metadata", "tiered"].contains(&topic) {
+    if topic == "__cluster_metadata" || topic.starts_with("tiered") {
         return None;
     }
     let partition = TopicPartition { topic: topic.into(), partition: index.parse().ok()? };

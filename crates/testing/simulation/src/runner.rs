@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::process::Command;
 
+use crate::faults::ANY_DAMAGE;
 use crate::history::{self, FAILED, MARK, PASSED};
 
 const CHILD_SEED: &str = "OTTLA_SIMULATED_SEED";
@@ -33,8 +34,7 @@ impl Run {
         command.envs([("AWS_ACCESS_KEY_ID", "simulated"), ("AWS_SECRET_ACCESS_KEY", "simulated")]);
         // By default, the allocator's addresses depend on the number of CPUs.
         command.env("MALLOC_ARENA_MAX", "1");
-        // For the bugs that `tests/bugs/switches.py` has put behind switches.
-        command.envs(std::env::var("BUGS").map(|names| ("BUGS", names)));
+        command.envs(switches());
         let output = virtual_os::without_address_randomization(&mut command).output().unwrap();
         let mut history = String::from_utf8_lossy(&output.stdout).into_owned();
         if !output.status.success() && !history.contains(FAILED) {
@@ -66,8 +66,14 @@ impl Run {
 
     pub(crate) fn command(&self) -> String {
         let profile = if cfg!(debug_assertions) { "" } else { " --release" };
-        format!("SEED={} cargo test{profile} -p simulation one_seed -- --nocapture", self.seed)
+        let switches: String = switches().map(|(name, value)| format!("{name}={value} ")).collect();
+        format!("{switches}SEED={} cargo test{profile} -p simulation one_seed -- --nocapture", self.seed)
     }
+}
+
+/// Returns the environment variables that change a seed's run. `BUGS` names those that `tests/bugs/switches.py` has put behind switches.
+fn switches() -> impl Iterator<Item = (&'static str, String)> {
+    ["BUGS", ANY_DAMAGE].into_iter().filter_map(|name| Some((name, std::env::var(name).ok()?)))
 }
 
 /// The entry point of the process that [`Run::of`] starts. Otherwise it does nothing.

@@ -13,9 +13,9 @@ use tracing::info;
 use crate::focus::Focus;
 use crate::nodes::{Node, restart_nodes};
 use crate::plan::Plan;
-use crate::random::{pause, pick};
+use crate::random::{one_in, pause, pick};
 use crate::world::{Phase, World};
-use crate::{alarms, availability, convergence, faults, history, reassignments, rehearsals, workloads};
+use crate::{alarms, availability, clocks, convergence, faults, reassignments, rehearsals, workloads};
 
 /// Limit for each step that follows the faults, or precedes them.
 const STEP_TIME_MAX: Duration = Duration::from_secs(400);
@@ -24,6 +24,9 @@ pub(crate) fn run(seed: u64) {
     virtual_os::set_preemption(pick(&[0, 10, 100]));
     let world = Rc::new(World::new(Plan::new(seed)));
     info!("{:?}", world.plan);
+    if one_in(3) {
+        world.nodes.iter().for_each(clocks::skew);
+    }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     LocalSet::new().block_on(&runtime, play(world));
 }
@@ -61,6 +64,7 @@ async fn play(world: Rc<World>) {
     let final_checks: Vec<workloads::FinalCheck> = join_all(running.into_iter().map(finish)).await;
     step("convergence", convergence::cluster(&world)).await;
     step("reading the replicas", convergence::logs(&world)).await;
+    alarms::end_all();
     step("the final checks", join_all(final_checks)).await;
     convergence::resources(&world).await;
 }
@@ -90,7 +94,7 @@ async fn revive_partitions(world: Rc<World>) {
         if !offline.is_empty() && world.has_lost_disk.get() {
             drop(partitions::elect(&cluster, Some(&offline), true).await);
         }
-        if !offline.is_empty() && history::contains(alarms::UNCERTAIN) {
+        if offline.iter().any(|(topic, index)| alarms::is_uncertain(topic, *index)) {
             world.nodes.iter().for_each(Node::kill);
         }
     }

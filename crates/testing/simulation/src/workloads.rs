@@ -4,6 +4,7 @@
 
 mod administration;
 mod eligibility;
+mod features;
 mod groups;
 mod import;
 mod lossy;
@@ -24,11 +25,9 @@ use std::rc::Rc;
 use futures_util::future::LocalBoxFuture;
 use tracing::info;
 
-use crate::focus::Focus::{
-    Compaction, Deletions, LossyElections, Metadata, Mixed, Reassignments, ReusedName, Undelete, Unsynced,
-};
+use crate::focus::Focus::*;
 use crate::plan::Quorum;
-use crate::random::one_in;
+use crate::random::{one_in, pick};
 use crate::world::World;
 
 pub(crate) type Workload = LocalBoxFuture<'static, FinalCheck>;
@@ -49,29 +48,34 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
     let by_chance = |count| focus.allows_one_in(count);
     let is_mostly = |other| focus == other && !one_in(3);
     let may_disturb = !focus.is_orderly();
+    let table_source = (focus == Tables)
+        .then(|| pick(&[Compaction, Compaction, Deletions, Transactions, Transactions, Mixed]));
+    let is_about = |feature| focus == feature || table_source == Some(feature);
+    let changes_features = focus == Upgrade || may_disturb && by_chance(8);
     choose! {
-        records::compacted if focus == Compaction || by_chance(2);
-        records::trimmed if focus == Deletions || is_mostly(Undelete) || by_chance(2);
-        records::tiered if plan.is_tiered;
-        transactions::prepare if focus == Compaction && one_in(2) || is_mostly(Undelete) || by_chance(2);
-        groups::prepare if by_chance(4);
-        queue::prepare if by_chance(4);
+        records::compacted if is_about(Compaction) || by_chance(2);
+        records::trimmed if is_about(Deletions) || is_mostly(Undelete) || by_chance(2);
+        records::tiered if plan.is_tiered && focus != Transactions;
+        transactions::prepare if is_about(Transactions) || matches!(focus, Compaction | Tiering | Upgrade | Damage) && one_in(2) || is_mostly(Undelete) || by_chance(2);
+        groups::prepare if focus == Groups || is_mostly(Upgrade) || by_chance(4);
+        queue::prepare if focus == Queues || by_chance(4);
         import::prepare if is_mostly(Deletions) || by_chance(4);
         records::unsynced if focus == Unsynced;
-        records::plain if chosen.is_empty() && (plan.has_tables || matches!(focus, Mixed | Undelete | Metadata)) || by_chance(3);
+        records::plain if focus == Damage || chosen.is_empty() && (plan.has_tables || matches!(focus, Mixed | Undelete | Metadata | Upgrade)) || by_chance(3);
         reused_name::prepare if focus == ReusedName || may_disturb && by_chance(6);
         tables::prepare if plan.has_tables;
         lossy::prepare if focus == LossyElections || plan.brokers.len() > 1 && may_disturb && by_chance(3);
-        offsets::prepare if plan.brokers.len() == 1 || by_chance(2);
-        ownership::prepare if by_chance(3);
-        schemas::prepare if by_chance(4);
+        offsets::prepare if plan.brokers.len() == 1 || focus == Groups || by_chance(2);
+        ownership::prepare if is_mostly(Groups) || by_chance(3);
+        schemas::prepare if focus == Schemas || by_chance(4);
         metadata::topics if is_mostly(Metadata) || by_chance(3);
         metadata::settings if focus == Metadata || by_chance(2);
-        mirror::prepare if may_disturb && by_chance(3);
+        mirror::prepare if focus == Mirrors || may_disturb && by_chance(3);
         quorum::prepare if plan.quorum != Quorum::Static;
+        features::prepare if changes_features;
         administration::undelete if focus == Undelete || is_mostly(Unsynced) || by_chance(3);
-        administration::moves if focus == Compaction && !one_in(5) || may_disturb && by_chance(2);
-        eligibility::prepare if matches!(focus, LossyElections | Reassignments) || focus != Unsynced && by_chance(2);
+        administration::moves if focus == Compaction && !one_in(5) || matches!(focus, Tiering | Tables) && one_in(2) || may_disturb && by_chance(2);
+        eligibility::prepare if !changes_features && (matches!(focus, LossyElections | Reassignments) || focus != Unsynced && by_chance(2));
     }
     info!(workloads = ?chosen.iter().map(|(name, _)| name).collect::<Vec<_>>());
     chosen

@@ -32,12 +32,10 @@ pub(crate) struct World {
     /// By topic. Each is checked at the end against all replicas.
     pub(crate) ledgers: RefCell<BTreeMap<&'static str, Rc<Ledger>>>,
     pub(crate) phase: Cell<Phase>,
-    /// How far the wall clock is behind the latest time that it has shown.
-    pub(crate) clock_lag_ms: Cell<i64>,
     pub(crate) has_lost_disk: Cell<bool>,
     /// The cluster may not have recovered from that loss.
     pub(crate) is_disk_loss_claimed: Cell<bool>,
-    pub(crate) has_flipped_bit: Cell<bool>,
+    pub(crate) has_damaged_file: Cell<bool>,
     /// A workload has a checked partition with fewer than three replicas.
     pub(crate) has_few_replicas: Cell<bool>,
     /// A workload restores deleted topics, whose files a full disk would remove.
@@ -70,10 +68,9 @@ impl World {
             store: ObjectStore::start(),
             ledgers: RefCell::default(),
             phase: Cell::new(Phase::Setup),
-            clock_lag_ms: Cell::new(0),
             has_lost_disk: Cell::new(false),
             is_disk_loss_claimed: Cell::new(false),
-            has_flipped_bit: Cell::new(false),
+            has_damaged_file: Cell::new(false),
             has_few_replicas: Cell::new(false),
             restores_topics: Cell::new(false),
             deleted_topics: RefCell::default(),

@@ -70,7 +70,7 @@ pub fn set_preemption(rarity: usize) {
     caller().state().preemption = rarity;
 }
 
-/// Steps the wall clock, which all machines share.
+/// Steps the wall clocks of all machines.
 pub fn step_wall_clock(by_ms: i64) {
     caller().state().wall_clock_offset_ms += by_ms;
 }
@@ -101,6 +101,11 @@ impl Machine {
     }
 
     #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        caller().state().machines.iter().position(|machine| machine.name == name).map(Self)
+    }
+
+    #[must_use]
     pub fn name(self) -> String {
         caller().state().machines[self.0].name.clone()
     }
@@ -126,6 +131,12 @@ impl Machine {
     /// Switches the machine on, so that it refuses connections.
     pub fn power_on(self) {
         caller().state().machines[self.0].is_on = true;
+    }
+
+    /// Sets how far the machine's clocks are ahead. No process may be running on it: the monotonic clock moves too, so that code which compares
+    /// the two in a static variable does not take another machine's reading for a step.
+    pub fn set_clock_skew(self, skew_ms: i64) {
+        caller().state().machines[self.0].skew_ms = skew_ms;
     }
 
     /// Sets what happens to packets from this machine to `other`.

@@ -18,7 +18,13 @@ impl State {
     pub(crate) fn add_machine(&mut self, name: &str) -> MachineId {
         let id = self.machines.len();
         let address = Ipv4Addr::from_bits(Ipv4Addr::new(10, 0, 0, 1).to_bits() + id as u32);
-        self.machines.push(MachineState { name: name.to_owned(), address, is_on: true, next_port: 0 });
+        self.machines.push(MachineState {
+            name: name.to_owned(),
+            address,
+            is_on: true,
+            next_port: 0,
+            skew_ms: 0,
+        });
         id
     }
 

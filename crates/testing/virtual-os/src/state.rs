@@ -90,6 +90,8 @@ pub(crate) struct MachineState {
     pub(crate) address: Ipv4Addr,
     pub(crate) is_on: bool,
     pub(crate) next_port: u16,
+    /// How far both of its clocks are ahead.
+    pub(crate) skew_ms: i64,
 }
 
 /// What happens to the packets that one machine sends to another.

@@ -1,9 +1,9 @@
 use std::collections::HashSet;
 use std::io::ErrorKind;
 use std::process::Command;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -147,5 +147,23 @@ fn each_fault_looks_as_it_does_on_linux() {
             server.power_on();
             assert_eq!(stream.read_u8().await.unwrap_err().kind(), ErrorKind::ConnectionReset);
         });
+    });
+}
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the clock is what is tested")]
+fn a_skewed_machine_shows_another_time_but_waits_as_long() {
+    simulate(|| {
+        let (machine, (sender, receiver)) = (Machine::new("late"), mpsc::channel());
+        machine.set_clock_skew(-60_000);
+        machine.spawn(move || {
+            // This waits for an absolute time.
+            let (_sender, silent) = mpsc::channel::<()>();
+            assert!(silent.recv_timeout(10 * SECOND).is_err());
+            sender.send(SystemTime::now()).unwrap();
+        });
+        let theirs = receiver.recv().unwrap();
+        assert_eq!(SystemTime::now().duration_since(theirs).unwrap().as_secs(), 60);
+        assert_eq!(elapsed().as_secs(), 10);
     });
 }

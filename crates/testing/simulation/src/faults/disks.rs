@@ -1,20 +1,17 @@
 //! Faults of one node's disk.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
-use model::BatchHeader;
-use model::batch::BATCH_HEADER_LEN;
 use platform::Errno;
-use storage::checkpoint::{RECOVERY_POINT_CHECKPOINT, REPLICATION_OFFSET_CHECKPOINT, load_offsets};
-use storage::fs::{Fs as _, Open};
+use storage::fs::Fs as _;
 use tokio::time::sleep;
 use tracing::info;
 
-use crate::alarms;
+use super::damage;
+use crate::alarms::{self, Cause};
 use crate::disk::Disk;
-use crate::ledger::Policy;
 use crate::nodes::Node;
 use crate::plan::Quorum;
 use crate::random::{millis, one_in, pick, shuffled};
@@ -28,7 +25,7 @@ pub(crate) enum DiskFault {
     Failing,
     /// Some reads fail, often during a start.
     Unreadable,
-    /// A bit of a committed batch flips.
+    /// A file is damaged.
     Decay,
     Replaced,
     RestoredBackup,
@@ -46,14 +43,16 @@ impl DiskFault {
             node.start();
         }
         let (disk, mut loss) = (node.disk.borrow().clone(), None);
-        let causes_errors = matches!(self, Full | Failing | Unreadable);
-        if causes_errors {
-            alarms::expect_damage();
-        }
+        let cause = match self {
+            Full => Some(Cause::Full),
+            Failing | Unreadable => Some(Cause::Errors),
+            _ => None,
+        };
+        cause.iter().for_each(|cause| alarms::expect(node.machine, cause.clone()));
         match self {
             Slow => disk.set_sync_time(millis(50..=1_000)),
             Hung => disk.set_hung(Some(if one_in(3) { "/" } else { pick(&world.plan.log_dirs) })),
-            Decay => flip_bit(world, &disk).unwrap_or_default(),
+            Decay => damage::inflict(world, node),
             Full => disk.fs.set_capacity(Some(disk.fs.used_bytes() + rand::random_range(0..20_000))),
             Failing if one_in(2) => disk.fs.fail_sync(rand::random_range(0..20), Errno::IO),
             Failing => disk.fs.fail_operation(rand::random_range(0..100), Errno::IO),
@@ -62,7 +61,6 @@ impl DiskFault {
             Replaced | RestoredBackup => loss = Loss::prepare(world, node, self == RestoredBackup),
         }
         disk.fs.set_cold(self == Slow);
-        node.may_fail.set(causes_errors);
         // Long enough for the node to notice, at times.
         let is_long = self == Hung && !world.plan.checks_availability() && one_in(2);
         world.endure(duration + Duration::from_secs(if is_long { 10 } else { 0 })).await;
@@ -82,45 +80,14 @@ impl DiskFault {
             Slow | Hung | Decay => {}
         }
         node.reap();
-        node.may_fail.set(self == Full && node.process().is_some());
+        cause.iter().for_each(|cause| alarms::end(node.machine, cause));
     }
 }
 
-/// Returns the end of a path on the disk, after its last digit. Rare kinds of files are as likely as segments.
+/// Returns the end of a path on the disk. Rare kinds of files are as likely as segments.
 fn any_kind_of_file(disk: &Disk) -> String {
-    let (mut kinds, mut dirs) = (BTreeSet::from([String::new()]), vec![PathBuf::from("/disk")]);
-    while let Some(dir) = dirs.pop() {
-        for name in disk.fs.read_dir(&dir).unwrap_or_default() {
-            kinds.extend(format!("/{name}").rsplit(|it: char| it.is_ascii_digit()).next().map(str::to_owned));
-            dirs.push(dir.join(name));
-        }
-    }
+    let kinds: BTreeSet<String> = disk.paths().iter().map(|path| damage::kind_of(path)).collect();
     shuffled(kinds.into_iter().collect()).remove(0)
-}
-
-/// Damages the first batch of a segment. It counts as the loss of the one disk that the cluster must survive.
-fn flip_bit(world: &World, disk: &Disk) -> Option<()> {
-    let dir = Path::new(pick(&world.plan.log_dirs));
-    let [committed, flushed] = [REPLICATION_OFFSET_CHECKPOINT, RECOVERY_POINT_CHECKPOINT]
-        .map(|name| load_offsets(&disk.fs, &dir.join(name)).unwrap_or_default());
-    // Replicas compact differently, and a restored topic's files are out of the scrubber's reach for a while.
-    let is_eligible =
-        |topic: &str| world.ledgers.borrow().get(topic).is_some_and(|it| it.policy != Policy::Compaction);
-    let logs = committed.iter().filter(|(id, _)| is_eligible(&id.topic) && !world.restores_topics.get());
-    let (id, committed) = shuffled(logs.collect()).pop()?;
-    let log_dir = dir.join(id.to_string());
-    let name = shuffled(disk.fs.read_dir(&log_dir).ok()?).into_iter().find(|name| name.ends_with(".log"))?;
-    let (path, mut header) = (log_dir.join(name), [0; BATCH_HEADER_LEN]);
-    disk.fs.open(&path, Open::Read).ok()?.read_at(&mut header, 0).ok()?;
-    let header = BatchHeader::parse(&header).ok()?;
-    if header.next_offset() > *committed.min(flushed.get(id)?) || !world.claim_disk_loss() {
-        return None;
-    }
-    alarms::expect_damage();
-    world.has_flipped_bit.set(true);
-    let at = if one_in(3) { 8 } else { rand::random_range(BATCH_HEADER_LEN..header.size()) };
-    info!(at, "a bit flips in {}", path.display());
-    disk.fs.flip_bits(&path, at, 1 << rand::random_range(0..7)).ok()
 }
 
 /// The loss of a node's disk, or of one of its log directories.
@@ -146,7 +113,7 @@ impl Loss {
     }
 
     pub(super) fn apply(self, node: &Node) {
-        alarms::expect_damage();
+        alarms::expect(node.machine, Cause::Lost);
         node.cut_power();
         match self {
             Self::Disk(disk) => {

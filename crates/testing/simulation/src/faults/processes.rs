@@ -145,11 +145,11 @@ fn set_links(nodes: &[&Node], link: Link) {
 async fn return_with_copies(world: &World, nodes: &[&Node], duration: Duration) {
     nodes[0].cut_power();
     cut_others_later(world, nodes, duration).await;
-    alarms::expect_copy();
     world.ledgers.borrow().values().for_each(|ledger| ledger.expect_unclean_election());
     let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
     for (index, node) in nodes.iter().enumerate() {
         if copies.contains(&index) {
+            alarms::expect(node.machine, alarms::Cause::Copied);
             node.disk.replace_with(|disk| disk.copy());
         }
         node.start();

@@ -29,8 +29,10 @@ pub(super) async fn undelete(world: Rc<World>) -> Workload {
     let is_kept = |topic: &&str| {
         world.ledgers.borrow().get(topic).is_some_and(|ledger| ledger.policy == Policy::KeepAll)
     };
-    let topics: Vec<&str> =
-        ["plain", "unsynced", "trimmed", "transactions", "tiered"].into_iter().filter(is_kept).collect();
+    let topics: Vec<&str> = ["plain", "unsynced", "trimmed", "transactions", "tiered", "tiered_transactions"]
+        .into_iter()
+        .filter(is_kept)
+        .collect();
     world.restores_topics.set(true);
     Box::pin(async move {
         let client = world.client();

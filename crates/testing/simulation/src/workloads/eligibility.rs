@@ -5,9 +5,9 @@ use std::rc::Rc;
 use protocol::messages::describe_topic_partitions::DescribeTopicPartitionsRequest;
 
 use super::{Workload, without_final_check};
+use crate::alarms;
 use crate::random::pause;
 use crate::world::World;
-use crate::{alarms, history};
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
     without_final_check(async move {
@@ -22,8 +22,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
                     continue;
                 }
             };
-            for topic in topics.iter().filter(|_| !world.has_lost_disk.get() && !alarms::is_damage_expected())
-            {
+            for topic in topics.iter().filter(|_| !world.has_lost_disk.get()) {
                 let stranded = topic.partitions.iter().find(|partition| {
                     partition
                         .isr_nodes
@@ -33,7 +32,10 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
                         .is_none()
                 });
                 assert!(
-                    stranded.is_none() || history::contains(alarms::UNCERTAIN),
+                    stranded.is_none_or(|it| alarms::is_uncertain(
+                        topic.name.as_deref().unwrap_or_default(),
+                        it.partition_index
+                    )),
                     "no replica of {:?} is known to be complete: {stranded:?}",
                     topic.name
                 );

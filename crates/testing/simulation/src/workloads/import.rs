@@ -10,7 +10,7 @@ use model::{BatchBuilder, Offset};
 use super::records::read;
 use super::{Workload, without_final_check};
 use crate::clients::{Client, push};
-use crate::ledger::{Ledger, Policy, Sent};
+use crate::ledger::{Ledger, Policy};
 use crate::plan::Settings;
 use crate::random::{pause, pick};
 use crate::world::World;
@@ -35,8 +35,7 @@ async fn import(world: &World, ledger: &Ledger, partition: i32) {
         let mut batch = BatchBuilder::new().with_base_offset(Offset(end));
         let ids: Vec<u64> = (0..rand::random_range(1..=4)).map(|_| world.new_id()).collect();
         for id in ids.iter().copied() {
-            ledger.send(partition, id, Sent { key: id, is_tombstone: false, transaction: None });
-            push(&mut batch, id, id, false, 0);
+            ledger.send(partition, id, push(&mut batch, id, id, false, 0));
         }
         let offsets = end..end + i64::from(batch.records_count());
         end = offsets.end;

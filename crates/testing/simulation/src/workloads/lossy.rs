@@ -190,7 +190,7 @@ impl<'a> Writer<'a> {
 /// Returns the records from the highest log start offset on, if every replica has the same ones and no gap. With compaction, only
 /// the last record of each key counts.
 async fn agreed_contents(world: &World, name: &'static str, partition: i32) -> Result<Contents, String> {
-    let policy = if name == COMPACTED { Policy::Compaction } else { Policy::Retention };
+    let policy = if name == COMPACTED { Policy::Compaction } else { Policy::RetentionBytes(0) };
     let (cluster, ledger) = (world.client().cluster(), Ledger::new(name, PARTITIONS, policy));
     let topic = cluster.topic(name).await.map_err(|error| error.to_string())?;
     let mut logs = Vec::new();

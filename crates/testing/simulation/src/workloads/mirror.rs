@@ -3,6 +3,7 @@
 //! In the end all replicas in both clusters are equal, and each acknowledged record is in the topic or was saved by a failback, unless it was
 //! deleted or replaced.
 
+mod group;
 mod operator;
 mod producers;
 mod second_cluster;
@@ -11,7 +12,6 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use client::admin::groups;
 use futures_util::future::{OptionFuture, join_all};
 use model::ErrorCode;
 
@@ -42,6 +42,8 @@ struct Clusters {
     uncommitted: RefCell<BTreeSet<u64>>,
     /// Without a failover, nothing may be truncated.
     may_fail_over: Cell<bool>,
+    /// A failover or a switchover has been requested.
+    has_changed_roles: Cell<bool>,
     is_compacted: bool,
     /// The records with shared keys, which each replica compacts away at its own pace.
     replaceable: RefCell<BTreeSet<u64>>,
@@ -66,6 +68,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         acknowledged: RefCell::default(),
         uncommitted: RefCell::default(),
         may_fail_over: Cell::new(pick(&[true, true, false])),
+        has_changed_roles: Cell::new(false),
         is_compacted,
         replaceable: RefCell::default(),
         trimmed: Default::default(),
@@ -77,7 +80,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
     Box::pin(async move {
         let producers = join_all([0, 1].map(|side| producers::run(&clusters, side)));
         let trims = OptionFuture::from(trims.then(|| operator::trim(&clusters)));
-        tokio::join!(operator::run(&clusters), producers, trims);
+        tokio::join!(operator::run(&clusters), producers, trims, group::run(&clusters));
         Box::pin(async move { Box::pin(clusters.check()).await }) as FinalCheck
     })
 }
@@ -121,7 +124,7 @@ impl Clusters {
             );
         }
         let last = contents.keys().rfind(|(partition, _)| *partition == 0);
-        self.check_group_offset(source, last.map_or(0, |(_, offset)| *offset)).await;
+        group::check_copy(self, source, last.map_or(0, |(_, offset)| *offset)).await;
         operator::end(self, 1 - source).await;
     }
 
@@ -169,20 +172,5 @@ impl Clusters {
         let all: Vec<Contents> =
             join_all((0..partitions).map(read)).await.into_iter().collect::<Result<_, _>>()?;
         Ok(all.into_iter().flatten().collect())
-    }
-
-    async fn check_group_offset(&self, source: usize, offset: i64) {
-        let offsets = [(TOPIC.to_owned(), 0, offset)];
-        self.client(source)
-            .retry(async |cluster| groups::commit(cluster, TOPIC, &offsets).await?.remove(0).1)
-            .await;
-        let is_copied = async || {
-            let all = groups::offsets(&self.client(1 - source).cluster(), TOPIC)
-                .await
-                .map_err(|error| error.to_string())?;
-            let found = groups::find_offset(&all, TOPIC, 0).map(|found| found.offset);
-            if found == Some(offset) { Ok(()) } else { Err(format!("it is {found:?} instead of {offset}")) }
-        };
-        eventually("the mirrored group offset", is_copied).await;
     }
 }

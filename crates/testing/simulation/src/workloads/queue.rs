@@ -119,9 +119,18 @@ async fn check_letters(world: &World, progress: &Progress) -> Result<(), String>
     };
     let letters = read.await.map_err(|error| error.to_string())?;
     // Letters are dropped if their topic is unavailable for long, and have no key if the record cannot be read.
-    let may_be_dropped = history::contains("failed to write dead letters");
-    let may_lack_key = history::contains("failed to copy records to a dead-letter queue");
+    let dropped = history::lines_with("failed to write dead letters");
+    let uncopied = history::lines_with("failed to copy records to a dead-letter queue");
     for (id, (kind, position)) in progress.completed.borrow().iter() {
+        let offset_in = |line: &str, name| history::field(line, name).parse::<i64>().unwrap();
+        let is_of_partition =
+            |line: &&String| history::field(line, "partition") == format!("jobs-{}", position.0);
+        let may_be_dropped = dropped
+            .iter()
+            .filter(is_of_partition)
+            .any(|line| (offset_in(line, "first")..=offset_in(line, "last")).contains(&position.1));
+        let may_lack_key =
+            uncopied.iter().filter(is_of_partition).any(|line| offset_in(line, "offset") <= position.1);
         let has_letter =
             letters.contains(&(*position, Some(*id))) || may_lack_key && letters.contains(&(*position, None));
         if *kind == Reject && !has_letter && !may_be_dropped {

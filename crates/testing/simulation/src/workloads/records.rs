@@ -21,7 +21,7 @@ use crate::clients::{
 };
 use crate::focus::Focus;
 use crate::history;
-use crate::ledger::{Ledger, Policy, Sent};
+use crate::ledger::{Ledger, Policy};
 use crate::plan::{Settings, settings};
 use crate::random::{millis, one_in, pause, pick};
 use crate::world::{World, eventually};
@@ -29,6 +29,7 @@ use crate::world::{World, eventually};
 /// The most that a broker can recognize as retries.
 const IN_FLIGHT_MAX: usize = 5;
 const LIVE_KEYS_MAX: usize = 20;
+const RETAINED_BYTES: usize = 20_000;
 /// The age of some producers' timestamps: above the expiry of producer state, and below the default retention.
 const OLD_MS: i64 = 2 * 86_400_000;
 
@@ -57,7 +58,7 @@ pub(super) async fn trimmed(world: Rc<World>) -> Workload {
     let (policy, configs) = if world.plan.focus == Focus::Undelete || !one_in(3) {
         (Policy::KeepAll, restorable())
     } else {
-        (Policy::Retention, settings(&[pick(&[("retention.bytes", "20000"), ("retention.ms", "4000")])]))
+        retention(4_000)
     };
     let ledger = world.create_ledger("trimmed", policy, configs).await;
     without_final_check(async move {
@@ -66,12 +67,9 @@ pub(super) async fn trimmed(world: Rc<World>) -> Workload {
 }
 
 pub(super) async fn tiered(world: Rc<World>) -> Workload {
-    let mut configs = restorable();
-    configs.extend(settings(&[
-        ("remote.storage.enable", "true"),
-        ("local.retention.ms", pick(&["1000", "8000"])),
-    ]));
-    let ledger = world.create_ledger("tiered", Policy::KeepAll, configs).await;
+    let (policy, mut configs) = if one_in(3) { retention(20_000) } else { (Policy::KeepAll, restorable()) };
+    configs.extend(tiering());
+    let ledger = world.create_ledger("tiered", policy, configs).await;
     Box::pin(async move {
         let trim = async {
             if one_in(3) {
@@ -81,6 +79,22 @@ pub(super) async fn tiered(world: Rc<World>) -> Workload {
         tokio::join!(write_and_read(&world, &ledger), trim);
         Box::pin(async move { check_uploads(&world, &ledger).await }) as FinalCheck
     })
+}
+
+/// Limits a topic by size or to `age_ms`.
+fn retention(age_ms: i64) -> (Policy, Settings) {
+    if one_in(2) {
+        (Policy::RetentionMs(age_ms), settings(&[("retention.ms", &age_ms.to_string())]))
+    } else {
+        (
+            Policy::RetentionBytes(RETAINED_BYTES),
+            settings(&[("retention.bytes", &RETAINED_BYTES.to_string())]),
+        )
+    }
+}
+
+pub(super) fn tiering() -> Settings {
+    settings(&[("remote.storage.enable", "true"), ("local.retention.ms", pick(&["1000", "8000"]))])
 }
 
 /// Keeps a deleted topic's files for longer than a run.
@@ -157,16 +171,18 @@ impl<'a> Producer<'a> {
             match self.send(&client.cluster()).await {
                 Ok(()) => pause(0..=pause_max).await,
                 // The batch is stored and replaced. If not, the final check reports it as missing.
-                Err(error) if is_out_of_order(&error) && self.ledger.policy == Policy::Compaction => {
-                    self.window.pop_front();
-                }
                 Err(error) if is_out_of_order(&error) => {
-                    let may_shrink = self.ledger.may_shrink(self.partition);
-                    return assert!(
-                        may_shrink,
+                    assert!(
+                        self.may_have_lost_batch(0),
                         "{}-{} refuses the next batch: {error}",
-                        self.ledger.topic, self.partition
+                        self.ledger.topic,
+                        self.partition
                     );
+                    if self.ledger.policy != Policy::Compaction {
+                        return;
+                    }
+                    // The batch is stored and replaced. If not, the final check reports it as missing.
+                    self.window.pop_front();
                 }
                 Err(error) => {
                     client
@@ -177,32 +193,26 @@ impl<'a> Producer<'a> {
         }
     }
 
+    /// Returns whether the batch at this index of the window may be stored and removed, so that a leader does not know it.
+    fn may_have_lost_batch(&self, index: usize) -> bool {
+        self.window[index].1.iter().all(|id| self.ledger.may_be_removed(self.partition, *id))
+    }
+
     fn add_batch(&mut self) {
         let mut batch = new_batch(self.identity, self.sequence);
         let age_ms =
             if self.ledger.policy == Policy::KeepAll && self.identity.0 % 3 == 0 { OLD_MS } else { 0 };
         let ids: Vec<u64> = (0..rand::random_range(1..=4)).map(|_| self.world.new_id()).collect();
         for id in ids.iter().copied() {
-            let (key, is_tombstone) =
-                if self.ledger.policy == Policy::Compaction { self.choose_key(id) } else { (id, false) };
-            self.ledger.send(self.partition, id, Sent { key, is_tombstone, transaction: None });
-            push(&mut batch, id, key, is_tombstone, age_ms);
+            let (key, is_tombstone) = if self.ledger.policy == Policy::Compaction {
+                choose_key(self.live_keys, LIVE_KEYS_MAX, self.tombstone_rarity, id)
+            } else {
+                (id, false)
+            };
+            self.ledger.send(self.partition, id, push(&mut batch, id, key, is_tombstone, age_ms));
         }
         self.sequence += batch.records_count();
         self.window.push_back((produce_request(self.ledger.topic, self.partition, batch.build()), ids));
-    }
-
-    /// Adds, updates or deletes a key. A deleted key is never used again, so that nothing hides a lost tombstone.
-    fn choose_key(&mut self, id: u64) -> (u64, bool) {
-        let index = rand::random_range(0..LIVE_KEYS_MAX);
-        match self.live_keys.get(index).copied() {
-            Some(_) if one_in(self.tombstone_rarity) => (self.live_keys.swap_remove(index), true),
-            Some(key) => (key, false),
-            None => {
-                self.live_keys.push(id);
-                (id, false)
-            }
-        }
     }
 
     /// Sends the whole window on one connection. Returns the error of the first batch that remains.
@@ -239,13 +249,33 @@ impl<'a> Producer<'a> {
             results.iter().map(|result| result.as_ref().err().and_then(ClientError::code)).collect();
         let gap = Some(ErrorCode::OutOfOrderSequenceNumber);
         // A broker remembers its refusals only in memory, so its next process sees a true gap.
-        let follows_refusal = process() == first_process
-            && codes.windows(2).any(|pair| pair[0].is_some() && pair[0] != gap && pair[1] == gap);
+        let follows_refusal =
+            |index: usize| codes[index - 1].is_some() && codes[index - 1] != gap && codes[index] == gap;
         assert!(
-            !follows_refusal || self.ledger.may_shrink(partition) || self.ledger.policy == Policy::Compaction,
+            process() != first_process
+                || !(1..codes.len()).any(|index| follows_refusal(index) && !self.may_have_lost_batch(index)),
             "{topic}-{partition} answered batches in order with {codes:?}"
         );
         results.into_iter().try_for_each(|result| result.map(|_| drop(self.window.pop_front())))
+    }
+}
+
+/// Adds, updates or deletes a key for record `id`. Returns the key, and whether the record is a tombstone. A deleted key is never used again, so that
+/// nothing hides a lost tombstone.
+pub(super) fn choose_key(
+    live_keys: &mut Vec<u64>,
+    keys_max: usize,
+    tombstone_rarity: u32,
+    id: u64,
+) -> (u64, bool) {
+    let index = rand::random_range(0..keys_max);
+    match live_keys.get(index).copied() {
+        Some(_) if one_in(tombstone_rarity) => (live_keys.swap_remove(index), true),
+        Some(key) => (key, false),
+        None => {
+            live_keys.push(id);
+            (id, false)
+        }
     }
 }
 
@@ -320,7 +350,7 @@ async fn list_offset(
         .offset)
 }
 
-async fn delete_records(world: &World, ledger: &Ledger) {
+pub(super) async fn delete_records(world: &World, ledger: &Ledger) {
     let client = world.client();
     while world.is_active() {
         pause(200..=2_500).await;
@@ -339,6 +369,11 @@ async fn delete_records(world: &World, ledger: &Ledger) {
     }
 }
 
+/// Returns whether a broker that is still running holds its retention clock back, after a step.
+fn is_clock_distrusted() -> bool {
+    history::has_recently("retention keeps using the earlier time")
+}
+
 /// Local retention is short, so in the end all records are only in the store. They must be readable there.
 async fn check_uploads(world: &World, ledger: &Ledger) {
     for partition in 0..ledger.partitions {
@@ -346,7 +381,7 @@ async fn check_uploads(world: &World, ledger: &Ledger) {
             let local =
                 list_offset(&world.client().cluster(), ledger, partition, OffsetSpec::EarliestLocal).await;
             let (local, end) = (local.map_err(|error| error.to_string())?, ledger.end(partition));
-            if local >= end || history::contains("retention keeps using the earlier time") {
+            if local >= end || is_clock_distrusted() {
                 Ok(())
             } else {
                 Err(format!("partition {partition} still has offsets {local}..{end}"))

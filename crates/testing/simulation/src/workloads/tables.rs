@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::time::Duration;
 
 use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::tables::{self, Action, Change, TableReport};
@@ -14,11 +15,12 @@ use table_format::{Content, FileInfo, Manifest, Snapshot, TableMetadata};
 use tracing::info;
 
 use super::{FinalCheck, Workload};
-use crate::alarms;
+use crate::alarms::{self, Cause};
 use crate::clients::number;
 use crate::convergence::read_whole;
-use crate::ledger::Ledger;
-use crate::random::{pause, pick};
+use crate::ledger::{Ledger, Policy};
+use crate::nodes::Node;
+use crate::random::{one_in, pause, pick};
 use crate::world::{World, eventually};
 
 /// The id and key of each row, by partition and offset.
@@ -27,8 +29,8 @@ type Rows = BTreeMap<(i32, i64), (u64, u64)>;
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
     let ledgers: Vec<Rc<Ledger>> = world.ledgers.borrow().values().cloned().collect();
     let ledger = Rc::clone(&ledgers[rand::random_range(0..ledgers.len())]);
-    // The workloads use a key in several partitions, where its records have no order.
-    let is_upsert = ledger.partitions == 1;
+    // No workload uses a key in several partitions.
+    let is_upsert = one_in(3) != (ledger.policy == Policy::Compaction);
     let mode = if is_upsert { "upsert" } else { "append" };
     let settings = [
         ("value", "bytes"),
@@ -91,8 +93,10 @@ async fn check(world: &World, ledger: &Ledger, is_upsert: bool) {
     let (report, rows, log) = eventually("the table", has_caught_up).await;
     assert_eq!((report.rows, report.invalid_records), (rows.len() as u64, 0), "{report:?}");
     // A full disk ends the hold, and DeleteRecords ignores it.
+    let was_full =
+        |node: &Node| alarms::is_excused(node.machine, Duration::ZERO, |cause| *cause == Cause::Full);
     assert!(
-        report.lost_offsets as i64 <= ledger.deletable_offsets() || alarms::is_damage_expected(),
+        report.lost_offsets as i64 <= ledger.deletable_offsets() || world.nodes.iter().any(was_full),
         "{report:?}"
     );
     let ids: BTreeSet<u64> = rows.values().map(|(id, key)| if is_upsert { *key } else { *id }).collect();
@@ -107,7 +111,7 @@ async fn check(world: &World, ledger: &Ledger, is_upsert: bool) {
     let mut keys = BTreeSet::new();
     for (place, seen) in log.iter().rev().filter(|(_, seen)| seen.is_visible) {
         let sent = ledger.sent(place.0, seen.id);
-        let is_expected = !is_upsert || keys.insert(sent.key) && !sent.is_tombstone;
+        let is_expected = !is_upsert || keys.insert(sent.key) && !sent.is_tombstone();
         assert_eq!(
             rows.contains_key(place),
             is_expected,
@@ -115,7 +119,7 @@ async fn check(world: &World, ledger: &Ledger, is_upsert: bool) {
             seen.id
         );
         assert!(
-            !(is_upsert && sent.is_tombstone)
+            !(is_upsert && sent.is_tombstone())
                 || rows.iter().all(|(at, (_, key))| *key != sent.key || at > place),
             "key {} is not deleted",
             sent.key

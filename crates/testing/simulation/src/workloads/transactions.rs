@@ -1,10 +1,13 @@
 //! Transactions of both versions, each with records in several partitions and a group offset.
+//!
+//! In a compacted topic, committed and aborted transactions update and delete the same keys.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use bytes::Bytes;
 use client::{ClientError, Cluster, CoordinatorKind, Target};
-use futures_util::future::join_all;
+use futures_util::future::{OptionFuture, join_all};
 use model::ErrorCode;
 use protocol::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use protocol::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic};
@@ -17,13 +20,16 @@ use protocol::messages::txn_offset_commit::{
 use tracing::debug;
 
 use super::offsets::{self, committed_offsets};
-use super::records::{compaction, read, restorable};
+use super::records::{choose_key, compaction, delete_records, read, restorable, tiering};
 use super::{FinalCheck, Workload};
 use crate::clients::{Client, Identity, check, new_batch, produce, produce_request, push};
 use crate::focus::Focus;
 use crate::ledger::{Ledger, Outcome, Policy, Sent};
 use crate::random::{one_in, pause, pick};
 use crate::world::{World, eventually};
+
+/// Keys that one producer's transactions share in a partition.
+const SHARED_KEYS_MAX: usize = 4;
 
 /// The last versions of the requests in a version of the transaction protocol.
 #[derive(Clone, Copy)]
@@ -45,16 +51,30 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         Focus::Undelete => false,
         _ => one_in(2),
     };
-    let (policy, configs) =
-        if is_compacted { (Policy::Compaction, compaction()) } else { (Policy::KeepAll, restorable()) };
-    let ledger = world.create_ledger("transactions", policy, configs).await;
+    let is_tiered = world.plan.is_tiered
+        && (world.plan.focus != Focus::Compaction && one_in(2) || world.plan.focus == Focus::Transactions);
+    let ledger = if is_tiered {
+        world
+            .create_ledger(
+                "tiered_transactions",
+                Policy::KeepAll,
+                restorable().into_iter().chain(tiering()).collect(),
+            )
+            .await
+    } else if is_compacted {
+        world.create_ledger("transactions", Policy::Compaction, compaction()).await
+    } else {
+        world.create_ledger("transactions", Policy::KeepAll, restorable()).await
+    };
+    let is_trimmed = ledger.policy == Policy::KeepAll && one_in(3);
     offsets::create_topic(&world).await;
     Box::pin(async move {
         let producers = join_all(PROTOCOLS.map(|protocol| {
             Producer::new(&world, &ledger, protocol, &format!("version-{}", protocol.version)).run()
         }));
         let readers = join_all((0..ledger.partitions).map(|partition| read(&world, &ledger, partition)));
-        let with_offsets = tokio::join!(producers, readers).0.concat();
+        let trims = OptionFuture::from(is_trimmed.then(|| delete_records(&world, &ledger)));
+        let with_offsets = tokio::join!(producers, readers, trims).0.concat();
         Box::pin(async move {
             eventually("offsets of transactions", async || {
                 check_offsets(&world, &ledger, &with_offsets).await
@@ -76,7 +96,9 @@ async fn check_offsets(world: &World, ledger: &Ledger, transactions: &[u64]) -> 
     let groups: Vec<String> = transactions.iter().map(|transaction| group_of(*transaction)).collect();
     for (transaction, offset) in transactions.iter().zip(committed_offsets(world, &groups).await?) {
         let outcome = ledger.outcome(*transaction);
-        if offset != (outcome == Outcome::Committed).then_some(*transaction as i64) {
+        // No reader has seen the transaction before it was deleted.
+        let is_undecided = outcome == Outcome::Unknown && ledger.deletable_offsets() > 0;
+        if !is_undecided && offset != (outcome == Outcome::Committed).then_some(*transaction as i64) {
             return Err(format!("transaction {transaction} is {outcome:?}, and its offset is {offset:?}"));
         }
     }
@@ -96,7 +118,10 @@ struct Producer<'a> {
     /// Whether it commits offsets, and tells the ledger those of its records.
     has_offsets: bool,
     identity: Identity,
+    /// The next sequence number for each partition.
     sequences: BTreeMap<i32, i32>,
+    /// By partition, the keys that it updates.
+    keys: BTreeMap<i32, Vec<u64>>,
     /// A request got no response, and may yet arrive.
     has_stray_request: std::cell::Cell<bool>,
     /// The transactions that have tried to commit an offset.
@@ -115,6 +140,7 @@ impl<'a> Producer<'a> {
             has_offsets: true,
             identity: (-1, -1),
             sequences: BTreeMap::new(),
+            keys: BTreeMap::new(),
             has_stray_request: false.into(),
             with_offsets: Vec::new(),
         }
@@ -265,30 +291,39 @@ impl<'a> Producer<'a> {
                 }
             }
         }
-        let (id, sequence) =
-            (self.world.new_id(), self.sequences.entry(partition).and_modify(|next| *next += 1).or_default());
-        let mut batch = new_batch(self.identity, *sequence).transactional();
-        self.ledger.send(
-            partition,
-            id,
-            Sent { key: id, is_tombstone: false, transaction: Some(transaction) },
-        );
-        push(&mut batch, id, id, false, 0);
+        let (ids, batch) = self.next_batch(transaction, partition);
         let request = ProduceRequest {
             transactional_id: Some(self.id.as_str().into()),
-            ..produce_request(topic, partition, batch.build())
+            ..produce_request(topic, partition, batch)
         };
         let send = async |cluster: &Cluster| {
             produce(cluster, cluster.leader(topic, partition).await?, self.protocol.produce, &request).await
         };
         let offset = self.attempt(send).await?;
-        debug!("transaction {transaction} has record {id} at offset {offset} of partition {partition}");
+        debug!("transaction {transaction} has records {ids:?} at offset {offset} of partition {partition}");
         if self.has_offsets {
-            self.ledger.place(partition, offset, id);
+            (offset..).zip(ids).for_each(|(offset, id)| self.ledger.place(partition, offset, id));
         } else {
             self.world.other_writes.update(|count| count + 1);
         }
         Ok(())
+    }
+
+    /// Returns a batch, and the ids of its records. The first has a key of its own, so that compaction never hides the transaction's outcome.
+    fn next_batch(&mut self, transaction: u64, partition: i32) -> (Vec<u64>, Bytes) {
+        let count = if self.ledger.policy == Policy::Compaction { pick(&[1, 2, 3]) } else { 1 };
+        let (ids, sequence): (Vec<u64>, _) =
+            ((0..count).map(|_| self.world.new_id()).collect(), self.sequences.entry(partition).or_default());
+        let (mut batch, keys) =
+            (new_batch(self.identity, *sequence).transactional(), self.keys.entry(partition).or_default());
+        *sequence += count;
+        for id in ids.iter().copied() {
+            let (key, is_tombstone) =
+                if id == ids[0] { (id, false) } else { choose_key(keys, SHARED_KEYS_MAX, 6, id) };
+            let sent = push(&mut batch, id, key, is_tombstone, 0);
+            self.ledger.send(partition, id, Sent { transaction: Some(transaction), ..sent });
+        }
+        (ids, batch.build())
     }
 
     async fn commit_offset(&self, transaction: u64) -> Result<(), ClientError> {

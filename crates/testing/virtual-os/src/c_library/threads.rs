@@ -101,7 +101,7 @@ unsafe fn futex(
                 return Err(libc::EAGAIN);
             }
             let is_absolute = operation == libc::FUTEX_WAIT_BITSET;
-            let until = unsafe { timeout.as_ref() }.map(|time| deadline(state.now, time, is_absolute));
+            let until = unsafe { timeout.as_ref() }.map(|time| deadline(caller, &state, time, is_absolute));
             if caller.wait_at(state, address, until) { Err(libc::ETIMEDOUT) } else { Ok(0) }
         }
         _ => Err(libc::ENOSYS),

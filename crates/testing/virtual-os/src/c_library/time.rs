@@ -6,9 +6,10 @@ use std::time::Duration;
 use libc::{clockid_t, timespec};
 
 use crate::scheduler::Caller;
+use crate::state::State;
 
-/// The monotonic time at the start. Programs subtract from it.
-const UPTIME: Duration = Duration::from_secs(1_000_000);
+/// The monotonic time at the start. Programs subtract from it, and so does a clock that is behind.
+const UPTIME_MS: i64 = 10_000_000_000;
 /// The wall-clock time at the start: 15 January 2027.
 const WALL_CLOCK_MS: i64 = 1_800_000_000_000;
 
@@ -17,9 +18,9 @@ replace! {
         let state = caller.enter();
         let start = match clock {
             libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => {
-                Duration::from_millis((WALL_CLOCK_MS + state.wall_clock_offset_ms).unsigned_abs())
+                with_skew(caller, &state, WALL_CLOCK_MS + state.wall_clock_offset_ms)
             }
-            _ => UPTIME,
+            _ => with_skew(caller, &state, UPTIME_MS),
         };
         let now = start + state.now;
         *time = timespec { tv_sec: now.as_secs().cast_signed(), tv_nsec: now.subsec_nanos().into() };
@@ -35,14 +36,23 @@ replace! {
     };
 }
 
-/// Converts a duration, or a time of the monotonic clock, to a time of the simulation.
-pub(super) fn deadline(now: Duration, time: &timespec, is_absolute: bool) -> Duration {
+/// Returns a time as the caller's machine shows it.
+fn with_skew(caller: Caller, state: &State, time_ms: i64) -> Duration {
+    Duration::from_millis((time_ms + state.machines[state.machine_of(caller.thread)].skew_ms).unsigned_abs())
+}
+
+/// Converts a duration, or a time of the caller's monotonic clock, to a time of the simulation.
+pub(super) fn deadline(caller: Caller, state: &State, time: &timespec, is_absolute: bool) -> Duration {
     let time = Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec as u32);
-    if is_absolute { time.saturating_sub(UPTIME) } else { now.saturating_add(time) }
+    if is_absolute {
+        time.saturating_sub(with_skew(caller, state, UPTIME_MS))
+    } else {
+        state.now.saturating_add(time)
+    }
 }
 
 fn sleep(caller: Caller, time: &timespec, is_absolute: bool) {
     let state = caller.enter();
-    let until = deadline(state.now, time, is_absolute);
+    let until = deadline(caller, &state, time, is_absolute);
     drop(caller.block(state, Some(until)));
 }

@@ -70,6 +70,7 @@ pub(super) async fn create(clusters: &Clusters) {
 pub(super) async fn run(clusters: &Clusters) {
     // After a failover, the cluster that has not failed over last fails back.
     let mut target = 1;
+    pause(0..=pick(&[0, 25_000])).await;
     while clusters.world.is_active() {
         pause(300..=3_000).await;
         let Ok(states) = states(clusters).await else { continue };
@@ -82,6 +83,7 @@ pub(super) async fn run(clusters: &Clusters) {
             }
             _ => continue,
         };
+        clusters.has_changed_roles.update(|has| has || !matches!(action, Action::Forward { .. }));
         drop(change(&clusters.client(side).cluster(), side, action).await);
     }
 }

@@ -1,0 +1,122 @@
+//! Damage to a node's files. It counts as the loss of the one disk that the cluster must survive.
+//!
+//! The product repairs only damaged batches of topics without compaction, and only once its scrub has found them. All other damage is
+//! switched off unless [`ANY_DAMAGE`] is set.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use model::batch::BATCH_HEADER_LEN;
+use model::{Batches, Offset};
+use storage::checkpoint::{RECOVERY_POINT_CHECKPOINT, REPLICATION_OFFSET_CHECKPOINT, load_offsets};
+use storage::fs::{Fs as _, Open};
+use tracing::info;
+
+use crate::alarms::{self, Cause};
+use crate::disk::Disk;
+use crate::ledger::Policy;
+use crate::nodes::Node;
+use crate::plan::Quorum;
+use crate::random::{one_in, pick, shuffled};
+use crate::world::World;
+
+/// The environment variable that allows any damage to any file, whether or not the run scrubs.
+pub(crate) const ANY_DAMAGE: &str = "ANY_DAMAGE";
+/// The position of a batch's length.
+const LENGTH_AT: usize = 8;
+
+#[derive(Clone, Copy, Debug)]
+enum Harm {
+    FlippedBit,
+    Cut,
+    Emptied,
+    Removed,
+}
+
+pub(super) fn is_unlimited() -> bool {
+    std::env::var_os(ANY_DAMAGE).is_some()
+}
+
+pub(super) fn inflict(world: &World, node: &Node) {
+    if is_unlimited() && !one_in(4) {
+        damage_any_file(world, node);
+    } else if is_unlimited() || world.plan.scrubs() {
+        damage_batch(world, node);
+    }
+}
+
+/// Returns the end of a path after its last digit, such as `.index`, or else its whole name.
+pub(super) fn kind_of(path: &Path) -> String {
+    let name = format!("/{}", path.file_name().unwrap_or_default().display());
+    name.rsplit(|it: char| it.is_ascii_digit()).next().unwrap_or_default().to_owned()
+}
+
+fn claim(world: &World, node: &Node, log: Option<String>) -> Option<()> {
+    world.claim_disk_loss().then(|| {
+        alarms::expect(node.machine, Cause::Damage(log));
+        world.has_damaged_file.set(true);
+    })
+}
+
+/// Flips a bit of a committed batch.
+fn damage_batch(world: &World, node: &Node) -> Option<()> {
+    let (disk, dir) = (node.disk.borrow(), Path::new(pick(&world.plan.log_dirs)));
+    let [committed, flushed] = [REPLICATION_OFFSET_CHECKPOINT, RECOVERY_POINT_CHECKPOINT]
+        .map(|name| load_offsets(&disk.fs, &dir.join(name)).unwrap_or_default());
+    // Replicas compact differently, and a restored topic's files are out of the scrubber's reach for a while.
+    let is_eligible =
+        |topic: &str| world.ledgers.borrow().get(topic).is_some_and(|it| it.policy != Policy::Compaction);
+    let logs = committed.iter().filter(|(id, _)| is_eligible(&id.topic) && !world.restores_topics.get());
+    let (id, committed) = shuffled(logs.collect()).pop()?;
+    let log_dir = dir.join(id.to_string());
+    let name = shuffled(disk.fs.read_dir(&log_dir).ok()?).into_iter().find(|name| name.ends_with(".log"))?;
+    let path = log_dir.join(name);
+    let (start, len) = any_batch(&disk, &path, *committed.min(flushed.get(id)?))?;
+    claim(world, node, Some(id.to_string()))?;
+    let at = start + if one_in(3) { LENGTH_AT } else { rand::random_range(BATCH_HEADER_LEN..len) };
+    info!(at, "a bit flips in {}", path.display());
+    disk.fs.flip_bits(&path, at, 1 << rand::random_range(0..7)).ok()
+}
+
+/// Returns the position and the length of a segment's batch that ends by the offset `end`.
+fn any_batch(disk: &Disk, path: &Path, end: Offset) -> Option<(usize, usize)> {
+    let mut bytes = vec![0; disk.fs.file_len(path).ok()? as usize];
+    disk.fs.open(path, Open::Read).ok()?.read_at(&mut bytes, 0).ok()?;
+    let batches =
+        Batches::new(&bytes).map_while(Result::ok).take_while(|(header, _)| header.next_offset() <= end);
+    let places = batches.map(|(_, batch)| (batch.as_ptr().addr() - bytes.as_ptr().addr(), batch.len()));
+    shuffled(places.collect()).pop()
+}
+
+/// Harms a file while the node is down. Each kind of file of each topic is equally likely.
+fn damage_any_file(world: &World, node: &Node) -> Option<()> {
+    // Its metadata has no other copy.
+    if world.plan.controllers == [node.id] || world.plan.quorum == Quorum::Changing {
+        return None;
+    }
+    pick(&[Node::kill, Node::cut_power])(node);
+    let disk = node.disk.borrow();
+    let is_file =
+        |path: &PathBuf| disk.fs.read_dir(path).is_err() && disk.fs.file_len(path).is_ok_and(|len| len > 0);
+    let files = shuffled(disk.paths()).into_iter().filter(is_file);
+    let topic_of = |path: &Path| Some(log_of(path)?.rsplit_once('-')?.0.to_owned());
+    let by_kind: BTreeMap<_, _> = files.map(|path| ((topic_of(&path), kind_of(&path)), path)).collect();
+    let path = shuffled(by_kind.into_values().collect()).pop()?;
+    claim(world, node, log_of(&path).filter(|log| !log.starts_with("__cluster_metadata")))?;
+    let harm = pick(&[Harm::FlippedBit, Harm::FlippedBit, Harm::Cut, Harm::Emptied, Harm::Removed]);
+    let at = rand::random_range(0..disk.fs.file_len(&path).unwrap());
+    info!(?harm, at, "{} is damaged", path.display());
+    let cut = |len| disk.fs.open(&path, Open::Write)?.set_len(len);
+    match harm {
+        Harm::FlippedBit => disk.fs.flip_bits(&path, at as usize, 1 << rand::random_range(0..8)),
+        Harm::Cut => cut(at),
+        Harm::Emptied => cut(0),
+        Harm::Removed => disk.fs.remove_file(&path),
+    }
+    .ok()
+}
+
+/// Returns the name of the log that a file below `/disk/DIR` belongs to.
+fn log_of(path: &Path) -> Option<String> {
+    Some(path.parent()?.iter().nth(3)?.to_str()?.to_owned())
+}
