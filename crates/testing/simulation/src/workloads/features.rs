@@ -1,7 +1,7 @@
 //! Changes feature levels while the other workloads run.
 //!
 //! A rolling upgrade is modelled with the unstable `metadata.version`: the nodes come to support it one by one, as each restarts with another
-//! setting. The cluster may adopt that level only once all of them do.
+//! setting. The cluster may adopt that level only once all brokers do. Dedicated controllers do not report their levels to the active one.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -77,7 +77,7 @@ async fn adopt(world: &World, upgraded: &RefCell<BTreeSet<i32>>, level: i16) {
     }
     let upgraded = upgraded.borrow();
     assert!(
-        upgraded.len() == world.nodes.len(),
+        world.plan.brokers.iter().all(|broker| upgraded.contains(broker)),
         "level {level} is adopted, but only {upgraded:?} support it"
     );
 }
