@@ -184,7 +184,7 @@ impl PeerEndpoint {
     fn request(&self, changed: &[PartitionFetch], forgotten: &[(PartitionKey, Arc<str>)]) -> FetchRequest {
         let is_incremental = self.session_epoch > INITIAL_EPOCH;
         let mut topics: Vec<FetchTopic> = Vec::new();
-        // A topic is listed again if its partitions are not adjacent, as Kafka's own followers do.
+        // A topic is listed again if its partitions are not adjacent. The leader treats them as one list.
         let mut add = |fetch: &PartitionFetch| match topics.last_mut() {
             Some(topic) if topic.topic_id == fetch.key.0 => topic.partitions.push(self.partition(fetch)),
             _ => topics.push(FetchTopic {

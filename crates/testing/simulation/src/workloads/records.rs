@@ -170,7 +170,6 @@ impl<'a> Producer<'a> {
             }
             match self.send(&client.cluster()).await {
                 Ok(()) => pause(0..=pause_max).await,
-                // The batch is stored and replaced. If not, the final check reports it as missing.
                 Err(error) if is_out_of_order(&error) => {
                     assert!(
                         self.may_have_lost_batch(0),
