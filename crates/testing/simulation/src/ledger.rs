@@ -2,7 +2,7 @@
 //!
 //! Every record has a unique id. Ids increase in the order in which records are first sent.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -79,6 +79,10 @@ pub(crate) struct Ledger {
     pub(crate) topic: &'static str,
     pub(crate) partitions: i32,
     pub(crate) policy: Policy,
+    /// One segment can hold all records, so that retention by size removes none.
+    pub(crate) has_large_segments: Cell<bool>,
+    /// Even the active segment is compacted in the end.
+    pub(crate) has_compaction_deadline: Cell<bool>,
     logs: Vec<RefCell<Log>>,
     transactions: RefCell<BTreeMap<u64, Outcome>>,
 }
@@ -91,6 +95,8 @@ struct Log {
     /// The records that were acknowledged or read, by offset and by id. A record that is stored twice has its later offset.
     ids: BTreeMap<i64, u64>,
     offsets: BTreeMap<u64, i64>,
+    /// The offsets of second copies, which are out of order.
+    repeated: BTreeSet<i64>,
     /// The largest offset that any DeleteRecords has named.
     deletable_before: i64,
     /// Each acknowledged DeleteRecords, by the first id that was sent after it.
@@ -112,7 +118,16 @@ impl Log {
 impl Ledger {
     pub(crate) fn new(topic: &'static str, partitions: i32, policy: Policy) -> Self {
         let logs = (0..partitions).map(|_| RefCell::default()).collect();
-        Self { topic, partitions, policy, logs, transactions: RefCell::default() }
+        let (has_large_segments, has_compaction_deadline) = Default::default();
+        Self {
+            topic,
+            partitions,
+            policy,
+            has_large_segments,
+            has_compaction_deadline,
+            logs,
+            transactions: RefCell::default(),
+        }
     }
 
     fn log(&self, partition: i32) -> std::cell::RefMut<'_, Log> {
@@ -138,17 +153,20 @@ impl Ledger {
         assert!(other == id, "offset {offset} of {name} had record {other}, and has record {id}");
         let known = *log.offsets.entry(id).or_insert(offset);
         log.offsets.insert(id, known.max(offset));
+        log.repeated.extend((known != offset).then_some(known.max(offset)));
         // A leader that never had a batch cannot recognize its retry, and stores it after the batches that followed it.
         let may_be_gone = |offset| self.may_start_at(&log, offset + 1);
         assert!(
             known == offset || may_be_gone(known.min(offset)),
             "record {id} of {name} is at offsets {known} and {offset}"
         );
-        let (before, after) = (log.ids.range(..offset).next_back(), log.ids.range(offset + 1..).next());
+        let is_first = |(offset, _): &(&i64, &u64)| !log.repeated.contains(offset);
+        let (before, after) =
+            (log.ids.range(..offset).rfind(is_first), log.ids.range(offset + 1..).find(is_first));
         let is_ordered = before.is_none_or(|(earlier, other)| *other < id || may_be_gone(*earlier))
             && after.is_none_or(|(_, other)| id < *other || may_be_gone(offset));
         assert!(
-            is_ordered || sent.transaction.is_some(),
+            is_ordered || sent.transaction.is_some() || log.repeated.contains(&offset),
             "{name} has record {id} at offset {offset}, between {before:?} and {after:?}"
         );
     }

@@ -23,6 +23,7 @@ mod faults;
 mod focus;
 mod history;
 mod ledger;
+mod lookups;
 mod marks;
 mod nodes;
 mod object_store;

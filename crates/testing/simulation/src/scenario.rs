@@ -15,7 +15,9 @@ use crate::nodes::{Node, restart_nodes};
 use crate::plan::Plan;
 use crate::random::{one_in, pause, pick};
 use crate::world::{Phase, World};
-use crate::{alarms, availability, clocks, convergence, faults, reassignments, rehearsals, workloads};
+use crate::{
+    alarms, availability, clocks, convergence, faults, lookups, reassignments, rehearsals, workloads,
+};
 
 /// Limit for each step that follows the faults, or precedes them.
 const STEP_TIME_MAX: Duration = Duration::from_secs(400);
@@ -66,6 +68,7 @@ async fn play(world: Rc<World>) {
     step("reading the replicas", convergence::logs(&world)).await;
     alarms::end_all();
     step("the final checks", join_all(final_checks)).await;
+    step("the lookups", lookups::check(&world)).await;
     convergence::resources(&world).await;
 }
 

@@ -22,6 +22,7 @@ use crate::object_store::ObjectStore;
 use crate::plan::{Plan, Settings};
 use crate::random::{millis, one_in, pause, pick};
 
+pub(crate) const COMPACTION_DEADLINE_MS: &str = "3000";
 const WRITES_WAIT_MAX: Duration = Duration::from_secs(6);
 
 pub(crate) struct World {
@@ -180,6 +181,10 @@ impl World {
     ) -> Rc<Ledger> {
         let ledger = Rc::new(Ledger::new(topic, pick(&[1, 2, 3, 3]), policy));
         configs.insert("internal.segment.bytes".to_owned(), pick(&["9000", "30000", "1000000"]).to_owned());
+        ledger.has_large_segments.set(configs["internal.segment.bytes"] == "1000000");
+        ledger
+            .has_compaction_deadline
+            .set(configs.get("max.compaction.lag.ms").is_some_and(|it| it == COMPACTION_DEADLINE_MS));
         tracing::info!(topic, ledger.partitions, ?policy, ?configs, "topic is created");
         self.create_topic(topic, ledger.partitions, configs).await;
         self.ledgers.borrow_mut().insert(topic, Rc::clone(&ledger));

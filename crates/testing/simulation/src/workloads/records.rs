@@ -20,11 +20,11 @@ use crate::clients::{
     Client, Identity, PRODUCE_VERSION, check, fetch, latest_leader, new_batch, produce, produce_request, push,
 };
 use crate::focus::Focus;
-use crate::history;
 use crate::ledger::{Ledger, Policy};
+use crate::lookups::is_clock_distrusted;
 use crate::plan::{Settings, settings};
 use crate::random::{millis, one_in, pause, pick};
-use crate::world::{World, eventually};
+use crate::world::{COMPACTION_DEADLINE_MS, World, eventually};
 
 /// The most that a broker can recognize as retries.
 const IN_FLIGHT_MAX: usize = 5;
@@ -108,6 +108,7 @@ pub(super) fn compaction() -> Settings {
         ("min.cleanable.dirty.ratio", "0.01"),
         ("delete.retention.ms", pick(&["100", "1000"])),
         ("segment.ms", pick(&["500", "2000"])),
+        ("max.compaction.lag.ms", pick(&["9223372036854775807", COMPACTION_DEADLINE_MS])),
     ])
 }
 
@@ -366,11 +367,6 @@ pub(super) async fn delete_records(world: &World, ledger: &Ledger) {
             Err(error) => client.recover("DeleteRecords", &error).await,
         }
     }
-}
-
-/// Returns whether a broker that is still running holds its retention clock back, after a step.
-fn is_clock_distrusted() -> bool {
-    history::has_recently("retention keeps using the earlier time")
 }
 
 /// Local retention is short, so in the end all records are only in the store. They must be readable there.
