@@ -62,6 +62,7 @@ impl Plan {
             ("metadata.max.retention.bytes", pick(&["0", "104857600"])),
             ("share.coordinator.snapshot.update.records.per.snapshot", pick(&["5", "500"])),
             ("offsets.topic.segment.bytes", pick(&["1048576", "104857600"])),
+            ("offsets.topic.compression.codec", pick(&["0", "0", "3"])),
             (SELF_BALANCING, if balances && one_in(3) { "true" } else { "false" }),
             // The workloads' topics have their own, and internal topics must ignore it.
             ("log.retention.ms", pick(&["604800000", "5000"])),
@@ -164,11 +165,12 @@ impl Plan {
             ("producer.id.expiration.check.interval.ms", "2000"),
             ("log.cleaner.dedupe.buffer.size", "2097152"),
             ("group.initial.rebalance.delay.ms", "100"),
+            ("group.streams.initial.rebalance.delay.ms", "100"),
             ("group.share.record.lock.duration.ms", "15000"),
             ("group.share.delivery.count.limit", "10"),
             ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "2000"),
         ]));
-        for protocol in ["group.consumer", "group.share"] {
+        for protocol in ["group.consumer", "group.share", "group.streams"] {
             for (key, value) in [("session.timeout.ms", "8000"), ("heartbeat.interval.ms", "1000")] {
                 all.extend(
                     [format!("{protocol}.{key}"), format!("{protocol}.min.{key}")]

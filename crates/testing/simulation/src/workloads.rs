@@ -66,7 +66,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         tables::prepare if plan.has_tables;
         lossy::prepare if focus == LossyElections || plan.brokers.len() > 1 && may_disturb && by_chance(3);
         offsets::prepare if plan.brokers.len() == 1 || focus == Groups || by_chance(2);
-        ownership::prepare if is_mostly(Groups) || by_chance(3);
+        ownership::prepare if focus == Groups || by_chance(3);
         schemas::prepare if focus == Schemas || by_chance(4);
         metadata::topics if is_mostly(Metadata) || by_chance(3);
         metadata::settings if focus == Metadata || by_chance(2);

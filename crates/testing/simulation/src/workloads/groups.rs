@@ -1,4 +1,4 @@
-//! Consumer groups of both protocols, whose members come and go. Each group must receive every record.
+//! Consumer groups of both protocols and one that changes between them, whose members come and go. Each group must receive every record.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -15,7 +15,7 @@ use super::{FinalCheck, Workload};
 use crate::clients::{connect, number};
 use crate::ledger::{Ledger, Policy};
 use crate::plan::Settings;
-use crate::random::{millis, one_in, pause};
+use crate::random::{millis, one_in, pause, pick};
 use crate::world::{World, eventually};
 
 pub(super) type Received = RefCell<BTreeSet<u64>>;
@@ -23,7 +23,7 @@ pub(super) type Received = RefCell<BTreeSet<u64>>;
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
     let ledger = world.create_ledger("events", Policy::KeepAll, Settings::new()).await;
     Box::pin(async move {
-        let groups = [("classic", Received::default()), ("consumer", Received::default())];
+        let groups = [pick(&["classic", "consumer"]), "mixed"].map(|group| (group, Received::default()));
         let members =
             groups.iter().chain(&groups).map(|(group, received)| member(&world, &ledger, group, received));
         let complete = async {
@@ -80,7 +80,11 @@ async fn member(world: &World, ledger: &Ledger, group: &str, received: &Received
         };
     }
     loop {
-        let result = if group == "classic" { consume!(GroupConsumer) } else { consume!(ConsumerGroupMember) };
+        let result = if group == "classic" || group == "mixed" && one_in(2) {
+            consume!(GroupConsumer)
+        } else {
+            consume!(ConsumerGroupMember)
+        };
         debug!("a member of {group} ends: {result:?}");
         pause(100..=2_000).await;
     }

@@ -1,10 +1,11 @@
-//! Offset commits. Each group commits only twice, so that no later commit hides a lost one.
+//! Offset commits. Each group commits only twice, so that no later commit hides a lost one. Some are then deleted, for good.
 
 use std::rc::Rc;
 
 use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::groups;
 use client::{ClientError, Cluster};
+use model::ErrorCode;
 
 use super::{FinalCheck, Workload};
 use crate::clients::Client;
@@ -33,20 +34,42 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
                 continue;
             }
             pause(0..=500).await;
-            client.retry(async |cluster| commit(cluster, 2).await).await;
-            committed.push(group);
+            let mut attempts = 0;
+            client
+                .retry(async |cluster| {
+                    attempts += 1;
+                    commit(cluster, 2).await
+                })
+                .await;
+            // So may a second one, and bring a deleted group back.
+            let is_deleted = attempts == 1 && one_in(5);
+            if is_deleted {
+                client.retry(async |cluster| delete(cluster, &group).await).await;
+            }
+            committed.push((group, (!is_deleted).then_some(2)));
             if committed.len() == 1 && one_in(2) {
                 remove_cleanup_policy(&client).await;
             }
         }
         Box::pin(async move {
-            let offsets = eventually("offsets", async || committed_offsets(&world, &committed).await).await;
-            committed
-                .iter()
-                .zip(offsets)
-                .for_each(|(group, offset)| assert_eq!(offset, Some(2), "the offset of {group}"));
+            let (groups, expected): (Vec<_>, Vec<_>) = committed.into_iter().unzip();
+            let offsets = eventually("offsets", async || committed_offsets(&world, &groups).await).await;
+            for ((group, offset), expected) in groups.iter().zip(offsets).zip(expected) {
+                assert_eq!(offset, expected, "the offset of {group}");
+            }
         }) as FinalCheck
     })
+}
+
+/// Deletes a group, or its only offset.
+async fn delete(cluster: &Cluster, group: &str) -> Result<(), ClientError> {
+    let result = match one_in(2) {
+        true => groups::delete(cluster, &[group]).await.remove(0).1,
+        false => groups::delete_offsets(cluster, group, &[(TOPIC.to_owned(), 0)])
+            .await
+            .and_then(|mut all| all.remove(0).1),
+    };
+    result.or_else(|error| if error.code() == Some(ErrorCode::GroupIdNotFound) { Ok(()) } else { Err(error) })
 }
 
 /// An operator's mistake, which must do no harm.

@@ -1,29 +1,27 @@
-//! A KIP-848 group whose members are slow to give up partitions. No partition may have two owners at once.
+//! A consumer, streams or classic group whose members are slow to give up partitions. No partition may have two owners at once.
 //!
 //! A member cannot tell when its session expires, and a deposed coordinator still answers heartbeats. So only a successful commit
 //! proves that a member has owned a partition since it was assigned.
 
+mod protocols;
+
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use client::admin::groups::{Committer, GroupOffset, commit_all};
-use client::{ClientError, Cluster, CoordinatorKind};
+use client::admin::groups::{Committer, commit_all};
+use client::{ClientError, Cluster};
 use futures_util::future::join_all;
-use model::{ErrorCode, Uuid};
-use protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, RequestTopicPartitions};
+use model::ErrorCode;
 use virtual_os::elapsed;
 
 use super::{Workload, without_final_check};
-use crate::clients::check;
+use crate::clients::connect;
 use crate::plan::Settings;
-use crate::random::{one_in, pause};
+use crate::random::{millis, one_in, pause, pick};
 use crate::world::{World, eventually};
-
-const TOPIC: &str = "owned";
-const GROUP: &str = "owners";
-const PARTITIONS: i32 = 3;
+use protocols::{GROUP, Member, PARTITIONS, Protocol, TOPIC, offset};
 
 /// The end of each proven ownership, by partition, start and member.
 type Ownerships = RefCell<BTreeMap<(i32, Duration, String), Duration>>;
@@ -31,7 +29,9 @@ type Ownerships = RefCell<BTreeMap<(i32, Duration, String), Duration>>;
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
     world.create_topic(TOPIC, PARTITIONS, Settings::new()).await;
     without_final_check(async move {
-        let proven = Ownerships::default();
+        let (proven, protocol) =
+            (Ownerships::default(), pick(&[Protocol::Consumer, Protocol::Streams, Protocol::Classic]));
+        tracing::info!(?protocol, "the owners' protocol");
         let all_get_an_owner = async {
             while world.is_active() {
                 pause(200..=200).await;
@@ -44,52 +44,73 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
                 None => Ok(()),
             };
             eventually(&format!("group {GROUP}"), check).await;
+            eventually("the description of the owners", async || {
+                protocol.check_description(&world.client().cluster()).await
+            })
+            .await;
         };
         tokio::select! {
-            _ = join_all((0..3).map(|_| run_members(&world, &proven))) => {}
+            _ = join_all((0..3).map(|index| run_members(&world, (protocol, index), &proven))) => {}
             () = all_get_an_owner => {}
         }
     })
 }
 
 /// Runs one member after another.
-async fn run_members(world: &World, proven: &Ownerships) {
-    let client = world.client();
+async fn run_members(world: &World, (protocol, index): (Protocol, usize), proven: &Ownerships) {
+    let instance_id = (protocol != Protocol::Streams && one_in(2)).then(|| format!("instance-{index}"));
+    // A classic member's request waits for the other members.
+    let connect = || {
+        connect(
+            &world.plan.brokers,
+            millis(if protocol == Protocol::Classic { 8_000..=12_000 } else { 500..=2_000 }),
+        )
+    };
+    let mut cluster = connect();
     loop {
-        let mut member = Member { id: format!("owner-{}", world.new_id()), ..Member::default() };
+        let mut member = Member::new(protocol, world.new_id(), instance_id.clone());
         while !(world.is_active() && one_in(8)) {
-            let Err(error) = member.round(&client.cluster(), proven).await else { continue };
-            client.recover("a member's request", &error).await;
-            let is_fenced =
-                matches!(error.code(), Some(ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch));
+            let Err(error) = member.round(&cluster, proven).await else { continue };
+            tracing::debug!("{} fails: {error}", member.id);
+            pause(50..=400).await;
+            cluster = connect();
+            let is_fenced = matches!(
+                error.code(),
+                Some(ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch | ErrorCode::FencedInstanceId)
+            );
             if is_fenced || member.epoch == 0 {
                 break;
             }
         }
-        if !one_in(4) {
-            member.epoch = -1;
-            drop(member.heartbeat(&client.cluster()).await);
+        if !one_in(4) && member.epoch > 0 && member.leave(&cluster).await.is_ok() {
+            let late = commit_all(&cluster, GROUP, &member.committer(), &[offset(0)]).await;
+            assert!(
+                !late.is_ok_and(|results| results[0].1.is_ok()),
+                "{} has left, and can commit",
+                member.id
+            );
         }
         pause(0..=2_000).await;
     }
 }
 
-#[derive(Default)]
-struct Member {
-    id: String,
-    epoch: i32,
-    topic_id: Uuid,
-    assigned: BTreeSet<i32>,
-    /// When each partition was assigned. Includes those that are yet to be given up.
-    owned: BTreeMap<i32, Duration>,
-}
-
 impl Member {
     async fn round(&mut self, cluster: &Cluster, proven: &Ownerships) -> Result<(), ClientError> {
         self.heartbeat(cluster).await?;
+        for index in &self.assigned {
+            self.owned.entry(*index).or_insert_with(elapsed);
+        }
         pause(100..=1_000).await;
         if !self.owned.is_empty() {
             self.commit(cluster, proven).await?;
+        }
+        if one_in(10) {
+            let impostor = Committer { generation_id: self.epoch + 1_000, ..self.committer() };
+            let result = commit_all(cluster, GROUP, &impostor, &[offset(0)]).await?.remove(0).1;
+            assert!(result.is_err(), "{} can commit in an epoch that has not begun", self.id);
+        }
+        if one_in(10) {
+            self.check_impostors(cluster).await;
         }
         if !one_in(3) {
             self.owned.retain(|index, _| self.assigned.contains(index));
@@ -97,40 +118,10 @@ impl Member {
         Ok(())
     }
 
-    async fn heartbeat(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
-        let partitions = self.owned.keys().copied().collect();
-        let owned = RequestTopicPartitions { topic_id: self.topic_id, partitions, ..Default::default() };
-        let request = ConsumerGroupHeartbeatRequest {
-            group_id: GROUP.into(),
-            member_id: self.id.as_str().into(),
-            member_epoch: self.epoch,
-            rebalance_timeout_ms: 6_000,
-            subscribed_topic_names: Some(vec![TOPIC.into()]),
-            topic_partitions: Some(if self.owned.is_empty() { Vec::new() } else { vec![owned] }),
-            ..Default::default()
-        };
-        let response = cluster.send_to_coordinator(CoordinatorKind::Group, GROUP, &request).await?;
-        check(response.error_code)?;
-        self.epoch = response.member_epoch;
-        if let Some(assignment) = response.assignment {
-            self.assigned.clear();
-            for topic in assignment.topic_partitions {
-                self.topic_id = topic.topic_id;
-                self.assigned.extend(topic.partitions);
-            }
-        }
-        for index in &self.assigned {
-            self.owned.entry(*index).or_insert_with(elapsed);
-        }
-        Ok(())
-    }
-
     async fn commit(&self, cluster: &Cluster, proven: &Ownerships) -> Result<(), ClientError> {
-        let committer = Committer { member_id: self.id.clone(), generation_id: self.epoch };
         for (&partition, &since) in &self.owned {
-            let (topic, metadata, until) = (TOPIC.to_owned(), String::new(), elapsed());
-            let offset = GroupOffset { topic, partition, offset: 0, leader_epoch: -1, metadata };
-            commit_all(cluster, GROUP, &committer, &[offset]).await?.remove(0).1?;
+            let until = elapsed();
+            commit_all(cluster, GROUP, &self.committer(), &[offset(partition)]).await?.remove(0).1?;
             let mut proven = proven.borrow_mut();
             for ((_, start, other), end) in
                 proven.iter().filter(|(key, _)| key.0 == partition && key.2 != self.id)
