@@ -56,9 +56,9 @@ pub(crate) async fn inject(world: &World) {
     typical.retain(|fault| fault.applies_to(world));
     let is_orderly = world.plan.focus.is_orderly();
     info!(faults = ?chosen);
-    // A replica misses a tombstone only if it is away for several rounds of compaction.
+    // A replica misses a tombstone, or records that are only in the store, only if it is away for long.
     let longest_ms = match world.plan.focus {
-        Focus::Compaction | Focus::ReusedName => 10_000,
+        Focus::Compaction | Focus::ReusedName | Focus::Tiering => 10_000,
         Focus::Metadata | Focus::Transactions => 5_000,
         Focus::Undelete => 3_000,
         _ => pick(&[1_500, 5_000, 10_000]),
@@ -117,7 +117,16 @@ fn typical_of(focus: Focus) -> Vec<Fault> {
         Focus::Transactions | Focus::Groups | Focus::Queues | Focus::Schemas => {
             vec![Process(Churn), Process(TimedPowerCutOfAll), Network(Isolation), Network(Isolation)]
         }
-        Focus::Tiering | Focus::Tables => vec![Process(Churn), Network(Isolation), StoreErrors],
+        Focus::Tiering => {
+            vec![
+                Process(Churn),
+                Process(Rotation),
+                Disk(DiskFault::Replaced),
+                Network(Isolation),
+                StoreErrors,
+            ]
+        }
+        Focus::Tables => vec![Process(Churn), Network(Isolation), StoreErrors],
         Focus::Mixed | Focus::Availability | Focus::Reassignments | Focus::Mirrors | Focus::Upgrade => {
             Vec::new()
         }

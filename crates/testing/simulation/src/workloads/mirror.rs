@@ -125,6 +125,10 @@ impl Clusters {
         }
         let last = contents.keys().rfind(|(partition, _)| *partition == 0);
         group::check_copy(self, source, last.map_or(0, |(_, offset)| *offset)).await;
+        eventually("the mirror's comparison", async || {
+            operator::verify(self, 1 - source).await.map_err(|error| error.to_string())
+        })
+        .await;
         operator::end(self, 1 - source).await;
     }
 

@@ -12,9 +12,9 @@ use futures_util::future::join_all;
 use tracing::debug;
 
 use super::groups::{Received, receive, receive_all};
-use super::records::write_and_read;
+use super::records::{new_identity, write_and_read};
 use super::{FinalCheck, Workload};
-use crate::clients::{connect, number};
+use crate::clients::{PRODUCE_VERSION, connect, new_batch, number, produce, produce_request, push};
 use crate::history;
 use crate::ledger::{Ledger, Policy};
 use crate::plan::{Settings, settings};
@@ -39,6 +39,8 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
     world.create_topic(DEAD_LETTERS, 1, settings(&[("errors.deadletterqueue.group.enable", "true")])).await;
     let changes = settings(&[
         ("share.auto.offset.reset", "earliest"),
+        ("ottla.share.order", pick(&["none", "none", "key"])),
+        ("ottla.share.retry.delay.ms", pick(&["0", "0", "200"])),
         ("errors.deadletterqueue.topic.name", DEAD_LETTERS),
         ("errors.deadletterqueue.copy.record.enable", "true"),
     ]);
@@ -50,6 +52,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         let complete = async {
             write_and_read(&world, &ledger).await;
             receive_all(&ledger, GROUP, &progress.received).await;
+            complete_last_job(&world, &ledger, &progress).await;
         };
         tokio::select! {
             _ = join_all([0, 1].map(|_| worker(&world, &ledger, &progress))) => {}
@@ -59,6 +62,26 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
             async move { eventually("dead letters", async || check_letters(&world, &progress).await).await },
         ) as FinalCheck
     })
+}
+
+/// Once the faults have ended, the acknowledgement of a new job must succeed.
+async fn complete_last_job(world: &World, ledger: &Ledger, progress: &Progress) {
+    let (client, first) = (world.client(), world.new_id());
+    let is_completed = async || {
+        if progress.completed.borrow().range(first..).next().is_some() {
+            return Ok(());
+        }
+        let (id, mut batch) = (world.new_id(), new_batch(new_identity(&client).await, 0));
+        ledger.send(0, id, push(&mut batch, id, id, false, 0));
+        let request = produce_request(ledger.topic, 0, batch.build());
+        client
+            .retry(async |cluster| {
+                produce(cluster, cluster.leader(ledger.topic, 0).await?, PRODUCE_VERSION, &request).await
+            })
+            .await;
+        Err(format!("none of the jobs from {first} on is completed"))
+    };
+    eventually("a last job", is_completed).await;
 }
 
 async fn worker(world: &World, ledger: &Ledger, progress: &Progress) {

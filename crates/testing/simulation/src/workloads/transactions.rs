@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bytes::Bytes;
+use client::admin::transactions;
 use client::{ClientError, Cluster, CoordinatorKind, Target};
 use futures_util::future::{OptionFuture, join_all};
 use model::ErrorCode;
@@ -160,7 +161,39 @@ impl<'a> Producer<'a> {
                 self.world.linger(0..=pick(&[200, 200, 200, 1_500])).await;
             }
         }
+        // Once the faults have ended, a transaction must be able to commit.
+        while self.has_offsets && !self.world.restores_topics.get() {
+            self.init().await;
+            let transaction = self.world.new_id();
+            if self.transact(transaction).await.is_ok()
+                && self.ledger.outcome(transaction) == Outcome::Committed
+            {
+                eventually("the description of a transaction", async || self.check_description().await).await;
+                break;
+            }
+        }
         self.with_offsets
+    }
+
+    /// Fails until the coordinator describes and lists the last transaction as committed.
+    async fn check_description(&self) -> Result<(), String> {
+        let cluster = self.world.client().cluster();
+        let described = transactions::describe(&cluster, &[&self.id])
+            .await
+            .remove(0)
+            .1
+            .map_err(|error| error.to_string())?;
+        let listed = transactions::list(&cluster).await.map_err(|error| error.to_string())?;
+        let is_listed = listed
+            .iter()
+            .any(|(_, it)| *it.transactional_id == *self.id && it.producer_id == self.identity.0);
+        let is_right = &*described.transaction_state == "CompleteCommit"
+            && (described.producer_id, described.producer_epoch) == self.identity;
+        if is_listed && is_right {
+            Ok(())
+        } else {
+            Err(format!("{:?} is {described:?}, among {listed:?}", self.identity))
+        }
     }
 
     fn coordinator(&self) -> Target<'_> {

@@ -1,10 +1,13 @@
 //! The operator. A change whose response is lost may still take effect, so each decision follows from what the clusters report.
 
-use client::admin::mirrors::{self, Action, Change, Connection};
+use client::admin::acls;
+use client::admin::configs::{self, Resource, ResourceKind};
+use client::admin::mirrors::{self, Action, Change, Connection, Verify};
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::topics;
-use client::{ClientError, Cluster};
+use client::{ClientError, Cluster, Target};
 use model::BatchBuilder;
+use protocol::messages::create_acls::AclCreation;
 use tracing::info;
 
 use super::{Clusters, PARTITIONS, TOPIC};
@@ -29,7 +32,7 @@ fn connection(clusters: &Clusters, side: usize) -> Connection {
 
 /// Returns the action that makes `side` mirror the other cluster.
 fn mirror_into(clusters: &Clusters, side: usize, failback: bool) -> Action {
-    let settings = settings(&[("topics", TOPIC), ("groups", TOPIC), ("copy", "none"), ("sync.ms", "1000")]);
+    let settings = settings(&[("topics", TOPIC), ("groups", TOPIC), ("copy", "acls"), ("sync.ms", "1000")]);
     Action::Create { connection: connection(clusters, 1 - side), settings, failback }
 }
 
@@ -65,6 +68,48 @@ pub(super) async fn create(clusters: &Clusters) {
         states(clusters).await?[1].take().ok_or_else(|| "the topic is not mirrored".to_owned())
     };
     eventually("a mirror", is_created).await;
+    if one_in(2) {
+        Box::pin(check_objects(clusters)).await;
+    }
+}
+
+/// Creates an ACL and changes a setting of the topic in the source cluster. Both must reach the mirror.
+async fn check_objects(clusters: &Clusters) {
+    let (principal, host) = ("User:reader".into(), "*".into());
+    // Allows reading the topic of this literal name.
+    let acl = AclCreation {
+        resource_type: 2,
+        resource_name: TOPIC.into(),
+        resource_pattern_type: 3,
+        principal,
+        host,
+        operation: 3,
+        permission_type: 3,
+        ..Default::default()
+    };
+    let (topic, key, value) = (Resource::new(ResourceKind::Topic, TOPIC), "max.message.bytes", "2000000");
+    let changes = [(topic.clone(), vec![(key.to_owned(), configs::Change::Set, Some(value.to_owned()))])];
+    clusters.client(0).retry(async |cluster| acls::create(cluster, vec![acl.clone()]).await?.remove(0)).await;
+    clusters
+        .client(0)
+        .retry(async |cluster| configs::alter(cluster, &changes, false).await.remove(0).1)
+        .await;
+    let are_copied = async || {
+        let cluster = clusters.client(1).cluster();
+        let acls = acls::all(&cluster).await.map_err(|error| error.to_string())?;
+        let settings = configs::describe(&cluster, std::slice::from_ref(&topic), false)
+            .await
+            .remove(0)
+            .1
+            .map_err(|error| error.to_string())?;
+        let has_setting = settings.iter().any(|it| it.name == key && it.value.as_deref() == Some(value));
+        if has_setting && acls.contains(&acl) {
+            Ok(())
+        } else {
+            Err(format!("the setting is copied: {has_setting}; the ACLs are {acls:?}"))
+        }
+    };
+    eventually("copied objects", are_copied).await;
 }
 
 pub(super) async fn run(clusters: &Clusters) {
@@ -144,6 +189,29 @@ pub(super) async fn settle(clusters: &Clusters) -> Result<usize, String> {
         _ => {}
     }
     Err(format!("the topic's states are {states:?}"))
+}
+
+/// Fails unless the mirror reports neither problems nor lag, and its own comparison finds the records equal.
+pub(super) async fn verify(clusters: &Clusters, target: usize) -> Result<(), ClientError> {
+    let cluster = clusters.client(target).cluster();
+    let is_trimmed = clusters.trimmed.iter().any(|it| it.get() > 0);
+    let is_explained = |problem: &String| is_trimmed && problem.ends_with("before they were copied");
+    if let Some(report) = mirrors::describe(&cluster, None)
+        .await?
+        .into_iter()
+        .find(|it| !it.problems.iter().all(is_explained) || it.lag() != Some(0))
+    {
+        return Err(ClientError::Invalid(format!("{report:?}")));
+    }
+    for partition in 0..PARTITIONS {
+        let part = Verify::Records { topic: TOPIC.to_owned(), partition, from: 0, until: None };
+        let verified =
+            mirrors::verify(&cluster, Target::Broker(cluster.leader(TOPIC, partition).await?), &part).await?;
+        if !verified.differences.is_empty() {
+            return Err(ClientError::Invalid(format!("{:?}", verified.differences)));
+        }
+    }
+    Ok(())
 }
 
 /// Leaves no mirror running, so that the brokers become idle.
