@@ -48,25 +48,30 @@ def changed_bodies(patch: str) -> dict[Place, str]:
 
     bodies = {}
     for file, before, after in zip(files, originals, patched, strict=True):
-        if without_bodies(before) != without_bodies(after):
+        changed = switchable_bodies(before, after)
+        if not changed:
             return {}
-        for old, new in zip(FUNCTION.finditer(before), FUNCTION.finditer(after), strict=True):
-            if old["body"] != new["body"]:
-                # The two bodies would return different types.
-                if "-> impl " in old["head"]:
-                    return {}
-                bodies[file, old.start()] = new["body"]
+        bodies |= {(file, start): body for start, body in changed.items()}
     return bodies
 
 
-def add_switches(file: Path, variants: dict[Place, list[tuple[str, str]]]) -> None:
+def switchable_bodies(before: str, after: str) -> dict[int, str]:
+    """Returns the changed bodies by the position of their function, or nothing if anything else has changed."""
+    if without_bodies(before) != without_bodies(after):
+        return {}
+    changed = [(old, new["body"]) for old, new in zip(FUNCTION.finditer(before), FUNCTION.finditer(after), strict=True) if old["body"] != new["body"]]
+    # The two bodies would return different types.
+    return {} if any("-> impl " in old["head"] for old, _ in changed) else {old.start(): body for old, body in changed}
+
+
+def with_switches(source: str, file: Path, variants: dict[Place, list[tuple[str, str]]]) -> str:
     def rewrite(function: re.Match[str]) -> str:
         body = function["body"]
         for name, patched in variants.get((file, function.start()), []):
             body = SWITCH.format(name=name, patched=patched, original=body)
         return function["head"] + body + function["end"]
 
-    file.write_text(FUNCTION.sub(rewrite, file.read_text()))
+    return FUNCTION.sub(rewrite, source)
 
 
 def main(patches: list[str]) -> None:
@@ -78,7 +83,7 @@ def main(patches: list[str]) -> None:
         if bodies:
             print(name)
     for file in {file for file, _ in variants}:
-        add_switches(file, variants)
+        file.write_text(with_switches(file.read_text(), file, variants))
 
 
 if __name__ == "__main__":

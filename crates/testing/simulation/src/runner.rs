@@ -10,7 +10,7 @@ const CHILD_SEED: &str = "OTTLA_SIMULATED_SEED";
 /// Lines of the history that a failure shows.
 const SHOWN_LINES: usize = 60;
 /// CPU seconds after which a run counts as an endless loop.
-const CPU_SECONDS_MAX: u32 = 600;
+const CPU_SECONDS_MAX: u32 = if cfg!(debug_assertions) { 600 } else { 25 };
 
 pub(crate) struct Run {
     pub(crate) seed: u64,

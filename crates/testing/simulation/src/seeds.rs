@@ -32,7 +32,7 @@ fn a_seed_repeats_its_history() {
 fn one_seed() {
     let Some(run) = number("SEED").map(Run::of) else { return };
     run.events().for_each(|line| println!("{line}"));
-    assert!(run.verdict().is_ok());
+    run.verdict().unwrap_or_else(|violation| panic!("{violation}"));
 }
 
 /// Runs new seeds on all CPUs for `FOR_SECONDS`, if that is set, or until `FAILURES` have failed. They begin at `FIRST_SEED`, or at a random one.
