@@ -131,8 +131,13 @@ fn respond(context: &RequestContext, request: &MetadataRequest, image: &Metadata
     context.node.report_cut_off(&request.unknown_tags, &mut unknown_tags);
     MetadataResponse {
         unknown_tags,
-        // Any broker will do, because all of them forward admin requests to the controller.
-        controller_id: brokers.first().map_or(-1, |broker| broker.node_id),
+        // Any broker will do, because all of them forward admin requests to the controller. An idle librdkafka client keeps waiting for one
+        // that has stopped, unless that was its only connection.
+        controller_id: brokers
+            .iter()
+            .find(|it| it.node_id == context.node.node_id.0)
+            .or(brokers.first())
+            .map_or(-1, |it| it.node_id),
         brokers: brokers
             .into_iter()
             .map(|broker| MetadataResponseBroker {
