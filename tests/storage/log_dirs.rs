@@ -160,7 +160,8 @@ fn a_partition_whose_files_cannot_be_opened_is_offline_until_they_can() {
     broker.stop();
     let topic_id = dirs[0].join("spread-1/partition.metadata");
     let whole = fs::read(&topic_id).unwrap();
-    fs::write(&topic_id, b"no topic id").unwrap();
+    fs::remove_file(&topic_id).unwrap();
+    fs::create_dir(&topic_id).unwrap();
     let mut broker = broker.restart();
     until("its replica is offline", || {
         assert_ne!(produce(&broker, TOPIC, 1), 0);
@@ -169,6 +170,7 @@ fn a_partition_whose_files_cannot_be_opened_is_offline_until_they_can() {
     assert_eq!(metadata(&broker)[&0], (0, 1, false));
 
     broker.stop();
+    fs::remove_dir(&topic_id).unwrap();
     fs::write(&topic_id, whole).unwrap();
     let broker = broker.restart();
     until("it leads again", || metadata(&broker)[&1] == (0, 1, false));

@@ -148,7 +148,8 @@ impl ReplicaFetchers {
             let number = usize::try_from(key.0.as_u128() % 31).unwrap_or(0) + clamp::limit(key.1);
             ((leader, number % self.fetchers_per_leader), epoch)
         });
-        if state.is_stopped || state.followed.get(&key).copied() == wanted {
+        // A fetcher looks at an idle partition only when it begins to follow it.
+        if state.is_stopped || state.followed.get(&key).copied() == wanted && !partition.is_condemned() {
             return;
         }
         state.leave(key);

@@ -27,6 +27,14 @@ impl LogMaintenance {
                 findings
                     .push(checks::DISK_FULL.finding(self.subject(), format!("{name} is full or read-only")));
             }
+            let damage = dir.found_damage();
+            if damage.count > 0 {
+                let message = format!(
+                    "{name} has had damaged files ({}), most recently: {}",
+                    damage.count, damage.latest
+                );
+                findings.push(checks::FILES_DAMAGED.finding(self.subject(), message));
+            }
             let logs = self.log_cleaning.uncleanable(dir.path()).partitions;
             if logs > 0 {
                 let message = format!("{name} has logs that cannot be compacted ({logs})");

@@ -46,7 +46,15 @@ impl Retention {
             }
             let this = Arc::clone(&self);
             let pass = move || {
-                this.node.log_manager.enforce_retention(&|id| known_log(&this.node.replicas, id), now)
+                let Node { log_manager, replicas, node_id, .. } = &*this.node;
+                let leads = |id: &TopicPartition| {
+                    let image = this.node.image();
+                    image
+                        .topic(&id.topic)
+                        .and_then(|it| it.partition(id.partition))
+                        .is_some_and(|it| it.leader == Some(*node_id))
+                };
+                log_manager.enforce_retention(&|id| known_log(replicas, id), &leads, now)
             };
             let pass = file_work::begin(Task::restarted("retention"), pass).await.unwrap_or_default();
             self.node.metrics.retention.add(&pass.expired);

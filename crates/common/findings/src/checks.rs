@@ -146,6 +146,8 @@ checks! {
             "0m",
             "{{ $labels.instance }} serves {{ $value }} logs that have lost records"
         );
+    FILES_DAMAGED = "KafkaFilesDamaged", Warning, Partitions,
+        "The broker repairs such damage, and reports separately if it cannot. Check the disk and the kernel's log. A restart clears this finding.";
     RECORDS_DAMAGED = "KafkaRecordsDamaged", Degraded, Partitions,
         "`ottla doctor` names the offsets and what prevents their repair. If no intact copy exists, `ottla partition skip-damaged TOPIC` gives the records up.",
         alert(

@@ -1,7 +1,7 @@
 //! One partition on this broker: its log, its role, and its waiters.
 //!
-//! Lock order: the partition's lock, then its log's. Both are held briefly, and never across an `await` or an
-//! fsync. The log is opened on first use, so that a broker with many idle partitions starts at once and uses
+//! Lock order: the partition's lock, then its log's. Neither is held across an `await`, and only while the log is opened, truncated or
+//! restarted across an fsync. The log is opened on first use, so that a broker with many idle partitions starts at once and uses
 //! few resources.
 
 mod committed;

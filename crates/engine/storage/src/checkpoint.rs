@@ -3,10 +3,14 @@
 //!
 //! ```text
 //! 0                      version
-//! 2                      number of entries
+//! 3                      number of entries
+//! #crc32c 0 1745298210   the checksum of the other entries
 //! orders 0 4711          topic partition offset
 //! orders 1 12
 //! ```
+//!
+//! No topic can have the checksum's name. Apache Kafka and earlier versions ignore that entry and do not write it back, so its absence
+//! shows that one of them wrote the file.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -32,6 +36,7 @@ pub const CLEANER_OFFSET_CHECKPOINT: &str = "cleaner-offset-checkpoint";
 /// ours.
 const TEXT_BYTES_MAX: usize = 256 << 20;
 const READ_CHUNK_BYTES: usize = 64 << 10;
+const CHECKSUM: &str = "#crc32c";
 
 /// Offsets by partition, in the order in which they are written.
 pub type Offsets = BTreeMap<TopicPartition, Offset>;
@@ -64,6 +69,16 @@ impl TextFileError {
     }
 }
 
+/// Keeps the operating system's error, by which a full disk differs from a failed one.
+impl From<TextFileError> for io::Error {
+    fn from(error: TextFileError) -> Self {
+        match error {
+            TextFileError::Io { source, .. } => source,
+            malformed @ TextFileError::Malformed { .. } => Self::new(io::ErrorKind::InvalidData, malformed),
+        }
+    }
+}
+
 /// Treats a torn file as absent. An I/O error proves nothing.
 pub(crate) fn unless_malformed<T>(
     loaded: Result<Option<T>, TextFileError>,
@@ -76,10 +91,18 @@ pub(crate) fn unless_malformed<T>(
 /// # Errors
 /// The file cannot be read, or a line is not in Kafka's format. The error names the file and the line.
 pub fn load_offsets(fs: &dyn Fs, path: &Path) -> Result<Offsets, TextFileError> {
-    match load_text(fs, path)? {
-        Some(text) => parse_offsets(path, &text),
-        None => Ok(Offsets::new()),
+    Ok(load_checkpoint(fs, path)?.map(|(offsets, _)| offsets).unwrap_or_default())
+}
+
+/// Like [`load_offsets`], but also returns whether the file has a checksum. Returns `None` if it is missing or empty.
+pub(crate) fn load_checkpoint(fs: &dyn Fs, path: &Path) -> Result<Option<(Offsets, bool)>, TextFileError> {
+    let Some(text) = load_text(fs, path)?.filter(|text| !text.is_empty()) else { return Ok(None) };
+    let mut offsets = parse_offsets(path, &text)?;
+    let checksum = offsets.remove(&TopicPartition::new(CHECKSUM, 0));
+    if checksum.is_some_and(|it| it.0 != i64::from(crc32c::crc32c(format_entries(&offsets).as_bytes()))) {
+        return Err(TextFileError::malformed(path, 0, "wrong checksum"));
     }
+    Ok(Some((offsets, checksum.is_some())))
 }
 
 /// Replaces the checkpoint at `path`. The new checkpoint is durable when this returns.
@@ -91,7 +114,12 @@ pub fn store_offsets(fs: &dyn Fs, path: &Path, offsets: &Offsets) -> Result<(), 
 }
 
 fn format_offsets(offsets: &Offsets) -> String {
-    let mut text = format!("0\n{}\n", offsets.len());
+    let entries = format_entries(offsets);
+    format!("0\n{}\n{CHECKSUM} 0 {}\n{entries}", offsets.len() + 1, crc32c::crc32c(entries.as_bytes()))
+}
+
+fn format_entries(offsets: &Offsets) -> String {
+    let mut text = String::new();
     for (partition, offset) in offsets {
         // Writing to a String cannot fail.
         let _ = writeln!(text, "{} {} {}", partition.topic, partition.partition, offset.0);
@@ -132,6 +160,27 @@ fn parse_entry(entry: &str) -> Option<(TopicPartition, Offset)> {
     let offset = words.next()?.parse().ok()?;
     (partition >= 0 && words.next().is_none())
         .then_some((TopicPartition { topic, partition }, Offset(offset)))
+}
+
+/// Appends a line with the checksum of `text`. For files that only Ottla reads.
+pub(crate) fn with_checksum(text: String) -> String {
+    let line = format!("{CHECKSUM} {}\n", crc32c::crc32c(text.as_bytes()));
+    text + &line
+}
+
+/// Reads a file that holds the result of [`with_checksum`], and returns the original text. Returns `None` if the file does not exist.
+pub(crate) fn load_checked(fs: &dyn Fs, path: &Path) -> Result<Option<String>, TextFileError> {
+    let Some(mut text) = load_text(fs, path)? else { return Ok(None) };
+    let line = text.split_off(text.rfind(CHECKSUM).unwrap_or(0));
+    if line != format!("{CHECKSUM} {}\n", crc32c::crc32c(text.as_bytes())) {
+        return Err(TextFileError::malformed(path, 0, "wrong checksum"));
+    }
+    Ok(Some(text))
+}
+
+/// Returns whether two texts have the same length and differ in one byte, as after a flipped bit.
+pub(crate) fn differs_in_one_byte(text: &[u8], other: &[u8]) -> bool {
+    text.len() == other.len() && text.iter().zip(other).filter(|(a, b)| a != b).count() == 1
 }
 
 /// Returns the contents of `path`, or `None` if the file does not exist.
@@ -202,7 +251,7 @@ mod tests {
 
     #[test]
     fn format_matches_kafka() {
-        assert_eq!(super::format_offsets(&two()), "0\n2\norders 0 4711\norders 1 12\n");
+        assert_eq!(super::format_offsets(&two()), "0\n3\n#crc32c 0 2435583382\norders 0 4711\norders 1 12\n");
     }
 
     #[test]

@@ -182,7 +182,7 @@ impl Flusher {
 
     /// Starts using the journal in `dir`. It must no longer hold data from an earlier process.
     pub(crate) fn begin_journal(&self, dir: &Path) {
-        self.shared.framing.lock().journal.begin(&self.shared.fs, dir);
+        self.shared.framing.lock().journal.begin(&self.shared.fs, dir, &self.shared.dir);
     }
 
     /// Allows syncs of the whole file system, if it supports them. `file` lies in the log directory.

@@ -27,6 +27,7 @@ mod frame;
 mod location;
 mod policy;
 mod previous;
+mod receipt;
 
 use std::collections::{HashSet, VecDeque};
 use std::hash::{BuildHasher as _, RandomState};
@@ -43,7 +44,8 @@ use frame::{FrameWriter, Stamp};
 pub(crate) use frame::{JournaledTail, encoded_len};
 pub(crate) use location::Location;
 pub(crate) use policy::{Policy, Round, Way};
-pub(crate) use previous::{RecoveredTails, load, remove};
+pub(crate) use previous::{RecoveredTails, load};
+use receipt::Receipt;
 
 /// Kafka ignores unknown files in a log directory. The names avoid the suffix `-0`, which would look like a
 /// partition.
@@ -93,6 +95,8 @@ pub(crate) struct Journal {
     sizes: JournalSizes,
     /// `None` while the files hold data from an earlier process.
     files: Option<[Arc<JournalFile>; 2]>,
+    /// The files are outside the log directory, so their failure says nothing about its disk.
+    is_on_own_device: bool,
     current: usize,
     /// Generation of the current file's frames. Incremented on each switch of files.
     generation: u64,
@@ -152,6 +156,7 @@ impl Journal {
         Self {
             sizes,
             files: None,
+            is_on_own_device: false,
             current: 0,
             // Random, so that a record cannot imitate a frame.
             generation: RandomState::new().hash_one(()) >> 1,
@@ -171,8 +176,24 @@ impl Journal {
     }
 
     /// Enables the journal in `dir`, once that holds no data from an earlier process.
-    pub(crate) fn begin(&mut self, fs: &Arc<dyn Fs>, dir: &Path) {
-        self.files = Some(FILE_NAMES.map(|name| Arc::new(JournalFile::new(Arc::clone(fs), dir.join(name)))));
+    pub(crate) fn begin(&mut self, fs: &Arc<dyn Fs>, dir: &Path, log_dir: &Path) {
+        let receipt = |name| Receipt { path: Receipt::path_of(log_dir, name), generation: self.generation };
+        self.files = Some(
+            FILE_NAMES.map(|name| Arc::new(JournalFile::new(Arc::clone(fs), dir.join(name), receipt(name)))),
+        );
+        self.is_on_own_device = dir != log_dir;
+    }
+
+    pub(crate) fn is_on_own_device(&self) -> bool {
+        self.is_on_own_device
+    }
+
+    /// Disables the journal for good, unless it is already. Returns the logs that must be synced, because they depend on it.
+    pub(crate) fn abandon(&mut self) -> Option<Vec<Arc<dyn FlushTarget>>> {
+        self.files.take()?;
+        let members = self.turn();
+        self.is_other_released = true;
+        Some(members)
     }
 
     /// Returns whether the journal takes such a tail if it has room.

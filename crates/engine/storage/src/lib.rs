@@ -46,13 +46,14 @@ pub mod scrub;
 mod segment;
 pub mod sim_fs;
 pub mod stored_records;
+mod summary;
 mod time_index;
 mod tombstones;
 mod txn_index;
 pub mod validate;
 pub mod wakeups;
 
-pub use damage::Damage;
+pub use damage::{Damage, Extent};
 pub use fault::Fault;
 pub use log::{
     AppendError, AppendInfo, Log, LogConfig, LogRead, LogSlice, MissingRecords, OpenHint, RecoveryReport,

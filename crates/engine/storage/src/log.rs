@@ -25,11 +25,13 @@ mod flushing;
 mod gaps;
 mod hold;
 mod journaled;
+mod lost_markers;
 mod padding;
 mod producers;
 mod read;
 pub(crate) mod retention;
 mod stored;
+mod summary;
 mod tails;
 mod tiered;
 mod timestamps;
@@ -54,7 +56,7 @@ use crate::journal::JournaledTail;
 use crate::location::LogLocation;
 use crate::producer_state::ProducerState;
 pub use crate::reader::{LogRead, LogSlice};
-use crate::recovery::{Loaded, Origin, Trust, load};
+use crate::recovery::{Loaded, Opening, Trust, load};
 pub use crate::recovery::{MissingRecords, OpenHint, RecoveryReport};
 pub use ahead::Preparation;
 pub use append::AppendInfo;
@@ -95,6 +97,8 @@ pub struct Log {
     stored: Option<Box<Stored>>,
     /// Offset gaps that are not checkpointed yet. `durable_end` is capped at the first of them.
     gaps: Option<Gaps>,
+    /// Every later offset has a batch, except within `gaps`.
+    gaps_below: Offset,
     /// A truncation or compaction failed halfway, so the files no longer match the in-memory state.
     failed: bool,
     /// See [`Log::refuse_changes`].
@@ -135,7 +139,7 @@ impl Log {
             LogLocation::new(fs, dir),
             (partition, topic_id),
             config,
-            (hint, trust, Origin::Own),
+            Opening::own(hint, trust),
             &[],
             now,
         )
@@ -162,7 +166,7 @@ impl Log {
             LogLocation::new(fs, dir),
             (partition, topic_id),
             config,
-            (hint, trust, Origin::Own),
+            Opening::own(hint, trust),
             &[],
             now,
         )
@@ -184,7 +188,7 @@ impl Log {
             LogLocation::of_copy(fs, dir),
             id,
             config,
-            (hint, Trust::Flushed, Origin::Own),
+            Opening::own(hint, Trust::Flushed),
             &[],
             now,
         )
@@ -196,11 +200,11 @@ impl Log {
         location: LogLocation,
         (partition, topic_id): (TopicPartition, Uuid),
         config: LogConfig,
-        (hint, trust, origin): (OpenHint, Trust, Origin),
+        opening: Opening,
         journaled: &[JournaledTail],
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
-        let location = Arc::new(location);
+        let (location, Opening { hint, origin, summary, .. }) = (Arc::new(location), opening);
         let Loaded {
             log_start_offset,
             log_end_offset,
@@ -210,7 +214,7 @@ impl Log {
             producers,
             files,
             report,
-        } = load(&location, &config, (hint, trust, origin), !journaled.is_empty(), now)?;
+        } = load(&location, &config, opening, !journaled.is_empty(), now)?;
         let checkpointed_start = hint.log_start_offset.unwrap_or(Offset(0));
         let tiered = config.tiered.map(|_| Tiered::beginning_at(checkpointed_start));
         let mut log = Self {
@@ -226,6 +230,8 @@ impl Log {
             truncations: 0,
             settling_ceiling: AtomicI64::new(i64::MAX),
             gaps,
+            // Without a summary, nothing tells which of the gaps are legitimate.
+            gaps_below: summary.map_or(log_end_offset, |it| it.gaps_below),
             epochs,
             producers,
             stored: files.map(|files| Box::new(Stored::recovered(files, log_end_offset))),
@@ -237,6 +243,7 @@ impl Log {
             is_checkpointed: true,
             tiered,
         };
+        log.find_emptied_segments()?;
         if !journaled.is_empty() {
             log.is_checkpointed = hint.is_verified(origin);
             log.append_journaled(journaled, checkpointed_start, now)?;
@@ -377,6 +384,7 @@ impl Log {
     /// The producer state could not be written to disk. It is still correct in memory.
     pub(crate) fn inherit_from(&mut self, before: Self) -> Result<(), StorageError> {
         self.log_start_offset = self.log_start_offset.max(before.log_start_offset).min(self.log_end_offset);
+        self.gaps_below = before.gaps_below();
         (self.epochs, self.producers, self.tiered) = (before.epochs, before.producers, before.tiered);
         if let Some(stored) = &mut self.stored {
             stored.epochs_changed = true;

@@ -23,6 +23,7 @@ mod future_dir;
 mod future_log;
 mod log_dir;
 mod logs;
+mod lost_files;
 mod maintenance;
 mod managed_log;
 mod old_files;
@@ -31,6 +32,7 @@ mod retention;
 mod short_logs;
 mod stopped_dir;
 mod tiered;
+mod trust;
 mod undeleted;
 mod unreadable;
 
@@ -55,15 +57,15 @@ pub use closed::ClosedLog;
 use deletions::Deletions;
 use duplicates::Duplicates;
 pub use future_log::FutureLog;
-pub use log_dir::{CLEAN_SHUTDOWN, LOCK_FILE, LogDir, RESTORED, is_of_kafka};
+pub use log_dir::{CLEAN_SHUTDOWN, FoundDamage, LOCK_FILE, LogDir, RESTORED, is_of_kafka};
 pub(crate) use log_dir::{IDENTITY, Suspicion};
 pub use managed_log::{LogGone, LogGuard, LogListener, ManagedLog};
 use old_files::OldFiles;
 pub(crate) use recover::Known;
 use retention::ClosedLogScan;
 pub use retention::RetentionPass;
-pub use short_logs::Redundancy;
 pub use stopped_dir::{StoppedDir, StoppedDirError};
+pub use trust::Redundancy;
 use undeleted::RestorableTopics;
 use unreadable::Unreadable;
 
@@ -275,6 +277,7 @@ impl LogManager {
             is_closing,
         };
         manager.refuse_restored_duplicates()?;
+        manager.find_vanished_logs()?;
         manager.mark_recovered();
         manager.find_futures();
         if manager.refuses_records() {
@@ -373,6 +376,14 @@ impl LogManager {
         let released: HashSet<PathBuf> = listed.into_iter().filter(|path| !self.is_kept(path)).collect();
         let doomed: Vec<PathBuf> =
             self.deleted.lock().extract_if(.., |path| released.contains(path)).collect();
+        for dir in self
+            .dirs
+            .iter()
+            .filter(|dir| dir.is_responsive() && doomed.iter().any(|path| path.starts_with(dir.path())))
+        {
+            // A state without any directory looks like a lost log. Even so, a full disk needs the space.
+            dir.forget_all_durably(&*self.fs).unwrap_or_else(|error| dir.failed(&error.into()));
+        }
         let mut removed = 0;
         for path in doomed {
             match self.fs.remove_dir_all(&path) {

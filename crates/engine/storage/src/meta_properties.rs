@@ -54,7 +54,7 @@ impl MetaProperties {
         format!("#\ncluster.id={cluster}\n{directory}node.id={}\nversion=1\n", self.node_id.0)
     }
 
-    fn parse(path: &Path, text: &str) -> Result<Self, TextFileError> {
+    pub(crate) fn parse(path: &Path, text: &str) -> Result<Self, TextFileError> {
         let properties = parse_properties(text);
         let malformed = |line, reason: String| TextFileError::malformed(path, line, reason);
         let get = |key: &str| {

@@ -1,6 +1,7 @@
 //! Derives producer state from a log's batches, on append and after a truncation or restart.
 
 use model::batch::BatchHeader;
+use model::batch::check_crc;
 use model::{EndTxnMarker, Millis, Offset, TransactionMarker};
 
 use crate::error::StorageError;
@@ -12,6 +13,9 @@ use crate::txn_index::AbortedTxn;
 /// How many bytes before a snapshot are scanned for batches that a producer may retry. The second distance is
 /// used only if the first was not enough.
 const REMEMBERED_BYTES: [u64; 2] = [128 << 10, 1 << 20];
+
+/// Above the size of a transaction marker.
+const SMALL_BATCH_BYTES: usize = 1024;
 
 /// Returns the transaction marker in a control batch, or `None` if it holds another kind of record.
 pub(crate) fn marker(header: &BatchHeader, batch: &[u8]) -> Option<EndTxnMarker> {
@@ -97,16 +101,35 @@ pub(crate) fn replay(
     }
     let from = from.max(first_base);
     let first = segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
-    for segment in segments.get(first..).unwrap_or_default() {
+    let parts = segments
+        .iter()
+        .skip(first)
+        .flat_map(|segment| segment.intact_parts().map(move |part| (segment, part)));
+    for (segment, (positions, _)) in parts.filter(|(_, (_, end))| *end > from) {
         if segment.base_offset >= to || from >= to {
             break;
         }
-        let Some(start) = segment.find(from)? else { continue };
+        let Some(start) = segment.find_within(from, positions.clone())? else { continue };
         let (file, path) = (segment.file()?, segment.path());
-        let mut scan = segment.scan(&*file, &path, start.position, segment.size);
+        let mut scan = segment.scan(&*file, &path, start.position, positions.end);
         while let Some((position, header)) = scan.next()? {
             if header.base_offset >= to {
                 break;
+            }
+            // A damaged header could leave a transaction open for good. The scan has read most small batches anyway.
+            let is_of_transaction = header.attributes.is_transactional() || header.attributes.is_control();
+            let is_decisive = || {
+                header.size() <= SMALL_BATCH_BYTES
+                    || !producers.has_open_transaction(header.producer_id, header.producer_epoch)
+            };
+            if is_of_transaction && is_decisive() {
+                let checked = inspect(&*file, position, header.size(), check_crc)
+                    .map_err(|e| StorageError::io(&path, e))?;
+                checked.map_err(|error| StorageError::Corrupt {
+                    path: path.clone(),
+                    position,
+                    reason: error.to_string(),
+                })?;
             }
             if !header.has_producer_id() {
                 continue;

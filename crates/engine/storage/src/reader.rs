@@ -10,6 +10,7 @@ use bytes::Bytes;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
 use model::{Millis, Offset, clamp};
 
+use crate::damage::Extent;
 use crate::error::StorageError;
 use crate::fs::in_memory::InMemory;
 use crate::fs::mapped_reads::{append_to, copy_at};
@@ -41,6 +42,8 @@ pub struct LogRead {
     /// The bytes between the slice's start and the bound, whether or not they fit. `usize::MAX` if they continue in another segment, so
     /// that waiting for more would not lengthen the slice.
     pub available_bytes: usize,
+    /// Describes the slice for `scrub::check_read`.
+    pub extent: Option<Extent>,
 }
 
 impl LogSlice {
@@ -52,6 +55,10 @@ impl LogSlice {
     pub(crate) fn with_copy(self, newest: Option<&Arc<NewestBatches>>) -> Self {
         let copy = newest.filter(|newest| newest.get(self.position, self.len).is_some()).cloned();
         Self { copy, ..self }
+    }
+
+    pub(crate) fn source(&self) -> &dyn File {
+        &*self.file
     }
 
     fn copied(&self) -> Option<&[u8]> {

@@ -17,6 +17,8 @@
 //! A copy of a running node mixes files of different ages, so neither its recovery point nor its indexes are trusted: see [`Origin`].
 //! A log that ends before its recovery point is recovered in the same way, and the report says what is missing (`short.rs`).
 //!
+//! Indexes and leader epochs that do not match the log's [`Summary`] are rebuilt from the batches.
+//!
 //! Data that recovery removes from the log is quarantined next to it; see `quarantine.rs`.
 
 mod beginning;
@@ -29,6 +31,7 @@ mod quarantine;
 mod scan;
 mod short;
 
+use std::io;
 use std::sync::Arc;
 
 use log_config::LogConfig;
@@ -38,10 +41,11 @@ use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
 use crate::fs::File;
 use crate::gaps::Gaps;
-use crate::location::LogLocation;
+use crate::location::{INDEX_SUFFIX, LogLocation};
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
-use beginning::{has_inode_marker, lost_first_segment, remove_all, remove_deleted};
+use crate::summary::{Digest, Summary, hash_aborts};
+use beginning::{has_inode_marker, lost_first_segment, remove_all, remove_deleted, restore_lost};
 use epochs::{epochs_of_batches, load_epochs};
 use files::Files;
 pub use short::MissingRecords;
@@ -66,6 +70,21 @@ impl OpenHint {
     }
 }
 
+/// All that is known about a log before it is opened.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Opening {
+    pub(crate) hint: OpenHint,
+    pub(crate) trust: Trust,
+    pub(crate) origin: Origin,
+    pub(crate) summary: Option<Summary>,
+}
+
+impl Opening {
+    pub(crate) fn own(hint: OpenHint, trust: Trust) -> Self {
+        Self { hint, trust, origin: Origin::Own, summary: None }
+    }
+}
+
 /// The work done to open a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RecoveryReport {
@@ -82,6 +101,10 @@ pub struct RecoveryReport {
     pub missing: Option<MissingRecords>,
     /// The first gap between two segments of a copy: either compaction left it, or a segment was not copied.
     pub hole: Option<MissingRecords>,
+    /// The indexes and leader epochs were rebuilt from the batches.
+    pub is_rebuilt: bool,
+    /// They were damaged, and not merely newer than the log's summary.
+    pub had_damaged_index: bool,
 }
 
 /// The last writer of a log's files.
@@ -145,13 +168,14 @@ pub(crate) struct LoadedFiles {
 pub(crate) fn load(
     location: &Arc<LogLocation>,
     config: &LogConfig,
-    (hint, trust, origin): (OpenHint, Trust, Origin),
+    opening: Opening,
     has_journal: bool,
     now: Millis,
 ) -> Result<Loaded, StorageError> {
+    let Opening { hint, origin, .. } = opening;
     let missing = |loaded: &Loaded| MissingRecords::between(loaded.log_end_offset, hint.recovery_point);
     if !origin.is_copy() {
-        match recover(location, config, (hint, trust, origin), has_journal, now) {
+        match recover_verified(location, config, opening, has_journal, now) {
             Ok(loaded) if missing(&loaded).is_none() => return Ok(loaded),
             Err(error) if !is_cut_short(location, &error)? => return Err(error),
             // The indexes and snapshots of a short log may describe records that it lacks.
@@ -160,21 +184,46 @@ pub(crate) fn load(
     }
     let untrusted = OpenHint { recovery_point: None, clean_shutdown: false, ..hint };
     let origin = if origin.is_copy() { origin } else { Origin::Copy };
-    let mut loaded = recover(location, config, (untrusted, Trust::Flushed, origin), has_journal, now)?;
+    let opening = Opening { hint: untrusted, trust: Trust::Flushed, origin, ..opening };
+    let mut loaded = recover(location, config, (opening, false), has_journal, now)?;
     loaded.report.missing = missing(&loaded);
+    Ok(loaded)
+}
+
+/// Like [`recover`], but repeats it without the indexes and leader epochs if they turn out to be wrong.
+fn recover_verified(
+    location: &Arc<LogLocation>,
+    config: &LogConfig,
+    opening: Opening,
+    has_journal: bool,
+    now: Millis,
+) -> Result<Loaded, StorageError> {
+    let digest = opening.summary.and_then(|it| it.digest);
+    let is_certain = match recover(location, config, (opening, false), has_journal, now) {
+        Ok(loaded) if !loaded.contradicts(digest) => return Ok(loaded),
+        Ok(_) => opening.trust == Trust::Closed,
+        Err(StorageError::Corrupt { path, .. }) if path.to_string_lossy().ends_with(INDEX_SUFFIX) => true,
+        Err(StorageError::Io { source, .. }) if source.kind() == io::ErrorKind::InvalidData => true,
+        Err(error) => return Err(error),
+    };
+    let mut loaded =
+        recover(location, config, (Opening { trust: Trust::Flushed, ..opening }, true), has_journal, now)?;
+    (loaded.report.is_rebuilt, loaded.report.had_damaged_index) =
+        (true, is_certain || !loaded.contradicts(digest));
     Ok(loaded)
 }
 
 fn recover(
     location: &Arc<LogLocation>,
     config: &LogConfig,
-    (hint, trust, origin): (OpenHint, Trust, Origin),
+    (Opening { hint, trust, origin, summary }, rebuilds): (Opening, bool),
     has_journal: bool,
     now: Millis,
 ) -> Result<Loaded, StorageError> {
     let files = Files::list(location)?;
     let mut segments = files.segments(location, now)?;
     remove_deleted(&mut segments, hint.log_start_offset.unwrap_or(Offset(0)))?;
+    restore_lost(location, &mut segments, &files, (hint, summary), now)?;
     let trust =
         if trust == Trust::Written && !has_inode_marker(&segments, hint)? { Trust::Flushed } else { trust };
     // A power loss may drop the directory entries of all segments and leave the producer snapshots.
@@ -197,6 +246,9 @@ fn recover(
         trust,
         origin,
         hint,
+        rebuilds,
+        gaps_below: summary
+            .map_or(Offset(i64::MAX), |it| it.gaps_below.max(hint.log_start_offset.unwrap_or_default())),
         report: RecoveryReport::default(),
         stored_epochs: LeaderEpochCache::default(),
         gaps: None,
@@ -204,7 +256,7 @@ fn recover(
         scanned: Vec::new(),
         rewritten_from: Offset(i64::MAX),
     };
-    let mut epochs = load_epochs(location)?;
+    let mut epochs = if rebuilds { None } else { load_epochs(location)? };
     if let Some(epochs) = &mut epochs {
         recovery.stored_epochs = epochs.clone();
         epochs.truncate_from_end(recovery.trusted_below);
@@ -230,6 +282,21 @@ fn recover(
 }
 
 impl Loaded {
+    /// Returns whether the log has the records that `digest` describes, but other epochs or aborted transactions.
+    fn contradicts(&self, digest: Option<Digest>) -> bool {
+        let is_comparable = |it: &Digest| it.start == self.log_start_offset && it.end <= self.log_end_offset;
+        let (Some(files), Some(digest)) = (&self.files, digest.filter(is_comparable)) else { return false };
+        let from = files
+            .segments
+            .iter()
+            .rfind(|it| it.base_offset <= digest.start)
+            .map_or(digest.start, |it| it.base_offset);
+        match hash_aborts(&files.segments, from..digest.end) {
+            Ok(aborts) => Digest::new(digest.start..digest.end, &self.epochs, aborts) != digest,
+            Err(error) => error.kind() == io::ErrorKind::InvalidData,
+        }
+    }
+
     fn empty(hint: OpenHint, report: RecoveryReport) -> Self {
         let start = hint.log_start_offset.unwrap_or(Offset(0)).max(Offset(0));
         Self {
@@ -254,6 +321,10 @@ struct Recovery {
     hint: OpenHint,
     trust: Trust,
     origin: Origin,
+    /// The indexes and the leader epoch checkpoint are ignored.
+    rebuilds: bool,
+    /// See [`Summary::gaps_below`]. Gaps among deleted records do not matter either.
+    gaps_below: Offset,
     trusted_below: Offset,
     /// The hint's recovery point, or 0.
     recovery_point: Offset,

@@ -2,13 +2,14 @@
 //!
 //! ```text
 //! a pass reads every segment, slowly ─┐                              ┌─▶ readers get an error for those offsets
-//! a read or compaction fails ─────────┼─▶ suspect ─▶ examined under ─┤
+//! a read or compaction fails a check ─┼─▶ suspect ─▶ examined under ─┤
 //! readers keep returning to an offset ┘              the log's lock  └─▶ repair.rs: the segment is rewritten with a copy
 //! ```
 //!
 //! A pass works on the files alone, so it neither opens nor locks a log. It may therefore see a truncation in progress, and only
 //! raises suspicions. It reads past the page cache: it checks what the disk holds, and displaces nothing.
 
+mod placeholders;
 mod progress;
 mod repair;
 mod verify;
@@ -22,15 +23,15 @@ use model::{Millis, Offset, TopicPartition};
 use parking_lot::Mutex;
 
 use crate::cleaner::Pace;
-use crate::damage::Damage;
+use crate::damage::{Damage, Extent};
 use crate::error::StorageError;
-use crate::fs::Open;
+use crate::fs::{Fs, Open, serving};
 use crate::location::{LOG_SUFFIX, parse_file_name};
-use crate::log::SegmentToCopy;
+use crate::log::{Log, LogSlice, SegmentToCopy};
 use crate::log_manager::{Known, LogDir, LogManager, ManagedLog, Suspicion, dir_name};
 use progress::Progress;
 pub use repair::{Copies, RepairError, check_copy, repair};
-use verify::{Extent, verify};
+use verify::verify;
 
 /// Bytes charged to the throttle for opening a log, so that a pass over many small logs is throttled too.
 const BYTES_PER_LOG: u64 = 256 << 10;
@@ -82,7 +83,7 @@ impl Scrubber {
         for partition in self.logs.partitions_in(&self.dir) {
             let dir = self.dir.path().join(dir_name(&partition));
             for extent in self.extents(&partition, &dir) {
-                let position = Some((partition.clone(), extent.base_offset));
+                let position = Some((partition.clone(), extent.segment));
                 if position < resume_at {
                     continue;
                 }
@@ -91,14 +92,15 @@ impl Scrubber {
                     self.store();
                     stored_at = pace.monotonic();
                 }
-                let path = dir.join(format!("{:020}{LOG_SUFFIX}", extent.base_offset.0));
-                let is_intact = self.verify(&path, extent, pace).map(|found| found.is_empty());
+                let path = dir.join(format!("{:020}{LOG_SUFFIX}", extent.segment.0));
+                let is_intact =
+                    verify_file(self.dir.fs(), &path, &extent, Some(pace)).map(|found| found.is_empty());
                 if pace.is_stopping() || !self.dir.is_responsive() {
                     return self.store();
                 }
                 // Retention or compaction may have removed the file.
                 if !is_intact.unwrap_or_else(|error| error.kind() == io::ErrorKind::NotFound) {
-                    self.dir.suspect(&partition, extent.base_offset, Suspicion::Invalid);
+                    self.dir.suspect(&partition, extent.segment, Suspicion::Invalid);
                 }
             }
             pace.did_io(BYTES_PER_LOG);
@@ -120,17 +122,8 @@ impl Scrubber {
         let flushed = self.dir.flushed_offset(partition).unwrap_or(Offset(0));
         let ends = bases.iter().skip(1).copied().chain([flushed]).map(|end| end.min(flushed));
         let extents = bases.iter().zip(ends).filter(|(base, end)| *end > start.max(**base));
-        extents.map(|(base, end_offset)| Extent { base_offset: *base, end_offset, bytes: u64::MAX }).collect()
-    }
-
-    fn verify(&self, path: &Path, extent: Extent, pace: &dyn Pace) -> io::Result<Vec<Damage>> {
-        let file = self.dir.fs().open(path, Open::Read)?;
-        file.bypass_page_cache();
-        verify(
-            &*file,
-            if extent.bytes == u64::MAX { Extent { bytes: file.len()?, ..extent } } else { extent },
-            Some(pace),
-        )
+        let gaps_below = self.dir.summary(partition).map_or(Offset(i64::MAX), |it| it.gaps_below.max(start));
+        extents.map(|(base, end)| Extent::of_segment(*base..end, u64::MAX, gaps_below)).collect()
     }
 
     /// Examines the suspects of the directory, opening their logs if necessary. `pace` should not throttle: readers may be waiting.
@@ -155,18 +148,18 @@ impl Scrubber {
         suspicion: Suspicion,
         pace: &dyn Pace,
     ) -> Result<(), StorageError> {
-        if suspicion == Suspicion::Reread && is_readable(log, offset) {
+        if matches!(suspicion, Suspicion::Reread(bytes) if is_readable(log, offset, bytes)) {
             return Ok(());
         }
         let structure = log.structure();
         let Some(segment) = log.lock().ok().and_then(|log| log.segment_at(offset)) else { return Ok(()) };
-        let (base_offset, end_offset) = (segment.shape.base_offset, segment.shape.end_offset);
-        let extent = Extent { base_offset, end_offset, bytes: segment.shape.bytes };
-        let found = self
-            .verify(&segment.path, extent, pace)
+        let base_offset = segment.shape.base_offset;
+        let found = verify_file(self.dir.fs(), &segment.path, &segment.extent, Some(pace))
             .map_err(|error| StorageError::io(&segment.path, error))?;
         let Some(mut locked) = log.lock().ok().filter(|_| !pace.is_stopping()) else { return Ok(()) };
-        let known = locked.damage();
+        // Opening a log finds some damage without reporting it.
+        let known =
+            if self.damaged.lock().contains_key(log.partition()) { locked.damage() } else { Vec::new() };
         let is_known = |new: &Damage| {
             known.iter().any(|old| old.positions == new.positions && old.segment == new.segment)
         };
@@ -175,6 +168,12 @@ impl Scrubber {
                 partition = %log.partition(), first_offset = %new.from, last_offset = new.to.0 - 1, path = %segment.path.display(),
                 position = new.positions.start, reason = new.reason, "found damaged records; looking for an intact copy"
             );
+            self.dir.count_damage(&format_args!(
+                "offsets {} to {} of {}",
+                new.from,
+                new.to.0 - 1,
+                log.partition()
+            ));
         }
         let needs_copy = found.iter().any(|damage| damage.to > locked.log_start_offset());
         let needs_rewrite = !found.is_empty() || suspicion == Suspicion::ReadFailed;
@@ -186,6 +185,7 @@ impl Scrubber {
             match repair(log, base_offset, &mut |_| Err(RepairError::Interrupted), pace) {
                 Ok(()) => {
                     tracing::warn!(path = %segment.path.display(), "rewrote a segment whose index or deleted records were damaged; check the disk");
+                    self.dir.count_damage(&segment.path.display());
                 }
                 Err(RepairError::Storage(error)) => return Err(error),
                 // The next read that fails tries again.
@@ -233,14 +233,60 @@ impl Scrubber {
     }
 }
 
+/// Verifies what the disk holds, and not the page cache.
+fn verify_file(
+    fs: &dyn Fs,
+    path: &Path,
+    extent: &Extent,
+    pace: Option<&dyn Pace>,
+) -> io::Result<Vec<Damage>> {
+    let file = fs.open(path, Open::Read)?;
+    file.bypass_page_cache();
+    let end = if extent.positions.end == u64::MAX { file.len()? } else { extent.positions.end };
+    verify(&*file, &Extent { positions: 0..end, ..extent.clone() }, pace)
+}
+
+/// Returns a search for damage below `end`, in a log that no [`Scrubber`] covers. It is slow, and runs without the log.
+pub fn search(log: &Log, end: Offset) -> impl FnOnce() -> Option<Damage> + use<> {
+    let next = |offset: Offset| log.segment_at(offset).filter(|it| offset < end.min(it.shape.end_offset));
+    let segments: Vec<_> =
+        std::iter::successors(next(log.log_start_offset()), |it| next(it.shape.end_offset)).collect();
+    let fs = log.fs();
+    move || {
+        segments.into_iter().find_map(|mut segment| {
+            segment.extent.offsets.end = segment.extent.offsets.end.min(end);
+            verify_file(&*fs, &segment.path, &segment.extent, None).ok()?.pop()
+        })
+    }
+}
+
+/// Verifies the batches of a read before they are served. Call this without a lock. Blocks on disk I/O.
+///
+/// # Errors
+/// `Corrupt`, which the caller must pass to [`ManagedLog::check_disk`]; `Io`.
+pub fn check_read(log: &ManagedLog, slice: &LogSlice, extent: &Extent) -> Result<(), StorageError> {
+    let found = serving::run_blocking_read(|| {
+        let epochs = log.lock().map(|log| log.epochs().clone()).unwrap_or_default();
+        match verify(slice.source(), &Extent { epochs, ..extent.clone() }, None)? {
+            found if found.is_empty() || log.lock().is_ok_and(|log| !log.is_outdated(extent)) => Ok(found),
+            _ => Err(io::Error::other("the log was truncated during the read")),
+        }
+    });
+    check(extent, found)?;
+    log.mark_verified(extent.offsets.clone());
+    Ok(())
+}
+
 /// Verifies a segment before it is uploaded. Afterwards every replica may delete its own, intact copy. Slow.
 ///
 /// # Errors
 /// `Corrupt`, which the caller must pass to [`ManagedLog::check_disk`]; `Io`.
 pub fn check_before_upload(segment: &SegmentToCopy) -> Result<(), StorageError> {
-    let SegmentToCopy { base_offset, end_offset, size_bytes: bytes, .. } = *segment;
-    let path = PathBuf::from(format!("{:020}{LOG_SUFFIX}", base_offset.0));
-    let found = verify(&*segment.file, Extent { base_offset, end_offset, bytes }, None);
+    check(&segment.extent, verify(&*segment.file, &segment.extent, None))
+}
+
+fn check(extent: &Extent, found: io::Result<Vec<Damage>>) -> Result<(), StorageError> {
+    let path = PathBuf::from(format!("{:020}{LOG_SUFFIX}", extent.segment.0));
     match found.map_err(|error| StorageError::io(&path, error))?.pop() {
         Some(Damage { positions, reason, .. }) => {
             Err(StorageError::Corrupt { path, position: positions.start, reason })
@@ -249,16 +295,15 @@ pub fn check_before_upload(segment: &SegmentToCopy) -> Result<(), StorageError> 
     }
 }
 
-/// Returns whether the batch at `offset` is read correctly, or is known not to be.
-fn is_readable(log: &ManagedLog, offset: Offset) -> bool {
-    let Ok(read) = log.lock().map(|log| log.read(offset, log.log_end_offset(), 1, true)) else { return true };
+/// Returns whether `bytes` from `offset` on are read correctly, or are known not to be.
+fn is_readable(log: &ManagedLog, offset: Offset, bytes: usize) -> bool {
+    let Ok(read) = log.lock().map(|log| log.read(offset, log.log_end_offset(), bytes, true)) else {
+        return true;
+    };
     match read {
-        Ok(read) => read.slice.is_none_or(|slice| {
-            let mut batch = Vec::new();
-            // The file, not the log's copy of its newest batches.
-            slice.with_copy(None).read_unmapped_to(&mut batch).is_ok()
-                && model::batch::check_crc(&batch).is_ok()
-        }),
+        Ok(read) => {
+            read.slice.zip(read.extent).is_none_or(|(slice, extent)| check_read(log, &slice, &extent).is_ok())
+        }
         Err(error) => !matches!(error, StorageError::Corrupt { .. }),
     }
 }

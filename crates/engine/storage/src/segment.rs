@@ -10,7 +10,7 @@ use model::{Millis, Offset, clamp};
 use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::fs::{File, FileSlot};
-use crate::location::{DELETED_SUFFIX, LOG_SUFFIX, LogLocation, SEGMENT_SUFFIXES};
+use crate::location::{DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, SEGMENT_SUFFIXES};
 use crate::offset_index::OffsetIndex;
 use crate::reader::HeaderScan;
 use crate::time_index::{MaxTimestamp, TimeIndex};
@@ -264,15 +264,69 @@ impl Segment {
         offset: Offset,
         positions: Range<u64>,
     ) -> Result<Option<BatchAt>, StorageError> {
-        let from = self.index.position_before(offset).map_err(|e| self.failed(e))?.max(positions.start);
+        if positions.is_empty() {
+            return Ok(None);
+        }
+        let indexed = self.index.position_before(offset).map_err(|e| self.failed(e))?;
         let (file, path) = (self.file()?, self.path());
-        let mut scan = self.scan(&*file, &path, from, positions.end);
-        while let Some((position, header)) = scan.next()? {
+        let mut scan = self.scan(&*file, &path, indexed.max(positions.start), positions.end);
+        let mut next = scan.next().map_err(|error| self.blame_index(error, indexed))?;
+        if indexed > positions.start && next.is_none_or(|(_, header)| header.base_offset > offset) {
+            let reason = format!("the index leads past offset {offset}");
+            return Err(self.blame_index(StorageError::Corrupt { path, position: indexed, reason }, indexed));
+        }
+        while let Some((position, header)) = next {
             if header.last_offset() >= offset {
                 return Ok(Some(BatchAt { position, header }));
             }
+            next = scan.next()?;
         }
         Ok(None)
+    }
+
+    /// Returns the positions between the known damage, each with the offset at which it ends.
+    pub(crate) fn intact_parts(&self) -> impl Iterator<Item = (Range<u64>, Offset)> {
+        let starts = [0].into_iter().chain(self.damage.iter().map(|it| it.positions.end));
+        let ends =
+            self.damage.iter().map(|it| (it.positions.start, it.from)).chain([(self.size, Offset(i64::MAX))]);
+        starts.zip(ends).map(|(start, (end, offset))| (start..end, offset))
+    }
+
+    /// Attributes corruption to the offset index if it lies at the position that the index gave.
+    pub(crate) fn blame_index(&self, error: StorageError, indexed: u64) -> StorageError {
+        match error {
+            StorageError::Corrupt { position, reason, .. } if position == indexed && indexed > 0 => {
+                StorageError::Corrupt {
+                    path: self.location.path(self.base_offset, INDEX_SUFFIX),
+                    position,
+                    reason,
+                }
+            }
+            other => other,
+        }
+    }
+
+    /// Returns an offset up to which the segment once had batches, according to its time index. Unlike a gap, that is evidence in a
+    /// compacted segment too. The next segment begins at `end`.
+    pub(crate) fn indexed_end(&self, end: Offset) -> Result<Offset, StorageError> {
+        let last = self.time_index.last().map_err(|error| self.failed(error))?;
+        // Zeros are preallocated space.
+        Ok(last
+            .filter(|it| it.timestamp > 0 && it.offset < end)
+            .map_or(self.base_offset, |it| Offset(it.offset.0 + 1)))
+    }
+
+    /// Returns whether the file is empty although it should have batches.
+    pub(crate) fn is_emptied(&self, end: Offset, gaps_below: Offset) -> Result<bool, StorageError> {
+        Ok(self.size == 0 && (end > gaps_below || self.indexed_end(end)? > self.base_offset))
+    }
+
+    pub(crate) fn missing_batches(&self, from: Offset) -> StorageError {
+        StorageError::Corrupt {
+            path: self.path(),
+            position: self.size,
+            reason: format!("the batches from offset {from} are missing"),
+        }
     }
 
     /// Returns the end offset of the last batch that lies entirely before `offset`, or the base offset if
@@ -376,8 +430,11 @@ impl Segment {
         if self.has_seen_all {
             return Ok(());
         }
-        let mut max = self.max_timestamp()?;
-        let from = self.index.position_before(max.offset).map_err(|e| self.failed(e))?;
+        let start = self.batch_with(self.max_timestamp()?)?;
+        let (mut max, from) = match start {
+            Some(start) => (self.max_timestamp()?, start.position),
+            None => (self.no_timestamp(), 0),
+        };
         let (file, path) = (self.file()?, self.path());
         let mut scan = self.scan(&*file, &path, from, self.size);
         while let Some((_, header)) = scan.next()? {
@@ -387,6 +444,13 @@ impl Segment {
         }
         (self.max_timestamp, self.has_seen_all) = (Some(max), true);
         Ok(())
+    }
+
+    /// Returns the batch that a time index entry names, unless the entry is wrong.
+    pub(crate) fn batch_with(&self, entry: MaxTimestamp) -> Result<Option<BatchAt>, StorageError> {
+        Ok(self
+            .find(entry.offset)?
+            .filter(|found| found.header.max_timestamp == entry.timestamp && entry.timestamp > NO_TIMESTAMP))
     }
 
     /// Returns the time that `retention.ms` applies to: the largest timestamp, or the file's modification

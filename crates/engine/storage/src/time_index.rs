@@ -70,10 +70,12 @@ impl TimeIndex {
         MaxTimestamp { timestamp: entry.timestamp, offset }
     }
 
-    /// Returns an offset at or before the first batch with a timestamp of at least `timestamp`.
-    pub(crate) fn offset_before(&self, timestamp: i64) -> io::Result<Offset> {
-        let found = self.entries.last_below(|entry| entry.timestamp <= timestamp)?;
-        Ok(found.map_or(self.base_offset, |(_, entry)| self.absolute(entry).offset))
+    /// Returns an entry at or before the first batch with a timestamp of at least `timestamp`.
+    pub(crate) fn entry_before(&self, timestamp: i64) -> io::Result<Option<MaxTimestamp>> {
+        Ok(self
+            .entries
+            .last_below(|entry| entry.timestamp <= timestamp)?
+            .map(|(_, entry)| self.absolute(entry)))
     }
 
     pub(crate) fn len(&self) -> io::Result<u32> {

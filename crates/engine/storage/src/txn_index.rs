@@ -67,6 +67,11 @@ impl TxnIndex {
         Self { location, base_offset, slot: FileSlot::default(), is_absent: AtomicBool::new(false) }
     }
 
+    /// Records that the file does not exist.
+    pub(crate) fn mark_absent(&mut self) {
+        *self.is_absent.get_mut() = true;
+    }
+
     /// Returns the file, if it exists.
     pub(crate) fn file(&self) -> io::Result<Option<Arc<dyn File>>> {
         if self.is_absent.load(Ordering::Relaxed) {

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::batch::check_crc;
 use model::{Batches, BrokerId, ErrorCode, LeaderEpoch, Offset};
 use network::peer::PeerPool;
 use node::Node;
@@ -65,6 +66,28 @@ impl CopyFinder {
             }
         }
         Err(outcome)
+    }
+
+    /// Returns an in-sync replica that can supply every committed record, so that this log may be discarded. Reads all of them.
+    pub(super) fn complete_replica(&self, log: &ManagedLog) -> Option<BrokerId> {
+        let image = self.node.image();
+        let partition = image.topic_by_id(log.topic_id())?.partition(log.partition().partition)?;
+        let (start, end) = (log.lock().ok()?.log_start_offset(), log.high_watermark());
+        let is_complete = |id: &BrokerId| {
+            let mut next = start;
+            while next < end {
+                let batches = self.read(log, Source::Replica(*id), next).unwrap_or_default();
+                let intact = Batches::new(&batches)
+                    .map_while(Result::ok)
+                    .take_while(|(_, batch)| check_crc(batch).is_ok());
+                match intact.last().map(|(header, _)| header.next_offset()).filter(|end| *end > next) {
+                    Some(end) if !has_placeholder(&batches) => next = end,
+                    _ => return false,
+                }
+            }
+            true
+        };
+        partition.isr.iter().copied().filter(|id| *id != self.node.node_id).find(is_complete)
     }
 
     pub(super) fn copies<'a>(&'a self, log: &'a ManagedLog, source: Source) -> Copies<'a> {

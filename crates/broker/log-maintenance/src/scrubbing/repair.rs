@@ -116,6 +116,9 @@ impl Repairer {
         let is_resolved = |(found, may_skip): (&Result<Source, i8>, &bool)| {
             found.is_ok() || *may_skip && *found == Err(state::NO_COPY)
         };
+        if found.contains(&Err(state::COMPACTED_DIFFERENTLY)) && self.copy_again(log) {
+            return states(state::REPAIRING, Some(state::REPAIRING));
+        }
         let Some(first) = damage.first().filter(|_| found.iter().zip(may_skip).all(is_resolved)) else {
             return states(state::REPAIRING, None);
         };
@@ -143,6 +146,17 @@ impl Repairer {
             }
             Err(_) => states(state::REPAIRING, Some(state::REPAIRING)),
         }
+    }
+
+    /// Has the whole log replaced by the leader's, if another replica is complete. Returns whether that is under way.
+    fn copy_again(&self, log: &ManagedLog) -> bool {
+        if log.is_condemned() {
+            return true;
+        }
+        let Some(complete) = self.finder.complete_replica(log) else { return false };
+        self.hand_over(log, complete);
+        self.node.log_manager.condemn(log, true);
+        true
     }
 
     /// Lets `successor` serve the readers during the repair, if this broker leads. The repair does not depend on it.

@@ -90,7 +90,7 @@ pub(super) fn remedy(range: &DamagedRange) -> String {
             command("ottla partition move", " --to BROKERS")
         ),
         state::COMPACTED_DIFFERENTLY => format!(
-            "Move this replica to another broker with `{}`.",
+            "The log is copied again once an in-sync replica can supply all of it. Otherwise move this replica to another broker with `{}`.",
             command("ottla partition move", " --to BROKERS")
         ),
         state::FAILED => {

@@ -23,7 +23,7 @@ pub(super) fn controller_options(
         node_id: BrokerId(config.node_id()),
         cluster_id: log_manager.cluster_id().to_owned(),
         directory_id: log_manager.metadata_dir().map_or(model::Uuid::ZERO, |dir| dir.id()),
-        is_copy: log_manager.metadata_dir().is_some_and(|dir| dir.is_restored()),
+        is_copy: log_manager.metadata_dir().is_some_and(|dir| dir.has_copied_metadata()),
         quorum,
         metadata_log_dir: config.metadata_log_dir(),
         fs: log_manager.metadata_fs(),

@@ -63,14 +63,23 @@ impl Partition {
         } else {
             return Ok(false);
         };
+        self.discard(open, reason, now).map(|()| true)
+    }
+
+    /// Empties a follower's log. Blocks on disk I/O.
+    pub(super) fn discard(
+        &self,
+        open: &OpenPartition,
+        reason: &str,
+        now: Millis,
+    ) -> Result<(), PartitionError> {
         tracing::warn!(partition = %self.id, reason, "discarding a compacted log to fetch it again from the leader");
         // A copy in another directory has the same records, and the new log cannot tell that it lacks their tombstones.
         if let Err(error) = self.host.log_manager.restart_move(&self.id) {
             tracing::error!(partition = %self.id, %error, "failed to restart a move to another log directory; it is cancelled");
             self.host.log_manager.discard_future(&self.id);
         }
-        open.log.restart_at(Offset(0), now).map_err(|error| failed(&open.log, error))?;
-        Ok(true)
+        open.log.restart_at(Offset(0), now).map_err(|error| failed(&open.log, error))
     }
 }
 

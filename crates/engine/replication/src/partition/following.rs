@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{BatchHeader, BrokerId, LeaderEpoch, Millis, Offset};
+use model::{BatchHeader, BrokerId, LeaderEpoch, Millis, Offset, Uuid};
 use parking_lot::MutexGuard;
 use storage::fs::serving::run_blocking;
 use storage::log::Log;
@@ -52,6 +52,12 @@ impl Partition {
         follows.then_some((leader, state.leader_epoch()))
     }
 
+    /// Returns whether the log is to be discarded, by the first [`Self::fetch_position`] after this replica has left the ISR.
+    #[must_use]
+    pub fn is_condemned(&self) -> bool {
+        self.lock().open.as_ref().is_some_and(|open| open.log.is_condemned())
+    }
+
     /// Returns the position to fetch from. Opens the log.
     ///
     /// # Errors
@@ -62,7 +68,14 @@ impl Partition {
         now: Millis,
     ) -> Result<FetchPosition, PartitionError> {
         let mut state = self.following(leader_epoch, now)?;
+        let is_electable = self.is_electable(&state);
+        let is_reported_lost = state.image.directory(self.host.node_id) == Some(Uuid::LOST_DIR);
         let open = self.open_mut(&mut state)?;
+        if open.log.is_condemned() && is_reported_lost && !is_electable {
+            run_blocking(|| self.discard(open, "it is damaged, and cannot be repaired in place", now))?;
+            limit(open, Offset(0));
+            self.host.log_manager.condemn(&open.log, false);
+        }
         let log = open.log.lock()?;
         Ok(FetchPosition {
             leader_epoch,
@@ -266,7 +279,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Restarts the log at the leader's log start offset, which is past this log's end. Blocks on disk I/O.
+    /// Handles a fetch that the leader found out of range: restarts the log at the leader's log start offset, if that is past its end. Blocks on disk I/O.
     ///
     /// # Errors
     /// Same as [`Self::truncate_as_follower`].
@@ -277,11 +290,26 @@ impl Partition {
         now: Millis,
     ) -> Result<(), PartitionError> {
         let mut state = self.following(leader_epoch, now)?;
+        let is_electable = self.is_electable(&state);
         let open = self.open_mut(&mut state)?;
-        if open.log.lock()?.log_end_offset() >= log_start_offset {
-            return Ok(());
+        let log = open.log.lock()?;
+        let (end, ahead) =
+            (log.log_end_offset(), log.epochs().entries().iter().find(|it| it.epoch > leader_epoch).copied());
+        drop(log);
+        if end < log_start_offset {
+            return self.restart(open, log_start_offset, now);
         }
-        self.restart(open, log_start_offset, now)
+        // The leader has confirmed its epoch, so a later one is damage. It is covered by no checksum.
+        if let Some(ahead) = ahead.filter(|it| it.start_offset == end || !is_electable) {
+            let damage = format!(
+                "{} has leader epoch {} from offset {}, but the leader has {leader_epoch}",
+                self.id, ahead.epoch, ahead.start_offset
+            );
+            open.log.dir().note_damage(&damage, "fetching those records again");
+            let end = open.log.truncate_to(ahead.start_offset).map_err(|error| failed(&open.log, error))?;
+            limit(open, end);
+        }
+        Ok(())
     }
 
     fn restart(

@@ -12,7 +12,7 @@ use timebase::Monotonic;
 
 use super::{Partition, PartitionError, State};
 use crate::leader::{Effect, Effects, Event, Leader, LeaderConfig, Leadership};
-use metadata::PartitionImage;
+use metadata::{LeaderRecoveryState, PartitionImage};
 
 #[derive(Debug)]
 pub(super) struct OpenPartition {
@@ -201,6 +201,18 @@ fn role(
         return Ok(Role::Follower { high_watermark, flush_messages, flush_requested_at: log.durable_end() });
     }
     log.assign_epoch_start(image.leader_epoch.max(LeaderEpoch(0)));
+    if image.leader_recovery_state == LeaderRecoveryState::Recovering {
+        for (producer_id, first_offset) in log
+            .producer_state()
+            .entries()
+            .filter_map(|it| Some((it.producer_id.0, it.current_txn_first_offset?.0)))
+        {
+            tracing::warn!(
+                partition = %log.partition(), producer_id, first_offset,
+                "an unclean election may have lost the end of this transaction; it then gets the outcome of its producer's next one"
+            );
+        }
+    }
     Ok(Role::Leader(Leader::new(Leadership {
         leader_id: node_id,
         replicas: &image.replicas,

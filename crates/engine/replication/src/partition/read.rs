@@ -1,8 +1,11 @@
 //! Reads from a partition: isolation levels, and detection of a reader whose log has diverged.
 
+use std::sync::Arc;
+
 use model::{BrokerId, LeaderEpoch, Millis, Offset};
-use storage::AbortedTxn;
 use storage::log::{Log, LogSlice};
+use storage::scrub::check_read;
+use storage::{AbortedTxn, Extent, ManagedLog};
 
 use super::{Partition, PartitionError, State, failed};
 use crate::leader::Event;
@@ -68,6 +71,8 @@ pub struct PartitionRead {
     pub diverging_epoch: Option<(LeaderEpoch, Offset)>,
     /// Set if the reader is a throttled follower.
     pub throttled: Option<Throttled>,
+    /// Set while the slice has yet to be verified.
+    pub(super) unverified: Option<Box<(Arc<ManagedLog>, Extent)>>,
 }
 
 /// A snapshot of a partition's offsets.
@@ -135,12 +140,22 @@ impl PartitionRead {
             preferred_read_replica: None,
             diverging_epoch,
             throttled: None,
+            unverified: None,
         }
+    }
+
+    /// Verifies the batches, if they need it. Call this without the partition's lock.
+    pub(super) fn verified(mut self) -> Result<Self, PartitionError> {
+        if let (Some(unverified), Some(slice)) = (self.unverified.take(), &self.slice) {
+            let (log, extent) = &*unverified;
+            check_read(log, slice, extent).map_err(|error| failed(log, error))?;
+        }
+        Ok(self)
     }
 }
 
 impl Partition {
-    /// Locates the requested records. Reads no record bytes beyond batch headers.
+    /// Locates the requested records. Reads no record bytes beyond batch headers, unless they must be verified.
     ///
     /// # Errors
     /// This broker is not the leader, the leader epoch does not match, the offset is out of range, or the
@@ -149,7 +164,7 @@ impl Partition {
         let mut state = self.leading(request.current_leader_epoch, now)?;
         let read = self.read_open(&mut state, request)?;
         drop(state);
-        self.with_remote_records(read, request)
+        self.with_remote_records(read.verified()?, request)
     }
 
     /// Like [`Self::read`], but also works on a follower, up to the high watermark that it learned from the
@@ -171,7 +186,7 @@ impl Partition {
             Ok(mut state) => {
                 let read = self.read_open(&mut state, request)?;
                 drop(state);
-                self.with_remote_records(read, request)
+                self.with_remote_records(read.verified()?, request)
             }
             // This broker is no longer a follower in that epoch.
             Err(PartitionError::FencedLeaderEpoch { .. } | PartitionError::NotReplica(_)) => {
@@ -197,7 +212,9 @@ impl Partition {
             }
             state.open = Some(self.open_log(&state, now)?);
         }
-        self.read_open(&mut state, request)
+        let read = self.read_open(&mut state, request)?;
+        drop(state);
+        read.verified()
     }
 
     /// If this broker leads and another replica that satisfies `is_near` has `offset`, returns that preferred
@@ -249,8 +266,14 @@ impl Partition {
             if found.slice.is_some() {
                 read.offset_count = u64::try_from(found.next_offset.0 - request.offset.0).unwrap_or(0);
             }
-            if found.slice.as_ref().is_some_and(|slice| !slice.is_recent()) {
-                open.log.note_old_read(request.offset);
+            if let Some(extent) =
+                found.extent.filter(|_| found.slice.as_ref().is_some_and(|slice| !slice.is_recent()))
+            {
+                open.log.note_old_read(request.offset, found.slice.as_ref().map_or(0, LogSlice::len));
+                // Coordinators and replicas build on what they read. Other readers pay only for files that were out of this process's sight.
+                let needs_check =
+                    request.isolation == FetchIsolation::LogEnd || open.log.is_unverified(extent.offsets());
+                read.unverified = needs_check.then(|| Box::new((Arc::clone(&open.log), extent)));
             }
             (read.slice, read.available_bytes) = (found.slice, found.available_bytes);
         } else if request.isolation != FetchIsolation::LogEnd {

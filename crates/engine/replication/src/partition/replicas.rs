@@ -109,10 +109,14 @@ impl Partition {
         let rate = rate.filter(|_| !is_exempt());
         self.apply_effects(&mut state, effects);
         state.waiters.wake_deleted();
-        let read = match rate {
+        let mut read = match rate {
             Some(rate) => self.read_throttled(&mut state, request, rate)?,
             None => self.read_open(&mut state, request)?,
         };
+        drop(state);
+        // An in-sync follower reads what this process has just written.
+        read.unverified.take_if(|it| is_member && !it.0.is_unverified(it.1.offsets()));
+        let read = read.verified()?;
         // A follower outside the ISR may join with any fetch, so `has_more` keeps it checked on each one.
         Ok(PartitionRead { has_more: read.has_more || !is_member, ..read })
     }

@@ -11,7 +11,7 @@ use super::batch_reader::{BatchReader, Window};
 use super::filter::{Filter, FilterRules, Verdict};
 use super::groups::groups;
 use super::output::Output;
-use super::swap::swap;
+use super::swap::{end_of, swap};
 use super::transactions::Transactions;
 use super::{CleanError, Pace};
 use crate::location::CLEANED_SUFFIX;
@@ -124,6 +124,7 @@ impl<'a> Run<'a> {
         let Some(first) = group.first() else { return Ok(()) };
         let location = self.log.lock()?.location().staged(CLEANED_SUFFIX);
         let interval = config.index_interval_bytes;
+        self.log.lock()?.allow_compaction(end_of(group))?;
         let mut output = Output::create(&location, first.base_offset, interval, self.now, self.pace)?;
         if let Err(error) = self.write_group(group, filter, &mut output) {
             output.discard();

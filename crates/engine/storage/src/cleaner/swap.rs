@@ -76,6 +76,8 @@ pub(crate) fn swap(
         );
     }
     sync_names(&location)?;
+    // The next checkpoint stores the new digest.
+    log.activate();
     Ok(pending_deletes)
 }
 

@@ -168,12 +168,12 @@ impl Shared {
     }
 
     /// Writes a frame, and returns whether it is durable. Blocks on disk I/O.
-    pub(super) fn write_frame(&self, frame: &Frame) -> bool {
+    pub(super) fn write_frame(self: &Arc<Self>, frame: &Frame) -> bool {
         let Write { buffer, range, at, .. } = &frame.write;
         !self.is_offline() && self.is_written(frame.file.write(&buffer[range.clone()], *at))
     }
 
-    fn is_written(&self, result: Result<(), WriteError>) -> bool {
+    fn is_written(self: &Arc<Self>, result: Result<(), WriteError>) -> bool {
         let Err(error) = result else { return true };
         if let Some(error) = self.check_disk(&error) {
             // A full disk is reported by the logs' own writes, not by their copies.
@@ -182,13 +182,27 @@ impl Shared {
         false
     }
 
-    /// Takes the directory offline if its disk has failed. Otherwise returns the error.
-    fn check_disk<'a>(&self, error: &'a WriteError) -> Option<&'a io::Error> {
+    /// Stops using the journal's disk if it has failed. Otherwise returns the error.
+    fn check_disk<'a>(self: &Arc<Self>, error: &'a WriteError) -> Option<&'a io::Error> {
         match error {
             WriteError::Write(error) if Fault::of(error) != Fault::Broken => return Some(error),
-            WriteError::Write(error) | WriteError::Sync(error) => self.take_offline(error),
+            WriteError::Write(error) | WriteError::Sync(error) => self.journal_failed(error),
         }
         None
+    }
+
+    fn journal_failed(self: &Arc<Self>, error: &io::Error) {
+        let mut framing = serving::lock(&self.framing);
+        let abandoned = framing.journal.is_on_own_device().then(|| framing.journal.abandon());
+        drop(framing);
+        match abandoned {
+            None => self.take_offline(error),
+            Some(None) => {}
+            Some(Some(logs)) => {
+                tracing::error!(log_dir = %self.dir.display(), %error, "the flush journal's device has failed; syncing each log directly until a restart");
+                self.settle(logs);
+            }
+        }
     }
 
     /// Records the result of a frame's write, and notifies the logs of the frames that have ended in order.

@@ -7,11 +7,13 @@ use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 
+use super::receipt::Receipt;
 use crate::fs::{BackgroundWrite, File, Fs, Open, remove_if_exists};
 
 pub(crate) struct JournalFile {
     fs: Arc<dyn Fs>,
     path: PathBuf,
+    receipt: Receipt,
     /// Set by the first `grow`.
     file: OnceLock<Arc<dyn File>>,
     /// The length that is zeroed and durable. Frames lie below it and `grow` writes above it, so the two never meet.
@@ -31,9 +33,9 @@ pub(crate) enum WriteError {
 }
 
 impl JournalFile {
-    pub(super) fn new(fs: Arc<dyn Fs>, path: PathBuf) -> Self {
+    pub(super) fn new(fs: Arc<dyn Fs>, path: PathBuf, receipt: Receipt) -> Self {
         let (file, len, planned_len, growing) = Default::default();
-        Self { fs, path, file, len, planned_len, growing }
+        Self { fs, path, receipt, file, len, planned_len, growing }
     }
 
     pub(super) fn len(&self) -> u64 {
@@ -59,6 +61,7 @@ impl JournalFile {
             let zeroed = file.allocate(from, to).and_then(|()| file.allocate_zeroed(from, to));
             zeroed.map_err(WriteError::Write)?;
             file.sync_data().map_err(WriteError::Sync)?;
+            self.receipt.store(&*self.fs, to).map_err(WriteError::Write)?;
             self.len.store(to, Ordering::Release);
         }
         Ok(file)

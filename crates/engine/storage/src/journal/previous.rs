@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use model::TopicPartition;
@@ -25,13 +25,7 @@ pub(crate) type RecoveredTails = HashMap<TopicPartition, Vec<JournaledTail>>;
 pub(crate) fn load(fs: &dyn Fs, dir: &Path) -> io::Result<(RecoveredTails, usize)> {
     let mut files = Vec::new();
     for name in FILE_NAMES {
-        let file = match fs.open(&dir.join(name), Open::Read) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            opened => opened?,
-        };
-        let mut bytes = vec![0; file.len()?.min(fs.journal_sizes().file_max) as usize];
-        read_exact_at(&*file, &mut bytes, 0)?;
-        files.push(bytes.into());
+        files.extend(read(fs, &dir.join(name))?);
     }
     let (frames, damaged) = needed_frames(files);
     let mut recovered = RecoveredTails::new();
@@ -39,6 +33,17 @@ pub(crate) fn load(fs: &dyn Fs, dir: &Path) -> io::Result<(RecoveredTails, usize
         recovered.entry(tail.partition.clone()).or_default().push(tail);
     }
     Ok((recovered, damaged))
+}
+
+/// Returns `None` if the file does not exist.
+pub(super) fn read(fs: &dyn Fs, path: &Path) -> io::Result<Option<Bytes>> {
+    let file = match fs.open(path, Open::Read) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        opened => opened?,
+    };
+    let mut bytes = vec![0; file.len()?.min(fs.journal_sizes().file_max) as usize];
+    read_exact_at(&*file, &mut bytes, 0)?;
+    Ok(Some(bytes.into()))
 }
 
 /// Returns the frames of the newest generation, preceded by those of the previous one unless that was settled. Also returns the number of
@@ -61,12 +66,8 @@ fn needed_frames(files: Vec<Bytes>) -> (Vec<Decoded>, usize) {
     (frames, damaged)
 }
 
-/// Removes both files durably.
-///
-/// # Errors
-/// The OS error.
-pub(crate) fn remove(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
-    let paths = FILE_NAMES.map(|name| dir.join(name));
+/// Durably removes those of these files in `dir` that exist.
+pub(super) fn remove(fs: &dyn Fs, dir: &Path, paths: &[PathBuf]) -> io::Result<()> {
     if !paths.iter().any(|path| fs.exists(path)) {
         return Ok(());
     }

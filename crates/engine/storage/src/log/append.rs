@@ -450,7 +450,7 @@ impl Log {
     }
 
     /// Seals the active segment and starts a new one at `base_offset`, without syncing.
-    pub(super) fn roll(&mut self, base_offset: Offset, now: Millis) -> Result<(), StorageError> {
+    pub fn roll(&mut self, base_offset: Offset, now: Millis) -> Result<(), StorageError> {
         self.check_open()?;
         self.catch_up()?;
         self.store_snapshot(base_offset)?;

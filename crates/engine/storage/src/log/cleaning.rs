@@ -216,6 +216,7 @@ impl Log {
     ) -> Result<Result<Vec<Segment>, Changed>, StorageError> {
         let Some(stored) = &mut self.stored else { return Ok(Err(Changed)) };
         let Some(first) = old.first() else { return Ok(Err(Changed)) };
+        *stored.hashed_aborts.get_mut() = None;
         let start = stored.segments.partition_point(|segment| segment.base_offset < first.base_offset);
         let is_same = |(segment, shape): (&Segment, &SegmentShape)| {
             segment.base_offset == shape.base_offset && segment.size == shape.bytes

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use model::{Millis, Offset};
 
 use super::{Log, SegmentShape, StorageError};
-use crate::damage::Damage;
+use crate::damage::{Damage, Extent};
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
@@ -14,6 +14,7 @@ use crate::txn_index::AbortedTxn;
 pub(crate) struct SegmentView {
     pub(crate) path: PathBuf,
     pub(crate) shape: SegmentShape,
+    pub(crate) extent: Extent,
 }
 
 impl Log {
@@ -43,7 +44,83 @@ impl Log {
             index_bytes: 0,
             time_index_bytes: 0,
         };
-        Some(SegmentView { path: segment.path(), shape })
+        let indexed_end = segment.indexed_end(end_offset).unwrap_or(base_offset);
+        Some(SegmentView {
+            path: segment.path(),
+            shape,
+            extent: Extent {
+                indexed_end,
+                epochs: self.epochs.clone(),
+                ..self.extent_of(segment, end_offset)
+            },
+        })
+    }
+
+    /// Returns whether the batches of `extent` may have been removed or replaced since it was taken.
+    pub(crate) fn is_outdated(&self, extent: &Extent) -> bool {
+        extent.truncations != self.truncations
+    }
+
+    pub(super) fn extent_of(&self, segment: &Segment, end: Offset) -> Extent {
+        let gaps_below = self.gaps_below();
+        Extent {
+            truncations: self.truncations,
+            ..Extent::of_segment(segment.base_offset..end, segment.size, gaps_below)
+        }
+    }
+
+    /// Records the sealed segments that have lost all their batches as damaged, before compaction can take them for its own work.
+    pub(super) fn find_emptied_segments(&mut self) -> Result<(), StorageError> {
+        let gaps_below = self.gaps_below();
+        let Some(stored) = &mut self.stored else { return Ok(()) };
+        let mut segments = stored.segments.iter_mut().peekable();
+        while let (Some(segment), Some(to)) = (segments.next(), segments.peek().map(|next| next.base_offset))
+        {
+            if to > self.log_start_offset && segment.is_emptied(to, gaps_below)? {
+                segment.damage = vec![Damage::missing(segment.base_offset, segment.base_offset..to, 0)];
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the last batch if it alone has the latest leader epoch. No checksum covers that, so it may be what made the next batch
+    /// look corrupt.
+    pub(crate) fn drop_unconfirmed_epoch(&mut self) -> Result<(), StorageError> {
+        let latest = self.epochs.entries().last().map(|it| it.start_offset);
+        let Some(start) =
+            latest.filter(|start| self.log_start_offset < *start && *start < self.log_end_offset)
+        else {
+            return Ok(());
+        };
+        if self.end_if_truncated_to(Offset(self.log_end_offset.0 - 1))? <= start {
+            self.truncate_to(start)?;
+            self.sync_files()?;
+        }
+        Ok(())
+    }
+
+    /// Allows compaction to leave gaps below `end`.
+    ///
+    /// # Errors
+    /// `Corrupt` if a segment there is damaged or lacks its last batches. Afterwards, nothing would reveal that.
+    pub(crate) fn allow_compaction(&mut self, end: Offset) -> Result<(), StorageError> {
+        let gaps_below = self.gaps_below();
+        for pair in self.stored.iter().flat_map(|stored| stored.segments.windows(2)) {
+            let [segment, next] = pair else { continue };
+            if let Some(damage) =
+                segment.damage.iter().find(|it| it.from < end && it.to > self.log_start_offset)
+            {
+                return Err(segment.missing_batches(damage.from));
+            }
+            if gaps_below < next.base_offset && next.base_offset <= end {
+                let found = segment.end_before(next.base_offset)?;
+                if found < next.base_offset {
+                    return Err(segment.missing_batches(found));
+                }
+            }
+        }
+        self.allow_gaps(end);
+        Ok(())
     }
 
     /// Replaces what is known about a segment's damage.

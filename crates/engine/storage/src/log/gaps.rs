@@ -6,6 +6,19 @@ use super::Log;
 use crate::gaps::Gaps;
 
 impl Log {
+    /// Returns the offset from which a gap is damage.
+    pub(crate) fn gaps_below(&self) -> Offset {
+        self.gaps
+            .map_or(self.log_start_offset, |gaps| gaps.to)
+            .max(self.log_start_offset)
+            .max(self.gaps_below)
+    }
+
+    /// Declares gaps below `end` legitimate. `ManagedLog::store_recovery_point` must make that durable before the files get one.
+    pub(crate) fn allow_gaps(&mut self, end: Offset) {
+        self.gaps_below = self.gaps_below.max(end);
+    }
+
     /// Returns whether the log has gaps above the recovery point in the checkpoint.
     pub(crate) fn has_gaps(&self) -> bool {
         self.gaps.is_some()
@@ -21,6 +34,7 @@ impl Log {
     /// Records that the result of `checkpoint_for_gaps` was checkpointed. The log must not have been
     /// truncated since.
     pub(crate) fn mark_gaps_checkpointed(&mut self, up_to: Offset) {
+        self.allow_gaps(up_to);
         let rest = self.gaps.filter(|gaps| up_to < gaps.to);
         self.gaps = rest.map(|gaps| Gaps { from: gaps.from.max(up_to), ..gaps });
     }

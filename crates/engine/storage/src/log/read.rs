@@ -6,6 +6,7 @@ use model::{Offset, clamp};
 
 use super::stored::Stored;
 use super::{Log, StorageError};
+use crate::damage::Extent;
 use crate::reader::{LogRead, LogSlice};
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
@@ -33,7 +34,7 @@ impl Log {
             });
         }
         let upper_bound = upper_bound.min(self.log_end_offset);
-        let nothing = LogRead { slice: None, next_offset: from, available_bytes: 0 };
+        let nothing = LogRead { slice: None, next_offset: from, available_bytes: 0, extent: None };
         let Some(stored) = self.stored.as_ref().filter(|_| from < upper_bound) else { return Ok(nothing) };
         // Each slice keeps a file open, and one response can have thousands.
         if !min_one_batch && self.location.fs.file_cache().is_exhausted() {
@@ -66,9 +67,22 @@ impl Log {
                     break;
                 }
             }
+            let (start, wanted) = (reading.start(from)?, from.max(segment.base_offset));
+            let next = start.map_or(reading.end, |(base_offset, _)| base_offset);
+            if next > wanted
+                && (next > self.gaps_below() || start.is_none() && segment.indexed_end(next)? > wanted)
+            {
+                return Err(segment.missing_batches(wanted));
+            }
             // A compacted segment may have no batch at or after `from`.
-            let Some((_, start)) = reading.start(from)? else { continue };
-            return reading.read(start, Bounds { from, upper_bound, max_bytes, min_one_batch });
+            let Some((base_offset, start)) = start else { continue };
+            let mut read = reading.read(start, Bounds { from, upper_bound, max_bytes, min_one_batch })?;
+            read.extent = read.slice.as_ref().map(|slice| Extent {
+                positions: start..start + slice.len() as u64,
+                offsets: base_offset..read.next_offset,
+                ..self.extent_of(segment, end)
+            });
+            return Ok(read);
         }
         Ok(nothing)
     }
@@ -152,7 +166,7 @@ impl Reading<'_> {
             }
         }
         if end <= start {
-            return Ok(LogRead { slice: None, next_offset: bounds.from, available_bytes });
+            return Ok(LogRead { slice: None, next_offset: bounds.from, available_bytes, extent: None });
         }
         if next_offset <= bounds.from {
             // A caller that continues at `next_offset` would never finish.
@@ -166,7 +180,7 @@ impl Reading<'_> {
             true => self.stored.active_slice(start, len)?,
             false => LogSlice::new(self.segment.file()?, start, len),
         };
-        Ok(LogRead { slice: Some(slice.appended(appended)), next_offset, available_bytes })
+        Ok(LogRead { slice: Some(slice.appended(appended)), next_offset, available_bytes, extent: None })
     }
 
     /// Returns the position and offset of the last batch boundary at or before `limit`.

@@ -90,6 +90,16 @@ impl Log {
         high_watermark: Offset,
         now: Millis,
     ) -> Result<Expired, StorageError> {
+        self.enforce_retention_as(true, high_watermark, now)
+    }
+
+    /// Like [`Self::enforce_retention`]. Only a leader may advance the log start offset; a follower removes what the leader has deleted.
+    pub(crate) fn enforce_retention_as(
+        &mut self,
+        is_leader: bool,
+        high_watermark: Offset,
+        now: Millis,
+    ) -> Result<Expired, StorageError> {
         let local = self.enforce_local_retention(high_watermark, now)?;
         if !self.config.cleanup_policy.delete {
             return Ok(local);
@@ -102,7 +112,7 @@ impl Log {
         let limits = Limits {
             ms: retention_ms,
             bytes: retention_bytes,
-            up_to: Offset(i64::MAX),
+            up_to: if is_leader { Offset(i64::MAX) } else { self.earliest_offset() },
             counts_from_append: false,
         };
         let (mut expired, mut new_start) = self.expired(limits, high_watermark, now)?;

@@ -59,6 +59,16 @@ pub(crate) struct Stored {
     /// Offset of the last producer snapshot.
     pub(crate) snapshot_offset: Offset,
     pub(super) tombstones: Tombstones,
+    pub(super) hashed_aborts: Mutex<Option<HashedAborts>>,
+}
+
+/// The result of [`crate::summary::hash_aborts`] for a range of offsets, after a number of truncations.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct HashedAborts {
+    pub(super) from: Offset,
+    pub(super) to: Offset,
+    pub(super) truncations: u64,
+    pub(super) hash: u64,
 }
 
 /// A boundary between two batches. Later ones compare as greater.
@@ -95,6 +105,7 @@ impl Stored {
             bytes_since_snapshot: 0,
             snapshot_offset: Offset::NONE,
             tombstones: Tombstones::default(),
+            hashed_aborts: Mutex::new(None),
         }
     }
 

@@ -20,6 +20,7 @@ use model::{Millis, Offset};
 
 use super::retention::Limits;
 use super::{Expired, Log, StorageError, TieredConfig};
+use crate::damage::Extent;
 use crate::epoch_cache::{EpochStart, LeaderEpochCache};
 use crate::fs::File;
 use crate::producer_replay::replay;
@@ -46,6 +47,7 @@ impl Tiered {
 /// A sealed segment that may be copied. Its file can be read without the log's lock.
 #[derive(Debug)]
 pub struct SegmentToCopy {
+    pub(crate) extent: Extent,
     pub base_offset: Offset,
     /// Base offset of the next segment.
     pub end_offset: Offset,
@@ -256,7 +258,11 @@ impl Log {
         let mut epochs = self.epochs.clone();
         epochs.truncate_from_end(end_offset);
         let producer_snapshot = self.producers_at(end_offset)?.encode();
+        let Some(extent) = self.segment_at(base_offset).map(|segment| segment.extent) else {
+            return Ok(None);
+        };
         Ok(Some(SegmentToCopy {
+            extent,
             base_offset,
             end_offset,
             last_written,
@@ -270,7 +276,7 @@ impl Log {
 
     /// Returns the producer state as of log end offset `offset`. A snapshot was written there when the
     /// segment was sealed. If it is missing, the state is replayed from an earlier one.
-    fn producers_at(&self, offset: Offset) -> Result<ProducerState, StorageError> {
+    pub(super) fn producers_at(&self, offset: Offset) -> Result<ProducerState, StorageError> {
         let failed = |error| StorageError::io(&self.location.dir, error);
         let names = self.location.fs.read_dir(&self.location.dir).map_err(failed)?;
         let usable: Vec<Offset> = snapshots(&names).into_iter().filter(|at| *at <= offset).collect();

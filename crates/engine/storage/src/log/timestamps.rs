@@ -23,10 +23,11 @@ impl Log {
     /// # Errors
     /// `Corrupt`, `Io`.
     pub fn offset_for_timestamp(
-        &self,
+        &mut self,
         timestamp: i64,
         upper_bound: Offset,
     ) -> Result<Option<TimestampOffset>, StorageError> {
+        self.verify_max_timestamps(timestamp)?;
         let Some(stored) = &self.stored else { return Ok(None) };
         for segment in stored.segments.get(stored.segment_of(self.log_start_offset)..).unwrap_or_default() {
             if segment.max_timestamp()?.timestamp < timestamp {
@@ -43,7 +44,8 @@ impl Log {
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
-    pub fn offset_of_max_timestamp(&self) -> Result<Option<TimestampOffset>, StorageError> {
+    pub fn offset_of_max_timestamp(&mut self) -> Result<Option<TimestampOffset>, StorageError> {
+        self.verify_max_timestamps(i64::MAX)?;
         let Some(stored) = &self.stored else { return Ok(None) };
         let mut best: Option<(&Segment, i64)> = None;
         for segment in &stored.segments {
@@ -56,6 +58,19 @@ impl Log {
         self.find_record(segment, max)
     }
 
+    /// Checks the time indexes of the segments that a search for `timestamp` skips. A damaged one would hide their records.
+    fn verify_max_timestamps(&mut self, timestamp: i64) -> Result<(), StorageError> {
+        let Some(stored) = &mut self.stored else { return Ok(()) };
+        let first = stored.segment_of(self.log_start_offset);
+        for segment in stored.segments.iter_mut().skip(first).filter(|segment| segment.damage.is_empty()) {
+            segment.find_max_timestamp()?;
+            if segment.max_timestamp()?.timestamp >= timestamp {
+                break;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the segment's first record at or after the log start offset whose timestamp is at least
     /// `timestamp`.
     fn find_record(
@@ -64,7 +79,9 @@ impl Log {
         timestamp: i64,
     ) -> Result<Option<TimestampOffset>, StorageError> {
         let failed = |error| StorageError::io(&segment.path(), error);
-        let from = segment.time_index.offset_before(timestamp).map_err(failed)?;
+        let entry = segment.time_index.entry_before(timestamp).map_err(failed)?;
+        let indexed = entry.map(|entry| segment.batch_with(entry)).transpose()?.flatten();
+        let from = indexed.map_or(segment.base_offset, |found| found.header.base_offset);
         let Some(start) = segment.find(from.max(self.log_start_offset))? else { return Ok(None) };
         let (file, path) = (segment.file()?, segment.path());
         let mut scan = segment.scan(&*file, &path, start.position, segment.size);

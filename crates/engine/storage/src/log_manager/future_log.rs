@@ -393,6 +393,7 @@ impl LogManager {
             recovery_point: log_end_offset,
             log_start_offset,
             high_watermark: current.high_watermark(),
+            summary: None,
         };
         future.dir.forget_durably(&*self.fs, &future.partition)?;
         future.dir.store_offsets_of(&*self.fs, &future.partition, &offsets)?;

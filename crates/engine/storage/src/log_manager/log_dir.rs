@@ -3,9 +3,11 @@
 mod case_guard;
 mod checkpoints;
 mod lock;
+mod meta_copy;
 mod opening;
 mod provenance;
 mod room;
+mod state_files;
 mod suspects;
 
 use std::collections::BTreeSet;
@@ -19,10 +21,7 @@ use parking_lot::Mutex;
 
 use super::{LogManagerError, parse_dir_name};
 use crate::boot_marker::{self, BOOT_ID};
-use crate::checkpoint::{
-    CLEANER_OFFSET_CHECKPOINT, LOG_START_OFFSET_CHECKPOINT, Offsets, RECOVERY_POINT_CHECKPOINT,
-    REPLICATION_OFFSET_CHECKPOINT, TextFileError, load_offsets, load_text, store_text,
-};
+use crate::checkpoint::{TextFileError, load_text, store_text};
 use crate::error::StorageError;
 use crate::flush::Flusher;
 use crate::fs::{Device, File, Fs, WatchedFs};
@@ -38,6 +37,7 @@ pub(crate) use provenance::IDENTITY;
 use provenance::Provenance;
 pub use provenance::RESTORED;
 use room::Room;
+pub use suspects::FoundDamage;
 use suspects::Suspects;
 pub(crate) use suspects::Suspicion;
 
@@ -56,6 +56,7 @@ pub struct LogDir {
     device: Arc<Device>,
     journal_location: Location,
     suspects: Mutex<Suspects>,
+    found_damage: Mutex<FoundDamage>,
     /// Serializes calls to `LogManager::note_in_checkpoints`.
     pub(super) noting: Mutex<()>,
     /// The broker epoch in the clean shutdown marker.
@@ -79,8 +80,7 @@ pub struct LogDir {
 }
 
 impl LogDir {
-    /// Reads and removes the clean shutdown marker, then reads the checkpoints and lists the directory. A malformed checkpoint counts
-    /// as empty. One that cannot be read is an error, because it may be intact, and deleted records would return without it.
+    /// Reads the checkpoints and the journal, removes the clean shutdown marker, and lists the directory.
     fn read(
         watched: &Arc<WatchedFs>,
         dir: Locked,
@@ -104,47 +104,44 @@ impl LogDir {
         self.provenance = Provenance::detect(&**fs, path)?;
         self.room = Room::of(fs, path)?;
         // Before the marker is consumed, so that a refusal changes nothing.
-        let state = (!fs.exists(&path.join(CLEAN_SHUTDOWN)), self.provenance.is_restored());
+        let was_clean = fs.exists(&path.join(CLEAN_SHUTDOWN));
+        let loaded = state_files::load(&**fs, path, was_clean)?;
+        let needs_journal = !was_clean && !self.provenance.is_restored();
+        let state = (needs_journal, self.provenance.is_restored());
         self.journal_location =
             Location::load(&**fs, path, journal_dir.unwrap_or_else(|| path.clone()), state)?;
+        let is_journal_whole =
+            !needs_journal || loaded.is_foreign || self.journal_location.is_whole(&**fs, path)?;
         self.clean = take_marker(&**fs, path)?;
         self.names = fs.read_dir(path)?;
-        let logs: BTreeSet<TopicPartition> =
-            self.names.iter().filter_map(|name| parse_dir_name(name)).collect();
+        loaded
+            .damage
+            .iter()
+            .for_each(|error| self.note_damage(error, "using the other copy of the logs' state"));
+        self.checkpoints = Mutex::new(Checkpoints::new(loaded.states, loaded.needs_rewrite));
         if self.clean.is_none() {
+            let logs: BTreeSet<TopicPartition> =
+                self.names.iter().filter_map(|name| parse_dir_name(name)).collect();
             let (mut journaled, damaged_frames) = journal::load(&**fs, &self.journal_location.previous)?;
             journaled.retain(|partition, _| logs.contains(partition));
             *self.journaled.get_mut() = journaled;
             // Without a reboot the logs have all their records, and a copy of a running node has frames of different times anyway.
-            if damaged_frames > 0 && !boot_marker::is_current(&**fs, path) && !self.provenance.is_restored() {
-                tracing::error!(
-                    log_dir = %path.display(), damaged_frames,
-                    "the flush journal is damaged, so logs may lack acknowledged records; treating the directory like a restored backup"
+            if needs_journal
+                && (damaged_frames > 0 || !is_journal_whole)
+                && !boot_marker::is_current(&**fs, path)
+            {
+                self.note_damage(
+                    &"the flush journal is damaged, so logs may lack acknowledged records",
+                    "treating the directory like a restored backup",
                 );
                 self.provenance = Provenance::declare_restored(&**fs, path)?;
+                let loaded = state_files::load(&**fs, path, false)?;
+                self.checkpoints = Mutex::new(Checkpoints::new(loaded.states, true));
             }
         }
         if self.journaled.get_mut().is_empty() {
             self.begin_journal(self.fs())?;
         }
-        let load = |name| match load_offsets(&**fs, &path.join(name)) {
-            Err(error @ TextFileError::Malformed { .. }) => {
-                tracing::warn!(%error, "failed to read a checkpoint file; treating it as empty");
-                Ok(Offsets::new())
-            }
-            loaded => loaded.map_err(io::Error::other),
-        };
-        let mut checkpoints = Checkpoints {
-            recovery_points: load(RECOVERY_POINT_CHECKPOINT)?,
-            log_start_offsets: load(LOG_START_OFFSET_CHECKPOINT)?,
-            high_watermarks: load(REPLICATION_OFFSET_CHECKPOINT)?,
-            cleaned_up_to: load(CLEANER_OFFSET_CHECKPOINT)?,
-            stale: BTreeSet::new(),
-            version: 0,
-            mark_undeleted: BTreeSet::new(),
-        };
-        checkpoints.forget_all_but(&logs);
-        self.checkpoints = Mutex::new(checkpoints);
         self.is_same_boot = boot_marker::is_current(&**fs, path);
         self.case_guard = CaseGuard::of(&**fs, path);
         Ok(())
@@ -152,15 +149,15 @@ impl LogDir {
 
     /// Replaces the journal of the previous process, which must hold nothing that the logs lack.
     fn begin_journal(&self, fs: &dyn Fs) -> io::Result<()> {
-        self.journal_location.switch(fs, &self.path)?;
-        self.flusher.begin_journal(&self.journal_location.current);
+        if self.journal_location.switch(fs, &self.path)? {
+            self.flusher.begin_journal(&self.journal_location.current);
+        }
         Ok(())
     }
 
     /// Removes the journal. Every log must be durable in its own files.
     pub(super) fn remove_journal(&self, fs: &dyn Fs) -> io::Result<()> {
-        let Location { previous, current } = &self.journal_location;
-        journal::remove(fs, previous).and_then(|()| journal::remove(fs, current))
+        self.journal_location.release(fs, &self.path)
     }
 
     fn new(watched: &Arc<WatchedFs>, path: PathBuf, id: Uuid) -> Self {
@@ -170,6 +167,7 @@ impl LogDir {
             device: watched.device_of(&path).unwrap_or_default(),
             journal_location: Location::within(&path),
             suspects: Mutex::default(),
+            found_damage: Mutex::default(),
             noting: Mutex::default(),
             path,
             id,
@@ -266,6 +264,12 @@ impl LogDir {
         self.provenance.is_restored()
     }
 
+    /// Returns whether the metadata log in this directory may be older than what this node has acknowledged.
+    #[must_use]
+    pub fn has_copied_metadata(&self) -> bool {
+        self.provenance.is_copy && self.is_restored()
+    }
+
     pub(super) fn clear_restored(&self, fs: &dyn Fs) -> io::Result<()> {
         self.provenance.clear_restored(fs, &self.path)
     }
@@ -343,8 +347,7 @@ impl LogDir {
     pub(super) fn remove_log(&self, partition: &TopicPartition) {
         self.release_log(partition);
         self.provenance.forget(partition);
-        let _writing = self.writing.lock();
-        self.checkpoints.lock().forget(partition);
+        self.forget_state(partition);
     }
 
     /// Writes the marker that tells the next startup that every log here is closed and durable.

@@ -20,6 +20,8 @@ use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 use crate::reserve::{User, with_share_of};
 
 pub(super) const FILE_NAME_BYTES_MAX: usize = 255;
+/// A log's name is at least this long if [`LogManager::free_name`] has shortened it.
+pub(super) const SHORTENED_NAME_BYTES_MIN: usize = 200;
 /// The batches that the flush journal held for a stray log.
 const JOURNALED: &str = "journaled.log.stray";
 
@@ -157,8 +159,7 @@ impl LogManager {
         partition: &TopicPartition,
         topic_id: Uuid,
     ) -> Result<bool, LogManagerError> {
-        let path = dir.path().join(dir_name(partition)).join(PARTITION_METADATA);
-        let found = load_topic_id(&*self.fs, &path).inspect_err(|error| {
+        let found = self.checked_topic_id(dir, partition).inspect_err(|error| {
             if error.fault() == Fault::Broken {
                 dir.take_offline(&io::Error::other(error.to_string()));
             }

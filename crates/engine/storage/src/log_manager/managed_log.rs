@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::io;
-use std::ops::{Deref, DerefMut};
+use std::ops::{Deref, DerefMut, Range};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
@@ -51,6 +51,12 @@ pub struct ManagedLog {
     pub(crate) rewriting: Mutex<()>,
     /// The offset of the last read of old records, and how often in a row it was read.
     last_old_read: (AtomicI64, AtomicU32),
+    /// The records below this offset were written by an earlier process, so anything may have happened to their files.
+    inherited_end: Offset,
+    /// The latest run of those that a read has verified.
+    verified: Mutex<Range<Offset>>,
+    /// See [`Self::is_condemned`].
+    is_condemned: AtomicBool,
     this: Weak<Self>,
     /// The set that lists this log while `is_active`, and its key there.
     active_logs: (Arc<ActiveLogs<Self>>, u64),
@@ -131,6 +137,9 @@ impl ManagedLog {
             partition: log.partition().clone(),
             topic_id: log.topic_id(),
             checkpointed_start: AtomicI64::new(log.earliest_offset().0),
+            inherited_end: log.log_end_offset(),
+            verified: Mutex::default(),
+            is_condemned: AtomicBool::new(false),
             dir,
             log: Mutex::new(Some(log)),
             structure: Mutex::new(()),
@@ -150,7 +159,7 @@ impl ManagedLog {
     }
 
     /// Includes the log in periodic maintenance. A new log needs this once it is open.
-    pub(super) fn activate(&self) {
+    pub(crate) fn activate(&self) {
         let _at_rest = self.at_rest.lock();
         self.is_active.store(true, Ordering::SeqCst);
         self.active_logs.0.insert(self.active_logs.1, Weak::clone(&self.this));
@@ -211,13 +220,42 @@ impl ManagedLog {
         self.log.try_lock().is_none_or(|log| log.as_ref().is_some_and(Log::holds_files))
     }
 
-    /// Records a read of records that are not recent.
-    pub fn note_old_read(&self, offset: Offset) {
+    /// Returns whether a read of these offsets must be verified, because they are older than this process and no read has done so.
+    #[must_use]
+    pub fn is_unverified(&self, offsets: &Range<Offset>) -> bool {
+        offsets.start < self.inherited_end && {
+            let verified = self.verified.lock();
+            offsets.start < verified.start || offsets.end.min(self.inherited_end) > verified.end
+        }
+    }
+
+    pub(crate) fn mark_verified(&self, offsets: Range<Offset>) {
+        let mut verified = self.verified.lock();
+        let is_adjacent = offsets.start <= verified.end && verified.start <= offsets.end;
+        *verified = if is_adjacent {
+            verified.start.min(offsets.start)..verified.end.max(offsets.end)
+        } else {
+            offsets
+        };
+    }
+
+    /// Returns whether the log is to be discarded and copied again, as soon as its replica cannot be elected. See [`super::LogManager::condemn`].
+    #[must_use]
+    pub fn is_condemned(&self) -> bool {
+        self.is_condemned.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_condemned(&self, is_condemned: bool) {
+        self.is_condemned.store(is_condemned, Ordering::Relaxed);
+    }
+
+    /// Records a read of `bytes` of records that are not recent.
+    pub fn note_old_read(&self, offset: Offset, bytes: usize) {
         let (last, count) = &self.last_old_read;
         if last.swap(offset.0, Ordering::Relaxed) != offset.0 {
             count.store(1, Ordering::Relaxed);
         } else if count.fetch_add(1, Ordering::Relaxed) == REREADS_SUSPECT - 1 {
-            self.dir.suspect(&self.partition, offset, Suspicion::Reread);
+            self.dir.suspect(&self.partition, offset, Suspicion::Reread(bytes));
         }
     }
 
@@ -231,9 +269,13 @@ impl ManagedLog {
     /// removing offsets below it. After a power loss, recovery cannot distinguish a gap after the recovery
     /// point from lost records, and would truncate the log there.
     pub(crate) fn store_recovery_point(&self, wanted: Offset) -> Result<(), StorageError> {
-        let Ok(recovery_point) = self.lock().map(|log| log.recovery_point()) else { return Ok(()) };
+        let Ok((recovery_point, gaps_below)) =
+            self.lock().map(|log| (log.recovery_point(), log.gaps_below()))
+        else {
+            return Ok(());
+        };
         let offsets = (wanted.min(recovery_point), recovery_point);
-        Ok(self.dir.raise_recovery_point(self.dir.fs(), &self.partition, offsets)?)
+        Ok(self.dir.raise_recovery_point(self.dir.fs(), &self.partition, offsets, gaps_below)?)
     }
 
     /// Durably checkpoints the log's current offsets.
@@ -426,7 +468,12 @@ impl ManagedLog {
 
     fn offsets_of(&self, log: &Log) -> LogOffsets {
         let (recovery_point, log_start_offset) = (log.recovery_point(), log.earliest_offset());
-        LogOffsets { recovery_point, log_start_offset, high_watermark: self.high_watermark() }
+        LogOffsets {
+            recovery_point,
+            log_start_offset,
+            high_watermark: self.high_watermark(),
+            summary: Some(log.summary()),
+        }
     }
 
     /// Closes the log, after which `lock` fails.

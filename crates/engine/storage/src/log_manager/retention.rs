@@ -56,7 +56,14 @@ pub(super) enum ClosedLogScan {
 impl LogManager {
     /// Enforces retention on every `known` log; see [`crate::Log::enforce_retention`]. Then writes the
     /// checkpoints if necessary, so that the files can be deleted.
-    pub fn enforce_retention(&self, known: &Known<'_>, now: Millis) -> RetentionPass {
+    ///
+    /// Only where this broker `leads` do records expire. A follower with a wrong clock would otherwise delete them everywhere once it leads.
+    pub fn enforce_retention(
+        &self,
+        known: &Known<'_>,
+        leads: &dyn Fn(&TopicPartition) -> bool,
+        now: Millis,
+    ) -> RetentionPass {
         let mut pass = RetentionPass::default();
         for (partition, entry) in self.entries() {
             let Some(state) = entry.state.try_lock() else { continue };
@@ -74,7 +81,7 @@ impl LogManager {
             while log.responds() {
                 // If all records have expired, the log rolls and keeps the old segment's files open until they are synced.
                 self.release_descriptors();
-                let expired = log.enforce_retention(now);
+                let expired = log.enforce_retention(leads(&partition), now);
                 pass.expired.add(expired);
                 if expired.segments() < SEGMENTS_PER_STEP as u64 {
                     break;
@@ -139,11 +146,12 @@ impl LogManager {
 }
 
 impl ManagedLog {
-    fn enforce_retention(self: &Arc<Self>, now: Millis) -> Expired {
+    fn enforce_retention(self: &Arc<Self>, is_leader: bool, now: Millis) -> Expired {
         let high_watermark = self.high_watermark();
         let Ok(mut log) = self.lock() else { return Expired::default() };
         let segments = log.segment_count();
-        let expired = with_share_of(User::Retention, || log.enforce_retention(high_watermark, now));
+        let expired =
+            with_share_of(User::Retention, || log.enforce_retention_as(is_leader, high_watermark, now));
         let has_rolled = log.segment_count() > segments;
         drop(log);
         if has_rolled {

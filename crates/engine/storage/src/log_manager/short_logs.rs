@@ -1,42 +1,21 @@
-//! Opens a log from disk, and decides what happens if it has lost records.
-//!
-//! | replica | the log is shorter than its checkpoint | the log is corrupt |
-//! |---|---|---|
-//! | the only one | serves the intact prefix, and reports the loss | stays offline |
-//! | in sync | stays offline, so that the controller removes it from the ISR | stays offline |
-//! | out of sync | refetches the rest | refetches from the damage on |
+//! Opens a log from disk, and carries out the decision of [`super::trust`] if it has lost records.
 //!
 //! With `flush.messages=1`, an in-sync replica has fsynced every committed record, so its checkpointed high watermark is
-//! evidence too. It also covers records that were only in the flush journal.
-//!
-//! A log in a restored directory always opens: the controller has already left it in the ISR only if no replica is better.
+//! evidence of a loss too. It also covers records that were only in the flush journal.
 
 use std::sync::Arc;
 
 use log_config::LogConfig;
 use model::{Millis, TopicPartition, Uuid};
 
-use super::log_dir::LogDir;
+use super::log_dir::{LogDir, Suspicion};
 use super::managed_log::ManagedLog;
+use super::trust::{Loss, Redundancy, Verdict, decide};
 use super::{Entry, LogManager, LogManagerError, dir_name};
 use crate::error::StorageError;
 use crate::location::LogLocation;
 use crate::log::{Log, MissingRecords, OpenHint, RecoveryReport};
-use crate::recovery::{Origin, Trust};
-
-/// A replica's standing among the other replicas of its partition.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Redundancy {
-    /// There is no other replica.
-    OnlyReplica,
-    /// The cluster counts on this replica to have every committed record.
-    #[default]
-    InSync,
-    /// This replica cannot lead before it has caught up with another.
-    OutOfSync,
-    /// Out of sync, in a partition without a leader. An unclean election may find that this replica has the longest log.
-    Candidate,
-}
+use crate::recovery::{Opening, Origin, Trust};
 
 impl LogManager {
     /// Records what the cluster expects of a log on disk. It takes effect when the log is opened.
@@ -77,7 +56,10 @@ impl LogManager {
     ) -> Result<(Arc<ManagedLog>, RecoveryReport), LogManagerError> {
         let (dir, redundancy) = (&entry.dir, *entry.redundancy.lock());
         let failed = |source| LogManagerError::Log { partition: partition.clone(), source };
-        let can_refetch = matches!(redundancy, Redundancy::OutOfSync | Redundancy::Candidate);
+        let can_refetch = decide(redundancy, Loss::Corrupt) == Verdict::Refetch;
+        let summary = dir
+            .summary(partition)
+            .filter(|it| it.topic_id == topic_id && dir.origin(partition) == Origin::Own);
         let (hint, trust) = hint_and_trust(dir, partition);
         let journaled = dir.journaled(partition);
         let open = |origin| {
@@ -86,7 +68,7 @@ impl LogManager {
                 location,
                 (partition.clone(), topic_id),
                 config.clone(),
-                (hint, trust, origin),
+                Opening { hint, trust, origin, summary },
                 &journaled,
                 now,
             )
@@ -98,7 +80,9 @@ impl LogManager {
         let opened = match open(if ends_at_gap { Origin::RefetchableCopy } else { origin }) {
             Err(error @ StorageError::Corrupt { .. }) if can_refetch => {
                 tracing::warn!(%partition, %error, "log is corrupt; keeping its intact prefix");
+                dir.count_damage(&error);
                 open(Origin::RefetchableCopy)
+                    .and_then(|(mut log, report)| log.drop_unconfirmed_epoch().map(|()| (log, report)))
             }
             opened => opened,
         };
@@ -114,24 +98,28 @@ impl LogManager {
         }
         // The next checkpoint must cover these gaps: after a power cut, recovery ends a log at the first gap above its recovery point.
         let has_old_gaps = hint.recovery_point.is_none() && log.has_gaps();
-        if origin != Origin::Own || has_old_gaps {
+        if origin != Origin::Own || has_old_gaps || report.is_rebuilt {
             log.sync().map_err(failed)?;
         }
         let end = log.log_end_offset();
         let commits_synced = origin == Origin::Own && config.flush_messages == 1;
         let committed = (is_copy || commits_synced && !can_refetch).then(|| dir.high_watermark(partition));
         let tail = MissingRecords::between(end, dir.flushed_offset(partition).max(committed));
-        if let Some(missing) = tail.filter(|_| redundancy == Redundancy::InSync && !is_copy) {
-            return Err(LogManagerError::Short { partition: partition.clone(), missing });
-        }
         // Gaps between the segments of a compacted log are normal.
         let hole = report.hole.filter(|_| !config.cleanup_policy.compact);
-        if let Some(MissingRecords { from, to }) = tail.filter(|_| can_refetch) {
-            tracing::warn!(%partition, %from, %to, "log is missing records; refetching them from the leader");
+        self.judge(
+            dir,
+            partition,
+            (tail, hole),
+            decide(redundancy, if is_copy { Loss::Outdated } else { Loss::Short }),
+        )?;
+        if report.had_damaged_index {
+            dir.note_damage(
+                &format_args!("an index or the leader epochs of {partition}"),
+                "rebuilt them from the log",
+            );
         }
-        if let Some(missing) = tail.filter(|_| !can_refetch).or(hole) {
-            self.report_missing(partition, missing);
-        }
+        log.damage().iter().for_each(|damage| dir.suspect(partition, damage.segment, Suspicion::Invalid));
         if !is_copy
             && (hint.recovery_point > Some(end) || commits_synced && dir.high_watermark(partition) > end)
         {
@@ -146,13 +134,36 @@ impl LogManager {
         Ok((log, report))
     }
 
-    fn report_missing(&self, partition: &TopicPartition, missing: MissingRecords) {
-        let MissingRecords { from, to } = missing;
-        tracing::error!(
-            %partition, %from, %to,
-            "log is missing records that no replica can supply; serving the rest, and new records may reuse the lost offsets"
-        );
-        self.missing.lock().insert(partition.clone(), missing);
+    /// Carries out the verdict on a log that lacks its `tail`, or has a `hole`.
+    fn judge(
+        &self,
+        dir: &LogDir,
+        partition: &TopicPartition,
+        (tail, hole): (Option<MissingRecords>, Option<MissingRecords>),
+        verdict: Verdict,
+    ) -> Result<(), LogManagerError> {
+        match tail.map(|tail| (tail, verdict)) {
+            Some((missing, Verdict::Offline)) => {
+                return Err(LogManagerError::Short { partition: partition.clone(), missing });
+            }
+            Some((MissingRecords { from, to }, Verdict::Refetch)) => {
+                tracing::warn!(%partition, %from, %to, "log is missing records; refetching them from the leader");
+                if dir.origin(partition) == Origin::Own {
+                    dir.count_damage(&format_args!("{partition} lacked offsets {from} to {}", to.0 - 1));
+                }
+            }
+            Some((_, Verdict::Serve)) | None => {}
+        }
+        if let Some(missing @ MissingRecords { from, to }) =
+            tail.filter(|_| verdict == Verdict::Serve).or(hole)
+        {
+            tracing::error!(
+                %partition, %from, %to,
+                "log is missing records that no replica can supply; serving the rest, and new records may reuse the lost offsets"
+            );
+            self.missing.lock().insert(partition.clone(), missing);
+        }
+        Ok(())
     }
 }
 

@@ -27,6 +27,9 @@ impl ManagedLog {
 
     fn rename_first_segment(&self, end: Offset, gone: &mut PendingDeletion) -> Result<(), StorageError> {
         // Otherwise the log would appear to have lost its beginning after a power loss.
+        if let Ok(mut log) = self.lock() {
+            log.allow_gaps(end);
+        }
         self.store_recovery_point(end)?;
         let Ok(mut log) = self.lock() else { return Ok(()) };
         let PendingDeletion { segments, files, delay_ms } = log.rename_old_segments(end)?;

@@ -202,10 +202,11 @@ impl LogManager {
                 recovery_point,
                 log_start_offset: entry.dir.log_start_offset(partition).unwrap_or(Offset(0)),
                 high_watermark: entry.dir.high_watermark(partition),
+                summary: None,
             }),
         };
         let offsets = match offsets {
-            Some(LogOffsets { recovery_point, log_start_offset, high_watermark }) => {
+            Some(LogOffsets { recovery_point, log_start_offset, high_watermark, .. }) => {
                 format!("{log_start_offset} {recovery_point} {high_watermark}")
             }
             // A deletion whose rename failed has written the note, and dropped the checkpoints.
@@ -475,6 +476,7 @@ fn parse(note: &str) -> Option<Note> {
                 log_start_offset: start?,
                 recovery_point: flushed?,
                 high_watermark: committed?,
+                summary: None,
             })
         }
     };

@@ -15,6 +15,7 @@ use std::path::PathBuf;
 use model::{Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
 
+use super::managed_log::ManagedLog;
 use super::recover::Known;
 use super::{LogManager, LogManagerError, LogPlacement, RESTORED, dir_name};
 use crate::checkpoint::TextFileError;
@@ -191,6 +192,18 @@ impl LogManager {
             dir.display(),
             dir.with_file_name(RESTORED).display()
         )
+    }
+
+    /// Reports a damaged log like one that cannot be opened, so that its replica leaves the ISR and may discard it. With `false`, reports
+    /// its directory again.
+    pub fn condemn(&self, log: &ManagedLog, is_condemned: bool) {
+        log.set_condemned(is_condemned);
+        let dir = if is_condemned { Uuid::LOST_DIR } else { log.dir().id() };
+        self.placed.lock().push(LogPlacement {
+            partition: log.partition().clone(),
+            topic_id: log.topic_id(),
+            dir,
+        });
     }
 
     /// Returns whether any log could not be opened.

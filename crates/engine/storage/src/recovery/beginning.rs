@@ -1,15 +1,62 @@
-//! Checks the first segments before a log is scanned: they may be deleted ones, or the log's beginning may be
-//! lost.
+//! Checks the list of segments before a log is scanned: the first may be deleted ones, and any may be lost.
 
-use model::Offset;
+use std::sync::Arc;
+
+use model::{Millis, Offset};
 
 use super::files::Files;
 use super::quarantine::quarantine;
 use crate::error::StorageError;
-use crate::location::LogLocation;
+use crate::fs::Open;
+use crate::location::{LOG_SUFFIX, LogLocation};
 use crate::producer_snapshots::remove_snapshots;
 use crate::recovery::OpenHint;
 use crate::segment::Segment;
+use crate::summary::Summary;
+
+/// Puts an empty file in the place of each durable segment that has vanished before the last one, so that it is repaired like any other
+/// damage. Its indexes reveal it, or else the log start offset. Removes all other indexes without a segment: a power loss may drop only the
+/// `.log` file, and a later segment with that name must not inherit them.
+pub(super) fn restore_lost(
+    location: &Arc<LogLocation>,
+    segments: &mut Vec<Segment>,
+    files: &Files,
+    (hint, summary): (OpenHint, Option<Summary>),
+    now: Millis,
+) -> Result<(), StorageError> {
+    let start = hint.log_start_offset.unwrap_or(Offset(i64::MAX));
+    let is_durable =
+        |next: &Segment| start < next.base_offset && Some(next.base_offset) <= hint.recovery_point;
+    let restore = |segments: &mut Vec<Segment>, index: usize, segment: Segment| {
+        let path = location.path(segment.base_offset, LOG_SUFFIX);
+        location.fs.open(&path, Open::CreateNew).map_err(|error| StorageError::io(&path, error))?;
+        segments.insert(index, segment);
+        Ok::<_, StorageError>(())
+    };
+    for base_offset in &files.orphans {
+        let orphan = Segment::existing(location, *base_offset, 0, now);
+        let index = segments.partition_point(|segment| segment.base_offset < *base_offset);
+        let previous = index.checked_sub(1).and_then(|index| segments.get(index));
+        let is_uncovered = || previous.is_none_or(|it| matches!(it.find(*base_offset), Ok(None)));
+        if summary.is_some()
+            && !files.was_interrupted
+            && segments.get(index).is_some_and(is_durable)
+            && is_uncovered()
+        {
+            restore(segments, index, orphan)?;
+        } else {
+            orphan.remove()?;
+        }
+    }
+    let lacks_start =
+        |first: &Segment| is_durable(first) && summary.is_some_and(|it| it.gaps_below < first.base_offset);
+    if segments.first().is_some_and(lacks_start) {
+        // A tiered log starts before its first segment.
+        let local_start = summary.and_then(|it| it.digest).map_or(start, |it| it.start.max(start));
+        restore(segments, 0, Segment::existing(location, local_start, 0, now))?;
+    }
+    Ok(())
+}
 
 /// Returns whether nothing of the log was flushed and its first segment is missing although later ones exist.
 /// A power loss can drop directory entries in any order, whereas retention removes segments only after the

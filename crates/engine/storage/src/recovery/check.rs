@@ -33,6 +33,8 @@ pub(super) struct Check<'a> {
     pub(super) expected: Option<Offset>,
     /// Whether compaction gaps are allowed here. See `ManagedLog::store_recovery_point`.
     pub(super) gaps: bool,
+    /// No durable gap ends after this offset.
+    pub(super) gaps_below: Offset,
     pub(super) epoch: LeaderEpoch,
     pub(super) window: Window,
     /// The reason the bytes after the last batch are not a batch. `None` if nothing follows, or only zeros.
@@ -142,7 +144,9 @@ impl Check<'_> {
         if position + header.size() as u64 > self.file_len {
             return Some("the batch extends past the end of the file".into());
         }
-        if header.base_offset < next || (header.base_offset > next && !self.gaps) {
+        let may_be_new = self.trust == Trust::Written && next >= self.flushed_below;
+        let may_follow_gap = self.gaps && (header.base_offset <= self.gaps_below || may_be_new);
+        if header.base_offset < next || (header.base_offset > next && !may_follow_gap) {
             return Some(format!("base offset {}, expected {next}", header.base_offset));
         }
         if header.last_offset_delta < 0 {

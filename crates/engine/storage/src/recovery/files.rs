@@ -7,7 +7,7 @@
 //! <segment>.swap      compaction's finished output     takes the place of the segments that it replaces,
 //!                                                      unless a `.cleaned` one at or before its offset says that
 //!                                                      not all files were renamed yet: then thrown away
-//! <index>             without its log                  removed
+//! <index>             without its log                  removed, unless it shows that a segment is lost
 //! ```
 
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ use crate::error::StorageError;
 use crate::fs::remove_if_exists;
 use crate::location::{
     CLEANED_SUFFIX, DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, SEGMENT_SUFFIXES, SWAP_SUFFIX,
-    TIME_INDEX_SUFFIX, parse_file_name,
+    TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX, parse_file_name,
 };
 use crate::producer_snapshots::snapshots;
 use crate::reader::HeaderScan;
@@ -33,6 +33,11 @@ pub(super) struct Files {
     logs: BTreeSet<Offset>,
     /// Segments that have both indexes.
     indexed: BTreeSet<Offset>,
+    with_aborts: BTreeSet<Offset>,
+    /// The base offsets of indexes without a segment.
+    pub(super) orphans: BTreeSet<Offset>,
+    /// A compaction or deletion was in progress, which explains such indexes.
+    pub(super) was_interrupted: bool,
     /// Offsets of the producer snapshots, in ascending order.
     pub(super) snapshots: Vec<Offset>,
 }
@@ -45,7 +50,8 @@ impl Files {
             names => names,
         };
         let mut found = names().map_err(failed)?;
-        if resolve_interrupted(location, &found)? {
+        let was_interrupted = resolve_interrupted(location, &found)?;
+        if was_interrupted {
             found = names().map_err(failed)?;
         }
         let with = |wanted: &str| -> BTreeSet<Offset> {
@@ -53,16 +59,17 @@ impl Files {
             parsed.filter(|(_, suffix)| *suffix == wanted).map(|(offset, _)| offset).collect()
         };
         let logs = with(LOG_SUFFIX);
-        // A power loss may drop only the `.log` file. A later segment with that name must not inherit its
-        // indexes.
-        for (offset, suffix) in found.iter().filter_map(|name| parse_file_name(name)) {
-            if SEGMENT_SUFFIXES.contains(&suffix) && !logs.contains(&offset) {
-                let path = location.path(offset, suffix);
-                remove_if_exists(&*location.fs, &path).map_err(|error| StorageError::io(&path, error))?;
-            }
-        }
+        let orphans =
+            SEGMENT_SUFFIXES.into_iter().flat_map(with).filter(|offset| !logs.contains(offset)).collect();
         let indexed = with(INDEX_SUFFIX).intersection(&with(TIME_INDEX_SUFFIX)).copied().collect();
-        Ok(Self { logs, indexed, snapshots: snapshots(&found) })
+        Ok(Self {
+            logs,
+            indexed,
+            with_aborts: with(TXN_INDEX_SUFFIX),
+            orphans,
+            was_interrupted,
+            snapshots: snapshots(&found),
+        })
     }
 
     pub(super) fn segments(
@@ -75,7 +82,11 @@ impl Files {
         for base_offset in &self.logs {
             let path = location.path(*base_offset, LOG_SUFFIX);
             let len = location.fs.file_len(&path).map_err(|error| StorageError::io(&path, error))?;
-            segments.push(Segment::existing(location, *base_offset, len, now));
+            let mut segment = Segment::existing(location, *base_offset, len, now);
+            if !self.with_aborts.contains(base_offset) {
+                segment.txn_index.mark_absent();
+            }
+            segments.push(segment);
         }
         Ok(segments)
     }

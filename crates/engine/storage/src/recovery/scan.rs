@@ -47,15 +47,29 @@ impl Recovery {
             let next_base = next.map(|next| next.base_offset);
             // The process may have died in the middle of a roll.
             let is_sealed = self.trust != Trust::Written || next.is_some_and(|next| next.size > 0);
-            let has_indexes = files.has_indexes(segment) && !self.origin.is_copy();
+            let has_indexes = files.has_indexes(segment) && !self.origin.is_copy() && !self.rebuilds;
+            let is_emptied = match next_base.filter(|next| *next <= self.recovery_point) {
+                Some(next) => segment.is_emptied(next, self.gaps_below)?,
+                None => false,
+            };
+            if is_emptied && self.rebuilds {
+                return Err(segment.missing_batches(segment.base_offset));
+            }
             index += 1;
-            match next_base.filter(|next| *next < self.trusted_below && has_indexes && is_sealed) {
+            // An emptied segment keeps its indexes for its repair.
+            match next_base
+                .filter(|next| is_emptied || *next < self.trusted_below && has_indexes && is_sealed)
+            {
                 Some(next_base) => end = next_base,
                 None => {
                     let Some(segment) = segments.get_mut(index - 1) else { break };
                     let file_len = segment.size;
                     end = self.walk(segment, (end, next_base), has_indexes, epochs.as_deref_mut())?;
                     let is_trusted = next_base.is_some_and(|next| next < self.trusted_below);
+                    // The transactions of the missing batches are unknown, so the later indexes would be wrong.
+                    if self.rebuilds && is_trusted && next_base > Some(end.max(self.gaps_below)) {
+                        return Err(segment.missing_batches(end));
+                    }
                     if is_trusted {
                         // Compaction may have removed the last batches.
                         end = end.max(next_base.unwrap_or(end));
@@ -121,13 +135,16 @@ impl Recovery {
             // When starting from an index entry, the first batch determines the offset.
             expected: (position == 0).then_some(end),
             gaps: self.has_gaps_at(segment.base_offset),
+            gaps_below: self.gaps_below,
             epoch: LeaderEpoch::NONE,
             window: Window::default(),
             stopped_at: None,
         };
         // The end offset of the previous batch, if it was read.
         let mut before = (position == 0).then_some(start);
-        while let Some(header) = check.next(segment.size)? {
+        while let Some(header) =
+            check.next(segment.size).map_err(|error| segment.blame_index(error, position))?
+        {
             if let Some(before) = before.filter(|_| self.trust == Trust::Flushed) {
                 Gaps::add(&mut self.gaps, before.max(self.recovery_point), &header);
             }
@@ -147,7 +164,8 @@ impl Recovery {
         let stopped_at = check.stopped_at.take();
         self.walked.push(segment.base_offset);
         if segment.size < file_len {
-            self.keep_tail(&*file, segment, (end, file_len), stopped_at)?;
+            self.keep_tail(&*file, segment, (end, file_len), stopped_at)
+                .map_err(|error| segment.blame_index(error, position))?;
             let mut cut = file.set_len(segment.size);
             if self.trust == Trust::Flushed {
                 cut = cut.and_then(|()| file.sync_data());

@@ -7,13 +7,14 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use model::batch::{Attributes, Batches, MAGIC, check_crc};
-use model::{BatchHeader, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use model::batch::{Batches, check_crc};
+use model::{BatchHeader, Offset};
 
+use super::placeholders::placeholders;
 use crate::cleaner::batch_reader::{BatchReader, Window};
 use crate::cleaner::output::{Output, discard};
 use crate::cleaner::swap::swap;
-use crate::cleaner::{CleanError, Pace, empty_batch};
+use crate::cleaner::{CleanError, Pace};
 use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::fs::remove_if_exists;
@@ -131,9 +132,10 @@ fn write(
         match choose(damage)? {
             Some(mut copies) => copy(log, damage, &mut copies, |header, batch| output.push(header, batch))?,
             None => {
-                let epoch = log.lock()?.epoch_for_offset(Offset(damage.to.0 - 1));
-                let mut batch = Vec::new();
-                output.push(&placeholder(damage, epoch.unwrap_or(LeaderEpoch::NONE), &mut batch), &batch)?;
+                for (header, batch) in placeholders(log, damage, pace.now())? {
+                    output.push(&header, &batch)?;
+                }
+                log.lock()?.allow_gaps(damage.to);
             }
         }
     }
@@ -199,24 +201,4 @@ fn is_equivalent(
     Ok(bytes == damaged_bytes
         || has_every_offset && removed_below <= damage.from
         || bytes < damaged_bytes && damage.to <= cleaned_up_to)
-}
-
-/// Builds a batch without records at the last damaged offset, as compaction leaves them, so that readers move on.
-fn placeholder(damage: &Damage, epoch: LeaderEpoch, batch: &mut Vec<u8>) -> BatchHeader {
-    let header = BatchHeader {
-        base_offset: Offset(damage.to.0 - 1),
-        batch_length: 0,
-        partition_leader_epoch: epoch,
-        magic: MAGIC,
-        crc: 0,
-        attributes: Attributes(0),
-        last_offset_delta: 0,
-        base_timestamp: -1,
-        max_timestamp: -1,
-        producer_id: ProducerId(-1),
-        producer_epoch: ProducerEpoch(-1),
-        base_sequence: -1,
-        records_count: 0,
-    };
-    empty_batch(&header, batch)
 }

@@ -1,5 +1,7 @@
 //! Damage of every kind, and its repair.
 
+mod sweep;
+
 use std::path::PathBuf;
 
 use bytes::Bytes;
@@ -150,7 +152,7 @@ fn reads_reveal_damage_and_a_restart_remembers_it() {
     replica.flip(1, 8, 0x10);
     replica.log.check_disk(&replica.read(2).unwrap_err());
     replica.flip(9, batch_len() - 3, 1);
-    (0..3).for_each(|_| replica.log.note_old_read(Offset(18)));
+    (0..3).for_each(|_| replica.log.note_old_read(Offset(18), 1));
     assert_eq!(replica.examine(), [(2, 4), (18, 20)]);
     assert_eq!(Replica::open(replica.fs.crash_of_process()).examine(), [(2, 4), (18, 20)]);
 }

@@ -1,6 +1,7 @@
 //! Verifies the batches of a segment file, and finds where intact ones resume after damage.
 //!
-//! The checksum covers neither a batch's offset nor its leader epoch, so those are compared with its neighbours'.
+//! The checksum covers neither a batch's offset nor its leader epoch, so those are compared with its neighbours'. A gap is damage, unless the
+//! extent allows it.
 
 use std::io;
 
@@ -8,7 +9,7 @@ use model::batch::{BATCH_HEADER_LEN, CRC_FROM};
 use model::{BatchHeader, LeaderEpoch, Offset};
 
 use crate::cleaner::Pace;
-use crate::damage::Damage;
+use crate::damage::{Damage, Extent};
 use crate::fault::Fault;
 use crate::fs::File;
 
@@ -18,40 +19,45 @@ const WINDOW_BYTES_MAX: usize = 1 << 20;
 /// Stands for the bytes of a block that the disk cannot read.
 const UNREADABLE: u8 = 0xa5;
 
-/// The part of a segment to verify. It ends at `end_offset` or after `bytes`.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Extent {
-    pub(super) base_offset: Offset,
-    pub(super) end_offset: Offset,
-    pub(super) bytes: u64,
-}
-
 /// Returns the damaged ranges. The result is incomplete if `pace` stops the scan.
-pub(super) fn verify(file: &dyn File, extent: Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
-    let window_bytes = extent.bytes.min(WINDOW_BYTES_MAX as u64) as usize;
+pub(super) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
+    let Extent { segment, positions, offsets, gaps_below, indexed_end, .. } = extent.clone();
+    let window_bytes = (positions.end - positions.start).min(WINDOW_BYTES_MAX as u64) as usize;
     let buffer = vec![0; window_bytes.next_multiple_of(BLOCK_BYTES) + 3 * BLOCK_BYTES];
     let mut scan = Scan { file, extent, pace, buffer, window: 0..0 };
-    let (mut position, mut next, mut epoch, mut found) = (0, extent.base_offset, None, Vec::new());
-    while position < extent.bytes && next < extent.end_offset && !pace.is_some_and(Pace::is_stopping) {
+    let (mut position, mut next, mut epoch, mut found) = (positions.start, offsets.start, None, Vec::new());
+    while position < positions.end && next < offsets.end && !pace.is_some_and(Pace::is_stopping) {
         match scan.check(position, next, epoch)? {
             Ok(header) => {
+                if header.base_offset > next.max(gaps_below) {
+                    found.push(Damage::missing(segment, next..header.base_offset, position));
+                }
                 (position, next) = (position + header.size() as u64, header.next_offset());
                 epoch = Some(header.partition_leader_epoch);
             }
             Err(reason) => {
                 let (end, to) = scan.resume_after(position, next)?;
-                let (segment, positions) = (extent.base_offset, position..end);
-                found.push(Damage { from: next, to, reason, has_no_copy: false, segment, positions });
+                found.push(Damage {
+                    from: next,
+                    to,
+                    reason,
+                    has_no_copy: false,
+                    segment,
+                    positions: position..end,
+                });
                 (position, next, epoch) = (end, to, None);
             }
         }
+    }
+    if position == positions.end && next < offsets.end && (offsets.end > gaps_below || next < indexed_end) {
+        found.push(Damage::missing(segment, next..offsets.end, position));
     }
     Ok(found)
 }
 
 struct Scan<'a> {
     file: &'a dyn File,
-    extent: Extent,
+    extent: &'a Extent,
     pace: Option<&'a dyn Pace>,
     buffer: Vec<u8>,
     /// The part of the file that the aligned part of `buffer` holds.
@@ -84,6 +90,14 @@ impl Scan<'_> {
             return Ok(Err("wrong checksum".to_owned()));
         }
         let own_epoch = header.partition_leader_epoch;
+        let expected = self
+            .extent
+            .epochs
+            .epoch_for_offset(header.last_offset())
+            .filter(|_| header.base_offset >= self.extent.gaps_below);
+        if let Some(expected) = expected.filter(|it| *it != own_epoch) {
+            return Ok(Err(format!("leader epoch {own_epoch}, expected {expected}")));
+        }
         if header.base_offset == next && epoch.is_none_or(|epoch| epoch == own_epoch) {
             return Ok(Ok(header));
         }
@@ -100,7 +114,7 @@ impl Scan<'_> {
 
     /// Returns the header at `position` if it can belong to a batch from offset `next` on.
     fn header(&mut self, position: u64, next: Offset) -> io::Result<Result<BatchHeader, String>> {
-        let Extent { end_offset, bytes, .. } = self.extent;
+        let (end_offset, bytes) = (self.extent.offsets.end, self.extent.positions.end);
         Ok(match BatchHeader::parse(self.bytes(position, BATCH_HEADER_LEN)?) {
             Err(error) => Err(error.to_string()),
             Ok(header) if position + header.size() as u64 > bytes => {
@@ -124,7 +138,7 @@ impl Scan<'_> {
 
     /// Returns the position and offset of the first intact batch after the damaged one at `position`, or the end of the extent.
     fn resume_after(&mut self, position: u64, next: Offset) -> io::Result<(u64, Offset)> {
-        let (later, end) = (Offset(next.0 + 1), (self.extent.bytes, self.extent.end_offset));
+        let (later, end) = (Offset(next.0 + 1), (self.extent.positions.end, self.extent.offsets.end));
         // Records may contain batches themselves, so prefer the place that the header leads to, if the offsets agree.
         if let Ok(header) = BatchHeader::parse(self.bytes(position, BATCH_HEADER_LEN)?) {
             let claimed = (position + header.size() as u64, header.next_offset());
@@ -146,8 +160,8 @@ impl Scan<'_> {
     }
 
     fn intact_at(&mut self, position: u64, next: Offset) -> io::Result<Option<BatchHeader>> {
-        let offsets = next..self.extent.end_offset;
-        let is_plausible = position < self.extent.bytes
+        let offsets = next..self.extent.offsets.end;
+        let is_plausible = position < self.extent.positions.end
             && BatchHeader::parse(self.bytes(position, BATCH_HEADER_LEN)?)
                 .is_ok_and(|it| offsets.contains(&it.base_offset));
         Ok(if is_plausible { self.check(position, next, None)?.ok() } else { None })
@@ -158,7 +172,7 @@ impl Scan<'_> {
         let address = self.buffer.as_ptr().addr();
         let len = self.buffer.len() - BLOCK_BYTES;
         let aligned = &mut self.buffer[address.next_multiple_of(BLOCK_BYTES) - address..][..len];
-        let wanted_end = (position + wanted as u64).min(self.extent.bytes);
+        let wanted_end = (position + wanted as u64).min(self.extent.positions.end);
         if position < self.window.start || wanted_end > self.window.end {
             let start = position - position % BLOCK_BYTES as u64;
             let read = read_around_errors(self.file, aligned, start)?;

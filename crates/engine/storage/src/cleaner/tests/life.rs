@@ -160,7 +160,7 @@ impl Life {
         let (config, now) = (world.config.clone(), world.now());
         let known =
             |id: &TopicPartition| (*id == partition()).then(|| (Uuid::from_u128(1 << 90), config.clone()));
-        world.manager.enforce_retention(&known, now);
+        world.manager.enforce_retention(&known, &|_| true, now);
         world.manager.remove_old_files(Monotonic(now.0));
         let (start, end, size) = look(world);
         if start > old_start {

@@ -42,20 +42,20 @@ fn the_largest_timestamp_is_known_wherever_it_is() {
             let batch = BatchOf { first_timestamp, ..BatchOf::default() };
             log.append_as_leader(&batch.valid(), LeaderEpoch(1), NOW).unwrap();
         }
-        let of = |log: &Log| {
+        let of = |mut log: Log| {
             let found = log.offset_of_max_timestamp().unwrap().unwrap();
             (found.timestamp, found.offset)
         };
         let killed = reopen(&fs, &log);
-        assert_eq!(of(&killed), (9_000, Offset(latest)));
+        assert_eq!(of(killed), (9_000, Offset(latest)));
         // Lose power while the indexes are written up to different points.
         for seed in 0..10 {
             let image = fs.crash(seed);
             let after_power_cut = open(&image, &config, hint(Offset(0), Offset(0), false));
             if after_power_cut.log_end_offset() > Offset(latest) {
-                assert_eq!(of(&after_power_cut), (9_000, Offset(latest)));
+                assert_eq!(of(after_power_cut), (9_000, Offset(latest)));
                 let killed = open_after_kill(&image, &config, hint(Offset(0), Offset(0), false));
-                assert_eq!(of(&killed), (9_000, Offset(latest)));
+                assert_eq!(of(killed), (9_000, Offset(latest)));
             }
         }
     }

@@ -234,7 +234,7 @@ impl World {
         assert_eq!(read.slice.is_some(), fits, "from {from} to {bound}, {max_bytes} bytes, first {first:?}");
     }
 
-    fn find(&self, timestamp: i64, bound: i64) {
+    fn find(&mut self, timestamp: i64, bound: i64) {
         let records = self.batches.iter().flat_map(|batch| {
             (0..i64::from(batch.records))
                 .map(|i| (batch.base_offset + i, batch.first_timestamp + i, batch.epoch))

@@ -1,5 +1,5 @@
-//! The checkpoint files of a log directory: each log's recovery point, high watermark, cleaner offset and
-//! start offset.
+//! The durable state of each log in a directory: its start offset, recovery point, high watermark, cleaner offset and [`Summary`].
+//! Every change is one call of [`LogDir::update`].
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,12 +7,11 @@ use std::sync::Arc;
 use model::{Offset, TopicPartition};
 
 use super::LogDir;
-use crate::checkpoint::{
-    CLEANER_OFFSET_CHECKPOINT, LOG_START_OFFSET_CHECKPOINT, Offsets, RECOVERY_POINT_CHECKPOINT,
-    REPLICATION_OFFSET_CHECKPOINT, TextFileError, store_offsets,
-};
+use super::state_files::{self, LogState, LogStates};
+use crate::checkpoint::TextFileError;
 use crate::error::StorageError;
 use crate::fs::Fs;
+use crate::summary::Summary;
 
 /// The offsets of a log that are checkpointed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +19,20 @@ pub(in crate::log_manager) struct LogOffsets {
     pub(in crate::log_manager) recovery_point: Offset,
     pub(in crate::log_manager) log_start_offset: Offset,
     pub(in crate::log_manager) high_watermark: Offset,
+    pub(in crate::log_manager) summary: Option<Summary>,
+}
+
+impl LogOffsets {
+    fn apply_to(self, state: &mut LogState) {
+        *state = LogState {
+            // Store 0 too: it proves data loss if the first segment turns out to start later.
+            log_start_offset: Some(self.log_start_offset),
+            recovery_point: Some(self.recovery_point),
+            high_watermark: Some(self.high_watermark),
+            summary: self.summary,
+            ..*state
+        };
+    }
 }
 
 /// An open log, as the checkpoints see it.
@@ -39,87 +52,145 @@ pub(in crate::log_manager) trait CheckpointedLog {
 /// offsets.
 #[derive(Debug, Default)]
 pub(super) struct Checkpoints {
-    pub(super) recovery_points: Offsets,
-    pub(super) log_start_offsets: Offsets,
-    pub(super) high_watermarks: Offsets,
-    /// Written as soon as it changes, separately from the other checkpoints.
-    pub(super) cleaned_up_to: Offsets,
+    states: LogStates,
+    /// The files may differ from `states`, so the next write replaces them all.
+    needs_rewrite: bool,
+    /// The last write failed, so the files may hold values that it was going to store.
+    has_failed: bool,
     /// Partitions without a log that still have entries in the files. A new log with such a name must not
     /// start until they are removed, or after a crash it would appear flushed up to the old log's recovery
     /// point.
-    pub(super) stale: BTreeSet<TopicPartition>,
+    stale: BTreeSet<TopicPartition>,
     /// Incremented on any change that the logs did not see. This invalidates their cached copies of their
     /// entries.
-    pub(super) version: u64,
+    version: u64,
     /// Deleted logs that have been restored since startup.
-    pub(super) mark_undeleted: BTreeSet<TopicPartition>,
+    mark_undeleted: BTreeSet<TopicPartition>,
 }
 
-/// A checkpoint's file name, and its entries in memory.
-#[derive(Clone, Copy)]
-struct Checkpoint(&'static str, fn(&mut Checkpoints) -> &mut Offsets);
-
-const RECOVERY_POINTS: Checkpoint = Checkpoint(RECOVERY_POINT_CHECKPOINT, |it| &mut it.recovery_points);
-const LOG_STARTS: Checkpoint = Checkpoint(LOG_START_OFFSET_CHECKPOINT, |it| &mut it.log_start_offsets);
-const HIGH_WATERMARKS: Checkpoint = Checkpoint(REPLICATION_OFFSET_CHECKPOINT, |it| &mut it.high_watermarks);
-const CLEANED_UP_TO: Checkpoint = Checkpoint(CLEANER_OFFSET_CHECKPOINT, |it| &mut it.cleaned_up_to);
-
 impl Checkpoints {
+    pub(super) fn new(states: LogStates, needs_rewrite: bool) -> Self {
+        Self { states, needs_rewrite, ..Self::default() }
+    }
+
     pub(super) fn forget(&mut self, partition: &TopicPartition) {
         self.version += 1;
         self.mark_undeleted.remove(partition);
-        let recovery_point = self.recovery_points.remove(partition);
-        let log_start_offset = self.log_start_offsets.remove(partition);
-        let high_watermark = self.high_watermarks.remove(partition);
-        let cleaned_up_to = self.cleaned_up_to.remove(partition);
-        if recovery_point.or(log_start_offset).or(high_watermark).or(cleaned_up_to).is_some() {
+        if self.states.remove(partition).is_some() {
             self.stale.insert(partition.clone());
+            self.needs_rewrite = true;
         }
     }
+}
 
-    pub(super) fn forget_all_but(&mut self, partitions: &BTreeSet<TopicPartition>) {
-        let maps =
-            [&self.recovery_points, &self.log_start_offsets, &self.high_watermarks, &self.cleaned_up_to];
-        let known: BTreeSet<TopicPartition> = maps.into_iter().flat_map(|map| map.keys().cloned()).collect();
-        known.difference(partitions).for_each(|partition| self.forget(partition));
+/// Lowers the offsets that lie beyond `end`, where the log is about to end.
+fn lower(state: &mut LogState, end: Offset) {
+    for offset in [&mut state.high_watermark, &mut state.cleaned_up_to, &mut state.recovery_point] {
+        *offset = offset.map(|offset| offset.min(end));
+    }
+    if let Some(summary) = &mut state.summary {
+        summary.digest.take_if(|digest| digest.end > end);
     }
 }
 
 impl LogDir {
+    fn state(&self, partition: &TopicPartition) -> LogState {
+        self.checkpoints.lock().states.get(partition).copied().unwrap_or_default()
+    }
+
+    /// Durably changes the states of logs. Writes nothing if they stay the same, unless `is_due`. The caller must hold `writing`.
+    fn update<'a>(
+        &self,
+        fs: &dyn Fs,
+        edits: impl IntoIterator<Item = (&'a TopicPartition, impl FnOnce(&mut LogState))>,
+        is_due: bool,
+    ) -> Result<(), TextFileError> {
+        let (mut changed, mut changes) = (Vec::new(), Vec::new());
+        for (partition, edit) in edits {
+            let (old, mut new) = (self.state(partition), self.state(partition));
+            edit(&mut new);
+            if new != old {
+                changed.push((partition.clone(), new));
+                changes.push((old, new));
+            }
+        }
+        let checkpoints = self.checkpoints.lock();
+        let is_forced = checkpoints.needs_rewrite || checkpoints.has_failed;
+        if changes.is_empty() && !checkpoints.has_failed && !(is_due && is_forced) {
+            return Ok(());
+        }
+        let mut states = checkpoints.states.clone();
+        drop(checkpoints);
+        states.extend(changed);
+        let stored = state_files::store((fs, &self.path), &states, &changes, is_forced);
+        let mut checkpoints = self.checkpoints.lock();
+        checkpoints.has_failed = stored.is_err();
+        stored?;
+        (checkpoints.states, checkpoints.needs_rewrite) = (states, false);
+        checkpoints.stale.clear();
+        Ok(())
+    }
+
+    /// Like [`Self::update`], for a change that the logs do not see.
+    fn update_logs<'a>(
+        &self,
+        fs: &dyn Fs,
+        edits: impl IntoIterator<Item = (&'a TopicPartition, impl FnOnce(&mut LogState))>,
+    ) -> Result<(), TextFileError> {
+        self.checkpoints.lock().version += 1;
+        self.update(fs, edits, false)
+    }
+
+    /// Returns the logs that have a state.
+    pub(in crate::log_manager) fn checkpointed_logs(&self) -> Vec<TopicPartition> {
+        self.checkpoints.lock().states.keys().cloned().collect()
+    }
+
+    /// Forgets the state of a log that is not in this directory.
+    pub(in crate::log_manager) fn forget_state(&self, partition: &TopicPartition) {
+        let _writing = self.writing.lock();
+        self.checkpoints.lock().forget(partition);
+    }
+
+    pub(crate) fn summary(&self, partition: &TopicPartition) -> Option<Summary> {
+        self.state(partition).summary
+    }
+
     /// Durably removes an older log's checkpoint entries. Call this before creating a log.
     pub(in crate::log_manager) fn forget_durably(
         &self,
         fs: &dyn Fs,
         partition: &TopicPartition,
     ) -> Result<(), TextFileError> {
-        if self.checkpoints.lock().stale.contains(partition) {
-            self.write_checkpoints::<dyn CheckpointedLog>(fs, &[])
-        } else {
-            Ok(())
-        }
+        let is_due = self.checkpoints.lock().stale.contains(partition);
+        if is_due { self.forget_all_durably(fs) } else { Ok(()) }
+    }
+
+    /// Durably removes the entries of all logs that have left.
+    pub(in crate::log_manager) fn forget_all_durably(&self, fs: &dyn Fs) -> Result<(), TextFileError> {
+        let is_due = !self.checkpoints.lock().stale.is_empty();
+        if is_due { self.write_checkpoints::<dyn CheckpointedLog>(fs, &[]) } else { Ok(()) }
     }
 
     /// Returns the checkpointed recovery point, raised to the cleaner offset: compacted records are durable,
     /// and Apache Kafka may have checkpointed only the latter. Returns `None` if the checkpoint is missing,
     /// or the log was placed here manually or is newer than the checkpoint.
     pub(in crate::log_manager) fn recovery_point(&self, partition: &TopicPartition) -> Option<Offset> {
-        let checkpoints = self.checkpoints.lock();
-        let cleaned_up_to = checkpoints.cleaned_up_to.get(partition).copied();
-        checkpoints.recovery_points.get(partition).map(|point| (*point).max(cleaned_up_to.unwrap_or(*point)))
+        let state = self.state(partition);
+        state.recovery_point.and(state.recovery_point.max(state.cleaned_up_to))
     }
 
     /// Returns the offset up to which the log was flushed. Unlike [`Self::recovery_point`], it ignores the cleaner's checkpoint, in which
     /// Apache Kafka can leave offsets beyond the end of a log.
     pub(crate) fn flushed_offset(&self, partition: &TopicPartition) -> Option<Offset> {
-        self.checkpoints.lock().recovery_points.get(partition).copied()
+        self.state(partition).recovery_point
     }
 
     /// Returns whether the last run closed this log cleanly. A log that is missing from a non-empty
     /// checkpoint was added to the directory afterwards.
     pub(in crate::log_manager) fn was_closed(&self, partition: &TopicPartition) -> bool {
-        let checkpoints = self.checkpoints.lock();
-        let points = &checkpoints.recovery_points;
-        self.was_clean() && (points.is_empty() || points.contains_key(partition))
+        let has_no_points = || self.checkpoints.lock().states.values().all(|it| it.recovery_point.is_none());
+        self.was_clean() && (self.flushed_offset(partition).is_some() || has_no_points())
     }
 
     /// Records that a deleted log has been restored.
@@ -144,7 +215,7 @@ impl LogDir {
         truncate: impl FnOnce() -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
         let _writing = self.writing.lock();
-        self.lower_offsets(fs, partition, end)?;
+        self.update_logs(fs, [(partition, |state: &mut LogState| lower(state, end))])?;
         truncate()
     }
 
@@ -157,29 +228,14 @@ impl LogDir {
         restart: impl FnOnce() -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
         let _writing = self.writing.lock();
-        self.lower_offsets(fs, partition, start)?;
-        // Recovery needs both entries to recognize a restart that a power loss interrupted.
-        let recovery_point = self.flushed_offset(partition).unwrap_or(Offset(0));
-        self.store_entries(fs, RECOVERY_POINTS, &[(partition, recovery_point)])?;
-        self.store_entries(fs, LOG_STARTS, &[(partition, start)])?;
+        let edit = |state: &mut LogState| {
+            lower(state, start);
+            // Recovery needs both offsets to recognize a restart that a power loss interrupted.
+            state.recovery_point.get_or_insert(Offset(0));
+            state.log_start_offset = Some(start);
+        };
+        self.update_logs(fs, [(partition, edit)])?;
         restart()
-    }
-
-    /// The caller must hold `writing`.
-    fn lower_offsets(
-        &self,
-        fs: &dyn Fs,
-        partition: &TopicPartition,
-        end: Offset,
-    ) -> Result<(), TextFileError> {
-        // Lowering the recovery point can make recovery discard a log, which must then not appear to have lost records.
-        for checkpoint in [HIGH_WATERMARKS, CLEANED_UP_TO, RECOVERY_POINTS] {
-            let offset = checkpoint.1(&mut self.checkpoints.lock()).get(partition).copied();
-            if offset > Some(end) {
-                self.store_entries(fs, checkpoint, &[(partition, end)])?;
-            }
-        }
-        Ok(())
     }
 
     /// Durably checkpoints the current start offsets of these logs, with one write.
@@ -190,61 +246,44 @@ impl LogDir {
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
         let starts: Vec<_> = logs.iter().filter_map(|log| Some((log, log.log_start_offset()?))).collect();
-        let entries: Vec<_> = starts.iter().map(|(log, start)| (log.partition(), *start)).collect();
-        self.store_entries(fs, LOG_STARTS, &entries)?;
+        let edit = |start: Offset| move |state: &mut LogState| state.log_start_offset = Some(start);
+        self.update_logs(fs, starts.iter().map(|(log, start)| (log.partition(), edit(*start))))?;
         starts.iter().for_each(|(log, start)| log.log_start_written(*start));
         Ok(())
     }
 
-    /// Ensures that the checkpointed recovery point is at least `wanted`, by writing the log's actual
-    /// `recovery_point` if necessary.
+    /// Prepares a change of the segments below `wanted`. Ensures that the checkpointed recovery point is at least that, by storing the
+    /// log's actual `recovery_point` if necessary.
     pub(in crate::log_manager) fn raise_recovery_point(
         &self,
         fs: &dyn Fs,
         partition: &TopicPartition,
         (wanted, recovery_point): (Offset, Offset),
+        gaps_below: Offset,
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
-        if self.checkpoints.lock().recovery_points.get(partition).is_some_and(|point| *point >= wanted) {
-            return Ok(());
-        }
-        self.store_entries(fs, RECOVERY_POINTS, &[(partition, recovery_point)])
-    }
-
-    /// Durably replaces entries of a checkpoint, unless it has them already. The caller must hold `writing`.
-    fn store_entries(
-        &self,
-        fs: &dyn Fs,
-        Checkpoint(name, offsets): Checkpoint,
-        entries: &[(&TopicPartition, Offset)],
-    ) -> Result<(), TextFileError> {
-        let mut checkpoints = self.checkpoints.lock();
-        let known = offsets(&mut checkpoints);
-        if entries.iter().all(|(partition, offset)| known.get(*partition) == Some(offset)) {
-            return Ok(());
-        }
-        let mut changed = known.clone();
-        drop(checkpoints);
-        changed.extend(entries.iter().map(|(partition, offset)| ((*partition).clone(), *offset)));
-        store_offsets(fs, &self.path.join(name), &changed)?;
-        let mut checkpoints = self.checkpoints.lock();
-        *offsets(&mut checkpoints) = changed;
-        checkpoints.version += 1;
-        Ok(())
+        let edit = |state: &mut LogState| {
+            state.recovery_point =
+                state.recovery_point.filter(|point| *point >= wanted).or(Some(recovery_point));
+            if let Some(summary) = &mut state.summary {
+                (summary.gaps_below, summary.digest) = (summary.gaps_below.max(gaps_below), None);
+            }
+        };
+        self.update_logs(fs, [(partition, edit)])
     }
 
     /// Returns the checkpointed log start offset. If it is `None`, the first segment determines it.
     pub(crate) fn log_start_offset(&self, partition: &TopicPartition) -> Option<Offset> {
-        self.checkpoints.lock().log_start_offsets.get(partition).copied()
+        self.state(partition).log_start_offset
     }
 
     pub(in crate::log_manager) fn high_watermark(&self, partition: &TopicPartition) -> Offset {
-        self.checkpoints.lock().high_watermarks.get(partition).copied().unwrap_or(Offset(0))
+        self.state(partition).high_watermark.unwrap_or(Offset(0))
     }
 
     /// Returns the offset below which the log is compacted, or `None` if it never was.
     pub(crate) fn cleaned_up_to(&self, partition: &TopicPartition) -> Option<Offset> {
-        self.checkpoints.lock().cleaned_up_to.get(partition).copied()
+        self.state(partition).cleaned_up_to
     }
 
     /// Durably records how far a log is compacted.
@@ -255,7 +294,7 @@ impl LogDir {
         offset: Offset,
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
-        self.store_entries(fs, CLEANED_UP_TO, &[(partition, offset)])
+        self.update_logs(fs, [(partition, |state: &mut LogState| state.cleaned_up_to = Some(offset))])
     }
 
     /// Durably writes the checkpoint entries of a log that is about to move into this directory.
@@ -266,10 +305,7 @@ impl LogDir {
         offsets: &LogOffsets,
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
-        // Write the log start offset first. It must never be lost, whereas the others only speed up opening.
-        self.store_entries(fs, LOG_STARTS, &[(partition, offsets.log_start_offset)])?;
-        self.store_entries(fs, RECOVERY_POINTS, &[(partition, offsets.recovery_point)])?;
-        self.store_entries(fs, HIGH_WATERMARKS, &[(partition, offsets.high_watermark)])
+        self.update_logs(fs, [(partition, |state: &mut LogState| offsets.apply_to(state))])
     }
 
     /// Writes the checkpoints, and records that they describe these logs correctly, whatever the logs' origin.
@@ -283,51 +319,18 @@ impl LogDir {
         self.provenance.store(fs, &self.path)
     }
 
-    /// Writes each of the three checkpoints that differs from its file on disk. Logs that are not open keep
-    /// their entries.
+    /// Stores the states of the logs that have changed. Logs that are not open keep theirs.
     pub(in crate::log_manager) fn write_checkpoints<L: CheckpointedLog + ?Sized>(
         &self,
         fs: &dyn Fs,
         open: &[Arc<L>],
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
-        let checkpoints = self.checkpoints.lock();
-        let (version, is_stale) = (checkpoints.version, !checkpoints.stale.is_empty());
-        drop(checkpoints);
+        let version = self.checkpoints.lock().version;
         // Most logs are idle and cost only this check.
         let logs: Vec<_> = open.iter().filter_map(|log| Some((log, log.changed_offsets(version)?))).collect();
-        if logs.is_empty() && !is_stale {
-            return Ok(());
-        }
-        let checkpoints = self.checkpoints.lock();
-        let changed = |known: &Offsets, of: fn(&LogOffsets) -> Offset| {
-            let entries = logs.iter().map(|(log, offsets)| (log.partition(), of(offsets)));
-            let mut entries =
-                entries.filter(|(partition, offset)| known.get(*partition) != Some(offset)).peekable();
-            (is_stale || entries.peek().is_some()).then(|| {
-                let mut changed = known.clone();
-                changed.extend(entries.map(|(partition, offset)| (partition.clone(), offset)));
-                changed
-            })
-        };
-        let recovery_points = changed(&checkpoints.recovery_points, |log| log.recovery_point);
-        // Write 0 too: it proves data loss if the first segment turns out to start later.
-        let log_start_offsets = changed(&checkpoints.log_start_offsets, |log| log.log_start_offset);
-        let high_watermarks = changed(&checkpoints.high_watermarks, |log| log.high_watermark);
-        let cleaned_up_to = is_stale.then(|| checkpoints.cleaned_up_to.clone());
-        drop(checkpoints);
-        let replace = |Checkpoint(name, old): Checkpoint, new: Option<Offsets>| {
-            let Some(new) = new else { return Ok(()) };
-            store_offsets(fs, &self.path.join(name), &new)?;
-            *old(&mut self.checkpoints.lock()) = new;
-            Ok(())
-        };
-        replace(RECOVERY_POINTS, recovery_points)?;
-        replace(LOG_STARTS, log_start_offsets)?;
-        replace(HIGH_WATERMARKS, high_watermarks)?;
-        // Rewritten only to drop stale entries; open logs contribute no changes here.
-        replace(CLEANED_UP_TO, cleaned_up_to)?;
-        self.checkpoints.lock().stale.clear();
+        let edit = |offsets: LogOffsets| move |state: &mut LogState| offsets.apply_to(state);
+        self.update(fs, logs.iter().map(|(log, offsets)| (log.partition(), edit(*offsets))), true)?;
         logs.iter().for_each(|(log, offsets)| log.offsets_written(version, *offsets));
         Ok(())
     }

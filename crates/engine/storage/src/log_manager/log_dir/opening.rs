@@ -7,7 +7,7 @@ use std::sync::Arc;
 use model::{BrokerId, Uuid};
 
 use super::lock::{Locked, lock, lock_existing};
-use super::{LOCK_FILE, LogDir};
+use super::{LOCK_FILE, LogDir, meta_copy};
 use crate::checkpoint::TextFileError;
 use crate::fs::{Fs, WatchedFs};
 use crate::log_manager::future_dir::finish_moves;
@@ -37,6 +37,8 @@ pub(in crate::log_manager) fn open_all(
     let fs = &WatchedFs::new(fs, &all);
     // Take the existing locks before anything is written to any directory.
     let held = all.iter().map(|path| lock_existing(&**fs, path)).collect::<Result<Vec<_>, _>>()?;
+    let is_restored = |path: &&PathBuf| meta_copy::restore(&**fs, path, node_id, cluster_id.as_deref());
+    let restored: Vec<&PathBuf> = all.iter().copied().filter(is_restored).collect();
     refuse_foreign(&**fs, &all, node_id, cluster_id.as_deref())?;
     for (path, held) in all.iter().zip(&held) {
         // The directory may be in use. The failure to lock it is reported below.
@@ -85,6 +87,14 @@ pub(in crate::log_manager) fn open_all(
         });
     }
     reject_duplicate_ids(&dirs)?;
+    for dir in dirs.iter().filter(|dir| !dir.is_offline()) {
+        if restored.iter().any(|path| *path == dir.path()) {
+            dir.note_damage(&dir.path().join(META_PROPERTIES).display(), "restored the file from its copy");
+        }
+        if let Err(error) = meta_copy::update(&**fs, dir.path()) {
+            tracing::warn!(log_dir = %dir.path().display(), %error, "failed to copy {META_PROPERTIES}");
+        }
+    }
     let is_of_metadata = |dir: &&Arc<LogDir>| metadata_log_dir.as_deref() == Some(dir.path());
     let metadata_dir = dirs.iter().find(is_of_metadata).cloned();
     dirs.truncate(paths.len());

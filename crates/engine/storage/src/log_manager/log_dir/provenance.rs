@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use model::{Offset, TopicPartition};
 use parking_lot::Mutex;
 
+use super::state_files::LOG_STATE;
 use super::{BOOT_ID, CLEAN_SHUTDOWN, parse_broker_epoch};
 use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, Offsets, TextFileError, load_offsets, load_text, store_offsets, store_text,
@@ -30,6 +31,8 @@ use crate::reserve::RESERVE_FILE;
 pub(crate) const IDENTITY: &str = ".identity";
 /// Created by an operator to declare a directory restored. A volume snapshot keeps file identities, so nothing else reveals it.
 pub const RESTORED: &str = ".restored";
+/// The flush journal was found damaged. That counts as a restore, except for the metadata log, which does not use the journal.
+const JOURNAL_LOST: &str = ".flush-journal-lost";
 /// The clean shutdown marker that a copy arrived with. The first start consumes the marker itself, but may end before it registers.
 const COPIED_MARKER: &str = ".copied-cleanshutdown";
 const UNVERIFIED_COPIED: &str = ".unverified-copied";
@@ -39,6 +42,8 @@ const UNVERIFIED_KAFKA: &str = ".unverified-kafka";
 #[derive(Debug, Default)]
 pub(super) struct Provenance {
     is_restored: AtomicBool,
+    /// It was a copy at startup, and has not merely lost its journal.
+    pub(super) is_copy: bool,
     /// For a copy of a cleanly stopped directory, the broker epoch of that shutdown.
     pub(super) copied_epoch: Option<i64>,
     unverified: Mutex<Unverified>,
@@ -67,19 +72,21 @@ impl Provenance {
             is_dirty: false,
         };
         let has_identities = fs.file_identity(&dir.join(META_PROPERTIES)).is_some();
-        if has(RESTORED) {
+        if has(RESTORED) || has(JOURNAL_LOST) {
             remove_if_exists(fs, &dir.join(CLEAN_SHUTDOWN))?;
             remove_if_exists(fs, &dir.join(COPIED_MARKER))?;
         }
-        let is_restored = has(RESTORED) || has_identities && is_copy(fs, dir)?;
+        let is_copy = has(RESTORED) || has_identities && is_copy(fs, dir)?;
+        let is_restored = is_copy || has(JOURNAL_LOST);
         let is_clean = has(CLEAN_SHUTDOWN);
         let copied_epoch = if is_restored { keep_marker(fs, dir) } else { None };
         if is_restored && !is_clean {
             tracing::warn!(
                 log_dir = %dir.display(),
-                "log directory is a copy and was not shut down cleanly; every log in it will be verified. See docs/backup.md"
+                "log directory is a copy or has lost its journal, and was not shut down cleanly; every log in it will be verified. See docs/backup.md"
             );
-            // It may be newer than the segments. Trusting it could drop a tombstone and keep the value that it deletes.
+            // These may be newer than the segments. Trusting a cleaner offset could drop a tombstone and keep the value that it deletes.
+            remove_if_exists(fs, &dir.join(LOG_STATE))?;
             remove_if_exists(fs, &dir.join(CLEANER_OFFSET_CHECKPOINT))?;
             (unverified.copied, unverified.is_dirty) = (all_logs(fs, dir)?, true);
         } else if has_identities && !is_clean && ![IDENTITY, BOOT_ID, RESERVE_FILE].into_iter().any(has) {
@@ -96,6 +103,7 @@ impl Provenance {
         }
         Ok(Self {
             is_restored: AtomicBool::new(is_restored),
+            is_copy,
             copied_epoch,
             unverified: Mutex::new(unverified),
         })
@@ -103,7 +111,7 @@ impl Provenance {
 
     /// Durably marks a directory that has lost records as restored, so that its replicas leave the ISR.
     pub(super) fn declare_restored(fs: &dyn Fs, dir: &Path) -> io::Result<Self> {
-        fs.open(&dir.join(RESTORED), Open::CreateNew)?;
+        fs.open(&dir.join(JOURNAL_LOST), Open::CreateNew)?;
         fs.sync_dir(dir)?;
         Self::detect(fs, dir)
     }
@@ -120,6 +128,7 @@ impl Provenance {
         self.store(fs, dir).map_err(io::Error::other)?;
         remove_if_exists(fs, &dir.join(COPIED_MARKER))?;
         remove_if_exists(fs, &dir.join(RESTORED))?;
+        remove_if_exists(fs, &dir.join(JOURNAL_LOST))?;
         write_identity(fs, dir)?;
         fs.sync_dir(dir)?;
         self.is_restored.store(false, Ordering::Relaxed);

@@ -142,7 +142,10 @@ fn a_journal_on_another_disk_is_replayed_and_cannot_go_missing_silently() {
         round.sync();
         round.end();
     }
-    assert_eq!((log.lock().unwrap().recovery_point().0, names_like(&fs, "/a", "journal.").len()), (1, 0));
+    assert_eq!(
+        (log.lock().unwrap().recovery_point().0, fs.exists(Path::new("/a/.flush-journal.0"))),
+        (1, false)
+    );
     for journal_dir in [Some("/fast"), Some("/other"), None] {
         let image = fs.only_synced();
         assert_eq!(end(&open_with(&image, journal_dir).unwrap()), 3);
@@ -151,4 +154,65 @@ fn a_journal_on_another_disk_is_replayed_and_cannot_go_missing_silently() {
     let unmounted = fs.only_synced();
     unmounted.remove_dir_all(Path::new("/fast")).unwrap();
     assert!(matches!(open_with(&unmounted, Some("/fast")), Err(LogManagerError::NoneOnline)));
+}
+
+/// Opens a log directory whose journal is in `/fast`, and makes three appends durable.
+fn with_journal_elsewhere(fs: &SimFs) -> Result<(LogManager, Arc<crate::ManagedLog>), LogManagerError> {
+    let random = &mut Counting(1 << 90);
+    let options = LogManagerOptions {
+        log_dirs: vec!["/a".into()],
+        metadata_log_dir: None,
+        node_id: BrokerId(1),
+        cluster_id: None,
+        random,
+    };
+    fs.set_flushes_manually(true);
+    let logs =
+        LogManager::open_and_take_over(Arc::new(fs.clone()), options, Some(Path::new("/fast")), &mut |_| {
+            Ok(())
+        })?;
+    let log = create(&logs, &partition("orders", 0), 7);
+    (0..3).for_each(|_| append_durably(&log));
+    Ok((logs, log))
+}
+
+fn append_durably(log: &Arc<crate::ManagedLog>) {
+    append(log).unwrap();
+    log.request_flush();
+    while let Some(mut round) = log.dir().flusher().begin_round() {
+        round.sync();
+        round.end();
+    }
+}
+
+#[test]
+fn an_empty_or_outdated_journal_directory_is_not_the_journal() {
+    let fs = SimFs::new();
+    let (logs, _) = with_journal_elsewhere(&fs).unwrap();
+    let path = Path::new("/fast").join(logs.dirs()[0].id().to_string()).join(".flush-journal.0");
+    let later = fs.only_synced();
+    let _running = with_journal_elsewhere(&later).unwrap();
+    let unmounted = later.only_synced();
+    unmounted.remove_file(&path).unwrap();
+    unmounted.sync_all();
+    assert!(matches!(with_journal_elsewhere(&unmounted.only_synced()), Err(LogManagerError::NoneOnline)));
+
+    let mut outdated = vec![0; fs.file_len(&path).unwrap() as usize];
+    crate::fs::read_exact_at(&*fs.open(&path, crate::fs::Open::Read).unwrap(), &mut outdated, 0).unwrap();
+    unmounted
+        .open(&path, crate::fs::Open::CreateNew)
+        .unwrap()
+        .write_at(&[std::io::IoSlice::new(&outdated)], 0)
+        .unwrap();
+    assert!(matches!(with_journal_elsewhere(&unmounted), Err(LogManagerError::NoneOnline)));
+}
+
+#[test]
+fn logs_are_synced_directly_once_the_journals_own_device_has_failed() {
+    let fs = SimFs::new();
+    let (logs, log) = with_journal_elsewhere(&fs).unwrap();
+    fs.fail_sync(0, Errno::IO);
+    (0..2).for_each(|_| append_durably(&log));
+    assert!(!logs.dirs()[0].is_offline());
+    assert_eq!(log.lock().unwrap().recovery_point().0, 5);
 }

@@ -269,7 +269,11 @@ impl World {
             promise.start_max = promise.start_max.max(committed);
         }
         drop(promise);
-        self.logs.enforce_retention(&|tp| (*tp == subject()).then(|| (id(7), config.clone())), NOW);
+        self.logs.enforce_retention(
+            &|tp| (*tp == subject()).then(|| (id(7), config.clone())),
+            &|_| true,
+            NOW,
+        );
     }
 
     fn truncate(&self, offset: Offset) {

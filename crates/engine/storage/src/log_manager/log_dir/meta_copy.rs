@@ -1,0 +1,45 @@
+//! A checksummed copy of `meta.properties`, without which a node cannot start.
+
+use std::io::{self, IoSlice};
+use std::path::Path;
+
+use model::BrokerId;
+
+use crate::checkpoint::{
+    TextFileError, differs_in_one_byte, load_checked, load_text, store_text, with_checksum,
+};
+use crate::fs::{Fs, Open, remove_if_exists};
+use crate::meta_properties::{META_PROPERTIES, MetaProperties};
+
+const COPY: &str = ".meta-copy";
+
+/// Restores `meta.properties` if it is damaged and the copy agrees with the configuration. Any other difference is deliberate. Returns
+/// whether it did.
+pub(super) fn restore(fs: &dyn Fs, dir: &Path, node_id: BrokerId, cluster_id: Option<&str>) -> bool {
+    let (path, Ok(Some(copy))) = (dir.join(META_PROPERTIES), load_checked(fs, &dir.join(COPY))) else {
+        return false;
+    };
+    let is_damaged = match load_text(fs, &path) {
+        Ok(Some(text)) => {
+            differs_in_one_byte(text.as_bytes(), copy.as_bytes())
+                || MetaProperties::parse(&path, &text).is_err()
+        }
+        Ok(None) | Err(TextFileError::Malformed { .. }) => true,
+        Err(TextFileError::Io { .. }) => false,
+    };
+    let is_expected =
+        |it: MetaProperties| it.node_id == node_id && cluster_id.is_none_or(|id| id == it.cluster_id);
+    is_damaged
+        && MetaProperties::parse(&path, &copy).is_ok_and(is_expected)
+        && store_text(fs, &path, &copy).is_ok()
+}
+
+/// Brings the copy up to date. It needs no sync, because a torn one is ignored.
+pub(super) fn update(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
+    let (path, text) = (dir.join(COPY), load_text(fs, &dir.join(META_PROPERTIES)).map_err(io::Error::other)?);
+    let Some(text) = text.filter(|text| load_checked(fs, &path).ok().flatten().as_ref() != Some(text)) else {
+        return Ok(());
+    };
+    remove_if_exists(fs, &path)?;
+    fs.open(&path, Open::CreateNew)?.write_at(&[IoSlice::new(with_checksum(text).as_bytes())], 0)
+}

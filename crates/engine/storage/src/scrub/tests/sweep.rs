@@ -1,0 +1,297 @@
+//! Harms each file of a log directory in each way. The replica must then serve exactly what it had, by itself or with an intact replica's help,
+//! or refuse to serve. It may never be wrong.
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+use log_config::CleanupPolicy;
+use model::{BatchHeader, EndTxnMarker, ProducerEpoch, ProducerId, TransactionMarker};
+
+use super::*;
+use crate::AbortedTxn;
+use crate::fs::read_exact_at;
+use crate::log_manager::{LogManagerError, Redundancy};
+
+const START: Offset = Offset(3);
+const OFFSETS: RangeInclusive<i64> = 0..=59;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Harm {
+    /// At this share of the file, in percent.
+    FlippedBit(u64),
+    Cut,
+    Emptied,
+    Removed,
+}
+
+/// Returns the batch at each offset. Transactions of five batches commit and abort in turn. Compaction has removed some of the first 20.
+fn batches(is_compacted: bool) -> Vec<Bytes> {
+    let batch = |offset: i64| {
+        let (producer, timestamp) = (ProducerId(7), NOW.0 + offset);
+        let marker = if offset / 5 % 2 == 0 { TransactionMarker::Commit } else { TransactionMarker::Abort };
+        let mut batch = if offset % 5 == 4 {
+            EndTxnMarker { marker, coordinator_epoch: 1 }
+                .batch(timestamp, producer, ProducerEpoch(0))
+                .to_vec()
+        } else {
+            let mut builder =
+                BatchBuilder::new().with_producer(producer, ProducerEpoch(0), offset as i32).transactional();
+            builder.push(timestamp, Some(b"key"), Some(b"some bytes"), &[]);
+            builder.build().to_vec()
+        };
+        batch[..8].copy_from_slice(&offset.to_be_bytes());
+        batch[12..16].copy_from_slice(&(offset as i32 / 17 + 1).to_be_bytes());
+        Bytes::from(batch)
+    };
+    OFFSETS.filter(|offset| !(is_compacted && *offset < 20 && offset % 5 == 2)).map(batch).collect()
+}
+
+fn header(batch: &[u8]) -> BatchHeader {
+    BatchHeader::parse(batch).unwrap()
+}
+
+struct Case {
+    batches: Vec<Bytes>,
+    config: LogConfig,
+}
+
+/// All that a client or another replica can learn from a log.
+#[derive(Debug, PartialEq)]
+struct View {
+    /// What a read at each offset returns first.
+    reads: Vec<(Vec<u8>, Vec<AbortedTxn>)>,
+    epochs: Vec<Option<LeaderEpoch>>,
+    by_timestamp: Vec<Option<Offset>>,
+    bounds: (Offset, Offset, Option<Offset>),
+}
+
+impl Case {
+    fn new(is_compacted: bool) -> Self {
+        let cleanup_policy = CleanupPolicy { compact: is_compacted, delete: !is_compacted };
+        let config = LogConfig {
+            segment_bytes: 1_000,
+            index_interval_bytes: 200,
+            flush_messages: 1,
+            cleanup_policy,
+            ..LogConfig::default()
+        };
+        Self { batches: batches(is_compacted), config }
+    }
+
+    fn open(&self, logs: &LogManager, now: Millis) -> Result<Arc<ManagedLog>, LogManagerError> {
+        logs.get_or_create(&TopicPartition::new("t", 0), Uuid::from_u128(7 << 100), self.config.clone(), now)
+    }
+
+    fn write(&self, log: &Arc<ManagedLog>, batch: &Bytes) {
+        log.lock().unwrap().append_as_follower(batch.clone(), NOW).unwrap();
+        log.request_flush();
+        while let Some(mut round) = log.dir().flusher().begin_round() {
+            round.sync();
+            round.end();
+        }
+    }
+
+    /// Returns the disk after a power cut, with the last batches only in the journal, and after a clean stop.
+    fn disks(&self) -> [SimFs; 2] {
+        let fs = SimFs::new();
+        let logs = manager(&fs);
+        let log = self.open(&logs, NOW).unwrap();
+        logs.write_checkpoints();
+        let (old, new) = self.batches.split_at(self.batches.len() - 3);
+        old.iter().for_each(|batch| self.write(&log, batch));
+        log.lock().unwrap().delete_records_before(START).unwrap();
+        log.lock().unwrap().sync().unwrap();
+        logs.write_checkpoints();
+        fs.sync_all();
+        new.iter().for_each(|batch| self.write(&log, batch));
+        // Until a checkpoint counts a batch, damage to it looks like a write that the power cut has torn.
+        log.set_high_watermark(Offset(OFFSETS.end() + 1));
+        logs.write_checkpoints();
+        let after_cut = fs.only_synced();
+        logs.close(5);
+        fs.sync_all();
+        [after_cut, fs.only_synced()]
+    }
+
+    /// Returns the view after any repair, and whether damage was reported. `None` stands for a directory that has left the ISRs.
+    fn recover(&self, fs: &SimFs) -> Option<(View, bool)> {
+        let logs = Arc::new(Some(manager(fs)).filter(|logs| !logs.is_restored())?);
+        let log = self.open(&logs, NOW).unwrap_or_else(|_| {
+            logs.set_redundancy(&TopicPartition::new("t", 0), Redundancy::OutOfSync);
+            let log = self.open(&logs, Millis(NOW.0 + 60_000)).unwrap();
+            let end = log.lock().unwrap().log_end_offset();
+            self.batches
+                .iter()
+                .filter(|it| header(it).base_offset >= end)
+                .for_each(|batch| self.write(&log, batch));
+            log
+        });
+        // It leads.
+        log.lock().unwrap().assign_epoch_start(LeaderEpoch(16));
+        let scrubber = Scrubber::load(Arc::clone(&logs), Arc::clone(log.dir()));
+        let copy = |offset: Offset| self.batches.iter().find(|it| header(it).base_offset >= offset).cloned();
+        for _ in 0..5 {
+            match view(&log) {
+                Ok(view) => return Some((view, log.dir().found_damage().count > 0)),
+                Err(error) => log.check_disk(&error),
+            }
+            scrubber.examine_suspects(&|_| Some((log.topic_id(), self.config.clone())), &Fixed);
+            for damage in scrubber.damaged_logs().into_iter().flat_map(|(_, damage)| damage) {
+                match repair(&log, damage.segment, &mut |_| Ok(Some(Box::new(copy))), &Fixed) {
+                    // The broker copies the whole log again.
+                    Err(RepairError::CompactedDifferently) => return None,
+                    repaired => repaired.unwrap(),
+                }
+            }
+        }
+        panic!("the log stays unreadable: {:?}", view(&log).err());
+    }
+}
+
+fn view(log: &ManagedLog) -> Result<View, StorageError> {
+    let offsets = || (START.0..=*OFFSETS.end()).map(Offset);
+    let read = |offset| {
+        let read = log.lock().unwrap().read(offset, Offset(i64::MAX), 300, true)?;
+        let (slice, mut bytes) = (read.slice.unwrap(), Vec::new());
+        read.extent.map_or(Ok(()), |extent| check_read(log, &slice, &extent))?;
+        slice.read_to(&mut bytes).unwrap();
+        bytes.truncate(header(&bytes).size());
+        let end = header(&bytes).next_offset();
+        Ok((bytes, log.lock().unwrap().aborted_transactions(offset, end)?))
+    };
+    let reads = offsets().map(read).collect::<Result<_, StorageError>>()?;
+    let mut log = log.lock().unwrap();
+    let end = log.log_end_offset();
+    let by_timestamp =
+        offsets().map(|offset| Ok(log.offset_for_timestamp(NOW.0 + offset.0, end)?.map(|it| it.offset)));
+    let by_timestamp = by_timestamp.collect::<Result<_, StorageError>>()?;
+    // The offset that compaction has removed is the first of an epoch, and only the checkpoint knows that.
+    let epochs =
+        offsets().filter(|offset| offset.0 != 17).map(|offset| log.epoch_for_offset(offset)).collect();
+    Ok(View {
+        reads,
+        epochs,
+        by_timestamp,
+        bounds: (log.log_start_offset(), end, log.first_unstable_offset(end)),
+    })
+}
+
+fn files(fs: &SimFs) -> Vec<PathBuf> {
+    let list = |dir: &'static str| {
+        fs.read_dir(Path::new(dir)).unwrap().into_iter().map(move |name| Path::new(dir).join(name))
+    };
+    list("/a")
+        .chain(list("/a/t-0"))
+        .filter(|path| fs.read_dir(path).is_err() && fs.file_len(path).unwrap() > 0)
+        .collect()
+}
+
+fn harm(fs: &SimFs, path: &Path, harm: Harm) {
+    let file = fs.open(path, Open::Write).unwrap();
+    let mut bytes = vec![0; file.len().unwrap() as usize];
+    read_exact_at(&*file, &mut bytes, 0).unwrap();
+    // Nothing tells damage to a journal's last frame from a write that the power cut has torn.
+    let last_frame = bytes.windows(4).rposition(|it| it == b"OTJ1").filter(|at| *at > 0);
+    let len = last_frame.unwrap_or(bytes.len()) as u64;
+    match harm {
+        Harm::FlippedBit(share) => {
+            fs.flip_bits(path, (len * share / 100) as usize, 1 << (share % 7)).unwrap()
+        }
+        Harm::Cut => file.set_len(len / 2).unwrap(),
+        Harm::Emptied => file.set_len(0).unwrap(),
+        Harm::Removed => fs.remove_file(path).unwrap(),
+    }
+}
+
+fn sweep(is_compacted: bool) {
+    let case = Case::new(is_compacted);
+    let harms = || (0..100).step_by(3).map(Harm::FlippedBit).chain([Harm::Cut, Harm::Emptied, Harm::Removed]);
+    for (disk, stop) in case.disks().iter().zip(["a power cut", "a clean stop"]) {
+        let (intact, is_reported) = case.recover(&disk.only_synced()).unwrap();
+        assert!(!is_reported && intact.bounds == (START, Offset(OFFSETS.end() + 1), None));
+        for (path, how) in files(disk).iter().flat_map(|path| harms().map(move |how| (path, how))) {
+            let (fs, name) = (disk.only_synced(), format!("{}: {how:?} after {stop}", path.display()));
+            harm(&fs, path, how);
+            println!("{name}");
+            let Some((found, is_reported)) = case.recover(&fs) else { continue };
+            assert!(
+                !path.ends_with(".flush-journal.0") || matches!(how, Harm::FlippedBit(_)),
+                "{name} is not noticed"
+            );
+            assert!(
+                found == intact,
+                "{name}: {:?} {:?}",
+                found.bounds,
+                found.reads.iter().zip(&intact.reads).find(|(a, b)| a != b)
+            );
+            // The first segment begins with deleted records, and the last one ends with batches that the journal has too.
+            let is_needed = path.extension().is_some_and(|it| it == "log" || it == "txnindex")
+                && !name.contains("00000000000000000000");
+            assert!(is_reported || !is_needed || stop == "a power cut", "{name} is not reported");
+        }
+    }
+}
+
+#[test]
+fn no_damaged_file_makes_a_plain_log_serve_anything_wrong() {
+    sweep(false);
+}
+
+#[test]
+fn no_damaged_file_makes_a_compacted_log_serve_anything_wrong() {
+    sweep(true);
+}
+
+#[test]
+fn a_lost_directory_does_not_pass_for_a_new_log() {
+    let case = Case::new(false);
+    let [_, disk] = case.disks();
+    let (intact, _) = case.recover(&disk.only_synced()).unwrap();
+    disk.remove_dir_all(Path::new("/a/t-0")).unwrap();
+    disk.sync_all();
+    assert!(case.open(&manager(&disk.only_synced()), NOW).is_err());
+    assert_eq!(case.recover(&disk), Some((intact, true)));
+}
+
+#[test]
+fn a_segment_that_is_lost_with_its_indexes_is_no_gap() {
+    let case = Case::new(false);
+    let [_, disk] = case.disks();
+    let (intact, _) = case.recover(&disk.only_synced()).unwrap();
+    for segment in files(&disk).iter().filter(|path| path.extension().is_some_and(|it| it == "log")) {
+        let fs = disk.only_synced();
+        files(&fs)
+            .iter()
+            .filter(|it| it.file_stem() == segment.file_stem())
+            .for_each(|path| fs.remove_file(path).unwrap());
+        let (found, is_reported) = case.recover(&fs).unwrap();
+        assert!(found == intact && is_reported, "{}", segment.display());
+    }
+}
+
+#[test]
+fn giving_up_a_marker_keeps_the_outcome_of_its_transaction() {
+    let case = Case::new(false);
+    let [_, disk] = case.disks();
+    // A commit that an abort follows, and an abort that a commit follows.
+    for (offset, marker) in [(24, TransactionMarker::Commit), (29, TransactionMarker::Abort)] {
+        let fs = disk.only_synced();
+        let logs = Arc::new(manager(&fs));
+        let log = case.open(&logs, NOW).unwrap();
+        let read = || log.lock().unwrap().read(Offset(offset), Offset(i64::MAX), 1, true).unwrap();
+        let (segment, position) = (read().extent.unwrap().segment, read().slice.unwrap().position() as usize);
+        fs.flip_bits(Path::new(&format!("/a/t-0/{:020}.log", segment.0)), position + 16, 1).unwrap();
+        let scrubber = Scrubber::load(Arc::clone(&logs), Arc::clone(log.dir()));
+        scrubber.run_pass(&Fixed);
+        scrubber.examine_suspects(&|_| Some((log.topic_id(), case.config.clone())), &Fixed);
+        repair(&log, segment, &mut |_| Ok(None), &Fixed).unwrap();
+
+        let mut batch = Vec::new();
+        read().slice.unwrap().read_to(&mut batch).unwrap();
+        let found = EndTxnMarker::of_batch(&header(&batch), &batch).unwrap().map(|it| it.marker);
+        assert_eq!(
+            (found, header(&batch).producer_id, header(&batch).base_offset),
+            (Some(marker), ProducerId(7), Offset(offset))
+        );
+    }
+}

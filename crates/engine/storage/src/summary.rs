@@ -1,0 +1,65 @@
+//! The facts about a log by which damage to its other files is recognized. Kafka's formats have no checksum for those files, and do not
+//! tell a gap that compaction left from a lost segment.
+
+use std::io;
+use std::ops::Range;
+
+use model::{Offset, Uuid};
+
+use crate::epoch_cache::LeaderEpochCache;
+use crate::segment::Segment;
+
+/// Stored with the log's checkpointed offsets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Summary {
+    pub(crate) topic_id: Uuid,
+    /// Every later offset has a batch. It is durable before a gap is.
+    pub(crate) gaps_below: Offset,
+    /// `None` while those files are being changed.
+    pub(crate) digest: Option<Digest>,
+}
+
+/// A hash of the leader epochs and aborted transactions of a log's durable records. Both can be rebuilt from the batches, so an outdated
+/// digest only costs time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Digest {
+    /// The local log start offset.
+    pub(crate) start: Offset,
+    pub(crate) end: Offset,
+    pub(crate) hash: u64,
+}
+
+impl Digest {
+    /// `aborts` is the result of [`hash_aborts`], from the segment that holds `start` on.
+    pub(crate) fn new(Range { start, end }: Range<Offset>, epochs: &LeaderEpochCache, aborts: u64) -> Self {
+        let first = epochs.epoch_for_offset(start).filter(|_| start < end).map(|epoch| (epoch, start));
+        let later = epochs.entries().iter().filter(|it| start < it.start_offset && it.start_offset < end);
+        let epochs = first.into_iter().chain(later.map(|it| (it.epoch, it.start_offset)));
+        let hash =
+            epochs.map(|(epoch, from)| hash(&[epoch.0.into(), from.0])).fold(aborts, u64::wrapping_add);
+        Self { start, end, hash }
+    }
+}
+
+/// Returns a hash of the transaction index entries whose markers lie at `offsets`. Those of adjacent ranges add up.
+pub(crate) fn hash_aborts(segments: &[Segment], offsets: Range<Offset>) -> io::Result<u64> {
+    let first = segments.partition_point(|segment| segment.base_offset <= offsets.start).saturating_sub(1);
+    let (mut sum, mut entries) = (0u64, Vec::new());
+    for segment in segments.iter().skip(first) {
+        let from = if offsets.start <= segment.base_offset { Offset(i64::MIN) } else { offsets.start };
+        segment.txn_index.find(from, Offset(i64::MAX), &mut entries)?;
+        for it in entries.drain(..).filter(|it| it.last_offset < offsets.end) {
+            sum = sum.wrapping_add(hash(&[
+                it.producer_id.0,
+                it.first_offset.0,
+                it.last_offset.0,
+                it.last_stable_offset.0,
+            ]));
+        }
+    }
+    Ok(sum)
+}
+
+fn hash(numbers: &[i64]) -> u64 {
+    numbers.iter().fold(0, |crc, number| crc32c::crc32c_append(crc, &number.to_le_bytes())).into()
+}
