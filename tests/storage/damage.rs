@@ -1,4 +1,4 @@
-//! Bits that flip in a segment: the repair from another replica or from remote storage, and the command that skips records without a copy.
+//! Damaged files: the repair from another replica or from remote storage, and the command that skips records without a copy.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -134,4 +134,110 @@ fn a_single_replica_is_repaired_from_remote_storage() {
     let segment = first_segment(broker.data_dir(), "tiered");
     let intact = flip(&segment, PAYLOAD);
     until("the segment is repaired", || fs::read(&segment).is_ok_and(|bytes| bytes == intact));
+}
+
+/// Harms a file of the log in a directory.
+type Harm = fn(&Path);
+
+fn segments(log: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(log).unwrap().map(|entry| entry.unwrap().path());
+    let mut segments: Vec<_> = paths.filter(|path| path.extension().is_some_and(|it| it == "log")).collect();
+    segments.sort();
+    segments
+}
+
+fn change(path: &Path, edit: impl Fn(&mut Vec<u8>)) {
+    let mut bytes = fs::read(path).unwrap();
+    edit(&mut bytes);
+    fs::write(path, bytes).unwrap();
+}
+
+#[test]
+fn a_broker_with_any_damaged_file_leads_without_losing_a_record() {
+    let harms: [(&str, Harm); 8] = [
+        ("removed", |log| fs::remove_file(&segments(log)[1]).unwrap()),
+        ("first", |log| fs::remove_file(&segments(log)[0]).unwrap()),
+        ("last", |log| fs::remove_file(&segments(log)[2]).unwrap()),
+        ("cut", |log| change(&segments(log)[1], |bytes| bytes.truncate(bytes.len() / 2))),
+        ("offset", |log| change(&segments(log)[1], |bytes| bytes[6] ^= 1)),
+        ("epochs", |log| fs::write(log.join("leader-epoch-checkpoint"), "0\n1\n8 0\n").unwrap()),
+        ("id", |log| change(&log.join("partition.metadata"), |bytes| bytes[30] ^= 1)),
+        ("directory", |log| fs::remove_dir_all(log).unwrap()),
+    ];
+    let mut cluster = Cluster::start(3, &[SETTINGS[0]]);
+    for (name, _) in harms {
+        cluster.create_topic(with_configs(assigned_topic(name, &[&[1, 2, 3]]), &[SEGMENT_BYTES]));
+        (0..2).for_each(|_| fill(&mut cluster.client(), name));
+    }
+    cluster.stop(1);
+    let log = |cluster: &Cluster, id, name: &str| cluster.data_dir(id).join(format!("{name}-0"));
+    harms.iter().for_each(|(name, harm)| harm(&log(&cluster, 1, name)));
+    change(&cluster.data_dir(1).join("log-start-offset-checkpoint"), |bytes| {
+        *bytes.iter_mut().nth_back(1).unwrap() ^= 8
+    });
+    cluster.restart(1);
+
+    for (name, _) in harms {
+        until("the damaged broker leads", || {
+            drop(cluster.ottla(&["partition", "elect", name]).run());
+            cluster.partitions(1, name)[0].leader_id == 1
+        });
+        assert_eq!(cluster.ottla(&["consume", name]).stdout().lines().count(), 4 * BATCHES, "{name}");
+        let batches = |id| -> Vec<u8> {
+            let files =
+                segments(&log(&cluster, id, name)).into_iter().map(|path| fs::read(path).unwrap_or_default());
+            files
+                .flat_map(|file| {
+                    Batches::new(&file)
+                        .map_while(Result::ok)
+                        .flat_map(|(_, it)| it.to_vec())
+                        .collect::<Vec<_>>()
+                })
+                .collect()
+        };
+        until("the replicas are identical", || batches(1) == batches(2));
+    }
+    let report = cluster.ottla(&["doctor"]).run().stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(report.contains("of broker 1 has had damaged files"), "{report}");
+}
+
+#[test]
+fn the_only_controller_does_not_start_without_its_later_metadata() {
+    let mut cluster = Cluster::start(1, &[]);
+    ["before", "damaged", "after"].into_iter().for_each(|name| cluster.create_topic(topic(name, 1, 1)));
+    cluster.stop(1);
+    change(&first_segment(&cluster.data_dir(1), "__cluster_metadata"), |bytes| {
+        let at = bytes.windows(7).position(|it| it == b"damaged").unwrap();
+        bytes[at] ^= 1;
+    });
+    for _ in 0..2 {
+        let refused = cluster.command(1, &["serve"]).output().unwrap();
+        let said = String::from_utf8_lossy(&[refused.stdout, refused.stderr].concat()).into_owned();
+        assert!(
+            !refused.status.success() && said.contains("the metadata log is damaged at offset"),
+            "{said}"
+        );
+    }
+    fs::write(cluster.data_dir(1).join(".restored"), "").unwrap();
+    cluster.restart(1);
+    assert_eq!(cluster.partitions(1, "before").len(), 1);
+}
+
+#[test]
+fn a_running_controller_replaces_a_damaged_metadata_log() {
+    let broker = BrokerProcess::start(&["metadata.log.max.snapshot.interval.ms=1000"]);
+    broker.client().create_topic(topic("damaged", 1, 1));
+    broker.client().create_topic(topic("after", 1, 1));
+    let segment = first_segment(broker.data_dir(), "__cluster_metadata");
+    let file = OpenOptions::new().write(true).open(&segment).unwrap();
+    file.write_all_at(
+        b"e",
+        fs::read(&segment).unwrap().windows(7).position(|it| it == b"damaged").unwrap() as u64,
+    )
+    .unwrap();
+    until("the segment is gone", || !segment.exists());
+    broker.client().create_topic(topic("later", 1, 1));
+    let broker = broker.kill_and_restart();
+    let listed = broker.ottla(&["topic", "list"]).stdout();
+    assert!(["damaged", "after", "later"].iter().all(|name| listed.contains(name)), "{listed}");
 }

@@ -135,7 +135,8 @@ impl RaftNode {
             (format!("{}:{}", host_port.0, host_port.1), answer)
         });
         let mut found = BTreeMap::from([(me, VoterInfo::default())]);
-        let (mut missing, mut refused, mut exists) = (Vec::new(), None, is_initialized);
+        let (mut missing, mut refused, mut exists) =
+            (Vec::new(), None, is_initialized || self.has_started_over);
         for (host_port, answer) in futures_util::future::join_all(asked).await {
             match answer {
                 Ok(answer) => {

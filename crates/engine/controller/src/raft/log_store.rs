@@ -19,7 +19,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use storage::fs::Fs;
 use storage::fs::serving::{lock, run_blocking};
-use storage::{Log, LogConfig, OpenHint, StorageError};
+use storage::{Damage, Log, LogConfig, OpenHint, StorageError, scrub};
 use tokio::sync::oneshot;
 
 use super::entry_batch::{decode, encode, log_id, term};
@@ -243,6 +243,18 @@ impl LogStore {
         }
         let last = Some(Offset(log.recovery_point().0 - 1)).filter(|last| *last >= log.log_start_offset());
         last.and_then(|last| Some(log_id(log.epoch_for_offset(last)?, last.0))).transpose()
+    }
+
+    /// Searches the committed entries for damage. If there is any, seals the active segment, so that a purge can remove it all, and
+    /// also returns the end of the log. Slow.
+    pub(super) fn scrub(&self) -> io::Result<Option<(Damage, Offset)>> {
+        let committed = lock(&self.0.quorum_state).get().committed.map_or(0, |id| id.index() + 1);
+        let search = scrub::search(&lock(&self.0.log), offset(committed)?);
+        let Some(damage) = search() else { return Ok(None) };
+        let mut log = lock(&self.0.log);
+        let end = log.log_end_offset();
+        log.roll(end, (self.0.clock)()).map_err(failed)?;
+        Ok(Some((damage, end)))
     }
 
     pub(super) fn size_bytes(&self) -> u64 {

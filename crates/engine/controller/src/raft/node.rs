@@ -33,7 +33,7 @@ use super::addresses::Addresses;
 use super::batch::MetadataBatch;
 use super::entry_batch::{log_id, term};
 use super::generation::{Generation, check_not_superseded};
-use super::log_store::{LogStore, LogStoreOptions, METADATA_LOG_DIR};
+use super::log_store::{LogStore, METADATA_LOG_DIR};
 use super::network::Network;
 use super::snapshot::{Incoming, SnapshotFiles, SnapshotId, SnapshotOptions};
 use super::state_machine::StateMachine;
@@ -98,6 +98,8 @@ pub(crate) struct RaftNode {
     pub(super) network: Network,
     pub(super) log: LogStore,
     pub(super) state_machine: StateMachine,
+    /// See [`restored::has_started_over`].
+    pub(super) has_started_over: bool,
     /// Number of messages received from the leader so far.
     pub(super) heard: Arc<AtomicU64>,
     /// The first committed offset that a leader reported for its own term. It covers everything that was committed
@@ -164,16 +166,14 @@ impl RaftNode {
     }
 
     /// Loads the log and the newest snapshot, and starts openraft on them.
-    async fn open(options: NodeOptions, published: Arc<Published>) -> Result<Self, RaftError> {
-        let NodeOptions { fs, dir, clock, snapshots, .. } = &options;
-        check_not_superseded(&**fs, dir)?;
-        let files = SnapshotFiles::new(Arc::clone(fs), dir.join(METADATA_LOG_DIR));
-        let (clock, snapshots) = (*clock, *snapshots);
-        let store =
-            LogStoreOptions { fs: Arc::clone(fs), dir: dir.clone(), clock, config: snapshots.log_config() };
-        let log = LogStore::open(store)?;
+    async fn open(mut options: NodeOptions, published: Arc<Published>) -> Result<Self, RaftError> {
+        check_not_superseded(&*options.fs, &options.dir)?;
+        let files = SnapshotFiles::new(Arc::clone(&options.fs), options.dir.join(METADATA_LOG_DIR));
+        let (clock, snapshots) = (options.clock, options.snapshots);
         let began = clock();
-        let StartState { key, snapshot, lost_entries } = restored::load(&options, &log, &files)?;
+        let (log, StartState { key, snapshot, lost_entries }) = restored::open(&mut options, &files)?;
+        let (NodeOptions { fs, dir, .. }, has_started_over) =
+            (&options, restored::has_started_over(&options));
         if let Some((id, _)) = &snapshot {
             let took_ms = clock().0 - began.0;
             tracing::info!(
@@ -203,6 +203,7 @@ impl RaftNode {
             network,
             log,
             state_machine,
+            has_started_over,
             heard: Arc::default(),
             first_commit: Arc::default(),
             leader_failover: Arc::default(),

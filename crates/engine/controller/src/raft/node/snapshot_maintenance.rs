@@ -1,4 +1,4 @@
-//! Creates snapshots when they are due, and removes the oldest ones along with the log before them.
+//! Creates snapshots when they are due, and removes the oldest ones along with the log before them. Also scrubs that log.
 
 use std::io;
 use std::sync::Arc;
@@ -18,6 +18,8 @@ use crate::raft::snapshot::{SnapshotFiles, SnapshotId, SnapshotOptions, StoredSn
 /// Upper bound on the interval between age-based checks.
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(60);
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(100);
+/// Polls between two scrubs of the log: an hour by default.
+const SCRUB_POLLS: u32 = 60;
 /// The leader purges its log only while those entries are not being sent to a follower.
 const PURGE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -72,6 +74,7 @@ impl RaftNode {
         let snapshot_task = Arc::clone(&self.snapshot_task);
         let interval = snapshot_task.poll_interval();
         let (mut last, mut has_failed) = (Instant::now(), false);
+        let mut scrubbed_at = last;
         loop {
             tokio::select! {
                 () = snapshot_task.stop.notified() => return,
@@ -87,6 +90,12 @@ impl RaftNode {
                 match made {
                     Ok(()) => last = now,
                     Err(error) => tracing::warn!(%error, "failed to write a metadata snapshot"),
+                }
+            }
+            if now - scrubbed_at >= SCRUB_POLLS * interval {
+                scrubbed_at = now;
+                if let Err(error) = self.scrub_log().await {
+                    tracing::warn!(%error, "failed to scrub the metadata log");
                 }
             }
             if let Err(error) = self.remove_old_snapshots().await {
@@ -115,6 +124,20 @@ impl RaftNode {
         let wait = self.raft.wait(Some(PURGE_TIMEOUT));
         wait.metrics(|metrics| metrics.snapshot >= last, "snapshot").await.map_err(raft_error)?;
         Ok(())
+    }
+
+    /// Replaces a damaged log by a snapshot. The state in memory was built from intact entries.
+    async fn scrub_log(&self) -> Result<(), RaftError> {
+        let log = self.log.clone();
+        let found =
+            Task::restarted("metadata-snapshots").spawn_blocking(allow_blocking(move || log.scrub())).await;
+        let Some((damage, end)) = found.map_err(io::Error::other)?? else { return Ok(()) };
+        tracing::error!(offset = %damage.from, reason = damage.reason, "the metadata log is damaged; replacing it with a snapshot. Check the disk");
+        let last = end.0.unsigned_abs().saturating_sub(1);
+        let wait = self.raft.wait(Some(PURGE_TIMEOUT));
+        wait.applied_index_at_least(Some(last), "the sealed entries").await.map_err(raft_error)?;
+        self.make_snapshot().await?;
+        self.raft.trigger().purge_log(last).await.map_err(raft_error)
     }
 
     /// Advances the log start to later snapshots for as long as the size or age limit is exceeded.

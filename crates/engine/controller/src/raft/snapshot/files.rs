@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use model::batch::{Batches, check_crc};
 use model::{LeaderEpoch, Offset, clamp};
 use storage::fs::serving::{allow_blocking, run_blocking};
 use storage::fs::{Fs, Open};
@@ -153,6 +154,24 @@ impl SnapshotFiles {
             self.fs.remove_file(&path)?;
         }
         Ok(())
+    }
+
+    /// Returns whether some snapshot has correct checksums and its footer. If that one fails to load, the cause is not damage.
+    pub(in crate::raft) fn has_intact(&self) -> io::Result<bool> {
+        for StoredSnapshot { id, bytes, .. } in self.list()? {
+            let mut content = vec![0; model::clamp::size(bytes)];
+            storage::fs::read_exact_at(&*self.fs.open(&self.path(id, SUFFIX), Open::Read)?, &mut content, 0)?;
+            let (mut len, mut count, mut is_control) = (0, 0, false);
+            for (header, batch) in
+                Batches::new(&content).map_while(Result::ok).take_while(|(_, batch)| check_crc(batch).is_ok())
+            {
+                (len, count, is_control) = (len + batch.len(), count + 1, header.attributes.is_control());
+            }
+            if len == content.len() && count > 1 && is_control {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     fn load(&self, cluster_id: &str, id: SnapshotId) -> io::Result<StateSnapshot> {
