@@ -14,7 +14,6 @@ use tokio::time::{sleep, timeout};
 use tracing::info;
 use virtual_os::elapsed;
 
-pub(crate) use damage::ANY_DAMAGE;
 pub(crate) use disks::DiskFault;
 pub(crate) use network::NetworkFault;
 pub(crate) use processes::ProcessFault;
@@ -50,7 +49,6 @@ pub(crate) async fn inject(world: &World) {
     let rarity = pick(&[3, 8]);
     let mut chosen: Vec<Fault> = all.filter(|_| one_in(rarity)).collect();
     chosen.extend([0, 1].map(|_| Fault::Process(pick(&ProcessFault::SEVERE))));
-    chosen.extend(damage::is_unlimited().then_some(Fault::Disk(DiskFault::Decay)));
     chosen.retain(|fault| fault.applies_to(world));
     let mut typical = typical_of(world.plan.focus);
     typical.retain(|fault| fault.applies_to(world));

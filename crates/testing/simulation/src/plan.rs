@@ -67,7 +67,7 @@ impl Plan {
             // The workloads' topics have their own, and internal topics must ignore it.
             ("log.retention.ms", pick(&["604800000", "5000"])),
         ];
-        if focus == Focus::Damage || !one_in(3) {
+        if !one_in(3) {
             tuning.push((SCRUB_INTERVAL, pick(&["5000", "20000"])));
         }
         if one_in(4) {
@@ -129,11 +129,6 @@ impl Plan {
     /// Returns whether the controller may move leaders or replicas without a fault.
     pub(crate) fn balances(&self) -> bool {
         self.tuning[LEADER_BALANCE_INTERVAL] != "300" || self.tuning[SELF_BALANCING] == "true"
-    }
-
-    /// Returns whether the logs are scrubbed during the run. By default that takes a week.
-    pub(crate) fn scrubs(&self) -> bool {
-        self.tuning.contains_key(SCRUB_INTERVAL)
     }
 
     pub(crate) fn nodes(&self) -> Vec<i32> {

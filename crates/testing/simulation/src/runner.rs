@@ -3,7 +3,6 @@
 use std::fs::File;
 use std::process::Command;
 
-use crate::faults::ANY_DAMAGE;
 use crate::history::{self, FAILED, MARK, PASSED};
 
 const CHILD_SEED: &str = "OTTLA_SIMULATED_SEED";
@@ -73,7 +72,7 @@ impl Run {
 
 /// Returns the environment variables that change a seed's run. `BUGS` names those that `tests/bugs/switches.py` has put behind switches.
 fn switches() -> impl Iterator<Item = (&'static str, String)> {
-    ["BUGS", ANY_DAMAGE].into_iter().filter_map(|name| Some((name, std::env::var(name).ok()?)))
+    ["BUGS"].into_iter().filter_map(|name| Some((name, std::env::var(name).ok()?)))
 }
 
 /// The entry point of the process that [`Run::of`] starts. Otherwise it does nothing.

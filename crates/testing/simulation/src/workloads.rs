@@ -53,7 +53,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
     let is_about = |feature| focus == feature || table_source == Some(feature);
     let changes_features = focus == Upgrade || may_disturb && by_chance(8);
     choose! {
-        records::compacted if is_about(Compaction) || by_chance(2);
+        records::compacted if is_about(Compaction) || is_mostly(Damage) || by_chance(2);
         records::trimmed if is_about(Deletions) || is_mostly(Undelete) || by_chance(2);
         records::tiered if plan.is_tiered && focus != Transactions;
         transactions::prepare if is_about(Transactions) || matches!(focus, Compaction | Tiering | Upgrade | Damage) && one_in(2) || is_mostly(Undelete) || by_chance(2);
@@ -65,7 +65,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         reused_name::prepare if focus == ReusedName || may_disturb && by_chance(6);
         tables::prepare if plan.has_tables;
         lossy::prepare if focus == LossyElections || plan.brokers.len() > 1 && may_disturb && by_chance(3);
-        offsets::prepare if plan.brokers.len() == 1 || focus == Groups || by_chance(2);
+        offsets::prepare if plan.brokers.len() == 1 || focus == Groups || is_mostly(Damage) || by_chance(2);
         ownership::prepare if focus == Groups || by_chance(3);
         schemas::prepare if focus == Schemas || by_chance(4);
         metadata::topics if is_mostly(Metadata) || by_chance(3);

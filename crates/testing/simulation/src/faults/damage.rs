@@ -1,29 +1,29 @@
 //! Damage to a node's files. It counts as the loss of the one disk that the cluster must survive.
-//!
-//! The product repairs only damaged batches of topics without compaction, and only once its scrub has found them. All other damage is
-//! switched off unless [`ANY_DAMAGE`] is set.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use client::admin::partitions;
+use client::{ClientError, Cluster, Topics};
 use model::batch::BATCH_HEADER_LEN;
-use model::{Batches, Offset};
+use model::{Batches, BrokerId, Offset};
 use storage::checkpoint::{RECOVERY_POINT_CHECKPOINT, REPLICATION_OFFSET_CHECKPOINT, load_offsets};
 use storage::fs::{Fs as _, Open};
+use tokio::time::timeout;
 use tracing::info;
 
 use crate::alarms::{self, Cause};
 use crate::disk::Disk;
-use crate::ledger::Policy;
+use crate::focus::Focus;
 use crate::nodes::Node;
 use crate::plan::Quorum;
-use crate::random::{one_in, pick, shuffled};
+use crate::random::{one_in, pause, pick, shuffled};
 use crate::world::World;
 
-/// The environment variable that allows any damage to any file, whether or not the run scrubs.
-pub(crate) const ANY_DAMAGE: &str = "ANY_DAMAGE";
 /// The position of a batch's length.
 const LENGTH_AT: usize = 8;
+const LEAD_WAIT_MAX: Duration = Duration::from_secs(25);
 
 #[derive(Clone, Copy, Debug)]
 enum Harm {
@@ -33,16 +33,40 @@ enum Harm {
     Removed,
 }
 
-pub(super) fn is_unlimited() -> bool {
-    std::env::var_os(ANY_DAMAGE).is_some()
+pub(super) async fn inflict(world: &World, node: &Node) {
+    let damaged = if one_in(4) { damage_batch(world, node) } else { damage_any_file(world, node).await };
+    if damaged.is_some() && world.plan.focus == Focus::Damage {
+        drop(timeout(LEAD_WAIT_MAX, make_leader(world, node)).await);
+    }
 }
 
-pub(super) fn inflict(world: &World, node: &Node) {
-    if is_unlimited() && !one_in(4) {
-        damage_any_file(world, node);
-    } else if is_unlimited() || world.plan.scrubs() {
-        damage_batch(world, node);
-    }
+/// Lets a broker lead all its partitions, so that the other replicas follow whatever it has.
+async fn make_leader(world: &World, node: &Node) {
+    let client = world.client();
+    let leads_all = async |cluster: &Cluster| {
+        let (mut moves, mut partitions) = (Vec::new(), Vec::new());
+        for topic in &cluster.metadata(Topics::All).await?.topics {
+            for partition in topic
+                .partitions
+                .iter()
+                .filter(|it| it.replicas.len() == 3 && it.leader != Some(BrokerId(node.id)))
+            {
+                let mut replicas: Vec<i32> = partition.replicas.iter().map(|id| id.0).collect();
+                replicas.sort_by_key(|id| *id != node.id);
+                if replicas[0] == node.id {
+                    moves.push((topic.name.to_string(), partition.index, Some(replicas)));
+                    partitions.push((topic.name.to_string(), partition.index));
+                }
+            }
+        }
+        if moves.is_empty() {
+            return Ok(());
+        }
+        partitions::reassign(cluster, &moves).await?;
+        partitions::elect(cluster, Some(&partitions), false).await?;
+        Err(ClientError::Invalid(format!("it does not lead {partitions:?} yet")))
+    };
+    client.retry(leads_all).await;
 }
 
 /// Returns the end of a path after its last digit, such as `.index`, or else its whole name.
@@ -63,10 +87,8 @@ fn damage_batch(world: &World, node: &Node) -> Option<()> {
     let (disk, dir) = (node.disk.borrow(), Path::new(pick(&world.plan.log_dirs)));
     let [committed, flushed] = [REPLICATION_OFFSET_CHECKPOINT, RECOVERY_POINT_CHECKPOINT]
         .map(|name| load_offsets(&disk.fs, &dir.join(name)).unwrap_or_default());
-    // Replicas compact differently, and a restored topic's files are out of the scrubber's reach for a while.
-    let is_eligible =
-        |topic: &str| world.ledgers.borrow().get(topic).is_some_and(|it| it.policy != Policy::Compaction);
-    let logs = committed.iter().filter(|(id, _)| is_eligible(&id.topic) && !world.restores_topics.get());
+    // A restored topic's files are out of the scrubber's reach for a while.
+    let logs = committed.iter().filter(|_| !world.restores_topics.get());
     let (id, committed) = shuffled(logs.collect()).pop()?;
     let log_dir = dir.join(id.to_string());
     let name = shuffled(disk.fs.read_dir(&log_dir).ok()?).into_iter().find(|name| name.ends_with(".log"))?;
@@ -89,16 +111,30 @@ fn any_batch(disk: &Disk, path: &Path, end: Offset) -> Option<(usize, usize)> {
 }
 
 /// Harms a file while the node is down. Each kind of file of each topic is equally likely.
-fn damage_any_file(world: &World, node: &Node) -> Option<()> {
+async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
     // Its metadata has no other copy.
     if world.plan.controllers == [node.id] || world.plan.quorum == Quorum::Changing {
         return None;
+    }
+    if one_in(3) {
+        node.request_stop();
+        drop(
+            timeout(Duration::from_secs(10), async {
+                while node.process().is_some() {
+                    pause(50..=50).await;
+                    node.reap();
+                }
+            })
+            .await,
+        );
     }
     pick(&[Node::kill, Node::cut_power])(node);
     let disk = node.disk.borrow();
     let is_file =
         |path: &PathBuf| disk.fs.read_dir(path).is_err() && disk.fs.file_len(path).is_ok_and(|len| len > 0);
     let files = shuffled(disk.paths()).into_iter().filter(is_file);
+    // Its loss looks like a disk that is not mounted, for which the node waits.
+    let files = files.filter(|path| !path.starts_with("/disk/journal"));
     let topic_of = |path: &Path| Some(log_of(path)?.rsplit_once('-')?.0.to_owned());
     let by_kind: BTreeMap<_, _> = files.map(|path| ((topic_of(&path), kind_of(&path)), path)).collect();
     let path = shuffled(by_kind.into_values().collect()).pop()?;

@@ -52,7 +52,7 @@ impl DiskFault {
         match self {
             Slow => disk.set_sync_time(millis(50..=1_000)),
             Hung => disk.set_hung(Some(if one_in(3) { "/" } else { pick(&world.plan.log_dirs) })),
-            Decay => damage::inflict(world, node),
+            Decay => damage::inflict(world, node).await,
             Full => disk.fs.set_capacity(Some(disk.fs.used_bytes() + rand::random_range(0..20_000))),
             Failing if one_in(2) => disk.fs.fail_sync(rand::random_range(0..20), Errno::IO),
             Failing => disk.fs.fail_operation(rand::random_range(0..100), Errno::IO),
