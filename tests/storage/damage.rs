@@ -173,7 +173,7 @@ fn a_broker_with_any_damaged_file_leads_without_losing_a_record() {
     let log = |cluster: &Cluster, id, name: &str| cluster.data_dir(id).join(format!("{name}-0"));
     harms.iter().for_each(|(name, harm)| harm(&log(&cluster, 1, name)));
     change(&cluster.data_dir(1).join("log-start-offset-checkpoint"), |bytes| {
-        *bytes.iter_mut().nth_back(1).unwrap() ^= 8
+        *bytes.iter_mut().nth_back(1).unwrap() ^= 8;
     });
     cluster.restart(1);
 

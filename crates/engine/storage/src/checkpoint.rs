@@ -194,11 +194,13 @@ pub(crate) fn load_text(fs: &dyn Fs, path: &Path) -> Result<Option<String>, Text
     let mut chunk = vec![0; READ_CHUNK_BYTES];
     loop {
         let read = file.read_at(&mut chunk, bytes.len() as u64).map_err(|e| TextFileError::io(path, e))?;
-        let Some(piece) = chunk.get(..read).filter(|piece| !piece.is_empty()) else { break };
         if bytes.len() + read > TEXT_BYTES_MAX {
             return Err(TextFileError::malformed(path, 0, "the file is too large"));
         }
-        bytes.extend_from_slice(piece);
+        bytes.extend_from_slice(chunk.get(..read).unwrap_or_default());
+        if read < chunk.len() {
+            break;
+        }
     }
     String::from_utf8(bytes)
         .map(Some)

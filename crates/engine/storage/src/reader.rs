@@ -243,7 +243,7 @@ pub(crate) struct HeaderScan<'a> {
     long_chunk: Vec<u8>,
     chunk_position: u64,
     chunk_len: usize,
-    /// Consecutive chunks that each adjoined the one before.
+    /// Consecutive chunks that each adjoined the one before, or nearly.
     in_a_row: u32,
     /// Consecutive chunks that did not adjoin the one before.
     jumps: u32,
@@ -288,7 +288,8 @@ impl<'a> HeaderScan<'a> {
         let start = match skip {
             Some(start) if start + BATCH_HEADER_LEN <= self.chunk_len => start,
             _ => {
-                let is_next = skip.is_some_and(|skip| skip <= self.chunk_len) && self.chunk_len > 0;
+                let is_next =
+                    skip.is_some_and(|skip| skip <= self.chunk_len + CHUNK_BYTES / 2) && self.chunk_len > 0;
                 self.in_a_row = if is_next { self.in_a_row + 1 } else { 0 };
                 self.jumps = if is_next { 0 } else { self.jumps.saturating_add(1) };
                 self.read_chunk()?;

@@ -427,7 +427,8 @@ impl Segment {
     /// Scans the batches after the last time index entry for larger timestamps. Does so only once, since it
     /// may read the whole segment.
     pub(crate) fn find_max_timestamp(&mut self) -> Result<(), StorageError> {
-        if self.has_seen_all {
+        // An emptied segment has only its time index, by which it can still expire.
+        if self.has_seen_all || self.size == 0 && !self.damage.is_empty() {
             return Ok(());
         }
         let start = self.batch_with(self.max_timestamp()?)?;

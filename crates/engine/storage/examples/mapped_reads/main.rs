@@ -59,7 +59,7 @@ fn lookups(sample: &Sample, batches: &str) {
             timed_serving(|| repeat(offsets(), |from| fetch(&log, from, 64 << 10)))
         });
         compare(&format!("time lookup, random in {name}, {batches}"), |access| {
-            let log = sample.open(access);
+            let mut log = sample.open(access);
             let find = |time| log.offset_for_timestamp(time, log.log_end_offset()).unwrap().unwrap();
             timed(|| repeat(offsets(), find))
         });

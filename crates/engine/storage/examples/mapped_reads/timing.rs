@@ -26,7 +26,7 @@ pub(crate) fn timed(work: impl FnOnce() -> u64) -> Cost {
 }
 
 /// Calls `work` for each input, and returns the number of calls.
-pub(crate) fn repeat<T>(inputs: impl Iterator<Item = i64>, work: impl Fn(i64) -> T) -> u64 {
+pub(crate) fn repeat<T>(inputs: impl Iterator<Item = i64>, mut work: impl FnMut(i64) -> T) -> u64 {
     inputs.fold(0, |calls, input| {
         std::hint::black_box(work(input));
         calls + 1

@@ -107,19 +107,9 @@ impl LogManager {
         let tail = MissingRecords::between(end, dir.flushed_offset(partition).max(committed));
         // Gaps between the segments of a compacted log are normal.
         let hole = report.hole.filter(|_| !config.cleanup_policy.compact);
-        self.judge(
-            dir,
-            partition,
-            (tail, hole),
-            decide(redundancy, if is_copy { Loss::Outdated } else { Loss::Short }),
-        )?;
-        if report.had_damaged_index {
-            dir.note_damage(
-                &format_args!("an index or the leader epochs of {partition}"),
-                "rebuilt them from the log",
-            );
-        }
-        log.damage().iter().for_each(|damage| dir.suspect(partition, damage.segment, Suspicion::Invalid));
+        let verdict = decide(redundancy, if is_copy { Loss::Outdated } else { Loss::Short });
+        self.judge(dir, partition, (tail, hole), verdict)?;
+        report_damage(dir, &log, &report);
         if !is_copy
             && (hint.recovery_point > Some(end) || commits_synced && dir.high_watermark(partition) > end)
         {
@@ -165,6 +155,18 @@ impl LogManager {
         }
         Ok(())
     }
+}
+
+/// Reports the damage that recovery has repaired, and hands the rest to the scrubber.
+fn report_damage(dir: &LogDir, log: &Log, report: &RecoveryReport) {
+    let partition = log.partition();
+    if report.had_damaged_index {
+        dir.note_damage(
+            &format_args!("an index or the leader epochs of {partition}"),
+            "rebuilt them from the log",
+        );
+    }
+    log.damage().iter().for_each(|damage| dir.suspect(partition, damage.segment, Suspicion::Invalid));
 }
 
 fn hint_and_trust(dir: &LogDir, partition: &TopicPartition) -> (OpenHint, Trust) {

@@ -68,7 +68,7 @@ async fn run_members(world: &World, (protocol, index): (Protocol, usize), proven
     };
     let mut cluster = connect();
     loop {
-        let mut member = Member::new(protocol, world.new_id(), instance_id.clone());
+        let mut member = Member::new(protocol, world.new_id(), instance_id.as_deref());
         while !(world.is_active() && one_in(8)) {
             let Err(error) = member.round(&cluster, proven).await else { continue };
             tracing::debug!("{} fails: {error}", member.id);

@@ -195,7 +195,7 @@ fn harm(fs: &SimFs, path: &Path, harm: Harm) {
     let len = last_frame.unwrap_or(bytes.len()) as u64;
     match harm {
         Harm::FlippedBit(share) => {
-            fs.flip_bits(path, (len * share / 100) as usize, 1 << (share % 7)).unwrap()
+            fs.flip_bits(path, (len * share / 100) as usize, 1 << (share % 7)).unwrap();
         }
         Harm::Cut => file.set_len(len / 2).unwrap(),
         Harm::Emptied => file.set_len(0).unwrap(),

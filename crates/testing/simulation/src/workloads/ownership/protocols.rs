@@ -77,9 +77,9 @@ pub(super) struct Member {
 }
 
 impl Member {
-    pub(super) fn new(protocol: Protocol, number: u64, instance_id: Option<String>) -> Self {
+    pub(super) fn new(protocol: Protocol, number: u64, instance_id: Option<&str>) -> Self {
         let id = if protocol == Protocol::Classic { String::new() } else { format!("owner-{number}") };
-        let instance_id = instance_id.as_deref().map(Str::from);
+        let instance_id = instance_id.map(Str::from);
         Self {
             protocol,
             id,
