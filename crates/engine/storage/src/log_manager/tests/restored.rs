@@ -199,15 +199,18 @@ fn a_short_log_opens_unless_the_cluster_counts_on_it() {
 
 #[test]
 fn a_corrupt_log_is_cut_only_if_it_can_be_refetched() {
-    let corrupt = || {
-        let fs = eleven_records(true);
-        let file = fs.open(Path::new(LAST_SEGMENT), Open::Write).unwrap();
-        file.write_at(&[IoSlice::new(&[7; 61])], 2 * batch_bytes()).unwrap();
-        open(&fs, &["/a"])
-    };
-    assert!(open_log(&corrupt(), Redundancy::OnlyReplica).is_err());
-    assert!(open_log(&corrupt(), Redundancy::InSync).is_err());
-    assert_eq!(offsets(&open_log(&corrupt(), Redundancy::OutOfSync).unwrap()), Vec::from_iter(0..10));
+    // Batch 9 begins a leader epoch. If batch 10 is corrupt, nothing confirms that epoch, so batch 9 is refetched too.
+    for corrupt_offset in [9, 10] {
+        let corrupt = || {
+            let fs = eleven_records(true);
+            let file = fs.open(Path::new(LAST_SEGMENT), Open::Write).unwrap();
+            file.write_at(&[IoSlice::new(&[7; 61])], (corrupt_offset - 8) * batch_bytes()).unwrap();
+            open(&fs, &["/a"])
+        };
+        assert!(open_log(&corrupt(), Redundancy::OnlyReplica).is_err());
+        assert!(open_log(&corrupt(), Redundancy::InSync).is_err());
+        assert_eq!(offsets(&open_log(&corrupt(), Redundancy::OutOfSync).unwrap()), Vec::from_iter(0..9));
+    }
 }
 
 #[test]
