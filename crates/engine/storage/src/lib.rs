@@ -20,6 +20,7 @@ pub mod cleaner;
 mod damage;
 pub mod epoch_cache;
 mod error;
+mod extent;
 mod fault;
 pub mod flush;
 mod flush_target;
@@ -53,7 +54,8 @@ mod txn_index;
 pub mod validate;
 pub mod wakeups;
 
-pub use damage::{Damage, Extent};
+pub use damage::Damage;
+pub use extent::Extent;
 pub use fault::Fault;
 pub use log::{
     AppendError, AppendInfo, Log, LogConfig, LogRead, LogSlice, MissingRecords, OpenHint, RecoveryReport,

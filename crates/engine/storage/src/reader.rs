@@ -10,8 +10,8 @@ use bytes::Bytes;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
 use model::{Millis, Offset, clamp};
 
-use crate::damage::Extent;
 use crate::error::StorageError;
+use crate::extent::Extent;
 use crate::fs::in_memory::InMemory;
 use crate::fs::mapped_reads::{append_to, copy_at};
 use crate::fs::{File, Viewed, read_exact_at};

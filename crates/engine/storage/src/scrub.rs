@@ -23,8 +23,9 @@ use model::{Millis, Offset, TopicPartition};
 use parking_lot::Mutex;
 
 use crate::cleaner::Pace;
-use crate::damage::{Damage, Extent};
+use crate::damage::Damage;
 use crate::error::StorageError;
+use crate::extent::Extent;
 use crate::fs::{Fs, Open, serving};
 use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log::{Log, LogSlice, SegmentToCopy};

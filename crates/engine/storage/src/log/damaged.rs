@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use model::{Millis, Offset};
 
 use super::{Log, SegmentShape, StorageError};
-use crate::damage::{Damage, Extent};
+use crate::damage::Damage;
+use crate::extent::Extent;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 

@@ -6,7 +6,7 @@ use model::{Offset, clamp};
 
 use super::stored::Stored;
 use super::{Log, StorageError};
-use crate::damage::Extent;
+use crate::extent::Extent;
 use crate::reader::{LogRead, LogSlice};
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;

@@ -20,8 +20,8 @@ use model::{Millis, Offset};
 
 use super::retention::Limits;
 use super::{Expired, Log, StorageError, TieredConfig};
-use crate::damage::Extent;
 use crate::epoch_cache::{EpochStart, LeaderEpochCache};
+use crate::extent::Extent;
 use crate::fs::File;
 use crate::producer_replay::replay;
 use crate::producer_snapshots::{load_snapshot, snapshots};

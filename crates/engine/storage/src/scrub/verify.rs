@@ -9,7 +9,8 @@ use model::batch::{BATCH_HEADER_LEN, CRC_FROM};
 use model::{BatchHeader, LeaderEpoch, Offset};
 
 use crate::cleaner::Pace;
-use crate::damage::{Damage, Extent};
+use crate::damage::Damage;
+use crate::extent::Extent;
 use crate::fault::Fault;
 use crate::fs::File;
 

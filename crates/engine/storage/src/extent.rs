@@ -1,0 +1,43 @@
+//! What a verification expects of a part of a segment.
+
+use std::ops::Range;
+
+use model::Offset;
+
+use crate::epoch_cache::LeaderEpochCache;
+
+/// A part of a segment to verify, and what it must hold. It ends with its positions or its offsets, whichever is first.
+#[derive(Clone, Debug)]
+pub struct Extent {
+    pub(crate) segment: Offset,
+    pub(crate) positions: Range<u64>,
+    pub(crate) offsets: Range<Offset>,
+    /// A gap that ends after this offset is damage.
+    pub(crate) gaps_below: Offset,
+    /// It is known to have had a batch that ends here or later.
+    pub(crate) indexed_end: Offset,
+    /// The log's leader epochs, or none. They are compared from `gaps_below` on: earlier batches may be of another program.
+    pub(crate) epochs: LeaderEpochCache,
+    /// The number of the log's truncations so far.
+    pub(crate) truncations: u64,
+}
+
+impl Extent {
+    /// Describes the first `bytes` of a segment.
+    pub(crate) fn of_segment(offsets: Range<Offset>, bytes: u64, gaps_below: Offset) -> Self {
+        Self {
+            segment: offsets.start,
+            positions: 0..bytes,
+            indexed_end: offsets.start,
+            offsets,
+            gaps_below,
+            epochs: LeaderEpochCache::default(),
+            truncations: 0,
+        }
+    }
+
+    #[must_use]
+    pub fn offsets(&self) -> &Range<Offset> {
+        &self.offsets
+    }
+}
