@@ -248,14 +248,15 @@ fn version_prints_the_commit() {
 #[test]
 #[cfg_attr(feature = "portable", ignore = "needs Linux: the owner of a port")]
 fn port_in_use_exits_1_and_names_its_owner() {
-    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = taken.local_addr().unwrap().port();
+    // Not this process: a child of another test has its descriptors too, between fork and exec.
+    let owner = tests::broker_process::BrokerProcess::start(&[]);
+    let port = owner.address().port();
     let dir = tempfile::tempdir().unwrap();
     let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{port}");
     let output = ottla(&["--data-dir", dir.path().to_str().unwrap(), "--override", &listeners], &[]);
     assert_eq!(output.status.code(), Some(1));
     let error_text = stderr(&output);
-    assert!(error_text.contains(&format!("(pid {})", std::process::id())), "{error_text}");
+    assert!(error_text.contains(&format!("(pid {})", owner.pid())), "{error_text}");
     assert!(error_text.contains("--override listeners="), "{error_text}");
 }
 
