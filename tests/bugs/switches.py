@@ -46,7 +46,7 @@ def changed_bodies(patch: str) -> dict[Place, str]:
     for file, original in zip(files, originals, strict=True):
         file.write_text(original)
 
-    bodies = {}
+    bodies: dict[Place, str] = {}
     for file, before, after in zip(files, originals, patched, strict=True):
         changed = switchable_bodies(before, after)
         if not changed:
