@@ -108,11 +108,17 @@ impl Cause {
         match self {
             Self::Full => has(OF_FULL_DISK),
             Self::Errors => has(OF_DISK_ERRORS),
-            Self::Damage(log) => log.as_ref().is_none_or(|log| line.contains(log)),
+            Self::Damage(log) => log.as_ref().is_none_or(|log| names_log(line, log)),
             Self::Lost => has(OF_LOST_DISK),
             Self::Copied => has(&[REFETCHED]),
         }
     }
+}
+
+/// Returns whether a line names a log, as `TOPIC-PARTITION` or in two fields.
+fn names_log(line: &str, log: &str) -> bool {
+    let in_fields = |(topic, partition)| line.contains(&format!("topic=\"{topic}\" partition={partition} "));
+    line.contains(log) || log.rsplit_once('-').is_some_and(in_fields)
 }
 
 /// Returns whether a broker has found no files of this restored partition.
