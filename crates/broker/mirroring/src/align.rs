@@ -16,6 +16,7 @@ use tokio::time::sleep;
 
 use crate::local_log::{self, Verdict, headers};
 use crate::running::{Led, Running};
+use crate::source_api;
 use crate::steps::REPORTS_MAX;
 use crate::update::{Change, Done, StepReport};
 
@@ -73,6 +74,7 @@ async fn report(running: Arc<Running>, led: Led, failover: Option<StopPoint>) ->
 
 /// Returns the offset to which the log must be truncated, if any.
 async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Result<Option<i64>, String> {
+    check_direction(running, led).await?;
     let (partition, epoch, source) =
         (Arc::clone(&led.partition), led.epoch, Arc::clone(&running.definition().source));
     let settled =
@@ -99,6 +101,23 @@ async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Res
     let saved = surplus::save(running, led, open_since.max(start), common.max(start)..end).await?;
     tracing::info!(mirror = %running.name, partition = %led.partition.id(), common, end, saved, "compared a log with its mirror's source");
     Ok((kept < end).then_some(kept))
+}
+
+/// Fails if the source copies this topic in turn, because each cluster would remove records on the strength of the other's copy.
+///
+/// The command's own check cannot see a failback that the source accepts at the same time. Here, this cluster's failback is committed, so
+/// at least the later of the two sees the other.
+async fn check_direction(running: &Running, led: &Led) -> Result<(), String> {
+    let (source, name) = (Arc::clone(&running.definition().source), &led.state.source_name);
+    let links = source_api::links(&source.admin, vec![name.clone()]).await?.links;
+    let own_id = led.partition.topic_id().to_string();
+    if links.get(name).is_some_and(|link| link.is_copy() && link.state.source_id == own_id) {
+        return Err(format!(
+            "the source mirrors this topic too; run `ottla mirror failover {}` in the cluster that is to take writes",
+            running.name
+        ));
+    }
+    Ok(())
 }
 
 /// Returns the offset up to which both logs are the same, or 0 if they have nothing in common.

@@ -135,10 +135,8 @@ impl Subject<'_> {
     }
 
     fn classify_new(&self, topic: &Topic, link: Option<&Link>, found: &mut Discovery) {
-        let is_copying = |link: &&Link| {
-            !link.state.is_stopped() && !matches!(link.state.phase, MirrorPhase::Fenced { .. })
-        };
-        let mut origins = link.filter(is_copying).map(|link| link.state.origins.clone()).unwrap_or_default();
+        let mut origins =
+            link.filter(|link| link.is_copy()).map(|link| link.state.origins.clone()).unwrap_or_default();
         // Its records come from this cluster.
         if origins.iter().any(|origin| **origin == **self.image.cluster_id()) {
             return;

@@ -43,6 +43,13 @@ pub(crate) struct Link {
     pub(crate) stops: BTreeMap<i32, StopPoint>,
 }
 
+impl Link {
+    /// Returns whether the source's topic follows its own source, and may therefore be truncated.
+    pub(crate) fn is_copy(&self) -> bool {
+        !self.state.is_stopped() && !matches!(self.state.phase, MirrorPhase::Fenced { .. })
+    }
+}
+
 /// Asks the source to make topics read-only, and to mirror them back once they are promoted.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Fence {

@@ -120,16 +120,40 @@ pub(super) async fn run(clusters: &Clusters) {
         pause(300..=3_000).await;
         let Ok(states) = states(clusters).await else { continue };
         let (side, action) = match [states[0].as_deref(), states[1].as_deref()] {
+            [None, None] if clusters.may_fail_over.get() && one_in(3) => {
+                let fail_back = async |side| {
+                    drop(
+                        change(&clusters.client(side).cluster(), side, mirror_into(clusters, side, true))
+                            .await,
+                    );
+                };
+                tokio::join!(fail_back(0), fail_back(1));
+                continue;
+            }
             [None, None] => (1 - target, mirror_into(clusters, 1 - target, true)),
             [None, Some(state)] | [Some(state), None] => {
                 target = usize::from(states[1].is_some());
                 let Some(action) = next_action(clusters, target, state) else { continue };
                 (target, action)
             }
-            _ => continue,
+            _ => {
+                end_opposed_failback(clusters, &states).await;
+                continue;
+            }
         };
         clusters.has_changed_roles.update(|has| has || !matches!(action, Action::Forward { .. }));
         drop(change(&clusters.client(side).cluster(), side, action).await);
+    }
+}
+
+/// Fails over a cluster that cannot align, because the other one has failed back too.
+async fn end_opposed_failback(clusters: &Clusters, states: &[Option<String>; 2]) {
+    let side = pick(&[0, 1]);
+    if clusters.may_fail_over.get()
+        && states[side].as_deref() == Some("aligning")
+        && states[1 - side].is_some()
+    {
+        drop(change(&clusters.client(side).cluster(), side, Action::Failover).await);
     }
 }
 
@@ -186,7 +210,7 @@ pub(super) async fn settle(clusters: &Clusters) -> Result<usize, String> {
             let side = pick(&[0, 1]);
             drop(change(&clusters.client(side).cluster(), side, mirror_into(clusters, side, true)).await);
         }
-        _ => {}
+        _ => end_opposed_failback(clusters, &states).await,
     }
     Err(format!("the topic's states are {states:?}"))
 }
