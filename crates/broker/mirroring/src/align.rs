@@ -129,7 +129,9 @@ async fn common_end(
 ) -> Result<i64, String> {
     let source = Arc::clone(&running.definition().source);
     let (there, end) = (source.bounds(&led.state, led.index()).await?, local.log_end_offset.0);
-    let copied = failover.map_or(end, |stop| stop.offset.min(end));
+    // After the logs have parted, a forwarded batch and its retry can be at the same offset, which would mislead the search.
+    let limit = |stop: StopPoint| if stop.is_unaligned { stop.stable_offset } else { stop.offset };
+    let copied = failover.map_or(end, |stop| limit(stop).min(end));
     let (mut low, high) = (there.start.max(local.log_start_offset.0), copied.min(there.end));
     // What the source has copied from this log is the same, unless a comparison shows otherwise.
     let is_trusted = high == copied && (is_copy(failover) || local.log_start_offset == local.log_end_offset);

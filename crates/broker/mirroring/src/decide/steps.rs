@@ -73,7 +73,17 @@ impl Draft<'_> {
             (None | Some(MirrorStep::Restarted { .. } | MirrorStep::Align { .. }), Done::Ended(stop))
                 if is_stopping =>
             {
-                let stop = StopPoint { is_unaligned: matches!(step, Some(MirrorStep::Align { .. })), ..stop };
+                let stop = match step {
+                    Some(MirrorStep::Align { failover, .. }) => {
+                        let shared = failover.map_or(i64::MAX, |earlier| earlier.stable_offset);
+                        StopPoint {
+                            is_unaligned: true,
+                            stable_offset: stop.stable_offset.min(shared),
+                            ..stop
+                        }
+                    }
+                    _ => stop,
+                };
                 Some(if stop.open_transactions > 0 {
                     MirrorStep::Abort(stop)
                 } else {

@@ -161,6 +161,19 @@ fn failover_during_a_failback_marks_the_logs_that_were_never_aligned() {
 }
 
 #[test]
+fn an_unaligned_stop_remembers_where_the_logs_parted() {
+    let at = |offset| StopPoint { offset, stable_offset: offset, ..StopPoint::default() };
+    let (mut cluster, mut failback) =
+        (Cluster::new(&[&Mirror::feature().name]), create(MirrorPhase::Aligning));
+    let Change::Create { topics, .. } = &mut failback else { unreachable!() };
+    topics[0].stops.insert(0, at(30));
+    cluster.update(failback).unwrap();
+    cluster.update(Change::Failover { topics: cluster.topics() }).unwrap();
+    let stopped = StopPoint { is_unaligned: true, stable_offset: 30, ..at(32) };
+    assert_eq!(cluster.report(0, 0, Done::Ended(at(32))), Some(MirrorStep::Stopped(stopped)));
+}
+
+#[test]
 fn promotion_stops_a_topic_only_while_it_drains() {
     let (mut cluster, promotion) =
         (mirroring(), Promotion { id: 3, timeout_ms: 1, is_reverse: false, is_draining: false });

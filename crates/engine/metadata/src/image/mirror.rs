@@ -129,7 +129,7 @@ pub enum MirrorStep {
 pub struct StopPoint {
     /// The offset after the last copied record.
     pub offset: i64,
-    /// The first offset of the oldest open transaction, or else `offset`.
+    /// The first offset of the oldest open transaction, or else `offset`. For an unaligned log, no later than where it parted from the source's.
     pub stable_offset: i64,
     pub open_transactions: usize,
     /// Offsets that the source was last seen to have beyond `offset`.
