@@ -223,7 +223,7 @@ fn recover(
     let files = Files::list(location)?;
     let mut segments = files.segments(location, now)?;
     remove_deleted(&mut segments, hint.log_start_offset.unwrap_or(Offset(0)))?;
-    restore_lost(location, &mut segments, &files, (hint, summary), now)?;
+    restore_lost(location, &mut segments, &files, (hint, summary), config.cleanup_policy.compact, now)?;
     let trust =
         if trust == Trust::Written && !has_inode_marker(&segments, hint)? { Trust::Flushed } else { trust };
     // A power loss may drop the directory entries of all segments and leave the producer snapshots.

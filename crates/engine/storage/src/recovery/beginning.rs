@@ -22,6 +22,7 @@ pub(super) fn restore_lost(
     segments: &mut Vec<Segment>,
     files: &Files,
     (hint, summary): (OpenHint, Option<Summary>),
+    is_compacted: bool,
     now: Millis,
 ) -> Result<(), StorageError> {
     let start = hint.log_start_offset.unwrap_or(Offset(i64::MAX));
@@ -38,8 +39,10 @@ pub(super) fn restore_lost(
         let index = segments.partition_point(|segment| segment.base_offset < *base_offset);
         let previous = index.checked_sub(1).and_then(|index| segments.get(index));
         let is_uncovered = || previous.is_none_or(|it| matches!(it.find(*base_offset), Ok(None)));
+        // Compaction leaves the indexes of merged segments only while a swap file exists, and the first segment keeps its name.
+        let may_be_left_over = if is_compacted { files.had_swap && index > 0 } else { files.was_interrupted };
         if summary.is_some()
-            && !files.was_interrupted
+            && !may_be_left_over
             && segments.get(index).is_some_and(is_durable)
             && is_uncovered()
         {

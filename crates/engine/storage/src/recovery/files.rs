@@ -38,6 +38,8 @@ pub(super) struct Files {
     pub(super) orphans: BTreeSet<Offset>,
     /// A compaction or deletion was in progress, which explains such indexes.
     pub(super) was_interrupted: bool,
+    /// A compaction was replacing segments.
+    pub(super) had_swap: bool,
     /// Offsets of the producer snapshots, in ascending order.
     pub(super) snapshots: Vec<Offset>,
 }
@@ -50,6 +52,7 @@ impl Files {
             names => names,
         };
         let mut found = names().map_err(failed)?;
+        let had_swap = found.iter().any(|name| name.ends_with(SWAP_SUFFIX));
         let was_interrupted = resolve_interrupted(location, &found)?;
         if was_interrupted {
             found = names().map_err(failed)?;
@@ -68,6 +71,7 @@ impl Files {
             with_aborts: with(TXN_INDEX_SUFFIX),
             orphans,
             was_interrupted,
+            had_swap,
             snapshots: snapshots(&found),
         })
     }

@@ -254,6 +254,20 @@ fn a_lost_directory_does_not_pass_for_a_new_log() {
 }
 
 #[test]
+fn a_pending_deletion_does_not_explain_a_lost_compacted_segment() {
+    let case = Case::new(true);
+    let [_, disk] = case.disks();
+    disk.open(Path::new("/a/t-0/00000000000000000000.log.deleted"), Open::CreateNew).unwrap();
+    disk.sync_all();
+    let (intact, _) = case.recover(&disk.only_synced()).unwrap();
+    for path in files(&disk).iter().filter(|path| path.extension().is_some_and(|it| it == "log")) {
+        let fs = disk.only_synced();
+        harm(&fs, path, Harm::Removed);
+        assert!(case.recover(&fs).is_none_or(|(found, _)| found == intact), "{}", path.display());
+    }
+}
+
+#[test]
 fn a_segment_that_is_lost_with_its_indexes_is_no_gap() {
     let case = Case::new(false);
     let [_, disk] = case.disks();
