@@ -204,6 +204,11 @@ impl Ledger {
         (0..self.partitions).map(|partition| self.log(partition).deletable_before).sum()
     }
 
+    /// Returns whether a DeleteRecords request has covered this offset, whatever its result.
+    pub(crate) fn is_deletable(&self, partition: i32, offset: i64) -> bool {
+        offset < self.log(partition).deletable_before
+    }
+
     /// Returns the offset after the last record that is known.
     pub(crate) fn end(&self, partition: i32) -> i64 {
         self.log(partition).ids.last_key_value().map_or(0, |(offset, _)| offset + 1)

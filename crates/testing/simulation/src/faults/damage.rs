@@ -156,5 +156,8 @@ async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
 
 /// Returns the name of the log that a file below `/disk/DIR` belongs to.
 fn log_of(path: &Path) -> Option<String> {
-    Some(path.parent()?.iter().nth(3)?.to_str()?.to_owned())
+    let name = path.parent()?.iter().nth(3)?.to_str()?;
+    // The directory of a deleted topic can be restored.
+    let restored = name.rsplit_once('.').filter(|(_, suffix)| suffix.ends_with("-delete"));
+    Some(restored.map_or(name, |(log, _)| log).to_owned())
 }

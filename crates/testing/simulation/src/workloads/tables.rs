@@ -112,9 +112,10 @@ async fn check(world: &World, ledger: &Ledger, is_upsert: bool) {
     for (place, seen) in log.iter().rev().filter(|(_, seen)| seen.is_visible) {
         let sent = ledger.sent(place.0, seen.id);
         let is_expected = !is_upsert || keys.insert(sent.key) && !sent.is_tombstone();
-        assert_eq!(
-            rows.contains_key(place),
-            is_expected,
+        // The table may have followed a deletion that failed later, with its leader.
+        let is_skipped = report.lost_offsets > 0 && ledger.is_deletable(place.0, place.1);
+        assert!(
+            rows.contains_key(place) == is_expected || is_expected && is_skipped,
             "table {topic} and record {} at {place:?}",
             seen.id
         );
