@@ -212,7 +212,7 @@ fn a_start_lists_names_and_opens_no_log() {
     let before = fs.counts();
     let logs = open(&fs, &["/a"]);
     assert_eq!(logs.partitions().len(), 10_000);
-    assert!(fs.counts().opens - before.opens < 30, "{:?}", fs.counts());
+    assert!(fs.counts().opens - before.opens <= 22, "{:?} after {before:?}", fs.counts());
     assert!(logs.get(&partition("orders", 5)).is_none());
     let log = create(&logs, &partition("orders", 5), 7);
     assert!(Arc::ptr_eq(&log, &logs.get(&partition("orders", 5)).unwrap()));
