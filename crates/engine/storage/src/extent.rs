@@ -1,4 +1,4 @@
-//! What a verification expects of a part of a segment.
+//! A byte range of a segment, with the offsets and leader epochs that its batches must have.
 
 use std::ops::Range;
 

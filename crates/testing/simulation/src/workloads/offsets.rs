@@ -41,7 +41,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
                     commit(cluster, 2).await
                 })
                 .await;
-            // So may a second one, and bring a deleted group back.
+            // A failed attempt of the second commit may also arrive late, which would recreate a deleted group.
             let is_deleted = attempts == 1 && one_in(5);
             if is_deleted {
                 client.retry(async |cluster| delete(cluster, &group).await).await;

@@ -187,7 +187,7 @@ fn in_sync_replica_that_lost_journaled_records_stays_offline() {
     for _ in 0..20 {
         let image = world.power_cut();
         image.remove_file(Path::new("/a/.flush-journal.0")).unwrap();
-        // As an earlier version leaves it. With a receipt, the whole directory is distrusted.
+        // Earlier releases wrote no receipt. With one, a missing journal would mark the whole directory as restored.
         image.remove_file(Path::new("/a/.flush-journal.0.receipt")).unwrap();
         let logs = open(&image, &DIRS);
         match logs.get_or_create(&subject(), id(7), plain(), NOW) {

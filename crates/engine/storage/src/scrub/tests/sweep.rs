@@ -58,7 +58,7 @@ struct Case {
 /// All that a client or another replica can learn from a log.
 #[derive(Debug, PartialEq)]
 struct View {
-    /// What a read at each offset returns first.
+    /// The first batch of a read at each offset, with the aborted transactions in it.
     reads: Vec<(Vec<u8>, Vec<AbortedTxn>)>,
     epochs: Vec<Option<LeaderEpoch>>,
     by_timestamp: Vec<Option<Offset>>,
