@@ -113,7 +113,7 @@ fn read_error(failed: Failed) -> PartitionError {
 }
 
 fn cache_key_of(partition: &Partition, remote_request: RemoteReadRequest) -> CacheKey {
-    (key_of(partition), remote_request.offset, remote_request.needs_aborted)
+    ((key_of(partition), partition.leader().1), remote_request.offset, remote_request.needs_aborted)
 }
 
 /// Truncates to the whole batches that fit into `max_bytes`, but keeps at least one.

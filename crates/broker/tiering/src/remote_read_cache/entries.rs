@@ -15,7 +15,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::Offset;
+use model::{LeaderEpoch, Offset};
 use replication::RemoteBatches;
 use storage::log::LogSlice;
 use tokio::time::Instant;
@@ -36,7 +36,10 @@ const MISS_REMEMBERED_FOR: Duration = Duration::from_secs(300);
 const MISSED_MAX: u32 = 5;
 
 /// Cache key: a partition, an offset, and whether aborted transactions are needed.
-pub(super) type CacheKey = (Key, Offset, bool);
+///
+/// The partition comes with its leader epoch, because a later leader may have other records at the same offset: after a mirror's
+/// truncation, or an unclean election.
+pub(super) type CacheKey = ((Key, LeaderEpoch), Offset, bool);
 
 #[derive(Debug, Default)]
 pub(super) struct CacheEntries {
@@ -285,7 +288,7 @@ mod tests {
     const MIB: usize = 1 << 20;
 
     fn cache_key(reader: i64) -> CacheKey {
-        ((Uuid([1; 16]), 0), Offset(reader), false)
+        (((Uuid([1; 16]), 0), LeaderEpoch(0)), Offset(reader), false)
     }
 
     fn records(len: usize) -> ReadResult {
