@@ -142,6 +142,8 @@ async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
     let path = shuffled(by_kind.into_values().collect()).pop()?;
     claim(world, node, log_of(&path).filter(|log| !log.starts_with("__cluster_metadata")))?;
     let harm = pick(&[Harm::FlippedBit, Harm::FlippedBit, Harm::Cut, Harm::Emptied, Harm::Removed]);
+    // A node refuses to start while it cannot tell whose a directory is, until an operator has repaired the file.
+    let harm = if path.ends_with("meta.properties") { Harm::Removed } else { harm };
     let at = rand::random_range(0..disk.fs.file_len(&path).unwrap());
     info!(?harm, at, "{} is damaged", path.display());
     let cut = |len| disk.fs.open(&path, Open::Write)?.set_len(len);
