@@ -25,6 +25,7 @@ mod content;
 mod context;
 mod error;
 mod handlers;
+mod id_gap;
 mod index;
 mod json;
 mod memory;

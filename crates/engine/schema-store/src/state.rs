@@ -32,6 +32,8 @@ pub struct State {
     pub(crate) modes: RedBlackTreeMapSync<Subject, Mode>,
     /// An entry is never removed, so that a context which is created again continues with its ids.
     pub(crate) contexts: RedBlackTreeMapSync<String, ContextState>,
+    /// The end of the latest [gap](crate::id_gap). No context issues an id up to it.
+    pub(crate) last_skipped_id: i32,
     pub(crate) foreign_keys: ForeignKeys,
     sequence: Sequence,
     /// The keys of Redpanda's void writes, until a tombstone follows.

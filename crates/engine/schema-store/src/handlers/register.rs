@@ -90,7 +90,7 @@ fn evolve(request: &Request<'_>, subject: &Subject, candidate: &Candidate<'_>) -
     let mut same_guid = request.index.with_guid_in_context(context, u128::from_be_bytes(content.guid()));
     let id = match same_guid.find(|it| !it.is_shadowed && *it.content() == content) {
         Some(version) => version.id,
-        None => request.state.context(context).highest_id.checked_add(1).ok_or_else(|| {
+        None => request.state.next_id(context).ok_or_else(|| {
             let message = format!("context {} has used its highest id: use another context", Quoted(context));
             Error::new(code::NOT_PERMITTED, message)
         })?,

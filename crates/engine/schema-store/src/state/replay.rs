@@ -8,6 +8,7 @@ use crate::content::Content;
 use crate::error::Error;
 use crate::json::Members;
 use crate::record::{Key, missing};
+use crate::response::Record;
 use crate::subject::{DEFAULT_CONTEXT, Subject};
 use crate::version::{StoredSchema, Version};
 
@@ -32,6 +33,9 @@ impl State {
         key_bytes: &[u8],
         value: Option<&[u8]>,
     ) -> Result<(), Error> {
+        if let Some(value) = value.filter(|_| Record::is_id_gap(key_bytes)) {
+            return self.skip_ids(value);
+        }
         let members = Members::parse("the key", key_bytes)?;
         let Some(key) = Key::read(&members)? else { return Ok(()) };
         let seq = members.number("seq")?;
