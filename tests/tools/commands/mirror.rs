@@ -1,12 +1,16 @@
 //! `ottla mirror` between Ottla clusters.
 
 mod access;
+mod groups;
 mod logs;
 mod moving;
+mod status;
 
 use std::io::Write as _;
 use std::process::Child;
 
+use client::admin::groups as groups_api;
+use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use serde_json::Value;
 use testkit::requests::{self, assigned_topic, with_configs};
 use tests::cluster::Cluster;
@@ -26,6 +30,12 @@ impl Side {
 
     fn says(&self, line: &str) -> String {
         self.tool(line).stdout()
+    }
+
+    fn finishes(&self, line: &str) -> Finished {
+        let finished = self.tool(line).run();
+        assert_eq!(finished.code, Some(0), "{finished}");
+        finished
     }
 
     fn refuses(&self, line: &str, reason: &str) {
@@ -76,6 +86,44 @@ impl Side {
         writeln!(producer.stdin.as_mut().unwrap(), "{value}").unwrap();
         self.await_part(&format!("consume {topic}"), value);
         producer
+    }
+
+    /// Starts a member that runs until it is ended, and waits until it has committed `offset`.
+    fn member(&self, topic: &str, group: &str, offset: i64) -> Child {
+        let member = self
+            .tool(&format!("consume {topic} --group {group} --from start -f %v\\n --follow"))
+            .spawn_with_input();
+        until("the member has committed", || self.group_offset(group) == Some(offset));
+        member
+    }
+
+    /// Joins a group with a member that commits `offset` and reads nothing. It stays for longer than a test takes.
+    fn member_at(&self, topic: &str, group: &str, offset: i64) {
+        tokio::runtime::Runtime::new().unwrap().block_on(async {
+            let cluster = self.client();
+            groups_api::commit(&cluster, group, &[(topic.to_owned(), 0, offset)])
+                .await
+                .unwrap()
+                .remove(0)
+                .1
+                .unwrap();
+            let join = ConsumerGroupHeartbeatRequest {
+                group_id: group.into(),
+                member_id: "idle".into(),
+                rebalance_timeout_ms: 300_000,
+                subscribed_topic_names: Some(vec![topic.into()]),
+                topic_partitions: Some(Vec::new()),
+                ..Default::default()
+            };
+            let joined =
+                cluster.send_to_coordinator(client::CoordinatorKind::Group, group, &join).await.unwrap();
+            assert_eq!(joined.error_code, 0);
+        });
+    }
+
+    fn client(&self) -> client::Cluster {
+        let (host, port) = self.0.rsplit_once(':').unwrap();
+        client::Cluster::new(client::ClientOptions::new(host, port.parse().unwrap()))
     }
 
     fn group_offset(&self, group: &str) -> Option<i64> {
@@ -236,7 +284,24 @@ fn the_registry_serves_mirrored_schemas_and_accepts_new_ones_after_the_failover(
     let refused = register(&west, "b", "long");
     assert!(refused.code == Some(1) && refused.stdout.contains("mirror"), "{refused}");
     west.says("mirror failover m --yes");
-    assert_eq!(id(register(&west, "b", "long")), Some(2));
+    let issued = id(register(&west, "b", "long")).unwrap();
+    assert!(issued > 100_000, "the source may have issued {issued}");
+    assert_eq!(id(register(&west, "c", "float")), Some(issued + 1));
+
+    assert_eq!(id(register(&east, "d", "double")), Some(2));
+    west.says("mirror revert m --yes");
+    west.await_output("schema list -o name", "a\nd\n");
+    west.await_state("_schemas", "mirroring");
+    west.says("mirror promote m --reverse");
+    assert_eq!(id(register(&west, "d", "double")), Some(2));
+
+    // A mirror that never saw `_schemas`.
+    let ((_empty, north), (_late, south)) = (start(&[]), start(&registry));
+    north.says("topic create t -n 1");
+    south.mirror(&north, "");
+    south.await_state("t", "mirroring");
+    south.says("mirror failover m --yes");
+    assert!(id(register(&south, "a", "int")) > Some(100_000));
 }
 
 #[test]

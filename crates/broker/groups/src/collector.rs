@@ -155,6 +155,7 @@ mod tests {
             state,
             members: 1,
             offsets: offsets.iter().map(|offset| ("t".into(), 0, Offset(*offset))).collect(),
+            own_commits: Vec::new(),
         };
         let mut families = Families::new(Dialect::Kafka);
         collect_counts(

@@ -20,7 +20,7 @@ use node::{Node, clock};
 use parking_lot::Mutex;
 
 use crate::group_cluster as cluster;
-use crate::handover::{Handover, is_join};
+use crate::handover::{Handover, Subscription};
 
 #[derive(Debug)]
 pub struct GroupCoordinator {
@@ -114,19 +114,32 @@ impl GroupCoordinator {
 
     /// Returns whether `request` is a join that must wait.
     fn awaits_handover(&self, group_id: &str, request: &GroupRequest) -> bool {
-        let Some(handover) = self.handover.get().filter(|handover| is_join(request) && handover.is_active())
-        else {
+        let Some(handover) = self.handover.get().filter(|handover| handover.is_active()) else {
             return false;
         };
-        let snapshot = GroupRequest::Snapshot { group_ids: vec![group_id.into()] };
+        let Some(subscription) = Subscription::of_join(request) else { return false };
         // Without the shard, the join gets the shard's error.
-        let Submitted::Done(Ok(GroupResponse::Snapshot(snapshot))) =
-            self.shards.submit(self.partition_for(group_id), snapshot)
-        else {
-            return false;
-        };
-        let local = snapshot.groups.first();
-        local.is_none_or(|group| group.members == 0) && handover.must_wait(group_id, local)
+        self.snapshot_of(group_id)
+            .is_ok_and(|local| handover.must_wait(group_id, &subscription, local.as_ref()))
+    }
+
+    /// Returns `None` if the group does not exist.
+    ///
+    /// # Errors
+    /// The group's shard is not on this broker, or not loaded.
+    pub fn snapshot_of(&self, group_id: &str) -> Result<Option<GroupSnapshot>, ErrorCode> {
+        let request = GroupRequest::Snapshot { group_ids: vec![group_id.into()] };
+        match self.shards.submit(self.partition_for(group_id), request) {
+            Submitted::Done(Ok(GroupResponse::Snapshot(mut snapshot))) => Ok(snapshot.groups.pop()),
+            Submitted::Done(Err(code)) => Err(code),
+            _ => Err(ErrorCode::CoordinatorNotAvailable),
+        }
+    }
+
+    /// Submits a request to the shard of one partition of `__consumer_offsets`.
+    #[must_use]
+    pub fn submit_to(&self, partition: i32, request: GroupRequest) -> Submitted<GroupResponse> {
+        self.shards.submit(partition, request)
     }
 
     /// Ends a transaction in a partition of `__consumer_offsets`: its offset commits take effect or are

@@ -28,7 +28,7 @@ use supervisor::spawn_restarting;
 
 use collector::GroupCollector;
 use group_coordinator::GroupCoordinator;
-pub use handover::Handover;
+pub use handover::{Handover, Subscription};
 pub use lag::{SharePosition, SharePositions};
 use lag_sampler::LagSampler;
 use streams_topics::StreamsTopics;

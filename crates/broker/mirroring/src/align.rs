@@ -1,4 +1,4 @@
-//! Prepares a partition for a failback or a resync: finds the last offset that it has in common with the source, and saves the records
+//! Prepares a partition for a failback, a revert or a resync: finds the last offset that it has in common with the source, and saves the records
 //! after it. The controller then orders the truncation.
 
 mod surplus;
@@ -15,10 +15,11 @@ use storage::log::Writers;
 use tokio::time::sleep;
 
 use crate::local_log::{self, Verdict, headers};
+use crate::progress::Deletions;
 use crate::running::{Led, Running};
 use crate::source_api;
-use crate::steps::REPORTS_MAX;
-use crate::update::{Change, Done, StepReport};
+use crate::steps::{self, Finished, REPORTS_MAX};
+use crate::update::{Done, StepReport};
 
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 const CONCURRENCY: usize = 8;
@@ -46,12 +47,13 @@ pub(crate) async fn run(running: Arc<Running>) {
             changes.changed().await.ok();
             continue;
         }
-        let reports: Vec<Option<StepReport>> =
+        let finished: Vec<Option<Finished>> =
             stream::iter(attempts).buffer_unordered(CONCURRENCY).collect().await;
-        let reports: Vec<StepReport> = reports.into_iter().flatten().collect();
-        for reports in reports.chunks(REPORTS_MAX) {
+        let (untouched, truncated): (Vec<Finished>, Vec<Finished>) =
+            finished.into_iter().flatten().partition(|(_, end)| end.is_some());
+        for finished in truncated.chunks(REPORTS_MAX).chain(untouched.chunks(REPORTS_MAX)) {
             // Aligning again would save the surplus twice.
-            while let Err(error) = running.update(Change::Steps(reports.to_vec())).await {
+            while let Err(error) = steps::send(&running, &still_aligning(&running, finished)).await {
                 running.report("alignment", Err(error));
                 sleep(RETRY_DELAY).await;
             }
@@ -61,19 +63,29 @@ pub(crate) async fn run(running: Arc<Running>) {
     }
 }
 
-async fn report(running: Arc<Running>, led: Led, failover: Option<StopPoint>) -> Option<StepReport> {
-    let aligned = align(&running, &led, failover).await;
-    running.with_progress(led.id(), |progress| progress.error = aligned.as_ref().err().cloned());
-    Some(StepReport {
-        topic: led.topic(),
-        partition: led.index(),
-        leader_epoch: led.epoch.0,
-        done: Done::Aligned(aligned.ok()?),
-    })
+fn still_aligning(running: &Running, finished: &[Finished]) -> Vec<Finished> {
+    let image = running.node().image();
+    let is_aligning = |(report, _): &&Finished| {
+        image.topic(&report.topic.name).is_some_and(|topic| {
+            image.mirror_topic(topic.id).is_some_and(|state| state.generation == report.topic.generation)
+                && matches!(image.mirror_step(topic.id, report.partition), Some(MirrorStep::Align { .. }))
+        })
+    };
+    finished.iter().filter(is_aligning).cloned().collect()
 }
 
-/// Returns the offset to which the log must be truncated, if any.
-async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Result<Option<i64>, String> {
+async fn report(running: Arc<Running>, led: Led, failover: Option<StopPoint>) -> Option<Finished> {
+    let aligned = align(&running, &led, failover).await;
+    running.with_progress(led.id(), |progress| progress.error = aligned.as_ref().err().cloned());
+    let (kept, end) = aligned.ok()?;
+    let done = Done::Aligned((kept < end).then_some(kept));
+    // A partition that is truncated is reclaimed afterwards.
+    let report = StepReport { topic: led.topic(), partition: led.index(), leader_epoch: led.epoch.0, done };
+    Some((report, (kept >= end).then_some(end)))
+}
+
+/// Returns the offset up to which the log is kept, and its end.
+async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Result<(i64, i64), String> {
     check_direction(running, led).await?;
     let (partition, epoch, source) =
         (Arc::clone(&led.partition), led.epoch, Arc::clone(&running.definition().source));
@@ -87,7 +99,9 @@ async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Res
 
     let mut kept = common;
     let config = local_log::config(running.node(), led);
-    if config.cleanup_policy.compact && common > start {
+    if running.with_progress(led.id(), |progress| progress.deletions != Deletions::Complete) {
+        kept = 0;
+    } else if config.cleanup_policy.compact && common > start {
         let last = headers(&local_log::read(led, common - 1, 1).await?).next();
         let next = source.read(&led.state, led.index(), common, PROBE_BYTES).await?;
         let (since_ms, now_ms) = (last.map_or(0, |last| last.max_timestamp), clock::now().0);
@@ -100,7 +114,7 @@ async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Res
     let open_since = failover.map_or(common, |stop| stop.stable_offset.min(common));
     let saved = surplus::save(running, led, open_since.max(start), common.max(start)..end).await?;
     tracing::info!(mirror = %running.name, partition = %led.partition.id(), common, end, saved, "compared a log with its mirror's source");
-    Ok((kept < end).then_some(kept))
+    Ok((kept, end))
 }
 
 /// Fails if the source copies this topic in turn, because each cluster would remove records on the strength of the other's copy.

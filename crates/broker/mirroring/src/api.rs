@@ -22,7 +22,7 @@ use crate::running::{Host, RunningMirrors};
 use crate::settings::Kind;
 use crate::source_api::{self, Fence};
 use crate::update::{Update, Updated};
-use crate::{commands, group_sync, objects, report, status, verify};
+use crate::{commands, group_sync, lead, objects, reclaim, report, status, verify};
 
 /// The name of the API in the audit log and in logged denials.
 const API: &str = "Mirroring";
@@ -169,12 +169,18 @@ impl Handler {
 
     async fn serve_node(&self, call: NodeCall) -> Result<Bytes, ApiError> {
         let running = |name: &str| self.mirrors.get(name).ok_or_else(|| unknown(name));
+        let failed = |reason: String| ApiError::new(ErrorCode::OperationNotAttempted, reason);
         match call {
             NodeCall::Update(update) => encode(&self.update(&update).await?),
             NodeCall::Status(name) => encode(&status::of_this_broker(&running(&name)?).await),
-            NodeCall::SyncGroups(name) => {
-                let synced = group_sync::sync_now(&*running(&name)?).await;
-                encode(&synced.map_err(|reason| ApiError::new(ErrorCode::OperationNotAttempted, reason))?)
+            NodeCall::SyncMetadata(name) => {
+                encode(&Box::pin(lead::sync_metadata(&*running(&name)?)).await.map_err(failed)?)
+            }
+            NodeCall::Reclaim(name, ends) => {
+                encode(&reclaim::on_this_broker(&*running(&name)?, &ends).await.map_err(failed)?)
+            }
+            NodeCall::RunGroupSync(name) => {
+                encode(&group_sync::sync_now(&*running(&name)?).await.map_err(failed)?)
             }
         }
     }
@@ -216,6 +222,7 @@ fn describe(change: &mirrors::Change) -> String {
         }
         Action::Failover => ("fail over", String::new()),
         Action::Resync => ("resync", String::new()),
+        Action::Revert => ("revert", String::new()),
         _ => ("change", String::new()),
     };
     let topics = if change.patterns.is_empty() {

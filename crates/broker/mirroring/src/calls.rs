@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::{join, join_all};
 use metadata::MetadataImage;
 use model::{ApiError, BrokerId, ErrorCode, Offset};
 use network::peer::PeerPool;
@@ -10,6 +11,7 @@ use protocol::mirroring::{MirroringRequest, MirroringResponse, VERSION, operatio
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::reclaim::LogEnd;
 use crate::running::Running;
 use crate::update::{Change, LeadChange, Update, Updated};
 
@@ -24,7 +26,11 @@ pub(crate) enum NodeCall {
     /// To a broker, about the named mirror.
     Status(String),
     /// To a broker: run a round of the named mirror's group sync.
-    SyncGroups(String),
+    RunGroupSync(String),
+    /// To a broker: if it is the named mirror's lead, copy all metadata.
+    SyncMetadata(String),
+    /// To a broker: take partitions of the named mirror away from their readers.
+    Reclaim(String, Vec<LogEnd>),
 }
 
 pub(crate) fn encode(value: &impl Serialize) -> Result<bytes::Bytes, ApiError> {
@@ -73,7 +79,23 @@ pub(crate) async fn update(node: &Node, update: Update) -> Result<Vec<String>, A
     Ok(refusals)
 }
 
-pub(crate) async fn to_broker<T: DeserializeOwned>(
+/// Makes a call to each broker that is not fenced. `own` takes its place on this one.
+pub(crate) async fn to_all<T: DeserializeOwned>(
+    running: &Running,
+    peers: &PeerPool,
+    call: NodeCall,
+    own: impl Future<Output = Result<T, String>>,
+) -> Vec<Result<T, String>> {
+    let (image, mut asked) = (running.node().image(), Vec::new());
+    for broker in image.brokers().filter(|broker| !broker.fenced && broker.id != running.node().node_id) {
+        asked.push(to_broker(peers, &image, broker.id, &call));
+    }
+    let (own, mut all) = join(own, join_all(asked)).await;
+    all.push(own);
+    all
+}
+
+async fn to_broker<T: DeserializeOwned>(
     peers: &PeerPool,
     image: &MetadataImage,
     broker: BrokerId,

@@ -130,6 +130,9 @@ impl Copier {
         let fetched = fetched.into_iter().map(|it| (it.key.clone(), it)).collect();
         self.work(fetched, PartitionCopy::take).await;
         drop(reserved);
+        if !self.running.losses.lock().is_empty() {
+            self.running.checkpoint_wanted.notify_one();
+        }
         self.running.copied_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
         if let Some(rate) = self.running.definition().settings.bytes_per_second.filter(|_| bytes > 0) {
             let resumes_at = Instant::now() + Duration::from_secs_f64(bytes as f64 / rate as f64);

@@ -20,6 +20,8 @@ use protocol::records::metadata::producer_ids_record::ProducerIdsRecord;
 
 pub(crate) use lead::lead_of;
 
+use crate::checkpoint::Checkpoint;
+use crate::ownership::follows;
 use crate::settings::{MirrorSettings, PREFIX, check_name};
 use crate::update::{Change, Existing, TopicRef, Update};
 
@@ -76,6 +78,7 @@ pub(crate) fn decide(
         Change::Failover { topics } => draft.fail_over(topics)?,
         Change::Resync { partitions } => draft.resync(partitions)?,
         Change::Steps(reports) => draft.take_reports(reports),
+        Change::Losses(losses) => draft.change_checkpoint(|it| it.add_losses(losses, inputs.now)),
         Change::Lead { broker, change } => draft.lead(*broker, change)?,
     }
     Ok(draft.finish())
@@ -111,6 +114,12 @@ impl<'a> Draft<'a> {
         }
     }
 
+    fn change_checkpoint(&mut self, change: impl FnOnce(&mut Checkpoint)) {
+        let mut checkpoint = Checkpoint::of(self.image, self.name);
+        change(&mut checkpoint);
+        self.edits.records.push(MirrorKey::Checkpoint(self.name).set(&checkpoint));
+    }
+
     /// Returns a positive number that no earlier command has used.
     fn generation(&self) -> i64 {
         self.image.offset().0 + 2
@@ -136,9 +145,29 @@ impl<'a> Draft<'a> {
             }
             self.store_connection(connection)?;
             self.separate_producer_ids();
+            self.disown_leftovers();
         }
         self.mirror.is_failback |= definition.is_failback;
         topics.iter().try_for_each(|topic| self.attach(topic))
+    }
+
+    /// Keeps a new mirror from inheriting the topics of a deleted one of the same name, and its marks unless the source is the same.
+    fn disown_leftovers(&mut self) {
+        let (image, name, mut has_same_source) = (self.image, self.name, false);
+        for (id, state) in image.mirror_topic_states().filter(|(_, state)| state.mirror == name) {
+            has_same_source |= state.origins.last() == Some(&self.mirror.source_cluster_id);
+            self.change(id, |state| state.mirror.clear());
+        }
+        if !has_same_source {
+            self.remove_marks();
+        }
+    }
+
+    fn remove_marks(&mut self) {
+        let marks = self.image.copied_by_mirror(self.name).into_iter();
+        self.edits
+            .records
+            .extend(marks.map(|(object, _)| MirrorKey::Copied { mirror: self.name, object }.remove()));
     }
 
     fn store_connection(&mut self, connection: &Connection) -> Result<(), ApiError> {
@@ -195,6 +224,8 @@ impl<'a> Draft<'a> {
             return Ok(());
         }
         self.mirror.is_ended = false;
+        let known = self.image.mirror_topic(topic.id).map_or(0, |known| known.source_generation);
+        self.mirror.has_adopted &= known == existing.state.source_generation;
         for index in 0..topic.partition_count() {
             let step = MirrorStep::Align { failover: existing.stops.get(&index).copied(), is_original: true };
             self.edits.records.push(MirrorKey::Step(topic.id, index).set(&step));
@@ -214,15 +245,35 @@ impl<'a> Draft<'a> {
         connection: Option<&Connection>,
     ) -> Result<(), ApiError> {
         let prefix = self.mirror.settings.get(PREFIX).cloned();
+        let before = MirrorSettings::parse(&self.mirror.settings).unwrap_or_default();
         self.mirror.settings.extend(settings.clone());
         self.mirror.settings.retain(|_, value| !value.is_empty());
         if self.mirror.settings.get(PREFIX) != prefix.as_ref() {
             return Err(refusal("The prefix cannot be changed. Create another mirror.".to_owned()));
         }
-        MirrorSettings::parse(&self.mirror.settings)?;
+        let after = MirrorSettings::parse(&self.mirror.settings)?;
+        for (topic, state) in self.image.topics_of_mirror(self.name) {
+            let is_selected = after.selects_topic(&state.source_name);
+            if is_selected == before.selects_topic(&state.source_name) {
+                continue;
+            } else if state.is_stopped() {
+                self.change(topic.id, |state| state.is_excluded = !is_selected);
+                continue;
+            } else if state.phase != MirrorPhase::Mirroring || state.is_forwarding {
+                return Err(refusal(format!(
+                    "Topic {} is forwarding or changing its role, so whether it is mirrored cannot be changed.",
+                    topic.name
+                )));
+            }
+            self.mirror.is_ended &= !is_selected;
+            self.change(topic.id, |state| {
+                (state.is_excluded, state.is_paused) = (!is_selected, !is_selected);
+            });
+        }
         connection.map_or(Ok(()), |connection| self.store_connection(connection))
     }
 
+    /// Keeps the topics' states and the marks, with which the old source can fail back.
     fn delete(mut self) -> Result<MirrorEdits, ApiError> {
         let (image, name) = (self.image, self.name);
         if let Some((topic, _)) = image.topics_of_mirror(name).find(|(_, state)| !state.is_stopped()) {
@@ -231,22 +282,24 @@ impl<'a> Draft<'a> {
                 topic.name
             )));
         }
-        for (id, _) in image.mirror_topic_states().filter(|(_, state)| state.mirror == name) {
-            self.remove_steps(id);
-            self.edits.records.push(MirrorKey::Topic(id).remove());
+        for (id, state) in image.mirror_topic_states().filter(|(id, _)| image.topic_by_id(*id).is_none()) {
+            if state.mirror == name || image.mirror(&state.mirror).is_none() {
+                self.remove_steps(id);
+                self.edits.records.push(MirrorKey::Topic(id).remove());
+            }
         }
-        let marks =
-            image.copied_by_mirror(name).into_iter().map(|object| MirrorKey::Copied { mirror: name, object });
-        self.edits.records.extend(
-            marks.chain([MirrorKey::Connection(name), MirrorKey::Mirror(name)]).map(MirrorKey::remove),
-        );
+        if image.topics_of_mirror(name).next().is_none() {
+            self.remove_marks();
+        }
+        let keys = [MirrorKey::Checkpoint(name), MirrorKey::Connection(name), MirrorKey::Mirror(name)];
+        self.edits.records.extend(keys.map(MirrorKey::remove));
         Ok(self.edits)
     }
 
     fn pause(&mut self, is_paused: bool, topics: Option<&[TopicRef]>) {
         if let Some(topics) = topics {
             for (topic, _) in self.find_all(topics) {
-                self.change(topic.id, |state| state.is_paused = is_paused);
+                self.change(topic.id, |state| state.is_paused = is_paused || state.is_excluded);
             }
             return;
         }
@@ -254,13 +307,16 @@ impl<'a> Draft<'a> {
         for (topic, _) in
             self.image.topics_of_mirror(self.name).filter(|(_, state)| state.is_paused && !is_paused)
         {
-            self.change(topic.id, |state| state.is_paused = false);
+            self.change(topic.id, |state| state.is_paused = state.is_excluded);
         }
     }
 
     /// Checks that a topic is being copied.
     fn check_copying(&self, topic: &TopicImage, state: &MirrorTopic) -> Result<(), ApiError> {
         let obstacle = match state.phase {
+            _ if state.is_excluded => {
+                "is excluded by the mirror's settings. Include it again, fail it over, or delete it"
+            }
             _ if state.is_paused || self.mirror.is_paused => "is paused. Resume it first",
             MirrorPhase::Fenced { .. } => "is moving to the source. Wait until it is mirrored back",
             MirrorPhase::Aligning => "is being compared with the source. Wait until it is mirrored",
@@ -289,13 +345,13 @@ impl<'a> Draft<'a> {
 
     /// Refuses to make the registry writable while records that refer to the source's schemas still arrive.
     fn check_schemas_last(&self, topics: &[(&TopicImage, &MirrorTopic)]) -> Result<(), ApiError> {
-        if !topics.iter().any(|(topic, state)| &*topic.name == SCHEMAS && state.is_copying()) {
+        if !topics.iter().any(|(topic, state)| &*topic.name == SCHEMAS && follows(state)) {
             return Ok(());
         }
         let named: BTreeSet<Uuid> = topics.iter().map(|(topic, _)| topic.id).collect();
         let mut others =
             self.image.topics_of_mirror(self.name).filter(|(topic, _)| !named.contains(&topic.id));
-        let Some((other, _)) = others.find(|(_, state)| state.is_copying()) else { return Ok(()) };
+        let Some((other, _)) = others.find(|(_, state)| follows(state)) else { return Ok(()) };
         Err(refusal(format!(
             "{SCHEMAS} must come last, or together with the other topics, but topic {} is still mirrored.",
             other.name
@@ -371,18 +427,19 @@ impl<'a> Draft<'a> {
 
     fn finish(mut self) -> MirrorEdits {
         let (image, name) = (self.image, self.name);
-        let is_mirrored = |state: &MirrorTopic| state.is_copying() || state.phase == MirrorPhase::Aligning;
-        let (mut was_any, mut is_any) = (false, false);
+        let (mut has_stopped, mut is_any) = (false, false);
         for (id, state) in image.mirror_topic_states().filter(|(_, state)| state.mirror == name) {
             if image.topic_by_id(id).is_some() {
-                was_any |= is_mirrored(state);
-                is_any |=
-                    self.topics.get(&id).map_or(Some(&**state), Option::as_ref).is_some_and(is_mirrored);
+                let next = self.topics.get(&id).map_or(Some(&**state), Option::as_ref);
+                has_stopped |= next.is_some_and(|next| {
+                    next.phase != state.phase && matches!(next.phase, MirrorPhase::Stopping { .. })
+                });
+                is_any |= next.is_some_and(follows);
             } else if image.deleted_topic(id).is_none() {
                 self.topics.insert(id, None);
             }
         }
-        self.mirror.is_ended |= was_any && !is_any;
+        self.mirror.is_ended |= has_stopped && !is_any;
         for (id, state) in std::mem::take(&mut self.topics) {
             match state {
                 Some(state) if image.mirror_topic(id).is_some_and(|known| **known == state) => {}

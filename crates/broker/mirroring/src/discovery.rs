@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use client::{Metadata, Topic, Topics};
-use metadata::{MetadataImage, MirrorPhase, MirrorTopic, TopicImage};
+use metadata::{MetadataImage, MirrorPhase, MirrorTopic, StopPoint, TopicImage};
 use model::ErrorCode;
 use node::Node;
 use node::topics::{is_audit_topic, is_internal, validate_topic_name};
 
+use crate::ownership::{follows, has_stopped_later};
 use crate::settings::MirrorSettings;
 use crate::source::Source;
 use crate::source_api::{self, Link};
@@ -21,6 +22,8 @@ pub(crate) struct Discovery {
     pub(crate) grown: Vec<(TopicRef, i32)>,
     /// Writable topics that the source has taken over.
     pub(crate) failed_over: Vec<Existing>,
+    /// Topics that this mirror has made writable, by name, as they would be copies again, or why they cannot be.
+    pub(crate) revertible: BTreeMap<String, Result<Existing, String>>,
     /// Fenced topics whose copy was promoted.
     pub(crate) reversed: Vec<Existing>,
     /// Fenced topics whose promotion was abandoned.
@@ -43,7 +46,9 @@ type Known<'a> = BTreeMap<&'a str, (&'a Arc<TopicImage>, &'a Arc<MirrorTopic>)>;
 
 /// Returns the mirror's topics by the ids of their sources.
 fn known<'a>(image: &'a MetadataImage, mirror: &'a str) -> Known<'a> {
-    image.topics_of_mirror(mirror).map(|(topic, state)| (&*state.source_id, (topic, state))).collect()
+    // A deleted mirror leaves its name in the topics' states.
+    let topics = image.topics_of_mirror(mirror).filter(|_| image.mirror(mirror).is_some());
+    topics.map(|(topic, state)| (&*state.source_id, (topic, state))).collect()
 }
 
 pub(crate) async fn discover(
@@ -128,8 +133,21 @@ impl Subject<'_> {
                     local.name, self.name
                 )),
             },
-            (MirrorPhase::Stopped { .. }, Some(Ok(existing))) => found.failed_over.push(existing),
-            _ if state.is_copying() && count > local.partition_count() => found.grown.push((own, count)),
+            (MirrorPhase::Stopped { .. }, Some(returning)) => {
+                found.failed_over.extend(returning.clone());
+                found.revertible.insert(own.name, returning);
+            }
+            (MirrorPhase::Stopped { .. }, None) => {
+                let is_mirrored_back = link.is_some_and(|link| link.is_copy() && link.state.source_id == local.id.to_string());
+                let reverted = if is_mirrored_back {
+                    Err(format!("the source mirrors topic {} from here; to exchange the roles, run `ottla mirror promote --reverse` there", local.name))
+                } else {
+                    let state = MirrorTopic { source_generation: state.source_generation, ..aligning(topic, state) };
+                    existing(local, topic, state, source_api::stops(self.image, local.id))
+                };
+                found.revertible.insert(own.name, reverted);
+            }
+            _ if state.is_copying() && follows(state) && count > local.partition_count() => found.grown.push((own, count)),
             _ => {}
         }
     }
@@ -153,7 +171,7 @@ impl Subject<'_> {
             // The source's topic was recreated, which its partitions report.
             Some(Some(state)) if state.mirror == self.name => {}
             Some(_) => found.conflicts.push(format!(
-                "topic {name} already exists in this cluster: delete it, or leave it out with {}",
+                "topic {name} already exists in this cluster, and may have records that the source lacks: leave it out with {}, or save them and delete it",
                 if name == node::topics::SCHEMAS { "the setting copy" } else { "topics.exclude" }
             )),
             None => match validate_topic_name(&name) {
@@ -178,21 +196,45 @@ impl Subject<'_> {
             .image
             .topic_by_id(link.state.source_id.parse().ok()?)
             .filter(|_| *link.cluster_id == **self.image.cluster_id())?;
-        let (name, here, there) = (local.name.to_string(), local.partitions.len(), topic.partitions.len());
-        if here > there {
-            return Some(Err(format!(
-                "topic {name} has {here} partitions here and {there} in the source: add the others there"
-            )));
-        }
-        let state = MirrorTopic {
-            source_name: topic.name.to_string(),
-            source_id: topic.id.to_string(),
-            origins: vec![self.source_cluster_id.to_owned()],
-            // The source's exchange restores the ids that these logs have.
-            producer_ids: link.state.producer_ids,
-            phase: MirrorPhase::Aligning,
-            ..MirrorTopic::default()
+        let own = self.image.mirror_topic(local.id).filter(|own| own.source_id == link.topic_id);
+        let stops = if own.is_some_and(|own| has_stopped_later(own, &link.state)) {
+            source_api::stops(self.image, local.id)
+        } else {
+            link.stops.clone()
         };
-        Some(Ok(Existing { name, id: local.id.to_string(), state, stops: link.stops.clone() }))
+        let state = MirrorTopic {
+            origins: vec![self.source_cluster_id.to_owned()],
+            source_generation: link.state.generation,
+            // The source's exchange of producer ids restores those that these logs have.
+            ..aligning(topic, &link.state)
+        };
+        Some(existing(local, topic, state, stops))
     }
+}
+
+/// Returns the state of a topic that becomes a copy of `original`, after a copy between the two with the state `earlier`.
+fn aligning(original: &Topic, earlier: &MirrorTopic) -> MirrorTopic {
+    MirrorTopic {
+        source_name: original.name.to_string(),
+        source_id: original.id.to_string(),
+        origins: earlier.origins.clone(),
+        producer_ids: earlier.producer_ids,
+        phase: MirrorPhase::Aligning,
+        ..MirrorTopic::default()
+    }
+}
+
+fn existing(
+    local: &TopicImage,
+    original: &Topic,
+    state: MirrorTopic,
+    stops: BTreeMap<i32, StopPoint>,
+) -> Result<Existing, String> {
+    let (name, here, there) = (local.name.to_string(), local.partitions.len(), original.partitions.len());
+    if here > there {
+        return Err(format!(
+            "topic {name} has {here} partitions here and {there} in the source: add the others there"
+        ));
+    }
+    Ok(Existing { name, id: local.id.to_string(), state, stops })
 }

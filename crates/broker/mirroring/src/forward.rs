@@ -106,7 +106,8 @@ impl RunningMirrors {
                 continue;
             };
             let is_open = match state.phase {
-                MirrorPhase::Promoting(promotion) => !promotion.is_draining,
+                // In a switchover, the source is read-only from the start.
+                MirrorPhase::Promoting(promotion) => !promotion.is_draining && !promotion.is_reverse,
                 phase => phase == MirrorPhase::Mirroring,
             };
             // Its producer would wait in vain for the copy.
@@ -122,6 +123,19 @@ impl RunningMirrors {
         }
         Err(not_sent("the mirror was deleted"))
     }
+}
+
+/// Describes the risk that forwarding lets anyone write to a source which requires credentials.
+pub(crate) fn exposure(running: &Running) -> Option<String> {
+    let (node, image) = (running.node(), running.node().image());
+    let is_exposed = node.authorization.is_none()
+        && running.definition().source.connection.has_credentials()
+        && image.topics_of_mirror(&running.name).any(|(_, state)| state.is_forwarding && state.is_copying());
+    is_exposed.then(|| {
+        "this cluster has no authorizer, so any client can write to the source as the mirror's user; set authorizer.class.name, or end \
+         the forwarding"
+            .to_owned()
+    })
 }
 
 /// Every client retries this error, and knows that nothing was written.
@@ -206,7 +220,11 @@ fn for_producer(error: &ClientError) -> ApiError {
     let message = format!("Failed to forward the batch to the mirror's source: {error}");
     match error.code() {
         Some(
-            E::UnknownTopicOrPartition | E::UnknownTopicId | E::LeaderNotAvailable | E::NotEnoughReplicas,
+            E::UnknownTopicOrPartition
+            | E::UnknownTopicId
+            | E::LeaderNotAvailable
+            | E::NotEnoughReplicas
+            | E::PolicyViolation,
         ) => not_sent(error),
         None if matches!(error, ClientError::Unreachable { .. }) => not_sent(error),
         // The batch may have been written. With this code, its successors wait for its retry.

@@ -1,77 +1,86 @@
 //! Copies the offsets of the groups that this broker coordinates, up to a recovery point.
 //!
 //! ```text
-//! list the groups ─▶ read their offsets ─▶ read the end offsets ─▶ wait until the copy is stable up to those ─▶ commit
+//! list the groups ─▶ read their offsets ─▶ read the end offsets ─▶ wait until the copy is complete up to those ─▶ commit
 //! ```
 //!
 //! An application writes its output before it commits its input. With this order, the output of all input that a copied offset skips has
-//! been copied too.
+//! been copied too. A group that cannot be read or stored holds up no other.
 
+mod listing;
 mod recovery_point;
+mod storing;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::Topics;
-use client::admin::groups::{self, GroupOffset};
-use client::admin::{Wait, shares};
-use coordinator::group::{CommitOffsets, GroupRequest, GroupResponse, Membership, OffsetToCommit};
+use client::admin::{mirrors, on_all_brokers};
+use client::{ClientError, Topics};
 use futures_util::{StreamExt as _, stream};
 use metadata::MetadataImage;
 use model::ErrorCode;
 use node::topics::CONSUMER_OFFSETS;
-use share::StartOffsets;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use protocol::messages::list_transactions::ListTransactionsRequest;
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
-use crate::running::{Definition, Running, SYNC_TIMEOUT};
-use crate::source::{self, REQUEST_TIMEOUT, Source};
-use crate::status;
+use crate::running::{Definition, GroupState, ReachedPoint, Running, SYNC_TIMEOUT};
+use crate::source::{self, Source};
 use crate::update::Coverage;
-use recovery_point::{Outcome, RecoveryPoint};
+use crate::{handover, reclaim, status};
+use listing::Group;
+use recovery_point::{Covered, Ends, Outcome, RecoveryPoint};
 
 /// The least time between the starts of two rounds, however many members wait to join.
 const ROUND_INTERVAL_MIN: Duration = Duration::from_millis(200);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(20);
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
-/// A round that has waited this long although nothing is left to copy starts again.
+/// Most transactions end sooner than the source could be asked about them.
+const TRANSACTION_GRACE: Duration = Duration::from_millis(300);
+/// A round that has waited this long although nothing is left to copy starts again, or says which transaction it waits for.
 const STALL_TIME_MAX: Duration = Duration::from_secs(10);
 const COMMITS_AT_ONCE: usize = 32;
-
-/// A group in the source.
-struct Group {
-    id: Arc<str>,
-    is_share: bool,
-    has_members: bool,
-    offsets: Vec<GroupOffset>,
-}
+const PART: &str = "groups";
+const UPSTREAM_PART: &str = "upstream";
 
 pub(crate) async fn run(running: Arc<Running>) {
+    let mut changes = running.host.metadata_changed.subscribe();
     loop {
-        let (started, definition) = (Instant::now(), running.definition());
+        let (started, definition, first_copies) =
+            (Instant::now(), running.definition(), count_first_copies(&running));
         let result = if definition.mirror.is_ended || definition.mirror.is_paused {
-            running.report("groups", Ok(Vec::new()));
+            running.report(PART, Ok(Vec::new()));
+            running.report(UPSTREAM_PART, Ok(Vec::new()));
+            if definition.mirror.is_ended {
+                // If the topics return, nothing of this holds for them.
+                let mut state = running.groups.lock();
+                *state = GroupState { recovery_point: state.recovery_point.take(), ..GroupState::default() };
+            }
             Err("the mirror does not copy".to_owned())
         } else {
             let result = Box::pin(round(&running, &definition, started)).await;
-            running.report(
-                "groups",
-                result.as_ref().map(|(_, problems)| problems.clone()).map_err(Clone::clone),
-            );
-            result.map(|(coverage, _)| coverage)
+            result.inspect_err(|error| running.report(PART, Err(error.clone())))
         };
         let interval = definition.settings.sync_interval();
         let next =
             if result.is_ok() { started + interval } else { Instant::now() + RETRY_DELAY.min(interval) };
         running.rounds.send_replace(Some((started, result)));
         sleep_until(started + ROUND_INTERVAL_MIN.min(interval)).await;
-        tokio::select! {
-            biased;
-            () = running.round_wanted.notified() => {}
-            () = sleep_until(next) => {}
+        // A topic that has caught up joins the recovery point at once.
+        while count_first_copies(&running) >= first_copies {
+            tokio::select! {
+                biased;
+                () = running.round_wanted.notified() => break,
+                changed = timeout_at(next, changes.changed()) => if changed.is_err() || next <= Instant::now() { break },
+            }
+            sleep(POLL_INTERVAL_MIN).await;
         }
     }
+}
+
+fn count_first_copies(running: &Running) -> usize {
+    running.node().image().topics_of_mirror(&running.name).filter(|(_, state)| state.is_first_copy).count()
 }
 
 /// Runs a round that starts after this call.
@@ -87,211 +96,205 @@ pub(crate) async fn sync_now(running: &Running) -> Result<Coverage, String> {
     };
     let round = timeout(SYNC_TIMEOUT, finished).await.ok().flatten();
     round.map_or_else(
-        || Err("group offsets are waiting for records that are not copied yet".to_owned()),
+        || {
+            Err("group offsets are waiting for records or transaction markers that are not copied yet"
+                .to_owned())
+        },
         |(_, result)| result,
     )
 }
 
-/// Returns what the round has covered, and its problems.
 async fn round(
     running: &Arc<Running>,
-    definition: &Definition,
+    definition: &Arc<Definition>,
     started: Instant,
-) -> Result<(Coverage, Vec<String>), String> {
+) -> Result<Coverage, String> {
     let source = &definition.source;
-    let listed = list(running, definition).await?;
+    let upstream = mirrors::describe(&source.groups, None).await;
+    let listed = listing::list(definition).await?;
+    create_offsets_topic(running, &listed).await?;
     let image = running.node().image();
-    let me = Some(running.node().node_id);
-    let partitions = image.topic(CONSUMER_OFFSETS).into_iter().flat_map(|topic| (0..).zip(&topic.partitions));
     let shards: BTreeSet<i32> =
-        partitions.filter(|(_, it)| it.leader == me).map(|(index, _)| index).collect();
-    let mut own: Vec<Group> = listed
-        .into_iter()
-        .filter(|group| shards.contains(&running.host.groups.partition_for(&group.id)))
+        reclaim::shards(&image, Some(running.node().node_id)).into_iter().map(|(index, _)| index).collect();
+    let (mut own, others): (Vec<Group>, Vec<Group>) =
+        listed.into_iter().partition(|group| shards.contains(&running.host.groups.partition_for(&group.id)));
+    listing::read_offsets(definition, &mut own).await;
+
+    let mut point = RecoveryPoint::new(&image, &running.name);
+    let active: BTreeMap<Arc<str>, bool> = own
+        .iter()
+        .chain(&others)
+        .map(|group| (Arc::clone(&group.id), group.reads(|topic| point.has(topic))))
         .collect();
-    let problems = read_offsets(definition, &mut own).await?;
+    handover::note_listing(running, &image, active.clone()).await;
+    let upstream_age = note_upstream(running, &mut point, upstream);
+    point.set_ends(read_ends(source, &point).await?);
+    let covered = await_copy(running, definition, &mut point).await?;
 
-    let topics = running.copying_topics(&image);
-    let names: Vec<&str> = topics.iter().map(|(_, state)| &*state.source_name).collect();
-    let metadata = source.metadata(&source.groups, Topics::Named(&names)).await?;
-    let originals: Vec<_> =
-        topics.iter().filter_map(|(_, state)| source::original(&metadata, state).ok()).collect();
-    let point = RecoveryPoint::new(topics.clone(), source::ends(&source.groups, originals.into_iter()).await);
-    let covered = await_copy(running, &point).await?;
-
-    let mut coverage = Coverage { shards: shards.into_iter().collect(), obstacles: BTreeMap::new() };
-    let (mut commits, mut settled) = (Vec::new(), BTreeSet::new());
-    for group in &own {
-        let (offsets, is_complete) =
-            point.select(&covered, (&group.id, group.has_members), &group.offsets, &mut coverage.obstacles);
-        settled.extend((is_complete && !group.has_members).then_some(&group.id));
-        if !offsets.is_empty() {
-            commits.push(commit(running, &image, group, offsets));
-        }
-    }
-    let results: Vec<Result<(), String>> =
-        stream::iter(commits).buffer_unordered(COMMITS_AT_ONCE).collect().await;
-    results.into_iter().collect::<Result<(), _>>()?;
-
+    let mut coverage = Coverage { shards: shards.into_iter().collect(), ..Coverage::default() };
+    let (settled, problems) = commit_all(running, &image, (&point, &covered), &own, &mut coverage).await;
     let mut state = running.groups.lock();
-    let ready: Vec<_> =
-        state.waiting.extract_if(.., |id, since| *since <= started && settled.contains(id)).collect();
-    for (group, _) in ready {
+    let is_ready = |id: &Arc<str>, since: &mut Instant| {
+        *since <= started && settled.contains(id) && active.get(id) == Some(&false)
+    };
+    for (group, _) in state.waiting.extract_if(.., is_ready).collect::<Vec<_>>() {
         tracing::info!(mirror = %running.name, %group, "a group has left the source, and may have members here");
         state.handed_over.insert(group);
     }
-    state.recovery_point = Some(started);
-    Ok((coverage, problems))
+    // The groups that an operator must attend to are named as problems, and do not hide the progress of the others.
+    let transient = coverage.failures.iter().find(|failure| !problems.contains(failure)).cloned();
+    running.report(PART, Ok(problems));
+    if let Some(error) = transient {
+        running.report(PART, Err(error));
+    } else if let Some(upstream_age) = upstream_age {
+        let extent = point.extent(&image, &covered);
+        state.recovery_point = Some(ReachedPoint { read_at: started, upstream_age, extent });
+    }
+    Ok(coverage)
 }
 
-/// Lists the mirrored groups, and creates the topic for their offsets.
-async fn list(running: &Running, definition: &Definition) -> Result<Vec<Group>, String> {
-    let source = &definition.source;
-    check_coordinators(source).await?;
-    let listed = groups::list(&source.groups, &[]).await.map_err(|error| source::failed(&error))?;
-    check_coordinators(source).await?;
-    let selected =
-        listed.iter().filter(|group| definition.settings.selects_group(&group.group_id)).map(|group| Group {
-            id: (&*group.group_id).into(),
-            is_share: group.group_type.eq_ignore_ascii_case("share"),
-            has_members: !matches!(&*group.group_state, "Empty" | "Dead"),
-            offsets: Vec::new(),
-        });
-    let selected: Vec<Group> = selected.collect();
-    {
-        let listed: BTreeMap<_, _> =
-            selected.iter().map(|group| (Arc::clone(&group.id), group.has_members)).collect();
-        let mut state = running.groups.lock();
-        state.handed_over.retain(|id| listed.get(id) == Some(&false));
-        state.waiting.retain(|id, _| listed.contains_key(id));
-        state.listed = Some(listed);
-    }
+async fn create_offsets_topic(running: &Running, listed: &[Group]) -> Result<(), String> {
     let (node, image) = (running.node(), running.node().image());
-    if !selected.is_empty() && image.topic(CONSUMER_OFFSETS).is_none() {
+    if !listed.is_empty() && image.topic(CONSUMER_OFFSETS).is_none() {
         let created = running.host.groups.create_topic(&node.controller_channel, &image).await;
         created.map_err(|error| format!("failed to create {CONSUMER_OFFSETS}: {error}"))?;
         // Another broker may coordinate the groups, and this one must not claim a recovery point for them.
         node.image().topic(CONSUMER_OFFSETS).ok_or_else(|| format!("{CONSUMER_OFFSETS} is being created"))?;
     }
-    Ok(selected)
+    Ok(())
 }
 
-/// A listing silently lacks the groups that have no coordinator, and a recovery point would then claim their offsets.
-async fn check_coordinators(source: &Source) -> Result<(), String> {
-    let metadata = source.metadata(&source.groups, Topics::Named(&[CONSUMER_OFFSETS])).await?;
-    let mut shards = metadata.topic(CONSUMER_OFFSETS).into_iter().flat_map(|topic| &topic.partitions);
-    match shards.find(|shard| shard.leader.and_then(|id| metadata.broker(id)).is_none()) {
-        Some(shard) => Err(format!(
-            "the source cannot list all groups: {CONSUMER_OFFSETS}-{} has no leader",
-            shard.index
-        )),
-        None => Ok(()),
-    }
-}
-
-/// Fills in the groups' offsets, and removes the groups that may not be read. Returns a problem for each of those.
-async fn read_offsets(definition: &Definition, own: &mut Vec<Group>) -> Result<Vec<String>, String> {
-    let (client, wait) = (&definition.source.groups, Wait::AtMost(REQUEST_TIMEOUT));
-    own.sort_by_key(|group| group.is_share);
-    let ids = |is_share| {
-        own.iter().filter(|group| group.is_share == is_share).map(|group| &*group.id).collect::<Vec<_>>()
-    };
-    let mut results = groups::offsets_of_all(client, &ids(false), wait).await;
-    for topics in shares::offsets_of_all(client, &ids(true), wait).await {
-        results.push(topics.map(|topics| {
-            let mut offsets = Vec::new();
-            for topic in topics {
-                offsets.extend(topic.partitions.iter().filter(|it| it.start_offset >= 0).map(|it| {
-                    GroupOffset {
-                        topic: topic.topic_name.to_string(),
-                        partition: it.partition_index,
-                        offset: it.start_offset,
-                        leader_epoch: -1,
-                        metadata: String::new(),
-                    }
-                }));
-            }
-            offsets
-        }));
-    }
-    let mut problems = Vec::new();
-    for (group, result) in std::mem::take(own).into_iter().zip(results) {
-        match result {
-            Ok(offsets) => own.push(Group { offsets, ..group }),
-            Err(error) if error.code() == Some(ErrorCode::GroupAuthorizationFailed) => {
-                problems.push(source::failed(&error));
-            }
-            // It was deleted since the listing.
-            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
-            Err(error) => return Err(source::failed(&error)),
+/// Returns how far the source's topics are behind their own source, in a chain of mirrors, or `None` if that is unknown.
+fn note_upstream(
+    running: &Running,
+    point: &mut RecoveryPoint,
+    reports: Result<Vec<mirrors::MirrorReport>, ClientError>,
+) -> Option<Duration> {
+    let reports = match reports {
+        Ok(reports) => reports,
+        // Apache Kafka has no mirrors.
+        Err(ClientError::UnsupportedVersion { .. }) => Vec::new(),
+        Err(error) => {
+            running.report(UPSTREAM_PART, Err(source::failed(&error)));
+            return None;
         }
-    }
-    Ok(problems)
+    };
+    let (age_ms, problems) = point.set_upstream(&reports);
+    running.report(UPSTREAM_PART, Ok(problems));
+    age_ms.map(Duration::from_millis)
+}
+
+async fn read_ends(source: &Source, point: &RecoveryPoint) -> Result<Ends, String> {
+    let names: Vec<&str> = point.states().map(|state| &*state.source_name).collect();
+    let metadata = source.metadata(&source.groups, Topics::Named(&names)).await?;
+    let originals: Vec<_> =
+        point.states().filter_map(|state| source::original(&metadata, state).ok()).collect();
+    Ok(source::ends(&source.groups, originals.into_iter()).await)
+}
+
+/// Returns those of the producers that the source lists without a commit in progress. A producer that is not listed proves nothing: the
+/// mirror may lack the permission to see it, or its coordinator may be down.
+async fn without_commit(source: &Source, producers: BTreeSet<i64>) -> BTreeSet<i64> {
+    let request = ListTransactionsRequest {
+        producer_id_filters: producers.into_iter().collect(),
+        ..Default::default()
+    };
+    let responses = on_all_brokers(&source.groups, &request).await.unwrap_or_default();
+    let responses = responses.into_iter().filter_map(|(_, response)| response.ok());
+    let (committing, others): (Vec<_>, Vec<_>) = responses
+        .flat_map(|it| it.transaction_states)
+        .partition(|it| &*it.transaction_state == "PrepareCommit");
+    let committing: BTreeSet<i64> = committing.iter().map(|it| it.producer_id).collect();
+    others.iter().map(|it| it.producer_id).filter(|id| !committing.contains(id)).collect()
 }
 
 /// Waits until the copy has reached the recovery point, and returns the partitions that it covers.
 async fn await_copy(
     running: &Arc<Running>,
-    point: &RecoveryPoint,
-) -> Result<recovery_point::Covered, String> {
+    definition: &Arc<Definition>,
+    point: &mut RecoveryPoint,
+) -> Result<Covered, String> {
     let (since, mut pause) = (Instant::now(), POLL_INTERVAL_MIN);
     loop {
-        let statuses = status::gather(running).await;
-        if running.definition().mirror.is_paused {
-            return Err("the mirror is paused".to_owned());
+        let (statuses, current) = (status::gather(running).await, running.definition());
+        if current.mirror.is_paused || !Arc::ptr_eq(&current.source, &definition.source) {
+            return Err("the mirror was paused or changed".to_owned());
         }
         match point.check(&running.node().image(), &statuses)? {
             Outcome::Reached(covered) => return Ok(covered),
             Outcome::Stalled(reason) if since.elapsed() > STALL_TIME_MAX => return Err(reason),
-            Outcome::Stalled(_) | Outcome::Copying => sleep(pause).await,
+            // A new round would have newer ends, at which other transactions are open.
+            Outcome::AwaitsTransactions { producers, first } if since.elapsed() > TRANSACTION_GRACE => {
+                let undecided = without_commit(&definition.source, producers).await;
+                if !undecided.is_empty() {
+                    point.pass_over(undecided, read_ends(&definition.source, point).await?);
+                    pause = POLL_INTERVAL_MIN;
+                } else if since.elapsed() > STALL_TIME_MAX {
+                    let problem = format!(
+                        "no group offsets are copied until {first} ends, because the source does not say that it is undecided; allow the \
+                         mirror to describe transactional ids, or abort the transaction if it hangs"
+                    );
+                    running.report(PART, Ok(vec![problem]));
+                }
+            }
+            _ => {}
         }
+        sleep(pause).await;
         pause = (pause * 2).min(POLL_INTERVAL_MAX);
     }
 }
 
-async fn commit(
+/// Returns the groups that have all of their offsets here, and the failures that need an operator.
+async fn commit_all(
     running: &Running,
     image: &MetadataImage,
-    group: &Group,
-    offsets: Vec<OffsetToCommit>,
-) -> Result<(), String> {
-    let failed = |error: &dyn std::fmt::Display| {
-        format!("failed to commit the offsets of group {}: {error}", group.id)
-    };
-    if group.is_share {
-        let mut starts = StartOffsets::new();
-        for offset in offsets {
-            starts.entry(offset.topic_id).or_default().insert(offset.partition, offset.offset);
+    (point, covered): (&RecoveryPoint, &Covered),
+    groups: &[Group],
+    coverage: &mut Coverage,
+) -> (BTreeSet<Arc<str>>, Vec<String>) {
+    let (mut commits, mut problems) = (Vec::new(), Vec::new());
+    for group in groups {
+        let offsets = match &group.offsets {
+            Ok(offsets) => offsets,
+            Err(error) => {
+                let is_denied = error.code() == Some(ErrorCode::GroupAuthorizationFailed);
+                if is_denied { &mut problems } else { &mut coverage.failures }.push(source::failed(error));
+                continue;
+            }
+        };
+        let (offsets, is_complete) = point.select(covered, (&group.id, group.has_members), offsets, coverage);
+        let local = running.host.groups.snapshot_of(&group.id).ok().flatten();
+        if !offsets.is_empty()
+            && local.as_ref().is_some_and(|it| (it.group_type == "share") != group.is_share)
+        {
+            problems.push(format!(
+                "the offsets of group {} are not copied, because this cluster has a group of that name and another type: delete it, or \
+                 leave it out with groups.exclude",
+                group.id
+            ));
+            continue;
         }
-        // After a failback, the group's own start offsets may lie in the records that were truncated.
-        let is_own = running.groups.lock().handed_over.contains(&group.id);
-        let may_rewind =
-            |id| !is_own && image.mirror_topic(id).is_some_and(|state| state.created_ms.is_none());
-        return running
-            .host
-            .share
-            .copy_start_offsets(&group.id, starts, &may_rewind)
-            .await
-            .map_err(|error| failed(&error));
+        let own = local.into_iter().flat_map(|local| local.own_commits);
+        coverage
+            .own_commits
+            .extend(own.map(|(topic, index)| (group.id.to_string(), topic.to_string(), index)));
+        commits.push(async move {
+            storing::commit(running, image, group, offsets)
+                .await
+                .map(|()| is_complete.then(|| Arc::clone(&group.id)))
+        });
     }
-    let member = Membership {
-        group_id: (&*group.id).into(),
-        member_id: "".into(),
-        group_instance_id: None,
-        generation_or_member_epoch: -1,
-    };
-    let request =
-        CommitOffsets { member, retention_ms: None, reports_unknown_group: false, partitions: offsets };
-    let coordinator = &running.host.groups;
-    match coordinator
-        .submit(&group.id, GroupRequest::CopyOffsets(request))
-        .outcome(coordinator.commit_timeout_ms())
-        .await
-    {
-        Ok(GroupResponse::CommitOffsets(codes)) => {
-            codes.iter().find(|code| **code != ErrorCode::None).map_or(Ok(()), |code| Err(failed(code)))
+    let mut settled = BTreeSet::new();
+    for result in stream::iter(commits).buffer_unordered(COMMITS_AT_ONCE).collect::<Vec<_>>().await {
+        match result {
+            Ok(id) => settled.extend(id),
+            Err(failure) => coverage.failures.push(failure),
         }
-        Ok(other) => Err(failed(&::groups::replies::unexpected(&other))),
-        Err(code) => Err(failed(&code)),
     }
+    coverage
+        .readers
+        .sort_by(|a, b| (&a.topic, a.partition, a.offset).cmp(&(&b.topic, b.partition, b.offset)));
+    coverage.readers.dedup_by(|a, b| (&a.topic, a.partition) == (&b.topic, b.partition));
+    coverage.failures.extend(problems.iter().cloned());
+    (settled, problems)
 }

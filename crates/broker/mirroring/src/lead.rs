@@ -1,6 +1,7 @@
 //! The work of the one broker that syncs a mirror's metadata: topics and partitions, their settings, and access rules.
 
 pub(crate) mod access;
+mod leftovers;
 pub(crate) mod promotion;
 
 use std::sync::Arc;
@@ -13,12 +14,13 @@ use controller::accepts_replicas;
 use metadata::{MirrorPhase, MirrorStep};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::checkpoint::{self, Checkpoint};
 use crate::decide::lead_of;
 use crate::discovery::{Discovery, discover};
 use crate::running::{Definition, Running};
 use crate::topic_settings::Rules;
 use crate::update::{LeadChange, NewTopic, SettingChanges, TopicRef};
-use crate::{source, source_api, status};
+use crate::{source, status};
 
 const SETTINGS_INTERVAL: Duration = Duration::from_secs(30);
 /// Interval while topics wait to be mirrored back, or for the end of their first copy.
@@ -27,15 +29,16 @@ const BUSY_INTERVAL: Duration = Duration::from_secs(1);
 const INTERVAL_MIN: Duration = Duration::from_millis(100);
 const TOPICS_PER_CHANGE: usize = 500;
 const PARTITIONS_PER_CHANGE: usize = 5_000;
-const PARTS: [&str; 5] = ["topics", "first copy", "settings", "access", "promoted topics"];
+const PARTS: [&str; 6] =
+    ["topics", "first copy", "settings", "access", "promoted topics", access::UNMIRRORED_PART];
 
-fn is_lead(running: &Running) -> bool {
+pub(crate) fn is_lead(running: &Running) -> bool {
     lead_of(&running.node().image(), running.id) == Some(running.node().node_id)
 }
 
 pub(crate) async fn run(running: Arc<Running>) {
     let (mut changes, mut settings_at) = (running.host.metadata_changed.subscribe(), Instant::now());
-    let mut synced: Option<Arc<Definition>> = None;
+    let mut synced: Option<(Arc<Definition>, usize)> = None;
     loop {
         changes.mark_unchanged();
         let (started, definition) = (Instant::now(), running.definition());
@@ -44,23 +47,28 @@ pub(crate) async fn run(running: Arc<Running>) {
             changes.changed().await.ok();
             continue;
         }
-        let [topics, first_copy, settings, access, promoted] = PARTS;
+        let [topics, first_copy, settings, access, promoted, _] = PARTS;
         running.report(topics, Box::pin(sync_topics(&running, &definition)).await);
         running.report(first_copy, end_first_copies(&running).await);
-        if started >= settings_at || synced.is_none_or(|synced| !Arc::ptr_eq(&synced, &definition)) {
-            settings_at = started + SETTINGS_INTERVAL;
+        // Which ACLs are copied depends on the topics.
+        let count = running.copying_topics(&running.node().image()).len();
+        if started >= settings_at || synced.is_none_or(|it| !Arc::ptr_eq(&it.0, &definition) || it.1 != count)
+        {
             running.report(settings, sync_settings(&running, &definition).await);
-            running.report(access, Box::pin(access::sync(&running, &definition)).await);
+            let result = Box::pin(access::sync(&running, &definition)).await;
+            settings_at = started + if result.is_ok() { SETTINGS_INTERVAL } else { Duration::ZERO };
+            running.report(access, result);
         }
         // An old source may have been shut down.
-        running.report(promoted, Ok(find_late_writes(&running, &definition).await.unwrap_or_default()));
-        synced = Some(Arc::clone(&definition));
+        running
+            .report(promoted, Ok(Box::pin(leftovers::find(&running, &definition)).await.unwrap_or_default()));
+        synced = Some((Arc::clone(&definition), count));
 
         let is_busy = || {
             let image = running.node().image();
             image.topics_of_mirror(&running.name).any(|(_, state)| {
                 matches!(state.phase, MirrorPhase::Fenced { .. })
-                    || state.is_first_copy && !state.is_stopped()
+                    || state.is_first_copy && !state.is_stopped() && !state.is_excluded
             })
         };
         let (interval, was_busy) = (definition.settings.sync_interval(), is_busy());
@@ -86,7 +94,7 @@ async fn sync_topics(running: &Running, definition: &Definition) -> Result<Vec<S
         return Ok(Vec::new());
     }
     let found = discover(running.node(), &running.name, &definition.source, &definition.settings).await?;
-    let Discovery { new, grown, failed_over, reversed, unfenced, conflicts: mut problems } = found;
+    let Discovery { new, grown, failed_over, reversed, unfenced, conflicts: mut problems, .. } = found;
     let mut changes: Vec<LeadChange> =
         grown.chunks(TOPICS_PER_CHANGE).map(|grown| LeadChange::AddPartitions(grown.to_vec())).collect();
     changes.extend((!reversed.is_empty()).then_some(LeadChange::Reverse(reversed)));
@@ -128,7 +136,29 @@ async fn sync_topics(running: &Running, definition: &Definition) -> Result<Vec<S
                 .extend(running.update_as_lead(LeadChange::CreateTopics(std::mem::take(&mut batch))).await?);
         }
     }
+    let conflicts = checkpoint::shortened(&problems);
+    if conflicts != Checkpoint::of(&running.node().image(), &running.name).conflicts {
+        // The next sync repeats it if it fails.
+        drop(running.update_as_lead(LeadChange::Conflicts(conflicts)).await);
+    }
     Ok(problems)
+}
+
+/// Copies all metadata at once, if this broker is the lead. Returns what could not be copied.
+pub(crate) async fn sync_metadata(running: &Running) -> Result<Vec<String>, String> {
+    let (definition, mut all) = (running.definition(), Vec::new());
+    if !is_lead(running) || definition.mirror.is_paused {
+        return Ok(all);
+    }
+    let mut note = |part, problems: Vec<String>| {
+        running.report(part, Ok(problems.clone()));
+        all.extend(problems);
+    };
+    let [topics, _, settings, access, ..] = PARTS;
+    note(topics, Box::pin(sync_topics(running, &definition)).await?);
+    note(settings, sync_settings(running, &definition).await?);
+    note(access, Box::pin(access::sync(running, &definition)).await?);
+    Ok(all)
 }
 
 /// The copy has the source's number of replicas, or this cluster's default if that is higher, as far as there are brokers.
@@ -171,7 +201,7 @@ async fn end_first_copies(running: &Arc<Running>) -> Result<Vec<String>, String>
             !has_step
                 && statuses
                     .get(&topic.name, state, index)
-                    .is_some_and(|it| it.has_caught_up || it.failure.is_some())
+                    .is_some_and(|it| it.has_caught_up || it.failure.is_some() && !it.lacks_deletions)
         })
     });
     if topics.is_empty() {
@@ -217,37 +247,4 @@ async fn sync_settings(running: &Running, definition: &Definition) -> Result<Vec
         problems.extend(running.update_as_lead(LeadChange::Settings(changes.to_vec())).await?);
     }
     Ok(problems)
-}
-
-/// Reports records that were written to the source after a promotion. Nothing can keep Apache Kafka from accepting them.
-async fn find_late_writes(running: &Running, definition: &Definition) -> Result<Vec<String>, String> {
-    let (source, image) = (&definition.source, running.node().image());
-    let is_promoted = |phase| matches!(phase, MirrorPhase::Stopped { is_planned: true, .. });
-    let topics: Vec<_> =
-        image.topics_of_mirror(&running.name).filter(|(_, state)| is_promoted(state.phase)).collect();
-    if topics.is_empty() {
-        return Ok(Vec::new());
-    }
-    let names: Vec<&str> = topics.iter().map(|(_, state)| &*state.source_name).collect();
-    let metadata = source.metadata(&source.admin, Topics::Named(&names)).await?;
-    let originals: Vec<_> =
-        topics.iter().filter_map(|(_, state)| source::original(&metadata, state).ok()).collect();
-    let ends = source::ends(&source.admin, originals.into_iter()).await;
-    let mut grown = Vec::new();
-    for (topic, state) in topics {
-        let growth = |(index, step)| match (step, ends.get(&(state.source_name.as_str().into(), index))) {
-            (MirrorStep::Stopped(stop), Some(Ok(end))) => (end - stop.offset).max(0),
-            _ => 0,
-        };
-        let records: i64 = image.mirror_steps(topic.id).map(growth).sum();
-        grown.extend((records > 0).then_some((&state.source_name, records)));
-    }
-    if grown.is_empty() {
-        return Ok(Vec::new());
-    }
-    let links = source_api::links(&source.admin, grown.iter().map(|(name, _)| (*name).clone()).collect())
-        .await?
-        .links;
-    grown.retain(|(name, _)| links.get(*name).is_none_or(|link| *link.cluster_id != **image.cluster_id()));
-    Ok(grown.iter().map(|(name, records)| format!("{records} records were written to topic {name} in the source after its promotion, and are not here")).collect())
 }

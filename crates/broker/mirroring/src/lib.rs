@@ -10,12 +10,13 @@
 //! user ─▶ api ─▶ commands ─────────────────────▶ Update ─▶ decide (pure, on the active controller) ─▶ metadata
 //! ```
 //!
-//! What must last is in the metadata (`metadata::MirrorTopic`), and a partition's log end is its only checkpoint. Failures are kept in
-//! memory, because a new leader finds them again. Without a mirror, no task runs.
+//! `ownership` has the life cycle that all copied objects share; start there. What must last is in the metadata (`metadata::MirrorTopic`), and
+//! a partition's copy resumes at its log end. Failures are kept in memory, because a new leader finds them again. Without a mirror, no task runs.
 
 mod align;
 mod api;
 mod calls;
+mod checkpoint;
 mod commands;
 mod copier;
 mod decide;
@@ -27,7 +28,9 @@ mod lead;
 mod local_log;
 mod monitoring;
 mod objects;
+mod ownership;
 mod progress;
+mod reclaim;
 mod report;
 mod running;
 mod settings;
@@ -90,6 +93,8 @@ fn start(running: &Arc<Running>) {
     spawn("mirror-alignment", running, align::run);
     spawn("mirror-groups", running, group_sync::run);
     spawn("mirror-metadata", running, lead::run);
+    spawn("mirror-checkpoint", running, checkpoint::run);
+    spawn("mirror-first-copy", running, verify::check_first_copies);
     spawn("mirror-promotion", running, lead::promotion::run);
 }
 

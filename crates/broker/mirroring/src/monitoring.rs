@@ -9,24 +9,31 @@ use metric_catalog::families::Families;
 use metric_catalog::{Collector, catalog};
 use timebase::Now;
 
-use crate::running::{Running, RunningMirrors};
+use crate::checkpoint::Checkpoint;
+use crate::running::{ReachedPoint, Running, RunningMirrors};
 use crate::status::notices;
 
 /// The same limit as in the alert.
 const RECOVERY_POINT_AGE_MAX: Duration = Duration::from_secs(120);
 const STATES: [&str; 4] = ["copying", "paused", "retrying", "failed"];
 
-/// Returns the age of this broker's recovery point or, without one, for how long the mirror has run here.
+/// Returns the age of this broker's recovery point, or else of the stored one, or else for how long the mirror has run here.
 fn recovery_point_age(running: &Running) -> Option<Duration> {
-    let at = running.groups.lock().recovery_point.unwrap_or(running.started);
-    (!running.definition().mirror.is_ended).then(|| at.elapsed())
+    let own = running.groups.lock().recovery_point.as_ref().map(ReachedPoint::age);
+    let stored = || Some(Checkpoint::of(&running.node().image(), &running.name).recovery_point?.age());
+    (!running.definition().mirror.is_ended)
+        .then(|| own.or_else(stored).unwrap_or_else(|| running.started.elapsed()))
 }
 
 pub(crate) fn findings(running: &Running) -> Vec<Finding> {
     let (name, mut findings) = (&running.name, Vec::new());
     let subject = format!("mirror {name}");
     let mut failures = Vec::new();
-    for led in running.led(&running.node().image()).iter().filter(|led| led.state.is_copying()) {
+    for led in running
+        .led(&running.node().image())
+        .iter()
+        .filter(|led| led.state.is_copying() && !led.state.is_excluded)
+    {
         let failure = running.progress.lock().get(&led.id()).and_then(|progress| progress.failure.clone());
         failures.extend(failure.map(|failure| format!("{}: {failure}", led.partition.id())));
     }
@@ -60,7 +67,11 @@ impl Collector for MirrorCollector {
         for running in self.0.all() {
             let (name, is_paused) = (&*running.name, running.definition().mirror.is_paused);
             let (mut counts, mut lag) = ([0usize; STATES.len()], Some(0));
-            for led in running.led(&running.node().image()).iter().filter(|led| led.state.is_copying()) {
+            for led in running
+                .led(&running.node().image())
+                .iter()
+                .filter(|led| led.state.is_copying() && !led.state.is_excluded)
+            {
                 let known = running
                     .progress
                     .lock()

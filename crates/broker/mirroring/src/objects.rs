@@ -1,14 +1,21 @@
-//! ACLs, quotas and users in one form, and the rule by which a mirror changes them: it creates what is missing, and changes or deletes
-//! only what it has created. Pure.
+//! ACLs, quotas, users and group settings in one form, and the rule by which a mirror changes them. Pure.
+//!
+//! A mirror creates what is missing, and marks each object that both clusters have. The mark says whether the mirror may change it. When the
+//! topics return to the other cluster, its mirror [adopts](adopt) the marked objects, so that their owner changes with that of the topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use metadata::MetadataImage;
+use metadata::{ConfigResourceKind, MetadataImage, MetadataRecord, MirrorKey};
 use model::Uuid;
 use security::acl::Acl;
 use serde::{Deserialize, Serialize};
 
+use crate::ownership::Ownership;
 use crate::settings::Kind;
+
+pub(crate) const KINDS: [Kind; 4] = [Kind::Acls, Kind::Quotas, Kind::Users, Kind::GroupSettings];
+/// Starts the keys of marks that do not let the mirror change the object. Older releases take any key that they can parse as that permission.
+const HANDS_OFF: &str = "!";
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Object {
@@ -31,6 +38,10 @@ pub(crate) enum Object {
         name: String,
         mechanism: i8,
     },
+    GroupSetting {
+        group: String,
+        key: String,
+    },
 }
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -38,7 +49,42 @@ pub(crate) enum Content {
     Acl,
     Quota(f64),
     User { salt: Vec<u8>, stored_key: Vec<u8>, server_key: Vec<u8>, iterations: i32 },
+    Setting(String),
 }
+
+impl Content {
+    /// Returns a checksum that reveals no secret. Each new password has a new salt.
+    pub(crate) fn digest(&self) -> u32 {
+        match self {
+            Self::Acl => 0,
+            Self::Quota(value) => crc32c::crc32c(&value.to_be_bytes()),
+            Self::User { salt, .. } => crc32c::crc32c(salt),
+            Self::Setting(value) => crc32c::crc32c(value.as_bytes()),
+        }
+    }
+}
+
+/// How an object relates to the source's.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Relation {
+    /// It follows the source's.
+    #[default]
+    Copy,
+    /// This cluster had the same object by itself, and keeps it.
+    Own,
+    /// This cluster changed or deleted it while it was the owner, and the source never copied that. The source's outdated version is
+    /// not copied back, because it may be access that was revoked.
+    Unmirrored,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Mark {
+    pub(crate) relation: Relation,
+    /// The digest of the source's content when the mark was set. Older releases stored none.
+    pub(crate) digest: Option<u32>,
+}
+
+pub(crate) type Marks = BTreeMap<Object, Mark>;
 
 pub(crate) type Objects = BTreeMap<Object, Content>;
 
@@ -48,12 +94,25 @@ impl Object {
             Self::Acl { .. } => Kind::Acls,
             Self::Quota { .. } => Kind::Quotas,
             Self::User { .. } => Kind::Users,
+            Self::GroupSetting { .. } => Kind::GroupSettings,
         }
     }
 
-    /// Returns the name under which the metadata marks the object as copied.
-    pub(crate) fn mark(&self) -> String {
+    /// Returns the name under which the metadata marks the object.
+    pub(crate) fn key(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()
+    }
+
+    /// Returns the records that replace its mark `old` with `new`.
+    pub(crate) fn marking(&self, mirror: &str, old: Option<Mark>, new: Option<Mark>) -> Vec<MetadataRecord> {
+        let key = |mark: Mark| {
+            format!("{}{}", if mark.relation == Relation::Copy { "" } else { HANDS_OFF }, self.key())
+        };
+        let removed = old.map(key).filter(|old| Some(old) != new.map(key).as_ref());
+        let removed = removed.map(|object| MirrorKey::Copied { mirror, object: &object }.remove());
+        let set =
+            new.filter(|_| new != old).map(|new| MirrorKey::Copied { mirror, object: &key(new) }.set(&new));
+        removed.into_iter().chain(set).collect()
     }
 
     fn of_acl(acl: &Acl) -> Self {
@@ -80,6 +139,7 @@ impl std::fmt::Display for Object {
                 })
             }
             Self::User { name, .. } => write!(f, "user {name}"),
+            Self::GroupSetting { group, key } => write!(f, "{key} of group {group}"),
         }
     }
 }
@@ -109,6 +169,19 @@ pub(crate) fn local(image: &MetadataImage, kind: Kind) -> Objects {
             });
             users.collect()
         }
+        Kind::GroupSettings => {
+            let mut settings = Objects::new();
+            for (group, own) in
+                image.config_resources().filter(|(it, _)| it.kind == ConfigResourceKind::Group)
+            {
+                let setting =
+                    |key: &str| Object::GroupSetting { group: group.name.to_string(), key: key.to_owned() };
+                settings.extend(
+                    own.iter().map(|(key, value)| (setting(key), Content::Setting(value.to_owned()))),
+                );
+            }
+            settings
+        }
         Kind::Schemas => Objects::new(),
     }
 }
@@ -117,37 +190,165 @@ pub(crate) fn acl_ids(image: &MetadataImage) -> BTreeMap<Object, Uuid> {
     image.acls().iter().map(|(id, acl)| (Object::of_acl(acl), id)).collect()
 }
 
-/// Returns the objects that a mirror has created.
-pub(crate) fn copied(image: &MetadataImage, mirror: &str) -> BTreeSet<Object> {
-    image.copied_by_mirror(mirror).into_iter().filter_map(|mark| serde_json::from_str(mark).ok()).collect()
+pub(crate) fn marks(image: &MetadataImage, mirror: &str) -> Marks {
+    let parse = |(key, value): (&str, &str)| {
+        let object = serde_json::from_str(key.strip_prefix(HANDS_OFF).unwrap_or(key)).ok()?;
+        Some((object, serde_json::from_str(value).unwrap_or_default()))
+    };
+    image.copied_by_mirror(mirror).into_iter().filter_map(parse).collect()
 }
 
-/// Returns what a mirror changes, given a complete listing of the source's objects of one kind.
-pub(crate) fn changes(
-    kind: Kind,
-    source: Objects,
-    local: &Objects,
-    copied: &BTreeSet<Object>,
-) -> Vec<(Object, Option<Content>)> {
-    let deleted = copied.iter().filter(|object| object.kind() == kind && !source.contains_key(*object));
-    let mut changes: Vec<_> = deleted.map(|object| (object.clone(), None)).collect();
-    let is_due = |(object, content): &(Object, Content)| {
-        local.get(object).is_none_or(|known| known != content && copied.contains(object))
-    };
-    changes.extend(source.into_iter().filter(is_due).map(|(object, content)| (object, Some(content))));
-    changes
+/// This cluster's side of a mirror's objects.
+pub(crate) struct Local {
+    pub(crate) objects: Objects,
+    /// ACLs that do not exist, but that a pattern of this cluster's own implies for a mirrored topic.
+    implied: Objects,
+    pub(crate) marks: Marks,
 }
 
-#[test]
-fn mirror_changes_only_what_it_has_created() {
-    let quota = |key: &str| Object::Quota { entity: Vec::new(), key: key.to_owned() };
-    let with = |value, keys: &[&str]| {
-        keys.iter().map(|key| (quota(key), Content::Quota(value))).collect::<Objects>()
+impl Local {
+    pub(crate) fn new(ownership: &Ownership<'_>) -> Self {
+        let objects: Objects = KINDS.into_iter().flat_map(|kind| local(ownership.image, kind)).collect();
+        let marks = marks(ownership.image, ownership.name);
+        let is_copy = |object| marks.get(object).is_some_and(|mark: &Mark| mark.relation == Relation::Copy);
+        let own = objects.iter().filter(|(object, _)| object.kind() == Kind::Acls && !is_copy(object));
+        let mut implied =
+            ownership.narrow(own.map(|(a, b)| (a.clone(), b.clone())).collect()).unwrap_or_default();
+        implied.retain(|object, _| !objects.contains_key(object));
+        Self { objects, implied, marks }
+    }
+
+    fn get(&self, object: &Object) -> Option<&Content> {
+        self.objects.get(object).or_else(|| self.implied.get(object))
+    }
+
+    /// Returns the object's mark once it is in line with `source`. If that is a copy, or if a copy's mark goes, the object gets the source's
+    /// content, or is deleted.
+    pub(crate) fn next_mark(&self, object: &Object, source: Option<&Content>) -> Option<Mark> {
+        let (local, mark) = (self.get(object), self.marks.get(object).copied());
+        let marked = |relation| source.map(|content| Mark { relation, digest: Some(content.digest()) });
+        match mark.map(|mark| mark.relation) {
+            Some(Relation::Unmirrored) if local != source && mark == marked(Relation::Unmirrored) => mark,
+            Some(Relation::Copy | Relation::Unmirrored) => marked(Relation::Copy),
+            Some(Relation::Own) | None if local.is_none() => marked(Relation::Copy),
+            Some(Relation::Own) | None if local == source => marked(Relation::Own),
+            Some(Relation::Own) | None => mark,
+        }
+    }
+
+    /// Returns whether the mirror must write the source's content, or delete the object.
+    pub(crate) fn must_write(&self, object: &Object, source: Option<&Content>) -> bool {
+        let mark = self.next_mark(object, source);
+        let is_in_charge = match mark {
+            Some(mark) => mark.relation == Relation::Copy,
+            None => self.marks.get(object).is_some_and(|mark| mark.relation != Relation::Own),
+        };
+        is_in_charge && self.objects.get(object) != source
+    }
+
+    /// Iterates over the objects of one kind that the source has, or that are marked, with the source's content.
+    pub(crate) fn pair_with<'a>(
+        &'a self,
+        kind: Kind,
+        source: &'a Objects,
+    ) -> impl Iterator<Item = (&'a Object, Option<&'a Content>)> {
+        let all: BTreeSet<&Object> =
+            source.keys().chain(self.marks.keys().filter(|it| it.kind() == kind)).collect();
+        all.into_iter().map(|object| (object, source.get(object)))
+    }
+
+    /// Returns whether the object or its mark must change.
+    pub(crate) fn is_due(&self, object: &Object, source: Option<&Content>) -> bool {
+        self.must_write(object, source) || self.next_mark(object, source) != self.marks.get(object).copied()
+    }
+
+    pub(crate) fn is_unmirrored(&self, object: &Object, source: Option<&Content>) -> bool {
+        self.next_mark(object, source).is_some_and(|mark| mark.relation == Relation::Unmirrored)
+    }
+
+    /// Describes how the object differs from the source's.
+    pub(crate) fn difference(&self, object: &Object, source: Option<&Content>) -> Option<String> {
+        let how = match (self.get(object), source) {
+            (local, source) if local == source => return None,
+            _ if self.is_unmirrored(object, source) => {
+                "was changed or deleted here before the roles changed, but not in the source: repeat that there"
+            }
+            (None, _) => "is missing",
+            (_, None) => "was deleted in the source",
+            _ => "differs",
+        };
+        Some(format!("{object} {how}"))
+    }
+}
+
+/// Returns the mark of an object that the source had copied from this cluster, with the digest `copied`, and now has with the digest `source`.
+pub(crate) fn adopt(
+    local: &Local,
+    object: &Object,
+    copied: Option<u32>,
+    source: Option<u32>,
+) -> Option<Mark> {
+    let here = local.get(object).map(Content::digest);
+    let relation = match (here, source) {
+        (None, None) => return None,
+        (None, Some(_)) => Relation::Unmirrored,
+        _ if here != source && source == copied && source.is_some() => Relation::Unmirrored,
+        _ if local.implied.contains_key(object) => Relation::Own,
+        _ => Relation::Copy,
     };
-    let source = with(2.0, &["new", "own", "copied"]);
-    let local = with(1.0, &["own", "own only", "copied", "deleted"]);
-    let user = Object::User { name: "of another kind".to_owned(), mechanism: 1 };
-    let changed = changes(Kind::Quotas, source, &local, &[quota("copied"), quota("deleted"), user].into());
-    let changed: Vec<_> = changed.into_iter().map(|(object, content)| (object, content.is_some())).collect();
-    assert_eq!(changed, [(quota("deleted"), false), (quota("copied"), true), (quota("new"), true)]);
+    Some(Mark { relation, digest: source })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn object() -> Object {
+        Object::Quota { entity: Vec::new(), key: "rate".to_owned() }
+    }
+
+    fn cluster(value: Option<f64>, mark: Option<Mark>) -> Local {
+        let objects = value.map(|value| (object(), Content::Quota(value))).into_iter().collect();
+        Local { objects, implied: Objects::new(), marks: mark.map(|it| (object(), it)).into_iter().collect() }
+    }
+
+    /// Returns the local value after each sync with the source's values.
+    fn follow(mut local: Local, sources: &[Option<f64>]) -> Vec<Option<f64>> {
+        let mut value =
+            local.get(&object()).map(|it| if let Content::Quota(value) = it { *value } else { 0.0 });
+        let sync = |source: &Option<f64>| {
+            let content = source.map(Content::Quota);
+            if local.must_write(&object(), content.as_ref()) {
+                value = *source;
+            }
+            local = cluster(value, local.next_mark(&object(), content.as_ref()));
+            assert!(!local.is_due(&object(), content.as_ref()));
+            value
+        };
+        sources.iter().map(sync).collect()
+    }
+
+    #[test]
+    fn mirror_changes_only_what_it_has_created() {
+        let sources = [Some(1.0), Some(2.0), None];
+        assert_eq!(follow(cluster(None, None), &sources), sources);
+        for own in [Some(1.0), Some(3.0)] {
+            assert_eq!(follow(cluster(own, None), &sources), [own; 3]);
+        }
+    }
+
+    #[test]
+    fn after_a_change_of_roles_the_newer_side_prevails() {
+        // The source had copied the value 1.
+        let returned = |here: Option<f64>, sources: &[Option<f64>]| {
+            let digest = |value: Option<f64>| value.map(|value| Content::Quota(value).digest());
+            let mark = adopt(&cluster(here, None), &object(), digest(Some(1.0)), digest(sources[0]));
+            follow(cluster(here, mark), sources)
+        };
+        assert_eq!(returned(Some(1.0), &[None]), [None]);
+        assert_eq!(returned(Some(1.0), &[Some(2.0)]), [Some(2.0)]);
+        assert_eq!(returned(None, &[Some(1.0), None, Some(1.0)]), [None, None, Some(1.0)]);
+        assert_eq!(returned(Some(2.0), &[Some(1.0), Some(3.0)]), [Some(2.0), Some(3.0)]);
+        assert_eq!(returned(Some(2.0), &[Some(1.0), Some(2.0), None]), [Some(2.0), Some(2.0), None]);
+    }
 }

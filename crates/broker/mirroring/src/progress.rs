@@ -21,7 +21,19 @@ pub(crate) struct Progress {
     /// Why the partition is not copied until an operator acts.
     pub(crate) failure: Option<String>,
     pub(crate) has_caught_up: bool,
+    pub(crate) deletions: Deletions,
     pub(crate) writes: SourceWrites,
+}
+
+/// Whether the first copy of a compacted partition has all deletions. One that takes longer than `delete.retention.ms` can copy a
+/// record whose tombstone is gone by the time that it gets there.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Deletions {
+    #[default]
+    Complete,
+    /// Its keys must be compared with the source's once it has caught up.
+    Uncertain,
+    Missed,
 }
 
 /// Tells the batches that this leader has forwarded from those that producers still send to the source.

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use client::admin::mirrors::{MirrorReport, TopicReport};
 use metadata::{MetadataImage, Mirror, MirrorPhase, MirrorStep, MirrorTopic, TopicImage};
+use model::clamp;
 
+use crate::checkpoint::{Checkpoint, Extent};
 use crate::running::Running;
 use crate::settings::with_defaults;
 use crate::status::{self, Statuses};
@@ -15,9 +17,15 @@ pub(crate) async fn describe(running: &Arc<Running>) -> MirrorReport {
     let statuses = status::gather(running).await;
     let (definition, image) = (running.definition(), running.node().image());
     let mirror = &definition.mirror;
+    let checkpoint = Checkpoint::of(&image, &running.name);
+    let stored =
+        checkpoint.recovery_point.as_ref().map(|it| (clamp::millis_u64(it.age()), it.extent.clone()));
+    let has_failed_over = image.topics_of_mirror(&running.name).any(|(_, state)| state.has_failed_over());
+    let point = statuses.recovery_point.clone().or(stored).filter(|_| !mirror.is_ended || has_failed_over);
+    let extent = point.as_ref().map(|(_, extent)| extent);
     let topics = image
         .topics_of_mirror(&running.name)
-        .map(|(topic, state)| of_topic(&image, mirror, topic, state, &statuses));
+        .map(|(topic, state)| of_topic(&image, mirror, topic, state, (&statuses, &checkpoint, extent)));
     let mut topics: Vec<TopicReport> = topics.collect();
     topics.sort_by(|a, b| a.name.cmp(&b.name));
     let state = match (mirror.is_ended, mirror.is_paused) {
@@ -31,7 +39,7 @@ pub(crate) async fn describe(running: &Arc<Running>) -> MirrorReport {
         source_cluster_id: mirror.source_cluster_id.clone(),
         state: state.to_owned(),
         settings: with_defaults(&mirror.settings),
-        recovery_point_age_ms: statuses.recovery_point_age_ms.filter(|_| !mirror.is_ended),
+        recovery_point_age_ms: point.map(|(age_ms, _)| age_ms),
         problems: statuses.notices,
         topics,
     }
@@ -42,7 +50,7 @@ fn of_topic(
     mirror: &Mirror,
     topic: &TopicImage,
     state: &MirrorTopic,
-    statuses: &Statuses,
+    (statuses, checkpoint, extent): (&Statuses, &Checkpoint, Option<&Extent>),
 ) -> TopicReport {
     let partitions: Vec<_> =
         (0..topic.partition_count()).map(|index| statuses.get(&topic.name, state, index)).collect();
@@ -55,6 +63,7 @@ fn of_topic(
         MirrorPhase::Fenced { .. } => "read-only",
         MirrorPhase::Aligning => "aligning",
         MirrorPhase::Promoting(_) => "promoting",
+        MirrorPhase::Mirroring if state.is_excluded => "excluded",
         MirrorPhase::Mirroring if is_paused => "paused",
         MirrorPhase::Mirroring if has_failed => "failed",
         MirrorPhase::Mirroring if state.is_first_copy => "first-copy",
@@ -72,15 +81,22 @@ fn of_topic(
         if let MirrorStep::Abort(stop) | MirrorStep::Stopped(stop) = step { Some(stop) } else { None }
     };
     let stops = || image.mirror_steps(topic.id).filter_map(stop);
+    let copied: i64 = stops().map(|stop| stop.offset).sum();
+    let stored_lag =
+        if state.has_failed_over() { checkpoint.source_end(topic.id, state) - copied } else { 0 };
     TopicReport {
         name: topic.name.to_string(),
         state: label.to_owned(),
         partitions: topic.partition_count(),
         lag: partitions.iter().map(|status| (*status)?.lag()).sum(),
         is_writable: state.is_stopped(),
-        is_in_recovery_point: state.is_copying() && !is_paused && !has_failed && !state.is_first_copy,
+        is_in_recovery_point: state.is_copying()
+            && !is_paused
+            && !has_failed
+            && !state.is_first_copy
+            && extent.is_some_and(|extent| extent.covers(topic.id, state)),
         aborted_transactions: stops().map(|stop| stop.open_transactions).sum(),
-        uncopied: stops().map(|stop| stop.uncopied).sum(),
+        uncopied: stops().map(|stop| stop.uncopied).sum::<i64>().max(stored_lag),
         promotion_error: state.promotion_error.clone(),
         errors: errors.take(ERRORS_PER_TOPIC_MAX).collect(),
     }

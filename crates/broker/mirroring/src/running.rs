@@ -20,12 +20,15 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::checkpoint::Extent;
 use crate::progress::Progress;
 use crate::settings::MirrorSettings;
 use crate::source::Source;
 use crate::update::{Coverage, TopicRef};
+use crate::verify::Comparisons;
 
 const LOSSES_MAX: usize = 10;
+pub(crate) const NOTICES_MAX: usize = 50;
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Limit for a round of the group sync that another broker waits for.
 pub(crate) const SYNC_TIMEOUT: Duration = Duration::from_secs(15);
@@ -74,14 +77,29 @@ pub(crate) struct Definition {
 /// What this broker's coordinators know about the source's groups.
 #[derive(Debug, Default)]
 pub(crate) struct GroupState {
-    /// Whether each mirrored group has members in the source, as of the last listing.
+    /// The source's selected groups as of the last listing, and whether each has members that may read a mirrored topic.
     pub(crate) listed: Option<BTreeMap<Arc<str>, bool>>,
     /// Since when members have tried to join here.
     pub(crate) waiting: BTreeMap<Arc<str>, Instant>,
     /// Groups whose final offsets are here.
     pub(crate) handed_over: BTreeSet<Arc<str>>,
+    pub(crate) recovery_point: Option<ReachedPoint>,
+}
+
+/// The recovery point of this broker's groups.
+#[derive(Clone, Debug)]
+pub(crate) struct ReachedPoint {
     /// When the group offsets were read that are committed here.
-    pub(crate) recovery_point: Option<Instant>,
+    pub(crate) read_at: Instant,
+    /// How far the source was behind its own source then, in a chain of mirrors.
+    pub(crate) upstream_age: Duration,
+    pub(crate) extent: Extent,
+}
+
+impl ReachedPoint {
+    pub(crate) fn age(&self) -> Duration {
+        self.read_at.elapsed().saturating_add(self.upstream_age)
+    }
 }
 
 /// The start and the result of the latest round of the group sync.
@@ -107,11 +125,13 @@ pub(crate) struct Running {
     pub(crate) progress: Mutex<BTreeMap<(Uuid, i32), Progress>>,
     pub(crate) groups: Mutex<GroupState>,
     pub(crate) round_wanted: Notify,
+    pub(crate) checkpoint_wanted: Notify,
     pub(crate) rounds: watch::Sender<Round>,
     /// By the part of the mirror that reports them.
     pub(crate) notices: Mutex<BTreeMap<&'static str, Vec<Notice>>>,
-    /// The latest ranges that the source has deleted before they were copied.
-    pub(crate) losses: Mutex<VecDeque<(Instant, String)>>,
+    /// The latest ranges that the source has deleted before they were copied, until they are in the checkpoint.
+    pub(crate) losses: Mutex<VecDeque<String>>,
+    pub(crate) comparisons: Comparisons,
     pub(crate) copied_bytes: AtomicU64,
 }
 
@@ -150,27 +170,30 @@ impl Running {
         change(self.progress.lock().entry(id).or_default())
     }
 
-    /// Replaces the notices of one part of the mirror.
+    /// Replaces the notices of one part of the mirror. After an error its problems stay, because nothing shows that they are solved.
     pub(crate) fn report(&self, part: &'static str, result: Result<Vec<String>, String>) {
-        let notices = match result {
-            Ok(problems) => problems.into_iter().map(Notice::Problem).collect(),
+        let mut all = self.notices.lock();
+        let notices = all.entry(part).or_default();
+        match result {
+            Ok(problems) => *notices = problems.into_iter().take(NOTICES_MAX).map(Notice::Problem).collect(),
             Err(error) => {
                 tracing::debug!(mirror = %self.name, part, error, "failed to sync a mirror; will retry");
-                vec![Notice::Error(error)]
+                notices.retain(|notice| matches!(notice, Notice::Problem(_)));
+                notices.insert(0, Notice::Error(error));
             }
-        };
-        self.notices.lock().insert(part, notices);
+        }
     }
 
     pub(crate) fn report_loss(&self, description: String) {
         let mut losses = self.losses.lock();
         losses.truncate(LOSSES_MAX - 1);
-        losses.push_front((Instant::now(), description));
+        losses.push_front(description);
     }
 
     /// Returns the topics whose records and group offsets are copied, unless that is paused.
     pub(crate) fn copying_topics(&self, image: &MetadataImage) -> Vec<(Arc<TopicImage>, Arc<MirrorTopic>)> {
-        let topics = image.topics_of_mirror(&self.name).filter(|(_, state)| state.is_copying());
+        let topics =
+            image.topics_of_mirror(&self.name).filter(|(_, state)| state.is_copying() && !state.is_excluded);
         topics.map(|(topic, state)| (Arc::clone(topic), Arc::clone(state))).collect()
     }
 
@@ -237,9 +260,11 @@ impl RunningMirrors {
                 progress: Mutex::default(),
                 groups: Mutex::default(),
                 round_wanted: Notify::new(),
+                checkpoint_wanted: Notify::new(),
                 rounds: watch::Sender::new(None),
                 notices: Mutex::default(),
                 losses: Mutex::default(),
+                comparisons: Comparisons::default(),
                 copied_bytes: AtomicU64::new(0),
             });
             all.insert(Arc::clone(name), Arc::clone(&running));

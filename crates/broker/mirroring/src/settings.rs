@@ -26,18 +26,20 @@ const VALUE_BYTES_MAX: usize = 4_000;
 const PATTERNS_MAX: usize = 200;
 const SYNC_MS: std::ops::RangeInclusive<u64> = 100..=3_600_000;
 
-/// The kinds of data that a mirror copies besides topics and groups.
+/// The kinds of data that a mirror copies besides topics and group offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Schemas,
     Acls,
     Quotas,
     Users,
+    /// Copied unless the mirror has a prefix: a group of the same name may then be this cluster's own.
+    GroupSettings,
 }
 
 /// Regular expressions, of which one must match a whole name.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Patterns(Vec<Regex>);
+pub(crate) struct Patterns(Vec<(Regex, String)>);
 
 impl Patterns {
     pub(crate) fn parse<'a>(patterns: impl Iterator<Item = &'a str>) -> Result<Self, String> {
@@ -46,15 +48,34 @@ impl Patterns {
             if compiled.len() == PATTERNS_MAX {
                 return Err(format!("there are more than {PATTERNS_MAX} patterns"));
             }
-            compiled.push(
-                topic_pattern::compile(pattern).map_err(|error| format!("pattern {pattern:?}: {error}"))?,
-            );
+            let regex =
+                topic_pattern::compile(pattern).map_err(|error| format!("pattern {pattern:?}: {error}"))?;
+            compiled.push((regex, pattern.to_owned()));
         }
         Ok(Self(compiled))
     }
 
     fn matches(&self, name: &str) -> bool {
-        self.0.iter().any(|pattern| pattern.is_match(name))
+        self.0.iter().any(|(regex, _)| regex.is_match(name))
+    }
+
+    /// Iterates over the patterns, each as the text with which all of its matches start, and the rest of the pattern.
+    fn starts(&self) -> impl Iterator<Item = (String, &str)> {
+        self.0.iter().map(|(_, pattern)| {
+            let (mut start, mut rest) = (String::new(), &**pattern);
+            while !pattern.contains('|') {
+                let plain = rest.chars().next().filter(|it| it.is_ascii_alphanumeric() || "_-".contains(*it));
+                let next =
+                    plain.map(|it| (it, &rest[1..])).or_else(|| Some(('.', rest.strip_prefix(r"\.")?)));
+                let Some((next, after)) = next.filter(|(_, after)| !after.starts_with(['?', '*', '{']))
+                else {
+                    break;
+                };
+                start.push(next);
+                rest = after;
+            }
+            (start, rest)
+        })
     }
 
     /// Like a command's operands: without a pattern, every name matches.
@@ -102,7 +123,7 @@ impl MirrorSettings {
             "users" => Ok(Kind::Users),
             _ => Err(invalid(COPY, "expected a list of schemas, acls, quotas and users, or none")),
         };
-        let kinds: Vec<Kind> = value(COPY)
+        let mut kinds: Vec<Kind> = value(COPY)
             .split(',')
             .map(str::trim)
             .filter(|name| *name != "none")
@@ -117,6 +138,7 @@ impl MirrorSettings {
                 "schemas and access rules name topics, so a mirror with a prefix cannot copy them",
             ));
         }
+        kinds.extend(prefix.is_empty().then_some(Kind::GroupSettings));
         let sync_ms = value("sync.ms").parse().ok().filter(|ms| SYNC_MS.contains(ms));
         let rate = "bytes.per.second";
         let bytes_per_second = match value(rate) {
@@ -150,6 +172,13 @@ impl MirrorSettings {
             && !name.ends_with(UNMIRRORED_SUFFIX)
             && included.matches(name)
             && !excluded.matches(name)
+    }
+
+    /// Returns whether the patterns evidently select every name that starts with `prefix`.
+    pub(crate) fn selects_all_topics(&self, prefix: &str) -> bool {
+        let [included, excluded] = &self.topics;
+        included.starts().any(|(start, rest)| rest == ".*" && prefix.starts_with(&start))
+            && !excluded.starts().any(|(start, _)| prefix.starts_with(&start) || start.starts_with(prefix))
     }
 
     pub(crate) fn selects_group(&self, id: &str) -> bool {

@@ -1,12 +1,12 @@
 //! A mirror's private requests to a source that is an Ottla cluster, and their handlers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::admin::mirrors::{self, Connection};
 use client::{Cluster, Target};
-use metadata::{MirrorPhase, MirrorStep, MirrorTopic, StopPoint};
-use model::{ApiError, ErrorCode};
+use metadata::{MetadataImage, MirrorPhase, MirrorStep, MirrorTopic, StopPoint};
+use model::{ApiError, ErrorCode, Uuid};
 use network::file_work;
 use node::newest_image::newest_image;
 use node::{Node, clock};
@@ -14,7 +14,9 @@ use protocol::mirroring::operation;
 use serde::{Deserialize, Serialize};
 use storage::log::Writers;
 
+use crate::objects::{self, Content, KINDS, Objects};
 use crate::source;
+use crate::update::Adoption;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) enum SourceQuery {
@@ -22,6 +24,8 @@ pub(crate) enum SourceQuery {
     Links(Vec<String>),
     /// Asks a broker for the final end offsets of the fenced partitions that it leads.
     FencedEnds { promotion: i64 },
+    /// Asks for the objects that the source has copied from the cluster with this id.
+    Adoptions(String),
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -31,6 +35,8 @@ pub(crate) struct SourceState {
     pub(crate) links: BTreeMap<String, Link>,
     /// Topic, partition and end offset.
     pub(crate) ends: Vec<(String, i32, i64)>,
+    #[serde(default)]
+    pub(crate) adoptions: Vec<Adoption>,
 }
 
 /// A topic of the source that is, or was, a copy itself.
@@ -71,6 +77,15 @@ pub(crate) async fn links(client: &Cluster, topics: Vec<String>) -> Result<Sourc
     }
 }
 
+/// Returns `None` if the source runs a release that cannot say.
+pub(crate) async fn adoptions(client: &Cluster, cluster_id: String) -> Result<Option<Vec<Adoption>>, String> {
+    let query = SourceQuery::Adoptions(cluster_id);
+    match mirrors::call::<SourceState>(client, Target::Any, operation::ASK_SOURCE, &query).await {
+        Err(error) if error.code() == Some(ErrorCode::InvalidRequest) => Ok(None),
+        answered => answered.map(|state| Some(state.adoptions)).map_err(|error| source::failed(&error)),
+    }
+}
+
 /// Responds from the newest metadata, because the asking cluster makes topics writable or read-only on the strength of it.
 pub(crate) async fn answer(node: &Arc<Node>, query: SourceQuery) -> Result<SourceState, ApiError> {
     let (image, node) = (newest_image(node).await?, Arc::clone(node));
@@ -82,12 +97,13 @@ pub(crate) async fn answer(node: &Arc<Node>, query: SourceQuery) -> Result<Sourc
         };
         match query {
             SourceQuery::Links(names) => {
-                let names: std::collections::BTreeSet<String> = names.into_iter().collect();
+                let names: BTreeSet<String> = names.into_iter().collect();
                 state.links = names
                     .into_iter()
                     .filter_map(|name| link(&image, &name).map(|link| (name, link)))
                     .collect();
             }
+            SourceQuery::Adoptions(cluster_id) => state.adoptions = copied_from(&image, &cluster_id),
             SourceQuery::FencedEnds { promotion } => {
                 let fenced = image
                     .mirror_topic_states()
@@ -116,14 +132,41 @@ pub(crate) async fn answer(node: &Arc<Node>, query: SourceQuery) -> Result<Sourc
     .await
 }
 
-fn link(image: &metadata::MetadataImage, name: &str) -> Option<Link> {
+/// Returns the id of the cluster that the topic was last a copy of. Its mirror may have been deleted.
+fn source_of<'a>(image: &'a MetadataImage, state: &'a MirrorTopic) -> Option<&'a String> {
+    image.mirror(&state.mirror).map(|mirror| &mirror.source_cluster_id).or(state.origins.last())
+}
+
+fn copied_from(image: &MetadataImage, cluster_id: &str) -> Vec<Adoption> {
+    let states = image.mirror_topic_states().map(|(_, state)| state);
+    let mirrors: BTreeSet<&str> = states
+        .filter(|it| source_of(image, it).is_some_and(|id| id == cluster_id))
+        .map(|it| &*it.mirror)
+        .collect();
+    let local: Objects = KINDS.into_iter().flat_map(|kind| objects::local(image, kind)).collect();
+    let marks = mirrors.into_iter().flat_map(|mirror| objects::marks(image, mirror));
+    marks
+        .map(|(object, mark)| Adoption {
+            copied: mark.digest,
+            current: local.get(&object).map(Content::digest),
+            object,
+        })
+        .collect()
+}
+
+/// Returns where the copy of each partition of a stopped topic ended.
+pub(crate) fn stops(image: &MetadataImage, id: Uuid) -> BTreeMap<i32, StopPoint> {
+    let stop = |(index, step)| if let MirrorStep::Stopped(stop) = step { Some((index, stop)) } else { None };
+    image.mirror_steps(id).filter_map(stop).collect()
+}
+
+fn link(image: &MetadataImage, name: &str) -> Option<Link> {
     let id = image.topic(name)?.id;
     let state = image.mirror_topic(id)?;
-    let stop = |(index, step)| if let MirrorStep::Stopped(stop) = step { Some((index, stop)) } else { None };
     Some(Link {
         topic_id: id.to_string(),
-        cluster_id: image.mirror(&state.mirror)?.source_cluster_id.clone(),
+        cluster_id: source_of(image, state)?.clone(),
         state: MirrorTopic::clone(state),
-        stops: image.mirror_steps(id).filter_map(stop).collect(),
+        stops: stops(image, id),
     })
 }

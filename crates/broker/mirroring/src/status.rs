@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use futures_util::future::join_all;
 use metadata::{MirrorPhase, MirrorTopic};
 use model::clamp;
 use network::file_work;
@@ -13,13 +11,27 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::calls::{self, NodeCall};
-use crate::running::{Led, Notice, Running};
+use crate::checkpoint::{Checkpoint, Extent};
+use crate::progress::Deletions;
+use crate::running::{Led, NOTICES_MAX, Notice, Running};
+use crate::{forward, lead};
 
-/// How long records that the source deleted before they were copied stay a problem.
-const LOSS_REPORT_TIME: Duration = Duration::from_secs(3_600);
-const NOTICES_MAX: usize = 50;
+/// How long records that the source deleted before they were copied affect the cluster's health.
+const LOSS_ALERT_MS: i64 = 3_600_000;
+/// A partition with more open transactions is reported without them.
+const OPEN_TRANSACTIONS_MAX: usize = 100;
+
+/// The transactions that a partition has no marker of.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct OpenTransactions {
+    /// The producer id and the first offset of each.
+    pub(crate) starts: Vec<(i64, i64)>,
+    /// The markers of all others are before this offset, which may not be committed yet.
+    pub(crate) log_end: i64,
+}
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct PartitionStatus {
     pub(crate) topic: String,
     pub(crate) generation: i64,
@@ -29,9 +41,15 @@ pub(crate) struct PartitionStatus {
     pub(crate) high_watermark: i64,
     /// `None` unless the partition is being copied from a source that responds.
     pub(crate) source_end: Option<i64>,
+    /// The source's end when it was last seen, or 0.
+    pub(crate) last_source_end: i64,
+    /// Read after the high watermark, and only if the stable offset is lower.
+    pub(crate) open: Option<OpenTransactions>,
     /// For how long nothing has been written to the source directly.
     pub(crate) quiet_ms: u64,
     pub(crate) has_caught_up: bool,
+    /// Its first copy cannot end, because only its leader's memory says that it is wrong.
+    pub(crate) lacks_deletions: bool,
     /// The leader forwards nothing any more.
     pub(crate) is_drained: bool,
     pub(crate) error: Option<String>,
@@ -47,6 +65,8 @@ impl PartitionStatus {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct BrokerStatus {
     pub(crate) recovery_point_age_ms: Option<u64>,
+    /// Older releases send none.
+    pub(crate) extent: Option<Extent>,
     pub(crate) notices: Vec<String>,
     pub(crate) partitions: Vec<PartitionStatus>,
 }
@@ -54,8 +74,8 @@ pub(crate) struct BrokerStatus {
 /// The responses of all brokers.
 #[derive(Debug, Default)]
 pub(crate) struct Statuses {
-    /// The oldest, unless a broker has none.
-    pub(crate) recovery_point_age_ms: Option<u64>,
+    /// The highest age in milliseconds, and the topics that all brokers cover. `None` if a broker has none.
+    pub(crate) recovery_point: Option<(u64, Extent)>,
     pub(crate) notices: Vec<String>,
     partitions: BTreeMap<String, BTreeMap<i32, PartitionStatus>>,
 }
@@ -75,7 +95,7 @@ impl Statuses {
     }
 }
 
-/// Returns the mirror's problems that this broker knows, and with `has_errors` also the last errors of its tasks.
+/// Returns the mirror's problems that this broker knows, and with `has_errors` also the last errors of its tasks, and old losses.
 pub(crate) fn notices(running: &Running, has_errors: bool) -> Vec<String> {
     let text = |notice: &Notice| match notice {
         Notice::Problem(text) => Some(text.clone()),
@@ -83,14 +103,15 @@ pub(crate) fn notices(running: &Running, has_errors: bool) -> Vec<String> {
     };
     let mut all: Vec<String> =
         running.notices.lock().values().flatten().filter_map(text).take(NOTICES_MAX).collect();
-    all.extend(
-        running
-            .losses
-            .lock()
-            .iter()
-            .filter(|(at, _)| at.elapsed() < LOSS_REPORT_TIME)
-            .map(|(_, text)| text.clone()),
-    );
+    all.extend(running.losses.lock().iter().cloned());
+    if lead::is_lead(running) {
+        let Checkpoint { conflicts, losses, .. } = Checkpoint::of(&running.node().image(), &running.name);
+        let is_shown = |at_ms: i64| has_errors || clock::now().0 - at_ms < LOSS_ALERT_MS;
+        let stored = losses.into_iter().filter(|(at_ms, _)| is_shown(*at_ms)).map(|(_, text)| text);
+        all.extend(stored.chain(conflicts).chain(forward::exposure(running)));
+        all.sort();
+        all.dedup();
+    }
     all
 }
 
@@ -100,12 +121,21 @@ pub(crate) async fn of_this_broker(running: &Arc<Running>) -> BrokerStatus {
         mirror.led(&mirror.node().image()).iter().map(|led| of_partition(&mirror, led)).collect()
     });
     let partitions = partitions.await;
-    let recovery_point = running.groups.lock().recovery_point;
+    let recovery_point = running.groups.lock().recovery_point.clone();
     BrokerStatus {
-        recovery_point_age_ms: recovery_point.map(|at| clamp::millis_u64(at.elapsed())),
+        recovery_point_age_ms: recovery_point.as_ref().map(|point| clamp::millis_u64(point.age())),
+        extent: recovery_point.map(|point| point.extent),
         notices: notices(running, true),
         partitions,
     }
+}
+
+fn open_transactions(led: &Led) -> Option<OpenTransactions> {
+    let open = led.partition.open_transactions(led.epoch, clock::now()).ok()?;
+    let starts =
+        open.iter().filter_map(|it| Some((it.producer_id.0, it.current_txn_first_offset?.0))).collect();
+    let log_end = led.partition.offsets(led.epoch, clock::now()).ok()?.log_end_offset.0;
+    (open.len() <= OPEN_TRANSACTIONS_MAX).then_some(OpenTransactions { starts, log_end })
 }
 
 fn of_partition(running: &Running, led: &Led) -> PartitionStatus {
@@ -114,6 +144,7 @@ fn of_partition(running: &Running, led: &Led) -> PartitionStatus {
     let offsets = led.partition.offsets(led.epoch, clock::now());
     let (stable_offset, high_watermark) =
         offsets.as_ref().map_or((-1, -1), |it| (it.last_stable_offset.0, it.high_watermark.0));
+    let open = (stable_offset < high_watermark).then(|| open_transactions(led)).flatten();
     running.with_progress(led.id(), |progress| PartitionStatus {
         topic: led.partition.id().topic.to_string(),
         generation: led.state.generation,
@@ -123,7 +154,10 @@ fn of_partition(running: &Running, led: &Led) -> PartitionStatus {
         high_watermark,
         source_end: progress.source_end.filter(|_| progress.is_current && offsets.is_ok()),
         quiet_ms: clamp::millis_u64(progress.writes.quiet_for(Instant::now())),
-        has_caught_up: progress.has_caught_up,
+        last_source_end: progress.source_end.unwrap_or(0),
+        open,
+        has_caught_up: progress.has_caught_up && progress.deletions == Deletions::Complete,
+        lacks_deletions: progress.deletions == Deletions::Missed,
         is_drained: is_draining && progress.writes.in_flight == 0,
         error: offsets.err().map(|error| crate::local_log::failed(&error)).or_else(|| progress.error.clone()),
         failure: progress.failure.clone(),
@@ -131,24 +165,18 @@ fn of_partition(running: &Running, led: &Led) -> PartitionStatus {
 }
 
 pub(crate) async fn gather(running: &Arc<Running>) -> Statuses {
-    let (image, call) = (running.node().image(), NodeCall::Status(running.name.to_string()));
-    let mut asked = Vec::new();
-    for broker in image.brokers().filter(|broker| !broker.fenced).map(|broker| broker.id) {
-        let (image, call) = (&image, &call);
-        asked.push(async move {
-            if broker == running.node().node_id {
-                Ok(of_this_broker(running).await)
-            } else {
-                calls::to_broker::<BrokerStatus>(&running.host.status_peers, image, broker, call).await
-            }
-        });
-    }
-    let mut all = Statuses { recovery_point_age_ms: Some(0), ..Statuses::default() };
-    for status in join_all(asked).await {
+    let own = async { Ok(of_this_broker(running).await) };
+    let asked =
+        calls::to_all(running, &running.host.status_peers, NodeCall::Status(running.name.to_string()), own);
+    let mut all = Statuses { recovery_point: Some((0, Extent::all())), ..Statuses::default() };
+    for status in asked.await {
         let status =
             status.unwrap_or_else(|error| BrokerStatus { notices: vec![error], ..BrokerStatus::default() });
-        all.recovery_point_age_ms =
-            all.recovery_point_age_ms.zip(status.recovery_point_age_ms).map(|(a, b)| a.max(b));
+        all.recovery_point =
+            all.recovery_point.zip(status.recovery_point_age_ms).map(|((a, mut extent), b)| {
+                extent.intersect(status.extent.unwrap_or_else(Extent::all));
+                (a.max(b), extent)
+            });
         all.notices.extend(status.notices);
         status.partitions.into_iter().for_each(|partition| all.add(partition));
     }

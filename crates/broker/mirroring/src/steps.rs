@@ -1,17 +1,21 @@
-//! Carries out the steps of a partition that need no source: ending the copy, aborting open transactions, and confirming a truncation.
+//! Carries out the steps of a partition that need no source: ending the copy, aborting open transactions, skipping schema ids, and
+//! confirming a truncation.
 //! Each can be repeated by any later leader.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::{MirrorPhase, MirrorStep, StopPoint};
-use model::Offset;
+use model::{BatchBuilder, Offset};
 use network::file_work;
 use node::clock;
 use replication::PartitionError;
-use storage::log::Writers;
+use schema_store::Record;
+use storage::log::{CopiedBatches, Writers};
 use tokio::time::timeout;
 
+use crate::ownership::needs_id_gap;
+use crate::reclaim::{self, LogEnd};
 use crate::running::{Led, Running};
 use crate::update::{Change, Done, StepReport};
 
@@ -42,37 +46,76 @@ pub(crate) async fn run(running: Arc<Running>) {
             pending.iter().filter_map(|(led, step)| report(&mirror, led, *step)).collect::<Vec<_>>()
         });
         for reports in reports.await.chunks(REPORTS_MAX) {
-            let updated = running.update(Change::Steps(reports.to_vec())).await;
-            running.report("steps", updated);
+            running.report("steps", send(&running, reports).await);
         }
         let has_changed = timeout(pause, changes.changed()).await.is_ok();
         pause = if has_changed { POLL_INTERVAL_MIN } else { (pause * 2).min(POLL_INTERVAL_MAX) };
     }
 }
 
-fn report(running: &Running, led: &Led, step: Option<MirrorStep>) -> Option<StepReport> {
+/// A step that is done. If the partition is about to be copied again, the highest offset that a group may keep comes with it.
+pub(crate) type Finished = (StepReport, Option<i64>);
+
+/// Reports steps to the controller, each after its partition has been [reclaimed](reclaim) if that is needed.
+pub(crate) async fn send(running: &Running, finished: &[Finished]) -> Result<Vec<String>, String> {
+    let end = |(it, end): &Finished| {
+        Some(LogEnd { topic: it.topic.clone(), partition: it.partition, offset: (*end)? })
+    };
+    let reclaimed = reclaim::everywhere(running, finished.iter().filter_map(end).collect()).await;
+    let ready = finished.iter().filter(|(_, end)| end.is_none() || reclaimed.is_ok());
+    let reports: Vec<StepReport> = ready.map(|(report, _)| report.clone()).collect();
+    let refusals =
+        if reports.is_empty() { Vec::new() } else { running.update(Change::Steps(reports)).await? };
+    reclaimed.map(|()| refusals)
+}
+
+fn report(running: &Running, led: &Led, step: Option<MirrorStep>) -> Option<Finished> {
     let attempted = attempt(running, led, step);
     let error = attempted.as_ref().err().map(|error| crate::local_log::failed(error));
     running.with_progress(led.id(), |progress| progress.error = error);
-    Some(StepReport {
-        topic: led.topic(),
-        partition: led.index(),
-        leader_epoch: led.epoch.0,
-        done: attempted.ok()??,
-    })
+    let (done, end) = attempted.ok()??;
+    Some((StepReport { topic: led.topic(), partition: led.index(), leader_epoch: led.epoch.0, done }, end))
+}
+
+/// Appends the record that makes the registry skip the ids which the source may have issued, unless an earlier attempt has.
+fn append_id_gap(led: &Led, copy_end: Offset) -> Result<(), PartitionError> {
+    let now = clock::now();
+    if led.partition.offsets(led.epoch, now)?.log_end_offset > copy_end {
+        return Ok(());
+    }
+    let (record, mut batch) =
+        (Record::id_gap(rand::random()), BatchBuilder::new().with_base_offset(copy_end));
+    batch.push(now.0, Some(&record.key), record.value.as_deref(), &[]);
+    // It fails only for an offset that no log can reach.
+    let Ok(batch) = CopiedBatches::check(batch.build(), Offset::ZERO) else { return Ok(()) };
+    led.partition.append_after_copies(&batch, led.epoch, now).map(drop)
 }
 
 /// Returns `None` while records are still being replicated. Blocks on disk I/O.
-fn attempt(running: &Running, led: &Led, step: Option<MirrorStep>) -> Result<Option<Done>, PartitionError> {
+fn attempt(
+    running: &Running,
+    led: &Led,
+    step: Option<MirrorStep>,
+) -> Result<Option<(Done, Option<i64>)>, PartitionError> {
     let (partition, epoch, now) = (&led.partition, led.epoch, clock::now());
     match step {
         Some(MirrorStep::Truncate { offset, .. }) => {
             let end = partition.has_replicated_truncation(Offset(offset), epoch, now)?;
-            return Ok(end.map(|end| Done::Truncated { is_empty: end == Offset::ZERO }));
+            let Some(end) = end else { return Ok(None) };
+            // A failover has aborted these transactions, so groups have passed their records, which the source may have committed.
+            let open = partition.open_transactions(epoch, now)?;
+            let stable_offset =
+                open.first().and_then(|oldest| oldest.current_txn_first_offset).unwrap_or(end);
+            return Ok(Some((Done::Truncated { is_empty: end == Offset::ZERO }, Some(stable_offset.0))));
         }
-        Some(MirrorStep::Abort(_)) => {
+        Some(MirrorStep::Abort(stop)) => {
+            if needs_id_gap(&partition.id().topic, &led.state) {
+                append_id_gap(led, Offset(stop.offset))?;
+            }
             partition.abort_copied_transactions(epoch, now)?;
-            return Ok(partition.settled_offsets(Writers::MirrorAborts, epoch, now)?.map(|_| Done::Aborted));
+            return Ok(partition
+                .settled_offsets(Writers::MirrorAborts, epoch, now)?
+                .map(|_| (Done::Aborted, None)));
         }
         _ => {}
     }
@@ -83,7 +126,7 @@ fn attempt(running: &Running, led: &Led, step: Option<MirrorStep>) -> Result<Opt
     let open = if is_original { Vec::new() } else { partition.open_transactions(epoch, now)? };
     let offset = offsets.log_end_offset.0;
     let source_end = running.with_progress(led.id(), |progress| progress.source_end);
-    Ok(Some(Done::Ended(StopPoint {
+    let stop = StopPoint {
         offset,
         stable_offset: open
             .first()
@@ -92,5 +135,6 @@ fn attempt(running: &Running, led: &Led, step: Option<MirrorStep>) -> Result<Opt
         open_transactions: open.len(),
         uncopied: source_end.map_or(0, |end| (end - offset).max(0)),
         ..StopPoint::default()
-    })))
+    };
+    Ok(Some((Done::Ended(stop), None)))
 }

@@ -1,6 +1,6 @@
 //! Decides which settings a mirror topic has. Pure.
 
-use client::copy::{BROKER_SPECIFIC_SETTINGS, Settings, TopicSettings, fit_to_replicas};
+use client::copy::{BROKER_SPECIFIC_SETTINGS, Settings, TopicSettings, fit_to_replicas, is_retention};
 use config::{Config, TopicConfig, keys};
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 use model::BrokerId;
@@ -40,10 +40,15 @@ impl<'a> Rules<'a> {
         Self { config, image, defaults }
     }
 
-    /// Returns the source topic's own settings that this cluster supports, and those that it inherits if the defaults here are less safe.
+    /// Returns the source topic's own settings that this cluster supports, and those that it inherits if the defaults here are less safe, or
+    /// would keep records for another time. Keeping them longer can be as wrong as deleting them early.
     fn wanted(&self, name: &str, source: &TopicSettings) -> Settings {
         let (mut wanted, resource) = (source.safer_than(&self.defaults), ConfigResource::topic(name));
-        wanted.extend(source.own.clone());
+        let retention = source
+            .inherited
+            .iter()
+            .filter(|(key, value)| is_retention(key) && self.defaults.get(*key) != Some(value));
+        wanted.extend(retention.chain(&source.own).map(|(key, value)| (key.clone(), value.clone())));
         wanted.retain(|key, value| config::validate(&resource, key, Some(value)).is_ok());
         wanted
     }
@@ -91,15 +96,19 @@ fn copy_keeps_the_retention_of_its_source_and_its_own_durability() {
     ];
     let source = TopicSettings {
         own: settings(&own),
-        inherited: settings(&[("retention.ms", "-1"), ("segment.bytes", "2000000")]),
+        inherited: settings(&[
+            ("retention.ms", "-1"),
+            ("retention.bytes", "5000000"),
+            ("segment.bytes", "2000000"),
+        ]),
     };
     let (config, image) = (Config::from_pairs(&[]).unwrap(), MetadataImage::default());
     let rules = Rules::new(&config, &image);
-    let synced = [("retention.ms", "-1"), ("segment.ms", "9000")];
+    let synced = [("retention.bytes", "5000000"), ("retention.ms", "-1"), ("segment.ms", "9000")];
     assert_eq!(rules.initial("t", &source, (3, 1)), settings(&synced));
     assert_eq!(
         rules.initial("t", &source, (3, 3)),
-        settings(&[synced[0], synced[1], ("min.insync.replicas", "2")])
+        settings(&[synced[0], synced[1], synced[2], ("min.insync.replicas", "2")])
     );
     assert_eq!(
         rules.changes("t", &source),

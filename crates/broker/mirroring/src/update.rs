@@ -8,6 +8,7 @@ use client::admin::mirrors::Connection;
 use metadata::{Mirror, MirrorTopic, StopPoint};
 use serde::{Deserialize, Serialize};
 
+use crate::checkpoint::StoredPoint;
 use crate::objects::{Content, Object};
 
 /// Names a mirror topic. It does not match one that has replaced it under the same name.
@@ -69,6 +70,8 @@ pub(crate) enum Change {
     },
     /// From partition leaders.
     Steps(Vec<StepReport>),
+    /// From partition leaders: descriptions of the offsets that the source has deleted before they were copied.
+    Losses(Vec<String>),
     /// Applies only while `broker` leads the mirror.
     Lead {
         broker: i32,
@@ -86,8 +89,18 @@ pub(crate) enum LeadChange {
     Unfence(Vec<(TopicRef, i64)>),
     CaughtUp(Vec<TopicRef>),
     Settings(Vec<(TopicRef, SettingChanges)>),
-    /// `None` deletes the object.
+    /// Each with its content in the source, if it exists there.
     Objects(Vec<(Object, Option<Content>)>),
+    Adopt(Vec<Adoption>),
+    /// All objects have been adopted.
+    Adopted,
+    /// See [`crate::checkpoint::Checkpoint`].
+    Progress {
+        recovery_point: Option<StoredPoint>,
+        source_ends: BTreeMap<String, (i64, i64)>,
+    },
+    /// Why selected topics are not mirrored.
+    Conflicts(Vec<String>),
     Drain {
         promotion: i64,
         is_draining: bool,
@@ -95,6 +108,16 @@ pub(crate) enum LeadChange {
     Stop {
         promotion: i64,
     },
+}
+
+/// An object that the source had copied from this cluster.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Adoption {
+    pub(crate) object: Object,
+    /// The digest of what it copied last, if it is known.
+    pub(crate) copied: Option<u32>,
+    /// The digest of what it has, if anything.
+    pub(crate) current: Option<u32>,
 }
 
 /// New values by key. `None` removes the setting.
@@ -117,7 +140,7 @@ pub(crate) struct Existing {
     pub(crate) id: String,
     /// Its phase is `Fenced` or `Aligning`.
     pub(crate) state: MirrorTopic,
-    /// Where the source stopped copying each partition.
+    /// Where the last copy of each partition ended, in whichever cluster.
     pub(crate) stops: BTreeMap<i32, StopPoint>,
 }
 
@@ -156,4 +179,19 @@ pub(crate) struct Coverage {
     pub(crate) shards: Vec<i32>,
     /// For each topic, why some group's offsets are not final.
     pub(crate) obstacles: BTreeMap<String, String>,
+    /// Why the offsets of some groups could not be read or stored.
+    pub(crate) failures: Vec<String>,
+    /// For each partition, the group that is furthest behind of those that have members in the source.
+    pub(crate) readers: Vec<Reader>,
+    /// The groups, topics and partitions whose offsets are this cluster's own.
+    pub(crate) own_commits: Vec<(String, String, i32)>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Reader {
+    pub(crate) group: String,
+    /// The name in this cluster.
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) offset: i64,
 }

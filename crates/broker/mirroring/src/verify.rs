@@ -1,35 +1,25 @@
 //! Compares a mirror with its source, in parts that each take a few seconds at most.
 
-use std::collections::BTreeMap;
-use std::ops::Range;
-use std::sync::Arc;
-use std::time::Duration;
+mod keys;
+mod records;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::Topics;
 use client::admin::mirrors::{Verified, Verify};
 use client::admin::{Wait, groups};
-use client::copy::compare;
 use model::{ApiError, ErrorCode};
-use network::file_work;
-use node::{Node, clock};
-use replication::PartitionOffsets;
-use tokio::time::{Instant, sleep};
+use node::Node;
+
+pub(crate) use records::{Comparisons, check_first_copies};
 
 use crate::decide::{refusal, unknown};
 use crate::discovery::discover;
 use crate::lead::promotion::sync_all_groups;
 use crate::lead::{access, setting_changes};
-use crate::local_log::{self, headers};
-use crate::running::{Definition, Led, Running, RunningMirrors};
+use crate::running::{Led, Running, RunningMirrors};
 use crate::settings::Patterns;
-use crate::{objects, source};
-
-const READ_BYTES: usize = 2 << 20;
-/// A request returns what it has compared after this long.
-const WORK_TIME: Duration = Duration::from_secs(2);
-/// How long the copy may take to reach the offsets that the source had when the comparison began.
-const CATCH_UP_TIME: Duration = Duration::from_secs(10);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+use crate::source;
 
 pub(crate) async fn verify(
     node: &Node,
@@ -50,8 +40,10 @@ pub(crate) async fn verify(
             let partition = partition
                 .filter(|it| it.leader().0 == Some(node.node_id))
                 .ok_or(ErrorCode::NotLeaderOrFollower)?;
-            Box::pin(records(&running, &Led { epoch: partition.leader().1, partition, state }, from, until))
+            let led = Led { epoch: partition.leader().1, partition, state };
+            Box::pin(records::compare_part(&running, &led, from, until))
                 .await
+                .map(|part| part.into_verified(&led))
         }
         _ => {
             return Err(ApiError::new(
@@ -94,7 +86,7 @@ async fn metadata(running: &Running, filter: &Patterns, is_whole: bool) -> Resul
     }
     if is_whole {
         differences.extend(found.conflicts.into_iter().chain(problems));
-        differences.extend(access_differences(running, &definition).await?);
+        differences.extend(Box::pin(access::differences(running, &definition)).await?);
     }
 
     source.metadata(&source.admin, Topics::None).await?;
@@ -114,100 +106,16 @@ async fn metadata(running: &Running, filter: &Patterns, is_whole: bool) -> Resul
             verified.group_offsets.extend(names.get(&*it.topic).map(copy));
         }
     }
-    if !verified.group_offsets.is_empty() {
-        // If that fails, the offsets differ.
-        drop(sync_all_groups(running).await);
+    // If that fails, the offsets differ.
+    if !listed.is_empty()
+        && let Ok(coverage) = sync_all_groups(running).await
+    {
+        let own: BTreeSet<_> =
+            coverage.own_commits.iter().map(|(group, topic, index)| (group, topic, index)).collect();
+        verified.group_offsets.retain(|(group, topic, index, _)| !own.contains(&(group, topic, index)));
+        verified.differences.extend(coverage.failures.iter().filter(|_| is_whole).cloned());
     }
     verified.topics = topics.iter().map(|(topic, _)| topic.name.to_string()).collect();
     verified.topics.sort();
     Ok(verified)
-}
-
-async fn access_differences(running: &Running, definition: &Definition) -> Result<Vec<String>, String> {
-    let mut differences = Vec::new();
-    for kind in access::KINDS.into_iter().filter(|kind| definition.settings.copies(*kind)) {
-        let Some(listed) =
-            access::list(&definition.source.admin, kind).await.map_err(|error| source::failed(&error))?
-        else {
-            continue;
-        };
-        let image = running.node().image();
-        let local = objects::local(&image, kind);
-        for (object, content) in &listed {
-            match local.get(object) {
-                None => differences.push(format!("{object} is missing")),
-                Some(known) if known != content => differences.push(format!("{object} differs")),
-                Some(_) => {}
-            }
-        }
-        let deleted = objects::copied(&image, &running.name)
-            .into_iter()
-            .filter(|it| local.contains_key(it) && !listed.contains_key(it));
-        differences.extend(deleted.map(|object| format!("{object} was deleted in the source")));
-    }
-    Ok(differences)
-}
-
-/// Waits until the local log spans `wanted`, as far as it should, or the time is up.
-async fn catch_up(led: &Led, wanted: &Range<i64>) -> Result<PartitionOffsets, String> {
-    let deadline = Instant::now() + CATCH_UP_TIME;
-    loop {
-        let (partition, epoch) = (Arc::clone(&led.partition), led.epoch);
-        let local = file_work::run(move || partition.offsets(epoch, clock::now()))
-            .await
-            .map_err(|error| local_log::failed(&error))?;
-        if local.log_start_offset.0 >= wanted.start && local.high_watermark.0 >= wanted.end
-            || Instant::now() >= deadline
-        {
-            return Ok(local);
-        }
-        sleep(POLL_INTERVAL).await;
-    }
-}
-
-async fn records(running: &Running, led: &Led, from: i64, until: Option<i64>) -> Result<Verified, String> {
-    let source = Arc::clone(&running.definition().source);
-    let differs = |what: String| {
-        Ok(Verified { differences: vec![format!("{}: {what}", led.partition.id())], ..Verified::default() })
-    };
-    let before = source.bounds(&led.state, led.index()).await?;
-    let until = until.unwrap_or(before.end).min(before.end);
-    let local = catch_up(led, &(before.start..until)).await?;
-    // The source may have moved on meanwhile, but never back.
-    let after = source.bounds(&led.state, led.index()).await?;
-    let (start, end) = (local.log_start_offset.0, local.high_watermark.0);
-    if !(before.start..=after.start).contains(&start) || !(until..=after.end).contains(&end) {
-        return differs(format!(
-            "it has offsets {start} to {end} here, and {} to {} in the source",
-            after.start, after.end
-        ));
-    }
-    let is_compacted = local_log::config(running.node(), led).cleanup_policy.compact;
-    let (deadline, mut next) = (Instant::now() + WORK_TIME, from.max(after.start));
-    while next < until {
-        let there = source.read(&led.state, led.index(), next, READ_BYTES).await?;
-        if there.offsets.start > next {
-            next = there.offsets.start;
-            continue;
-        }
-        let here = local_log::read(led, next, READ_BYTES).await?;
-        let ends =
-            [&here, &there.batches].map(|batches| headers(batches).last().map(|last| last.next_offset().0));
-        if ends[1].is_none() && !is_compacted {
-            return Err(format!("the source has not returned offset {next}"));
-        }
-        let offsets = next..ends.into_iter().flatten().fold(until, i64::min);
-        next = offsets.end;
-        let _memory = local_log::reserve_decoding(running, &[&here, &there.batches]).await;
-        let comparison = file_work::run(move || compare(&here, &there.batches, &offsets)).await?;
-        match (comparison.difference, comparison.one_sided) {
-            (Some(offset), _) => return differs(format!("the record at offset {offset} differs")),
-            (None, Some(offset)) if !is_compacted => {
-                return differs(format!("only one cluster has a record at offset {offset}"));
-            }
-            _ if Instant::now() >= deadline => break,
-            _ => {}
-        }
-    }
-    Ok(Verified { rest: (next < until).then_some((next, until)), ..Verified::default() })
 }

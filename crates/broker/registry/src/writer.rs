@@ -106,7 +106,7 @@ impl Writer {
         deadline: Instant,
     ) -> Result<Written, Failure> {
         let turn = timeout_at(deadline, self.turn.acquire()).await.map_err(|_| Failure::queued_too_long())?;
-        let head = self.head(deadline).await?;
+        let mut head = self.head(deadline).await?;
         let read_only = self.other_writer.is_active().await.map_err(|error| {
             let message = format!(
                 "failed to check whether another registry server is in group {}: {error}",
@@ -116,6 +116,14 @@ impl Writer {
         })?;
         *self.refused_at.lock() = read_only.then(Instant::now);
         let read_only = read_only || self.node.image().read_only_topic(SCHEMAS).is_some();
+        // A failover has come before the mirror created the topic, in which it would have left the gap.
+        if !read_only
+            && head.view.end == Offset::ZERO
+            && self.node.image().mirror_topic_states().any(|(_, state)| state.has_failed_over())
+        {
+            commit(&head, vec![Record::id_gap(rand::random())]).await?;
+            head = self.head(deadline).await?;
+        }
         let state = Arc::clone(&head.view.state);
         let decided = match earlier.filter(|earlier| !read_only && Arc::ptr_eq(&earlier.state, &state)) {
             Some(decided) => decided,

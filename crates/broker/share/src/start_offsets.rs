@@ -31,6 +31,34 @@ impl Share {
         }
     }
 
+    /// Makes a group without members forget what it has received from `ends` on, where logs were truncated. It receives the records
+    /// after its start offsets again.
+    ///
+    /// # Errors
+    /// A coordinator is unavailable, or the group has members.
+    pub async fn rewind_start_offsets(&self, group_id: &str, ends: &StartOffsets) -> Result<(), ApiError> {
+        let request =
+            GroupRequest::ShareStates { group_id: group_id.into(), request: ShareStatesRequest::List };
+        let listed = self.groups.submit(group_id, request).outcome(self.groups.commit_timeout_ms()).await?;
+        let GroupResponse::ShareStates(ShareStatesResponse::Partitions(mut partitions)) = listed else {
+            return Err(replies::unexpected(&listed).into());
+        };
+        let end = |topic_id: &Uuid, index: &i32| ends.get(topic_id)?.get(index).copied();
+        for (topic_id, indexes) in &mut partitions {
+            indexes.retain(|index| end(topic_id, index).is_some());
+        }
+        let mut starts = StartOffsets::new();
+        for ((topic_id, index), summary) in self.share_state_summaries(group_id, &partitions).await {
+            if let Some((start, end)) = summary?.start_offset.zip(end(&topic_id, &index)) {
+                starts.entry(topic_id).or_default().insert(index, start.min(end));
+            }
+        }
+        if starts.is_empty() {
+            return Ok(());
+        }
+        self.alter_start_offsets(group_id.into(), starts).await?.into_values().collect()
+    }
+
     /// Advances the group to the start offsets that it has in a mirror's source. It moves back only in topics that `may_rewind`. A group
     /// with members is left alone.
     ///

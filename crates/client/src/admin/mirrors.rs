@@ -49,6 +49,8 @@ pub enum Action {
     },
     Failover,
     Resync,
+    /// Makes topics that were failed over or promoted copies of the same source again.
+    Revert,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,7 +64,7 @@ pub struct MirrorReport {
     pub state: String,
     /// All settings, including defaults.
     pub settings: BTreeMap<String, String>,
-    /// `None` while some broker has no recovery point, or does not respond.
+    /// `None` until there is a recovery point, and after a promotion.
     pub recovery_point_age_ms: Option<u64>,
     pub problems: Vec<String>,
     pub topics: Vec<TopicReport>,
@@ -72,7 +74,7 @@ pub struct MirrorReport {
 #[serde(default)]
 pub struct TopicReport {
     pub name: String,
-    /// `aligning`, `first-copy`, `mirroring`, `forwarding`, `paused`, `failed`, `promoting`, `stopping`, `promoted`, `failed-over`, or
+    /// `aligning`, `first-copy`, `mirroring`, `forwarding`, `paused`, `excluded`, `failed`, `promoting`, `stopping`, `promoted`, `failed-over`, or
     /// `read-only` for an original that is moving to the source.
     pub state: String,
     pub partitions: i32,
@@ -116,7 +118,7 @@ pub struct Verified {
     pub differences: Vec<String>,
     /// For metadata: the topics whose records remain to be compared.
     pub topics: Vec<String>,
-    /// For metadata: group, topic, partition and the source's offset, for the groups that have no members there.
+    /// For metadata: group, topic, partition and the source's offset, for the groups that have no members there and have not moved here.
     pub group_offsets: Vec<(String, String, i32, i64)>,
     /// For records: the `from` and `until` of the next request, unless the partition is finished.
     pub rest: Option<(i64, i64)>,

@@ -31,6 +31,7 @@ mod tests;
 mod timers;
 mod visible_topics;
 
+pub use classic::subscription::subscribed_topics;
 pub use classic::tag::GroupTag;
 use classic::{step, tag};
 pub use cluster::{Cluster, ConsumerGroupConfig, GroupConfigs, ShareGroupConfig, StreamsGroupConfig};
@@ -39,7 +40,7 @@ pub use group_shard::GroupShard;
 pub use rebalances::Rebalances;
 pub use request::{
     ClientContext, CommitOffsets, DeleteStates, FetchOffsets, FetchedOffset, GroupRequest, GroupResponse,
-    GroupSnapshot, InitializeStates, InternalTopic, Membership, OffsetToCommit, ShareHeartbeat,
+    GroupSnapshot, InitializeStates, InternalTopic, Membership, OffsetToCommit, Reclaim, ShareHeartbeat,
     ShareStatesRequest, ShareStatesResponse, Snapshot, StateToInitialize, StreamsHeartbeat,
 };
 pub use visible_topics::VisibleTopics;

@@ -42,6 +42,8 @@ pub(crate) enum MirrorVerb {
     Promote(PromoteArgs),
     /// Make topics writable without contacting the source
     Failover(TopicsArgs),
+    /// Undo a failover: mirror the same source again, and set aside what was written here
+    Revert(TopicsArgs),
     /// Copy failed partitions again from the last common offset
     Resync(TopicsArgs),
     /// Compare records, offsets, settings and ACLs with the source
@@ -146,10 +148,11 @@ pub(crate) fn run(verb: MirrorVerb) -> ExitCode {
         MirrorVerb::Set(args) => args.common.clone().run("mirror set", async |s| set(s, &args).await),
         MirrorVerb::Pause(args) => simple("mirror pause", &args, Action::Pause, ("paused", "pause")),
         MirrorVerb::Resume(args) => simple("mirror resume", &args, Action::Resume, ("resumed", "resume")),
-        MirrorVerb::Forward(ForwardArgs { topics, off }) => {
-            let wording =
-                if off { ("stopped forwarding", "stop forwarding") } else { ("forwarding", "forward") };
-            simple("mirror forward", &topics, Action::Forward { is_on: !off }, wording)
+        MirrorVerb::Forward(args) => {
+            args.topics.common.clone().run("mirror forward", async |s| forward(s, &args).await)
+        }
+        MirrorVerb::Revert(args) => {
+            args.common.clone().run("mirror revert", async |s| revert(s, &args).await)
         }
         MirrorVerb::Promote(args) => {
             args.topics.common.clone().run("mirror promote", async |s| stop::promote(s, &args).await)
@@ -260,6 +263,28 @@ async fn set(session: &Session, args: &SetArgs) -> Result<Outcome, Failure> {
     )
     .await?;
     Ok(changed(session, &args.mirror, ("changed", "change"), None))
+}
+
+async fn forward(
+    session: &Session,
+    ForwardArgs { topics: args, off }: &ForwardArgs,
+) -> Result<Outcome, Failure> {
+    let topics = args.send(session, Action::Forward { is_on: !off }).await?;
+    let wording = if *off { ("stopped forwarding", "stop forwarding") } else { ("forwarding", "forward") };
+    let mut outcome = summary(args, &topics, wording);
+    if !off && !topics.is_empty() {
+        outcome.note(
+            "warning: the source sees these writes as the mirror's user, so only this cluster's authentication and ACLs decide who can write there",
+        );
+    }
+    Ok(outcome)
+}
+
+async fn revert(session: &Session, args: &TopicsArgs) -> Result<Outcome, Failure> {
+    session.confirm_destructive(
+        "Make the topics read-only copies again, and move the records that were written here to TOPIC.unmirrored?",
+    )?;
+    Ok(summary(args, &args.send(session, Action::Revert).await?, ("reverting", "revert")))
 }
 
 async fn resync(session: &Session, args: &TopicsArgs) -> Result<Outcome, Failure> {

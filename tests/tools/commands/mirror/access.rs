@@ -96,4 +96,86 @@ fn a_client_certificate_outlives_its_file() {
     east.says(&format!("produce t --value a --config {admin}"));
     west.await_output("consume t", "a\n");
     assert!(!west.says("mirror describe m -o json").contains("PRIVATE KEY"));
+
+    west.await_state("t", "mirroring");
+    west.says("mirror forward m");
+    west.await_part("doctor", "any client can write to the source");
+}
+
+const AUTHORIZED: [&str; 2] = [
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users=User:ANONYMOUS",
+];
+
+impl Side {
+    fn allow(&self, user: &str, resource: &str) {
+        self.says(&format!("acl create --principal User:{user} --operation Read --resource {resource}"));
+    }
+
+    fn revoke(&self, user: &str) {
+        self.says(&format!("acl delete --principal User:{user} --yes"));
+    }
+
+    /// Returns whether the user has an ACL, once the mirror has synced.
+    fn allows(&self, user: &str) -> bool {
+        drop(self.tool("mirror promote m --dry-run").run());
+        self.says("acl list").contains(user)
+    }
+}
+
+#[test]
+fn revoked_access_does_not_return_with_a_change_of_roles() {
+    let ((_source, east), (_target, west)) = (start(&AUTHORIZED), start(&AUTHORIZED));
+    east.says("topic create t -n 1");
+    for user in ["alice", "bob", "carol"] {
+        east.allow(user, "topic:t");
+    }
+    east.tool("user create alice").stdin("word\n").succeeds();
+    west.mirror(&east, "copy=acls,users");
+    west.await_state("t", "mirroring");
+    west.says("mirror promote m --reverse");
+    east.await_state("t", "mirroring");
+    west.revoke("alice");
+    west.says("user delete alice --yes");
+    assert!(!east.allows("alice") && east.allows("bob"));
+    assert_eq!(east.says("user list -o name"), "");
+
+    // This revocation never reaches the other cluster.
+    east.says("mirror failover m --yes");
+    west.revoke("bob");
+    west.mirror(&east, "copy=acls,users --failback --yes");
+    west.await_state("t", "mirroring");
+    assert!(!west.allows("bob") && west.allows("carol"));
+    assert!(
+        west.tool("mirror verify m").fails().stdout.contains("User:bob on t was changed or deleted here")
+    );
+    east.revoke("bob");
+    assert!(!west.allows("bob"));
+    west.says("mirror verify m");
+}
+
+#[test]
+fn copied_acls_open_only_mirrored_topics_until_those_are_promoted() {
+    let ((_source, east), (_target, west)) = (start(&AUTHORIZED), start(&AUTHORIZED));
+    east.says("topic create a b -n 1");
+    east.allow("everywhere", "topic:*");
+    east.allow("elsewhere", "topic:own");
+    east.allow("revoked", "topic:a");
+    west.mirror(&east, "topics=a,b");
+    west.await_state("b", "mirroring");
+    assert!(west.allows("everywhere") && !west.allows("elsewhere"));
+    let listed: serde_json::Value = serde_json::from_str(&west.says("acl list -o json")).unwrap();
+    assert!(
+        listed["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .all(|it| it["resource"] == "topic:a" || it["resource"] == "topic:b"),
+        "{listed}"
+    );
+
+    west.says("mirror failover m a --yes");
+    west.revoke("revoked");
+    assert!(!west.allows("revoked"));
+    west.says("mirror verify m");
 }

@@ -97,3 +97,56 @@ fn the_log_start_and_group_offsets_follow_through_the_loss_of_brokers() {
     until("the group follows again", || west.group_offset("g") == Some(105));
     assert_eq!(west.says("consume t"), numbers(7..110));
 }
+
+#[test]
+fn a_slow_first_copy_of_a_compacted_topic_fails_only_if_it_has_missed_a_deletion() {
+    let ((_source, east), (_target, west)) = (start(&["log.cleaner.backoff.ms=50"]), start(&[]));
+    let settings =
+        ["cleanup.policy=compact", "delete.retention.ms=0", "segment.ms=1", "min.cleanable.dirty.ratio=0"];
+    east.says(&format!("topic create t -n 1 --set {}", settings.join(" --set ")));
+    let (first, second) = ("x".repeat(5_000), "y".repeat(5_000));
+    east.says(&format!("produce t --key gone --value {first}"));
+    east.says(&format!("produce t --key kept --value {second}"));
+    // The first batch uses up the next hour.
+    west.mirror(&east, "bytes.per.second=1");
+    west.await_output("consume t -f %k", "gone");
+    east.says("produce t --key gone --tombstone");
+    until("the source has removed the tombstone", || {
+        east.says("produce t --key last --value new");
+        !east.says("consume t -f %k").contains("gone")
+    });
+    west.says("mirror set m bytes.per.second=4000");
+    west.await_state("t", "failed");
+    assert!(west.tool("mirror verify m").fails().stdout.contains("at offset 0 was deleted in the source"));
+
+    // It passes the same holes again, one fetch at a time.
+    west.says("mirror resync m --yes");
+    west.await_state("t", "mirroring");
+    assert!(!west.says("consume t -f %k").contains("gone"));
+    west.says("mirror verify m");
+}
+
+#[test]
+fn a_tiered_reader_gets_no_truncated_records_from_the_cache() {
+    let store = RemoteStore::new();
+    let ((source, east), (_target, west)) = (start(&store.settings(&[])), start(&[]));
+    source.broker.connect().answer(&requests::create_topics([tiered::topic("t", 1, 1024)]), 7);
+    east.write("t", "a\n");
+    west.mirror(&east, "");
+    west.await_output("consume t", "a\n");
+    west.says("mirror failover m --yes");
+    let first_segment = source.broker.data_dir().join("t-0/00000000000000000000.log");
+    let fill = |side: &Side, first: i32| {
+        (0..6).for_each(|part| side.write("t", &numbers(first + part * 60..first + (part + 1) * 60)));
+        "a\n".to_owned() + &numbers(first..first + 360)
+    };
+    let (surplus, new) = (fill(&east, 1_000), fill(&west, 2_000));
+    until("the surplus is only in remote storage", || !first_segment.exists());
+    assert_eq!(east.says("consume t"), surplus);
+
+    east.mirror(&west, "--failback --yes");
+    east.await_state("t", "mirroring");
+    east.says("config set topic:t local.retention.ms=100");
+    until("the new records are only in remote storage", || !first_segment.exists());
+    assert_eq!(east.says("consume t"), new);
+}

@@ -86,3 +86,74 @@ fn producer_ids_do_not_collide_at_the_end_of_a_chain() {
     }
     assert_eq!(third.says("consume t"), "a\nb\nc\n");
 }
+
+#[test]
+fn a_drill_is_reverted_and_sets_aside_only_what_it_wrote() {
+    let ((_source, east), (_target, west)) = (start(&[]), start(&[]));
+    east.says("topic create t -n 1");
+    east.write("t", "a\n");
+    let mut producer = east.open_transaction("t", "split");
+    west.mirror(&east, "");
+    west.await_output("consume t", "a\nsplit\n");
+    west.says("mirror failover m --yes");
+    west.write("t", "drill\n");
+    assert_eq!(west.says("consume t --group g --from start --committed"), "a\ndrill\n");
+    drop(producer.stdin.take());
+    assert!(producer.wait().unwrap().success());
+    east.write("t", "b\n");
+
+    assert_eq!(west.says("mirror revert m --yes"), "reverting t\n");
+    west.await_output("consume t --committed", "a\nsplit\nb\n");
+    assert_eq!(west.says("consume t --group g --committed"), "split\nb\n");
+    assert_eq!(west.says("consume t.unmirrored"), "drill\n");
+    west.refuses("produce t --value x", "mirror m");
+    west.says("mirror verify m");
+    assert_eq!(east.says("topic list -o name"), "t\n");
+}
+
+#[test]
+fn failbacks_work_after_a_deletion_and_keep_what_an_earlier_one_has_copied() {
+    let ((_source, east), (_target, west)) = (start(&[]), start(&[]));
+    east.says("topic create t -n 1");
+    east.write("t", "a\n");
+    west.mirror(&east, "");
+    west.await_output("consume t", "a\n");
+    west.says("mirror failover m --yes");
+    west.says("mirror delete m");
+    east.write("t", "first surplus\n");
+    west.write("t", "b\n");
+    east.mirror(&west, "--failback --yes");
+    east.await_output("consume t", "a\nb\n");
+
+    east.says("mirror failover m --yes");
+    east.write("t", "second surplus\n");
+    west.write("t", "c\n");
+    east.mirror(&west, "--failback --yes");
+    east.await_output("consume t", "a\nb\nc\n");
+    assert_eq!(east.says("consume t.unmirrored"), "first surplus\nsecond surplus\n");
+}
+
+#[test]
+fn a_consumer_in_the_source_blocks_a_promotion_only_while_it_is_behind() {
+    let sessions =
+        ["group.consumer.session.timeout.ms=600000", "group.consumer.max.session.timeout.ms=600000"];
+    let ((_source, east), (_target, west)) = (start(&sessions), start(&[]));
+    east.says("topic create t -n 1");
+    east.says("produce t --txn x --value a");
+    east.member_at("t", "g", 1);
+    west.mirror(&east, "");
+    west.await_state("t", "mirroring");
+    assert_eq!(west.says("mirror promote m --dry-run"), "would promote t\n");
+
+    let forwarding = west.finishes("mirror forward m");
+    assert!(forwarding.stderr.contains("as the mirror's user"), "{forwarding}");
+    west.write("t", "b\n");
+    west.refuses("mirror promote m --dry-run", "group g has members in the source");
+    // The promotion never gets as far as pausing the producers.
+    std::thread::scope(|scope| {
+        let promotion = scope.spawn(|| west.refuses("mirror promote m --wait 13s", "mirroring continues"));
+        while !promotion.is_finished() {
+            west.says("produce t --value c -X retries=0");
+        }
+    });
+}

@@ -107,6 +107,7 @@ mod tests {
             state: "Empty",
             members: 0,
             offsets: Vec::new(),
+            own_commits: Vec::new(),
         });
         let progress = RefCell::default();
         read(&Source, &mut groups, offsets_max, &progress).now_or_never();

@@ -132,6 +132,9 @@ fn convert(batches: &Bytes, selection: &Selection, index: i32) -> Result<(Vec<By
             continue;
         }
         visit_records(&header, batch, |offset, timestamp, record| {
+            if record.key.is_some_and(schema_store::Record::is_id_gap) {
+                return;
+            }
             if !builder.is_empty() && builder.size_bytes() + record.body_len() > BATCH_BYTES {
                 converted.push(std::mem::replace(&mut builder, BatchBuilder::new()).build());
             }

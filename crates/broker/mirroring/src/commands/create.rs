@@ -17,6 +17,7 @@ use crate::calls;
 use crate::decide::refusal;
 use crate::discovery::discover;
 use crate::lead::access;
+use crate::objects::KINDS;
 use crate::running::Running;
 use crate::settings::{Kind, MirrorSettings, check_name};
 use crate::source::Source;
@@ -61,7 +62,7 @@ async fn connect(node: &Node, name: &str, connection: Connection) -> Result<Sour
 /// Checks that the source lets the mirror list what it copies, apart from topics.
 async fn check_listings(node: &Node, source: &Source, settings: &MirrorSettings) -> Result<(), ApiError> {
     groups::list(&source.admin, &[]).await.map_err(|error| unusable(&error))?;
-    for kind in access::KINDS.into_iter().filter(|kind| settings.copies(*kind)) {
+    for kind in KINDS.into_iter().filter(|kind| settings.copies(*kind)) {
         let listed = access::list(&source.admin, kind).await.map_err(|error| match error {
             ClientError::UnsupportedVersion { .. } if kind == Kind::Users => {
                 refusal("Only Ottla reveals its users. Remove users from copy.".to_owned())
@@ -136,7 +137,10 @@ pub(super) async fn create(
             format!("the source has taken over topic {name}: pass --failback to mirror it back")
         }));
     } else if found.failed_over.is_empty() && found.conflicts.is_empty() {
-        return Err(refusal("The source has no topic that it has taken over from this cluster. Promote or fail over there first.".to_owned()));
+        return Err(refusal(format!(
+            "The source has no topic that it has taken over from this cluster. Promote or fail over there first. To undo a failover of \
+             this cluster, run `ottla mirror revert {name}`."
+        )));
     }
     if !found.conflicts.is_empty() {
         let more = found.conflicts.len().saturating_sub(CONFLICTS_SHOWN);
@@ -178,8 +182,7 @@ pub(super) async fn check_change(
     stored.extend(changed.clone());
     stored.retain(|_, value| !value.is_empty());
     let settings = MirrorSettings::parse(&stored)?;
-    let copies_more =
-        access::KINDS.iter().any(|kind| settings.copies(*kind) && !definition.settings.copies(*kind));
+    let copies_more = KINDS.iter().any(|kind| settings.copies(*kind) && !definition.settings.copies(*kind));
     if connection.is_none() && !copies_more {
         return Ok(());
     }

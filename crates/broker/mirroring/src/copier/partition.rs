@@ -20,6 +20,7 @@ use storage::log::CopiedBatches;
 use tokio::time::Instant;
 
 use crate::local_log::{self, Verdict, headers};
+use crate::progress::Deletions;
 use crate::running::{Led, Running};
 use crate::source;
 
@@ -56,6 +57,13 @@ impl From<PartitionError> for Fault {
     }
 }
 
+fn missed_deletions(running: &Running) -> Fault {
+    Fault::Failed(format!(
+        "the copy is more than delete.retention.ms behind a compacted source, and may have missed deletions; run `ottla mirror resync {}`",
+        running.name
+    ))
+}
+
 pub(super) struct PartitionCopy {
     led: Led,
     stage: Stage,
@@ -65,6 +73,7 @@ pub(super) struct PartitionCopy {
     pending_start: Option<i64>,
     /// A time, in Unix milliseconds, before which the source can have compacted away nothing that the copy still needs.
     current_ms: i64,
+    emptied_ms: Option<i64>,
     uncommitted_bytes: usize,
     has_diverged: bool,
 }
@@ -79,6 +88,7 @@ impl PartitionCopy {
             end: 0,
             pending_start: None,
             current_ms: emptied_ms.unwrap_or(0),
+            emptied_ms,
             uncommitted_bytes: 0,
             has_diverged: false,
         }
@@ -92,6 +102,11 @@ impl PartitionCopy {
     pub(super) fn maintain(&mut self, running: &Running) -> Order {
         let done = match self.stage {
             Stage::Waiting { until } if until <= Instant::now() => self.begin(running),
+            Stage::Copying
+                if running.with_progress(self.led.id(), |it| it.deletions == Deletions::Missed) =>
+            {
+                Err(missed_deletions(running))
+            }
             Stage::Copying => self.follow_start().map(|()| Order::Continue),
             _ => Ok(Order::Continue),
         };
@@ -157,10 +172,29 @@ impl PartitionCopy {
     fn begin(&mut self, running: &Running) -> Result<Order, Fault> {
         let offsets = self.offsets()?;
         self.end = offsets.log_end_offset.0;
+        // An earlier leader may have passed a hole, and its doubt is lost.
+        let config = local_log::config(running.node(), &self.led);
+        let age_ms = self.emptied_ms.map(|at_ms| clock::now().0.saturating_sub(at_ms));
+        if config.cleanup_policy.compact && age_ms > Some(config.delete_retention_ms) {
+            self.doubt_first_copy(running);
+        }
         Ok(if offsets.log_start_offset == offsets.log_end_offset {
             self.read_from(running, Stage::Copying, self.end)
         } else {
             self.read_from(running, Stage::Verifying, self.end - 1)
+        })
+    }
+
+    /// Has the keys compared once the partition has caught up. Returns false if its first copy is over.
+    fn doubt_first_copy(&self, running: &Running) -> bool {
+        let state = running.node().image().mirror_topic(self.led.id().0).cloned();
+        let is_first_copy = self.emptied_ms.is_some() && state.is_some_and(|state| state.is_first_copy);
+        running.with_progress(self.led.id(), |progress| {
+            let is_first_copy = is_first_copy && !progress.has_caught_up;
+            if is_first_copy && progress.deletions == Deletions::Complete {
+                progress.deletions = Deletions::Uncertain;
+            }
+            is_first_copy
         })
     }
 
@@ -230,11 +264,12 @@ impl PartitionCopy {
         let config = local_log::config(running.node(), &self.led);
         if offsets.log_start_offset == offsets.log_end_offset {
             self.current_ms = now.0;
-        } else if local_log::may_lack_deletions(&config, &chunk.batches, self.end, self.current_ms, now.0) {
-            return Err(Fault::Failed(format!(
-                "the copy is more than delete.retention.ms behind a compacted source, and may have missed deletions; run `ottla mirror resync {}`",
-                running.name
-            )));
+            running.with_progress(self.led.id(), |progress| progress.deletions = Deletions::Complete);
+        } else if running.with_progress(self.led.id(), |progress| progress.deletions == Deletions::Missed)
+            || local_log::may_lack_deletions(&config, &chunk.batches, self.end, self.current_ms, now.0)
+                && !self.doubt_first_copy(running)
+        {
+            return Err(missed_deletions(running));
         }
         if is_cut_off || !chunk.batches.is_empty() {
             let start = Offset(if is_cut_off { chunk.offsets.start } else { 0 });

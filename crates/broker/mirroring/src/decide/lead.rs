@@ -6,7 +6,8 @@ use model::{ApiError, BrokerId};
 use node::topics::validate_topic_name;
 
 use super::{Draft, refusal};
-use crate::update::{LeadChange, NewTopic};
+use crate::ownership::follows;
+use crate::update::{LeadChange, NewTopic, TopicRef};
 
 /// Returns the broker that syncs the metadata of the mirror with this id.
 pub(crate) fn lead_of(image: &MetadataImage, mirror_id: u64) -> Option<BrokerId> {
@@ -20,25 +21,24 @@ impl Draft<'_> {
             return Err(refusal(format!("broker {broker} no longer syncs the mirror")));
         }
         match change {
-            LeadChange::CreateTopics(_) | LeadChange::Objects(_) if self.mirror.is_ended => {}
+            LeadChange::CreateTopics(_) | LeadChange::Adopted | LeadChange::Progress { .. }
+                if self.mirror.is_ended => {}
+            LeadChange::Adopt(adoptions) => self.adopt(adoptions),
+            LeadChange::Adopted => self.mirror.has_adopted = true,
+            LeadChange::Progress { recovery_point, source_ends } => {
+                self.change_checkpoint(|it| it.advance(recovery_point.as_ref(), source_ends));
+            }
+            LeadChange::Conflicts(conflicts) => {
+                self.change_checkpoint(|it| it.conflicts.clone_from(conflicts));
+            }
             LeadChange::CreateTopics(topics) => {
-                topics.iter().try_for_each(|topic| self.create_topic(topic))?;
+                // A switchover cannot take in a topic, because that is not fenced in the source.
+                let running = self.promotions().find(|it| it.is_whole && !it.is_reverse);
+                let phase = running.map(|it| MirrorPhase::Promoting(Promotion { is_draining: false, ..it }));
+                topics.iter().try_for_each(|topic| self.create_topic(topic, phase.unwrap_or_default()))?;
             }
             LeadChange::Objects(changes) => self.change_objects(changes),
-            LeadChange::AddPartitions(topics) => {
-                for (wanted, count) in topics {
-                    if self
-                        .find(wanted)
-                        .is_some_and(|(topic, state)| state.is_copying() && topic.partition_count() < *count)
-                    {
-                        self.edits.new_partitions.push(MorePartitions {
-                            topic: wanted.name.clone(),
-                            count: *count,
-                            assignments: None,
-                        });
-                    }
-                }
-            }
+            LeadChange::AddPartitions(topics) => self.add_partitions(topics),
             LeadChange::Reverse(topics) => {
                 // Only an operator makes a writable topic read-only.
                 let image = self.image;
@@ -62,9 +62,9 @@ impl Draft<'_> {
             }
             LeadChange::Settings(topics) => {
                 for (wanted, changes) in topics {
-                    if self.find(wanted).is_some_and(|(_, state)| state.is_copying()) {
+                    if self.find(wanted).is_some_and(|(_, state)| follows(state)) {
                         let changes = changes.iter().map(config_change).collect();
-                        self.edits.topic_configs.push((ConfigResource::topic(&*wanted.name), changes));
+                        self.edits.configs.push((ConfigResource::topic(&*wanted.name), changes));
                     }
                 }
             }
@@ -74,16 +74,37 @@ impl Draft<'_> {
                         MirrorPhase::Promoting(Promotion { is_draining: *is_draining, ..promotion });
                 });
             }
-            LeadChange::Stop { promotion } => self.change_promotion(*promotion, |state, promotion| {
-                if promotion.is_draining {
-                    state.phase = MirrorPhase::Stopping { is_planned: true };
+            LeadChange::Stop { promotion: id } => {
+                // A topic that has joined since the drain began has not been checked.
+                if self.promotions().filter(|it| it.id == *id).all(|it| it.is_draining) {
+                    self.change_promotion(*id, |state, _| {
+                        state.phase = MirrorPhase::Stopping { is_planned: true }
+                    });
                 }
-            }),
+            }
         }
         Ok(())
     }
 
-    fn create_topic(&mut self, new: &NewTopic) -> Result<(), ApiError> {
+    fn add_partitions(&mut self, topics: &[(TopicRef, i32)]) {
+        for (wanted, count) in topics {
+            let found = self.find(wanted).filter(|(_, state)| state.is_copying() && follows(state));
+            if found.is_some_and(|(topic, _)| topic.partition_count() < *count) {
+                let more = MorePartitions { topic: wanted.name.clone(), count: *count, assignments: None };
+                self.edits.new_partitions.push(more);
+            }
+        }
+    }
+
+    /// Iterates over the promotion of each topic that has one.
+    fn promotions(&self) -> impl Iterator<Item = Promotion> {
+        self.image.topics_of_mirror(self.name).filter_map(|(_, state)| match state.phase {
+            MirrorPhase::Promoting(promotion) => Some(promotion),
+            _ => None,
+        })
+    }
+
+    fn create_topic(&mut self, new: &NewTopic, phase: MirrorPhase) -> Result<(), ApiError> {
         validate_topic_name(&new.name).map_err(refusal)?;
         if self.image.topic(&new.name).is_some() {
             return Ok(());
@@ -99,7 +120,7 @@ impl Draft<'_> {
             producer_ids: self.image.mirror_value(MirrorKey::ProducerIds).unwrap_or_default(),
             generation: self.generation(),
             created_ms: Some(self.inputs.now.0),
-            phase: MirrorPhase::Mirroring,
+            phase,
             is_first_copy: true,
             ..new.state.clone()
         };
@@ -108,7 +129,7 @@ impl Draft<'_> {
     }
 }
 
-fn config_change((name, value): &(String, Option<String>)) -> ConfigChange {
+pub(super) fn config_change((name, value): &(String, Option<String>)) -> ConfigChange {
     let operation = if value.is_some() { ConfigOperation::Set } else { ConfigOperation::Delete };
     ConfigChange { name: name.clone(), operation, value: value.clone() }
 }

@@ -1,35 +1,57 @@
-//! Turns changes of ACLs, quotas and users into edits, and marks what the mirror creates.
+//! Turns the source's ACLs, quotas, users and group settings into edits and marks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use controller::QuotaAlteration;
-use metadata::{MetadataRecord, MirrorKey, QuotaEntity};
+use metadata::{ConfigResource, ConfigResourceKind, MetadataRecord, QuotaEntity};
 use protocol::records::metadata::access_control_entry_record::AccessControlEntryRecord;
 use protocol::records::metadata::remove_access_control_entry_record::RemoveAccessControlEntryRecord;
 use protocol::records::metadata::remove_user_scram_credential_record::RemoveUserScramCredentialRecord;
 use protocol::records::metadata::user_scram_credential_record::UserScramCredentialRecord;
 
 use super::Draft;
-use crate::objects::{self, Content, Object, Objects};
-use crate::settings::Kind;
+use super::lead::config_change;
+use crate::objects::{self, Content, Local, Object};
+use crate::ownership::Ownership;
+use crate::settings::MirrorSettings;
+use crate::update::Adoption;
 
 impl Draft<'_> {
-    pub(super) fn change_objects(&mut self, changes: &[(Object, Option<Content>)]) {
-        let local: Objects = [Kind::Acls, Kind::Quotas, Kind::Users]
-            .into_iter()
-            .flat_map(|kind| objects::local(self.image, kind))
+    fn ownership<'s>(&'s self, settings: &'s MirrorSettings) -> Ownership<'s> {
+        Ownership { image: self.image, name: self.name, mirror: &self.mirror, settings, is_mutual: false }
+    }
+
+    pub(super) fn adopt(&mut self, adoptions: &[Adoption]) {
+        let settings = MirrorSettings::parse(&self.mirror.settings).unwrap_or_default();
+        let ownership = self.ownership(&settings);
+        // The source may have copied more than this mirror does. Such an ACL would be taken for deleted there.
+        let all = adoptions.iter().map(|it| (it.object.clone(), Content::Acl)).collect();
+        let (local, selected) = (Local::new(&ownership), ownership.narrow(all).unwrap_or_default());
+        let adoptions =
+            adoptions.iter().filter(|it| ownership.follows(&it.object) && selected.contains_key(&it.object));
+        let records: Vec<_> = adoptions
+            .flat_map(|Adoption { object, copied, current }| {
+                let mark = objects::adopt(&local, object, *copied, *current);
+                object.marking(self.name, local.marks.get(object).copied(), mark)
+            })
             .collect();
-        let (copied, mut acl_ids) = (objects::copied(self.image, self.name), objects::acl_ids(self.image));
+        self.edits.records.extend(records);
+    }
+
+    pub(super) fn change_objects(&mut self, sources: &[(Object, Option<Content>)]) {
+        let settings = MirrorSettings::parse(&self.mirror.settings).unwrap_or_default();
+        let ownership = self.ownership(&settings);
+        // A topic may have been promoted since the source was read.
+        let sources: Vec<_> = sources.iter().filter(|(object, _)| ownership.follows(object)).collect();
+        let (local, mut acl_ids) = (Local::new(&ownership), objects::acl_ids(self.image));
         let mut quotas: BTreeMap<QuotaEntity, Vec<(Arc<str>, _)>> = BTreeMap::new();
-        // An operator may have created the object since the change was computed.
-        let allowed = changes.iter().filter(|(object, content)| {
-            copied.contains(object) || content.is_some() && !local.contains_key(object)
-        });
-        for (object, content) in allowed {
-            let mark = object.mark();
-            let key = MirrorKey::Copied { mirror: self.name, object: &mark };
-            self.edits.records.push(if content.is_some() { key.set(&()) } else { key.remove() });
+        for (object, content) in sources {
+            let mark = local.next_mark(object, content.as_ref());
+            self.edits.records.extend(object.marking(self.name, local.marks.get(object).copied(), mark));
+            if !local.must_write(object, content.as_ref()) {
+                continue;
+            }
             match (object, content) {
                 (Object::Acl { .. }, None) => {
                     let removal = |id| RemoveAccessControlEntryRecord { id, ..Default::default() }.into();
@@ -60,6 +82,12 @@ impl Draft<'_> {
                 }
                 (Object::User { name, mechanism }, content) => {
                     self.edits.records.push(user(name, *mechanism, content.as_ref()));
+                }
+                (Object::GroupSetting { group, key }, content) => {
+                    let value =
+                        if let Some(Content::Setting(value)) = content { Some(value.clone()) } else { None };
+                    let resource = ConfigResource::new(ConfigResourceKind::Group, group.as_str());
+                    self.edits.configs.push((resource, vec![config_change(&(key.clone(), value))]));
                 }
             }
         }

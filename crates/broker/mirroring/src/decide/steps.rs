@@ -6,6 +6,7 @@ use metadata::{MirrorKey, MirrorPhase, MirrorStep, MirrorTopic, StopPoint};
 use model::Uuid;
 
 use super::Draft;
+use crate::ownership::needs_id_gap;
 use crate::update::{Done, StepReport};
 
 impl Draft<'_> {
@@ -84,7 +85,7 @@ impl Draft<'_> {
                     }
                     _ => stop,
                 };
-                Some(if stop.open_transactions > 0 {
+                Some(if stop.open_transactions > 0 || needs_id_gap(&report.topic.name, state) {
                     MirrorStep::Abort(stop)
                 } else {
                     MirrorStep::Stopped(stop)

@@ -84,7 +84,7 @@ impl Cluster {
 }
 
 fn create(phase: MirrorPhase) -> Change {
-    let state = MirrorTopic { phase, ..MirrorTopic::default() };
+    let state = MirrorTopic { phase, source_name: "t".to_owned(), ..MirrorTopic::default() };
     let topics =
         vec![Existing { name: "t".to_owned(), id: TOPIC.to_string(), state, stops: BTreeMap::new() }];
     Change::Create { definition: Mirror::default(), connection: Connection::default(), topics }
@@ -146,7 +146,30 @@ fn topic_is_writable_once_every_partition_has_aborted_its_transactions() {
 
     cluster.update(Change::Delete).unwrap();
     let stored = cluster.0.configs(&Mirror::resource()).unwrap();
-    assert_eq!(stored.iter().map(|(key, _)| key).collect::<Vec<_>>(), ["producer-ids"]);
+    let kinds: Vec<_> = stored.iter().filter_map(|(key, _)| key.split('/').next()).collect();
+    assert_eq!(
+        kinds,
+        ["producer-ids", "step", "step", "topic"],
+        "a failback needs the stops, and no secret stays"
+    );
+    let (definition, connection) = (Mirror::default(), Connection::default());
+    cluster.update(Change::Create { definition, connection, topics: Vec::new() }).unwrap();
+    assert!(cluster.0.topics_of_mirror("m").next().is_none());
+}
+
+#[test]
+fn an_excluded_topic_stays_paused_until_it_is_selected_again() {
+    let mut cluster = mirroring();
+    let mut exclude = |pattern: &str| {
+        let settings = [("topics.exclude".to_owned(), pattern.to_owned())].into();
+        cluster.update(Change::Set { settings, connection: None }).unwrap();
+        cluster.update(Change::Pause { is_paused: false, topics: None }).unwrap();
+        (cluster.0.mirror_topic(TOPIC).unwrap().is_paused, cluster.0.mirror("m").unwrap().is_ended)
+    };
+    assert_eq!(
+        ["other", "t", "t,other", ""].map(&mut exclude),
+        [(false, false), (true, false), (true, false), (false, false)]
+    );
 }
 
 #[test]
@@ -175,8 +198,10 @@ fn an_unaligned_stop_remembers_where_the_logs_parted() {
 
 #[test]
 fn promotion_stops_a_topic_only_while_it_drains() {
-    let (mut cluster, promotion) =
-        (mirroring(), Promotion { id: 3, timeout_ms: 1, is_reverse: false, is_draining: false });
+    let (mut cluster, promotion) = (
+        mirroring(),
+        Promotion { id: 3, timeout_ms: 1, is_reverse: false, is_draining: false, is_whole: false },
+    );
     cluster.update(Change::Promote { promotion, topics: cluster.topics() }).unwrap();
     assert!(
         cluster

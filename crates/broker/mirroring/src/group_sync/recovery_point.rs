@@ -1,53 +1,118 @@
 //! Decides when the copy has reached the source's end offsets of one moment, and which group offsets that allows. Pure.
+//!
+//! A transaction that is open at those ends may already be committed, together with group offsets that were read: its markers are written
+//! one partition at a time. A failover would abort it here, so the point waits for its marker. That is unnecessary if its coordinator says
+//! afterwards that it is not committing anything, and the copy has reached the ends of that later moment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::ClientError;
 use client::admin::groups::GroupOffset;
+use client::admin::mirrors::MirrorReport;
 use client::copy::Key;
 use coordinator::group::OffsetToCommit;
 use metadata::{MetadataImage, MirrorTopic, TopicImage};
 use model::{LeaderEpoch, Offset, Uuid};
 
+use crate::checkpoint::Extent;
+use crate::ownership::follows;
 use crate::source;
-use crate::status::Statuses;
+use crate::status::{PartitionStatus, Statuses};
+use crate::update::{Coverage, Reader};
 
 /// The partitions that have reached the recovery point. The others are paused, failed or in their first copy.
 pub(super) type Covered = BTreeSet<(Uuid, i32)>;
+pub(super) type Ends = BTreeMap<Key, Result<i64, ClientError>>;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     Reached(Covered),
     Copying,
+    /// Only transactions are missing. The producer ids are the source's.
+    AwaitsTransactions {
+        producers: BTreeSet<i64>,
+        first: String,
+    },
     /// Copying will not help, for this reason.
     Stalled(String),
 }
 
+#[derive(Default)]
 pub(super) struct RecoveryPoint {
     /// By their names in the source.
     topics: BTreeMap<Arc<str>, (Arc<TopicImage>, Arc<MirrorTopic>)>,
-    ends: BTreeMap<Key, Result<i64, ClientError>>,
+    ends: Ends,
+    /// The source's producers that were committing nothing at some time after the group offsets were read.
+    undecided: BTreeSet<i64>,
+    /// The ends after that time.
+    later_ends: Ends,
+    /// Topics that are copies in the source, which has waited for their transactions before it accepted group offsets.
+    upstream: BTreeSet<String>,
+    /// For partitions that lack no marker: the leader epoch in which that was seen, and the offset that must be committed in it.
+    settling: BTreeMap<Key, (i32, i64)>,
 }
 
 impl RecoveryPoint {
+    pub(super) fn new(image: &MetadataImage, mirror: &str) -> Self {
+        let topics = image.topics_of_mirror(mirror).filter(|(_, state)| follows(state));
+        let topics = topics.map(|(topic, state)| {
+            (state.source_name.as_str().into(), (Arc::clone(topic), Arc::clone(state)))
+        });
+        Self { topics: topics.collect(), ..Self::default() }
+    }
+
+    pub(super) fn has(&self, source_name: &str) -> bool {
+        self.topics.contains_key(source_name)
+    }
+
+    pub(super) fn states(&self) -> impl Iterator<Item = &MirrorTopic> {
+        self.topics.values().map(|(_, state)| &**state)
+    }
+
     /// `ends` were read after the group offsets.
-    pub(super) fn new(
-        topics: Vec<(Arc<TopicImage>, Arc<MirrorTopic>)>,
-        ends: BTreeMap<Key, Result<i64, ClientError>>,
-    ) -> Self {
-        Self { topics: topics.into_iter().map(|it| (it.1.source_name.as_str().into(), it)).collect(), ends }
+    pub(super) fn set_ends(&mut self, ends: Ends) {
+        self.ends = ends;
+    }
+
+    /// Takes the source's own mirrors. Returns the age of their oldest recovery point that matters here, if it is known, and the problems.
+    pub(super) fn set_upstream(&mut self, reports: &[MirrorReport]) -> (Option<u64>, Vec<String>) {
+        let (mut age_ms, mut problems) = (Some(0), Vec::new());
+        for report in reports {
+            for topic in &report.topics {
+                if topic.is_writable || topic.state == "read-only" || !self.has(&topic.name) {
+                    continue;
+                }
+                self.upstream.insert(topic.name.clone());
+                age_ms = age_ms.zip(report.recovery_point_age_ms).map(|(a, b)| a.max(b));
+                if ["paused", "failed", "excluded", "aligning", "first-copy"].contains(&&*topic.state) {
+                    // It is as stale as the source's copy, which has no recovery point of its own.
+                    age_ms = age_ms.filter(|_| report.state == "paused");
+                    problems.push(format!(
+                        "topic {} is a copy in the source too, where its state is {}, so the recovery point does not advance",
+                        topic.name, topic.state
+                    ));
+                }
+            }
+        }
+        (age_ms, problems)
+    }
+
+    /// Stops waiting for the open transactions of these producers. `ends` were read after the source had listed them.
+    pub(super) fn pass_over(&mut self, undecided: BTreeSet<i64>, ends: Ends) {
+        self.undecided.extend(undecided);
+        self.later_ends = ends;
     }
 
     /// # Errors
     /// The point cannot be reached, so a new one is needed.
-    pub(super) fn check(&self, image: &MetadataImage, statuses: &Statuses) -> Result<Outcome, String> {
+    pub(super) fn check(&mut self, image: &MetadataImage, statuses: &Statuses) -> Result<Outcome, String> {
         let (mut covered, mut is_copying, mut stall) = (Covered::new(), false, None);
+        let (mut producers, mut first) = (BTreeSet::new(), None);
         for (source_name, (topic, before)) in &self.topics {
             let name = &topic.name;
-            let state = image
-                .mirror_topic(topic.id)
-                .filter(|it| it.generation == before.generation && it.is_copying());
+            let state =
+                image.mirror_topic(topic.id).filter(|it| it.generation == before.generation && follows(it));
             // Leaving it out instead would commit the input of an application whose output a failover has cut short.
             let state = state
                 .filter(|_| image.topic_by_id(topic.id).is_some())
@@ -57,74 +122,116 @@ impl RecoveryPoint {
             }
             let listed = self.ends.range((Arc::clone(source_name), 0)..=(Arc::clone(source_name), i32::MAX));
             for index in 0..listed.last().map_or(0, |((_, last), _)| last + 1).max(topic.partition_count()) {
-                let status = statuses.get(name, state, index);
+                let (key, status) = ((Arc::clone(source_name), index), statuses.get(name, state, index));
                 if status.is_some_and(|status| status.failure.is_some()) {
                     continue;
                 }
-                let end = self.ends.get(&(Arc::clone(source_name), index));
-                let end = end
-                    .ok_or_else(|| format!("the source does not list {source_name}-{index}"))?
-                    .as_ref()
-                    .map_err(|error| source::failed(error))?;
+                let end = end_of(&self.ends, &key)?;
+                let mut wanted = end;
+                if let Some(status) = status.filter(|it| it.high_watermark >= end && it.stable_offset < end)
+                    && !self.upstream.contains(&**source_name)
+                {
+                    if self.settling.get(&key).is_none_or(|(epoch, _)| *epoch != status.leader_epoch) {
+                        let (awaited, settles_at) = self.awaited(&key, state, status, end)?;
+                        let Some(offset) = settles_at else {
+                            producers.extend(awaited);
+                            first = Some(format!(
+                                "the transaction at offset {} of {name}-{index}",
+                                status.stable_offset
+                            ));
+                            continue;
+                        };
+                        self.settling.insert(key.clone(), (status.leader_epoch, offset));
+                    }
+                    wanted = self.settling[&key].1.max(end);
+                }
                 match status {
-                    Some(status) if status.stable_offset >= *end => drop(covered.insert((topic.id, index))),
-                    Some(status)
-                        if status.lag().is_some_and(|lag| lag > 0) && status.high_watermark < *end =>
-                    {
-                        is_copying = true;
+                    Some(status) if status.high_watermark >= wanted => {
+                        covered.insert((topic.id, index));
                     }
-                    Some(status) if status.high_watermark >= *end => {
-                        stall = Some(format!(
-                            "a transaction in {name}-{index} has been open since offset {}",
-                            status.stable_offset
-                        ));
-                    }
-                    _ => stall = Some(format!("{name}-{index} has not reached offset {end}")),
+                    Some(status) if status.lag().is_some_and(|lag| lag > 0) => is_copying = true,
+                    _ => stall = Some(format!("{name}-{index} has not reached offset {wanted}")),
                 }
             }
         }
-        Ok(if is_copying {
-            Outcome::Copying
-        } else {
-            stall.map_or(Outcome::Reached(covered), Outcome::Stalled)
+        Ok(match (stall, first) {
+            _ if is_copying => Outcome::Copying,
+            (Some(reason), _) => Outcome::Stalled(reason),
+            (None, Some(first)) => Outcome::AwaitsTransactions { producers, first },
+            (None, None) => Outcome::Reached(covered),
         })
     }
 
-    /// Returns a group's offsets in the covered partitions, and whether those are all that it has in mirror topics. Adds to `obstacles`
-    /// the topics that must not be promoted because of the group.
+    /// Returns the producers whose transactions before `end` may be committed in the source. If there is none, also returns the offset
+    /// before which the copy has all markers that matter.
+    fn awaited(
+        &self,
+        key: &Key,
+        state: &MirrorTopic,
+        status: &PartitionStatus,
+        end: i64,
+    ) -> Result<(Vec<i64>, Option<i64>), String> {
+        let Some(open) = &status.open else { return Ok((Vec::new(), None)) };
+        let early = open.starts.iter().filter(|(_, first)| *first < end);
+        let (passed, awaited): (Vec<i64>, Vec<i64>) =
+            early.map(|(id, _)| state.producer_ids.apply(*id)).partition(|id| self.undecided.contains(id));
+        let later_end = if passed.is_empty() { end } else { end_of(&self.later_ends, key)? };
+        let settles_at = awaited.is_empty().then_some(later_end.max(open.log_end));
+        Ok((awaited, settles_at))
+    }
+
+    /// Returns the topics for which the point holds. `image` is the one that it was made from.
+    pub(super) fn extent(&self, image: &MetadataImage, covered: &Covered) -> Extent {
+        let is_covered = |topic: &TopicImage| {
+            (0..topic.partition_count()).all(|index| covered.contains(&(topic.id, index)))
+        };
+        let left_out = self.topics.values().filter(|(topic, _)| !is_covered(topic));
+        Extent {
+            generation_max: image.offset().0 + 1,
+            left_out: left_out.map(|(topic, _)| topic.id.to_string()).collect(),
+        }
+    }
+
+    /// Returns a group's offsets in the covered partitions, and whether those are all that it has in mirror topics. Adds to `coverage`
+    /// what a promotion must know about the group.
     pub(super) fn select(
         &self,
         covered: &Covered,
         (group, has_members): (&str, bool),
         offsets: &[GroupOffset],
-        obstacles: &mut BTreeMap<String, String>,
+        coverage: &mut Coverage,
     ) -> (Vec<OffsetToCommit>, bool) {
         let (mut selected, mut is_complete) = (Vec::new(), true);
         for offset in offsets {
             let Some((source_name, (topic, _))) = self.topics.get_key_value(&*offset.topic) else { continue };
             let (name, index) = (&topic.name, offset.partition);
+            coverage.readers.extend(has_members.then(|| Reader {
+                group: group.to_owned(),
+                topic: name.to_string(),
+                partition: index,
+                offset: offset.offset,
+            }));
             let end = self
                 .ends
                 .get(&(Arc::clone(source_name), index))
                 .filter(|_| covered.contains(&(topic.id, index)));
             let Some(Ok(end)) = end else {
                 is_complete = false;
-                obstacles.insert(
+                coverage.obstacles.insert(
                     name.to_string(),
                     format!("the offsets of group {group} in {name}-{index} are not copied yet"),
                 );
                 continue;
             };
-            if has_members && offset.offset < *end {
-                let obstacle = format!(
-                    "group {group} has members in the source that have not committed the end of {name}-{index}"
-                );
-                obstacles.insert(name.to_string(), obstacle);
-            }
             selected.push(to_commit(topic, offset, offset.offset.min(*end)));
         }
         (selected, is_complete)
     }
+}
+
+fn end_of(ends: &Ends, key: &Key) -> Result<i64, String> {
+    let end = ends.get(key).ok_or_else(|| format!("the source does not list {}-{}", key.0, key.1))?;
+    end.as_ref().copied().map_err(|error| source::failed(error))
 }
 
 /// Returns the commit of `offset` in a mirror topic. The source's leader epochs do not apply here.
@@ -141,12 +248,13 @@ fn to_commit(topic: &TopicImage, source: &GroupOffset, offset: i64) -> OffsetToC
 
 #[cfg(test)]
 mod tests {
+    use client::admin::mirrors::TopicReport;
     use metadata::{MirrorKey, MirrorPhase};
     use protocol::records::metadata::partition_record::PartitionRecord;
     use protocol::records::metadata::topic_record::TopicRecord;
 
     use super::*;
-    use crate::status::PartitionStatus;
+    use crate::status::OpenTransactions;
 
     const IDS: [Uuid; 2] = [Uuid::from_u128(1 << 64), Uuid::from_u128(2 << 64)];
 
@@ -164,11 +272,28 @@ mod tests {
             ];
             image.apply(&records, Offset(0)).unwrap();
         }
-        let topics =
-            image.topics_of_mirror("").map(|(topic, state)| (Arc::clone(topic), Arc::clone(state))).collect();
-        let point =
-            RecoveryPoint::new(topics, [(("in".into(), 0), Ok(10)), (("out".into(), 0), Ok(10))].into());
+        let mut point = RecoveryPoint::new(&image, "");
+        point.set_ends(ends(10));
         (image, point)
+    }
+
+    fn ends(end: i64) -> Ends {
+        [(("in".into(), 0), Ok(end)), (("out".into(), 0), Ok(end))].into()
+    }
+
+    /// Returns the statuses of `in`, which has reached offset 10, and of `out`.
+    fn statuses(output: PartitionStatus) -> Statuses {
+        let (mut statuses, source_end) = (Statuses::default(), Some(30));
+        let topic = "in".to_owned();
+        statuses.add(PartitionStatus {
+            topic,
+            stable_offset: 10,
+            high_watermark: 10,
+            source_end,
+            ..Default::default()
+        });
+        statuses.add(PartitionStatus { topic: "out".to_owned(), source_end, ..output });
+        statuses
     }
 
     fn check(
@@ -177,34 +302,67 @@ mod tests {
         high_watermark: i64,
         failure: Option<&str>,
     ) -> Result<Outcome, String> {
-        let ((image, point), mut statuses) = (cluster(output), Statuses::default());
-        let reached = PartitionStatus {
-            stable_offset: 10,
-            high_watermark: 10,
-            source_end: Some(12),
-            ..Default::default()
-        };
-        statuses.add(PartitionStatus { topic: "in".to_owned(), ..reached.clone() });
-        statuses.add(PartitionStatus {
-            topic: "out".to_owned(),
-            stable_offset,
-            high_watermark,
-            failure: failure.map(Into::into),
-            ..reached
-        });
-        point.check(&image, &statuses)
+        let ((image, mut point), failure) = (cluster(output), failure.map(Into::into));
+        point.check(
+            &image,
+            &statuses(PartitionStatus { stable_offset, high_watermark, failure, ..Default::default() }),
+        )
+    }
+
+    fn both() -> Outcome {
+        Outcome::Reached([(IDS[0], 0), (IDS[1], 0)].into())
     }
 
     #[test]
     fn input_offsets_wait_for_the_output_to_be_copied_and_decided() {
         let output = MirrorTopic::default();
         assert_eq!(check(&output, 9, 9, None), Ok(Outcome::Copying));
-        assert!(
-            matches!(check(&output, 9, 12, None), Ok(Outcome::Stalled(reason)) if reason.contains("transaction"))
-        );
-        assert_eq!(check(&output, 10, 12, None), Ok(Outcome::Reached([(IDS[0], 0), (IDS[1], 0)].into())));
+        assert!(matches!(check(&output, 9, 12, None), Ok(Outcome::AwaitsTransactions { .. })));
+        assert_eq!(check(&output, 10, 12, None), Ok(both()));
         let failed_over = MirrorTopic { phase: MirrorPhase::Stopping { is_planned: false }, ..output };
-        assert!(check(&failed_over, 9, 9, None).is_err());
+        let (later, mut point) = (cluster(&failed_over).0, cluster(&MirrorTopic::default()).1);
+        assert!(point.check(&later, &statuses(PartitionStatus::default())).is_err());
+    }
+
+    #[test]
+    fn an_undecided_transaction_is_passed_once_the_later_ends_are_committed() {
+        let (image, mut point) = cluster(&MirrorTopic::default());
+        // Producer 8 began after the point.
+        let at = |high_watermark, log_end, leader_epoch| {
+            let open = Some(OpenTransactions { starts: vec![(7, 3), (8, 11)], log_end });
+            statuses(PartitionStatus {
+                stable_offset: 3,
+                high_watermark,
+                leader_epoch,
+                open,
+                ..Default::default()
+            })
+        };
+        let outcome = point.check(&image, &at(12, 12, 0));
+        assert!(
+            matches!(outcome, Ok(Outcome::AwaitsTransactions { producers, .. }) if producers == [7].into())
+        );
+        point.pass_over([7].into(), ends(15));
+        assert_eq!(point.check(&image, &at(14, 14, 0)), Ok(Outcome::Copying));
+        // A new leader may have other markers that are not committed.
+        assert_eq!(point.check(&image, &at(15, 17, 1)), Ok(Outcome::Copying));
+        assert_eq!(point.check(&image, &at(17, 25, 1)), Ok(both()));
+    }
+
+    #[test]
+    fn a_chain_is_as_far_behind_as_its_links_together() {
+        let age = |mirror: &str, name: &str, state: &str| {
+            let topic = TopicReport { name: name.to_owned(), state: state.to_owned(), ..Default::default() };
+            let (state, recovery_point_age_ms) = (mirror.to_owned(), Some(70));
+            let report =
+                MirrorReport { state, recovery_point_age_ms, topics: vec![topic], ..Default::default() };
+            let (age_ms, problems) = cluster(&MirrorTopic::default()).1.set_upstream(&[report]);
+            (age_ms, problems.len())
+        };
+        assert_eq!(age("mirroring", "in", "mirroring"), (Some(70), 0));
+        assert_eq!(age("paused", "in", "paused"), (Some(70), 1));
+        assert_eq!(age("mirroring", "in", "paused"), (None, 1));
+        assert_eq!(age("paused", "other", "paused"), (Some(0), 0));
     }
 
     #[test]
@@ -217,7 +375,7 @@ mod tests {
 
     #[test]
     fn group_offset_is_never_ahead_of_the_copy() {
-        let ((_, point), mut obstacles) = (cluster(&MirrorTopic::default()), BTreeMap::new());
+        let ((_, point), mut coverage) = (cluster(&MirrorTopic::default()), Coverage::default());
         let at = |topic: &str, offset| GroupOffset {
             topic: topic.to_owned(),
             partition: 0,
@@ -227,10 +385,10 @@ mod tests {
         };
         let offsets = [at("in", 99), at("out", 5), at("other", 5)];
         let (selected, is_complete) =
-            point.select(&[(IDS[0], 0)].into(), ("g", false), &offsets, &mut obstacles);
+            point.select(&[(IDS[0], 0)].into(), ("g", false), &offsets, &mut coverage);
         let selected: Vec<_> =
             selected.iter().map(|it| (&*it.topic, it.offset.0, it.leader_epoch.0)).collect();
         assert_eq!((selected, is_complete), (vec![("in", 10, -1)], false));
-        assert_eq!(obstacles.keys().collect::<Vec<_>>(), ["out"]);
+        assert_eq!(coverage.obstacles.keys().collect::<Vec<_>>(), ["out"]);
     }
 }

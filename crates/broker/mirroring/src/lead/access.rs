@@ -1,22 +1,38 @@
-//! Copies ACLs, quotas and users.
+//! Copies ACLs, quotas, users and group settings.
 
+use std::collections::BTreeSet;
+
+use client::admin::configs::{self, Details, ResourceKind};
 use client::admin::{acls, mirrors, quotas};
 use client::{ClientError, Cluster, Target, Topics};
+use metadata::{ConfigResource, ConfigResourceKind, MetadataImage};
 use model::ErrorCode;
 use protocol::mirroring::operation;
 
-use crate::objects::{self, Content, Object, Objects};
+use crate::objects::{Content, KINDS, Local, Object, Objects, Relation};
+use crate::ownership::Ownership;
 use crate::running::{Definition, Running};
 use crate::settings::Kind;
-use crate::update::LeadChange;
+use crate::update::{Adoption, LeadChange};
 use crate::{source, source_api};
 
-pub(crate) const KINDS: [Kind; 3] = [Kind::Acls, Kind::Quotas, Kind::Users];
+/// The part of the mirror that reports objects which it does not copy back. They are no obstacle to a promotion, which ends the difference.
+pub(super) const UNMIRRORED_PART: &str = "unmirrored access";
 const OBJECTS_PER_CHANGE: usize = 1_000;
-/// An object's mark is part of a protocol string.
-const MARK_BYTES_MAX: usize = 8_000;
+/// An object's key is part of a protocol string.
+const KEY_BYTES_MAX: usize = 8_000;
+/// `config_source` of a setting made on the group itself.
+const GROUP_SOURCE: i8 = 8;
 
-/// Lists all of the source's objects of one kind. Returns `None` if it has no authorizer, which says nothing about its ACLs.
+/// The source's objects of one kind.
+#[derive(Default)]
+struct Listing {
+    objects: Objects,
+    /// Groups whose settings are unknown.
+    unread: BTreeSet<String>,
+}
+
+/// Lists all of the source's access rules of one kind. Returns `None` if it has no authorizer, which says nothing about its ACLs.
 pub(crate) async fn list(client: &Cluster, kind: Kind) -> Result<Option<Objects>, ClientError> {
     let mut objects = Objects::new();
     match kind {
@@ -56,49 +72,186 @@ pub(crate) async fn list(client: &Cluster, kind: Kind) -> Result<Option<Objects>
                 mirrors::call(client, Target::Any, operation::READ_USERS, &()).await?;
             objects.extend(users.into_iter().filter(|(object, _)| object.kind() == Kind::Users));
         }
-        Kind::Schemas => {}
+        Kind::Schemas | Kind::GroupSettings => {}
     }
     Ok(Some(objects))
 }
 
-/// Returns the problems. A listing that fails changes nothing.
-pub(super) async fn sync(running: &Running, definition: &Definition) -> Result<Vec<String>, String> {
-    let (source, mut problems) = (&definition.source, Vec::new());
-    if definition.mirror.is_ended || !KINDS.iter().any(|kind| definition.settings.copies(*kind)) {
-        return Ok(problems);
-    }
-    source.metadata(&source.admin, Topics::None).await?;
-    // While two clusters mirror each other, each would restore what is deleted in the other.
-    if definition.mirror.is_failback {
-        let mirrors_from = source_api::links(&source.admin, Vec::new()).await?.mirrors_from;
-        if mirrors_from.iter().any(|id| **id == **running.node().image().cluster_id()) {
-            return Ok(problems);
-        }
-    }
-    for kind in KINDS.into_iter().filter(|kind| definition.settings.copies(*kind)) {
-        let mut listed = match list(&source.admin, kind).await {
-            Ok(Some(listed)) => listed,
-            Ok(None) => continue,
-            Err(error) if error.is_of_network() => return Err(source::failed(&error)),
-            Err(error) => {
+/// Finds nothing in a source that cannot list the groups that have settings, as Kafka before 4.1.
+async fn list_group_settings(
+    definition: &Definition,
+    problems: &mut Vec<String>,
+) -> Result<Listing, ClientError> {
+    let (client, mut listing) = (&definition.source.admin, Listing::default());
+    let mut groups = configs::list(client, ResourceKind::Group).await?;
+    groups.retain(|group| definition.settings.selects_group(&group.name));
+    for (group, described) in configs::describe_with(client, &groups, Details::default()).await {
+        let described = match described {
+            Err(error) if !error.is_of_network() => {
                 problems.push(source::failed(&error));
+                listing.unread.insert(group.name);
                 continue;
             }
+            described => described?,
         };
-        let oversized = listed.extract_if(.., |object, _| object.mark().len() > MARK_BYTES_MAX).count();
-        problems.extend((oversized > 0).then(|| {
-            format!("{oversized} access rules are longer than {MARK_BYTES_MAX} bytes, and are not copied")
-        }));
-        let image = running.node().image();
-        let changes = objects::changes(
-            kind,
-            listed,
-            &objects::local(&image, kind),
-            &objects::copied(&image, &running.name),
-        );
-        for changes in changes.chunks(OBJECTS_PER_CHANGE) {
-            problems.extend(running.update_as_lead(LeadChange::Objects(changes.to_vec())).await?);
+        let resource = ConfigResource::new(ConfigResourceKind::Group, &*group.name);
+        for setting in described.iter().filter(|setting| setting.config_source == GROUP_SOURCE) {
+            let Some(value) = setting.value.as_deref() else { continue };
+            let object = Object::GroupSetting { group: group.name.clone(), key: setting.name.to_string() };
+            match config::validate(&resource, &setting.name, Some(value)) {
+                Ok(()) => drop(listing.objects.insert(object, Content::Setting(value.to_owned()))),
+                Err(error) => problems.push(format!("{object} is not copied: {error}")),
+            }
         }
     }
-    Ok(problems)
+    Ok(listing)
+}
+
+/// What the source has, as far as the mirror is concerned with it.
+struct Reading {
+    is_mutual: bool,
+    /// A kind is missing if its listing has failed, so that nothing of it is deleted.
+    listings: Vec<(Kind, Listing)>,
+    problems: Vec<String>,
+}
+
+fn ownership<'a>(
+    running: &'a Running,
+    definition: &'a Definition,
+    image: &'a MetadataImage,
+    is_mutual: bool,
+) -> Ownership<'a> {
+    Ownership {
+        image,
+        name: &running.name,
+        mirror: &definition.mirror,
+        settings: &definition.settings,
+        is_mutual,
+    }
+}
+
+impl Reading {
+    async fn of(running: &Running, definition: &Definition) -> Result<Self, String> {
+        let (source, image) = (&definition.source, running.node().image());
+        source.metadata(&source.admin, Topics::None).await?;
+        let is_mutual = definition.mirror.is_failback
+            && source_api::links(&source.admin, Vec::new())
+                .await?
+                .mirrors_from
+                .iter()
+                .any(|id| **id == **image.cluster_id());
+        let (mut listings, mut problems) = (Vec::new(), Vec::new());
+        for kind in KINDS.into_iter().filter(|kind| definition.settings.copies(*kind)) {
+            let listed = if kind == Kind::GroupSettings {
+                list_group_settings(definition, &mut problems).await.map(Some)
+            } else {
+                list(&source.admin, kind)
+                    .await
+                    .map(|all| all.map(|objects| Listing { objects, ..Listing::default() }))
+            };
+            let Listing { mut objects, unread } = match listed {
+                Ok(Some(listing)) => listing,
+                Ok(None) => continue,
+                Err(error) if error.is_of_network() => return Err(source::failed(&error)),
+                Err(error) => {
+                    problems.push(source::failed(&error));
+                    continue;
+                }
+            };
+            let oversized = objects.extract_if(.., |object, _| object.key().len() > KEY_BYTES_MAX).count();
+            problems.extend((oversized > 0).then(|| {
+                format!("{oversized} access rules or group settings have names of over {KEY_BYTES_MAX} bytes, and are not copied")
+            }));
+            match ownership(running, definition, &image, is_mutual).narrow(objects) {
+                Ok(objects) => listings.push((kind, Listing { objects, unread })),
+                Err(problem) => problems.push(problem),
+            }
+        }
+        Ok(Self { is_mutual, listings, problems })
+    }
+
+    /// Calls `visit` for each object that the source owns, with its content there, and returns the results.
+    fn compare<T>(
+        &self,
+        running: &Running,
+        definition: &Definition,
+        visit: impl Fn(&Local, &Object, Option<&Content>) -> Option<T>,
+    ) -> Vec<T> {
+        let image = running.node().image();
+        let ownership = ownership(running, definition, &image, self.is_mutual);
+        let (local, mut results) = (Local::new(&ownership), Vec::new());
+        for (kind, Listing { objects, unread }) in &self.listings {
+            let is_read = |object: &Object| !matches!(object, Object::GroupSetting { group, .. } if unread.contains(group));
+            let owned = local
+                .pair_with(*kind, objects)
+                .filter(|(object, _)| is_read(object) && ownership.follows(object));
+            results.extend(owned.filter_map(|(object, content)| visit(&local, object, content)));
+        }
+        results
+    }
+}
+
+/// Takes charge of the objects that the source had copied from this cluster.
+async fn adopt(running: &Running, definition: &Definition, reading: &Reading) -> Result<(), String> {
+    let cluster_id = running.node().image().cluster_id().to_string();
+    let Some(mut adoptions) = source_api::adoptions(&definition.source.admin, cluster_id).await? else {
+        return Ok(());
+    };
+    // If the source never got as far as adopting them, this cluster's earlier copies say what both had.
+    let known: BTreeSet<Object> = adoptions.iter().map(|it| it.object.clone()).collect();
+    adoptions.extend(reading.compare(running, definition, |local, object, content| {
+        let mark =
+            local.marks.get(object).filter(|it| it.relation == Relation::Copy && !known.contains(object))?;
+        Some(Adoption { object: object.clone(), copied: mark.digest, current: content.map(Content::digest) })
+    }));
+    for adoptions in adoptions.chunks(OBJECTS_PER_CHANGE) {
+        running.update_as_lead(LeadChange::Adopt(adoptions.to_vec())).await?;
+    }
+    // In a mutual pair, most objects have no owner yet.
+    if !reading.is_mutual {
+        running.update_as_lead(LeadChange::Adopted).await?;
+    }
+    Ok(())
+}
+
+/// Returns the problems.
+pub(super) async fn sync(running: &Running, definition: &Definition) -> Result<Vec<String>, String> {
+    if definition.mirror.is_ended {
+        running.report(UNMIRRORED_PART, Ok(Vec::new()));
+        return Ok(Vec::new());
+    }
+    let mut reading = Reading::of(running, definition).await?;
+    if definition.mirror.is_failback && !definition.mirror.has_adopted {
+        adopt(running, definition, &reading).await?;
+        // An object that was deleted in between must not be copied.
+        reading = Reading::of(running, definition).await?;
+    }
+    let due = reading.compare(running, definition, |local, object, content| {
+        local.is_due(object, content).then(|| (object.clone(), content.cloned()))
+    });
+    let unmirrored = reading.compare(running, definition, |local, object, content| {
+        local.difference(object, content).filter(|_| local.is_unmirrored(object, content))
+    });
+    running.report(UNMIRRORED_PART, Ok(unmirrored));
+    // An older controller refuses a whole change if it does not know one kind.
+    for of_kind in due.chunk_by(|a, b| a.0.kind() == b.0.kind()) {
+        for changes in of_kind.chunks(OBJECTS_PER_CHANGE) {
+            reading.problems.extend(running.update_as_lead(LeadChange::Objects(changes.to_vec())).await?);
+        }
+    }
+    Ok(reading.problems)
+}
+
+/// Describes each object that differs from the source's, or cannot be compared.
+pub(crate) async fn differences(running: &Running, definition: &Definition) -> Result<Vec<String>, String> {
+    let reading = Reading::of(running, definition).await?;
+    let mut differences = reading.compare(running, definition, Local::difference);
+    if definition.mirror.is_failback && !definition.mirror.has_adopted && !reading.is_mutual {
+        differences.push(
+            "the access rules that the source had copied from here have not been compared with it yet"
+                .to_owned(),
+        );
+    }
+    differences.extend(reading.problems);
+    Ok(differences)
 }

@@ -1,42 +1,57 @@
 //! Carries out planned promotions. A new lead starts again from the metadata.
 //!
 //! ```text
-//! no direct writes, little lag ─▶ drain: forwarding pauses ─▶ the copy ends where the source does ─▶ final group offsets ─▶ stop
+//! everything that can be checked while producers write ─▶ drain: forwarding pauses ─▶ equal ends, final group offsets ─▶ stop
+//!                           ▲                                        │ a few seconds have passed
+//!                           └────────────────────────────────────────┘
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
+mod checks;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::mirrors;
-use client::copy::Key;
-use client::{Target, Topics};
 use futures_util::future::join_all;
-use metadata::{MirrorPhase, MirrorTopic, Promotion, TopicImage};
-use node::topics::CONSUMER_OFFSETS;
-use protocol::mirroring::operation;
-use tokio::time::{Instant, sleep, timeout_at};
+use metadata::{MirrorPhase, Promotion};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use checks::{Marks, check_each, check_ends, check_groups, check_ready, check_sound, high_watermarks};
+pub(crate) use checks::{Selected, sync_all_groups};
 
 use crate::calls::{self, NodeCall};
-use crate::running::{Definition, Running};
-use crate::source_api::{SourceQuery, SourceState};
-use crate::status::{self, PartitionStatus};
-use crate::update::{Change, Coverage, LeadChange};
-use crate::{group_sync, source};
+use crate::running::Running;
+use crate::status;
+use crate::update::{Change, LeadChange};
 
-/// How long nothing may have been written to a source that is not fenced.
-const QUIET_MS_MIN: u64 = 10_000;
-/// Forwarding continues while a partition lags by more offsets than this.
-const LAG_MAX: i64 = 10_000;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-
-type PromotedTopics = Vec<(Arc<TopicImage>, Arc<MirrorTopic>)>;
+/// The longest time for which forwarded producers wait, and the least time for which they write before they wait again.
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+const PAUSE_INTERVAL_MIN: Duration = Duration::from_secs(10);
+/// Limit for each of the checks that a command makes before it responds.
+const COMMAND_CHECK_TIME: Duration = Duration::from_secs(8);
 
 /// What this broker knows of a running promotion.
 struct Attempt {
     deadline: Instant,
-    is_synced: bool,
     obstacle: String,
+    /// The ends that the source's consumers must reach before a drain is worth trying.
+    marks: Option<Marks>,
+    /// When the present drain began or, in a switchover, the fence.
+    paused_at: Option<Instant>,
+    next_drain_at: Instant,
+}
+
+enum Obstacle {
+    Passing(String),
+    /// Waiting will not help.
+    Lasting(String),
+}
+
+impl From<String> for Obstacle {
+    fn from(reason: String) -> Self {
+        Self::Passing(reason)
+    }
 }
 
 pub(crate) async fn run(running: Arc<Running>) {
@@ -44,19 +59,22 @@ pub(crate) async fn run(running: Arc<Running>) {
         (running.host.metadata_changed.subscribe(), BTreeMap::<i64, Attempt>::new());
     loop {
         changes.mark_unchanged();
-        let mut promotions: BTreeMap<i64, (Promotion, PromotedTopics)> = BTreeMap::new();
+        let mut promotions: BTreeMap<i64, (Promotion, Selected)> = BTreeMap::new();
         for (topic, state) in running.copying_topics(&running.node().image()) {
             if let MirrorPhase::Promoting(promotion) = state.phase {
-                promotions.entry(promotion.id).or_insert((promotion, Vec::new())).1.push((topic, state));
+                let (all, topics) = promotions.entry(promotion.id).or_insert((promotion, Vec::new()));
+                all.is_draining |= promotion.is_draining;
+                topics.push((topic, state));
             }
         }
         attempts.retain(|id, _| promotions.contains_key(id));
         for (id, (promotion, _)) in &promotions {
-            let deadline = Instant::now() + Duration::from_millis(promotion.timeout_ms);
-            attempts.entry(*id).or_insert(Attempt {
-                deadline,
-                is_synced: false,
+            attempts.entry(*id).or_insert_with(|| Attempt {
+                deadline: Instant::now() + Duration::from_millis(promotion.timeout_ms),
                 obstacle: "the source does not respond".to_owned(),
+                marks: None,
+                paused_at: None,
+                next_drain_at: Instant::now(),
             });
         }
         if promotions.is_empty() || !super::is_lead(&running) {
@@ -78,176 +96,148 @@ async fn advance(
     running: &Arc<Running>,
     attempt: &mut Attempt,
     promotion: Promotion,
-    topics: &PromotedTopics,
+    topics: &Selected,
 ) -> bool {
-    if Instant::now() >= attempt.deadline {
+    let (now, has_producers) = (Instant::now(), topics.iter().any(|(_, state)| state.is_forwarding));
+    let is_paused = promotion.is_draining || promotion.is_reverse && has_producers;
+    attempt.paused_at = is_paused.then(|| attempt.paused_at.unwrap_or(now));
+    let pause_end = attempt.paused_at.map(|at| at + PAUSE_MAX);
+    // Only the end of a switchover lifts its fence.
+    if let Some(pause_end) = pause_end.filter(|_| promotion.is_reverse && has_producers) {
+        attempt.deadline = attempt.deadline.min(pause_end);
+    }
+    if now >= attempt.deadline {
         let reason = attempt.obstacle.clone();
         if running.update(Change::CancelPromotion { id: promotion.id, reason }).await.is_ok() {
-            tracing::info!(mirror = %running.name, reason = attempt.obstacle, "a promotion has timed out; mirroring continues");
+            tracing::info!(mirror = %running.name, reason = attempt.obstacle, "a promotion was abandoned; mirroring continues");
         }
         return false;
+    } else if pause_end.is_some_and(|end| now >= end) {
+        attempt.marks = None;
+        attempt.next_drain_at = if has_producers { now + PAUSE_INTERVAL_MIN } else { now };
+        return drain(running, promotion, false).await.is_ok();
     }
-    let definition = running.definition();
+    let limit = pause_end.filter(|_| has_producers).map_or(attempt.deadline, |end| end.min(attempt.deadline));
     let step = async {
-        if !attempt.is_synced && !promotion.is_draining {
-            super::sync_topics(running, &definition).await?;
-            super::sync_settings(running, &definition).await?;
-            super::access::sync(running, &definition).await?;
-            attempt.is_synced = true;
-            return Ok(());
+        if promotion.is_draining {
+            Ok(finish(running, promotion, topics).await?)
+        } else {
+            prepare(running, attempt, promotion, topics).await
         }
-        try_to_finish(running, &definition, promotion, topics).await
     };
-    match timeout_at(attempt.deadline, Box::pin(step)).await {
+    match timeout_at(limit, Box::pin(step)).await {
         Ok(Ok(())) => return true,
-        Ok(Err(obstacle)) => attempt.obstacle = obstacle,
+        Ok(Err(Obstacle::Passing(reason))) => attempt.obstacle = reason,
+        Ok(Err(Obstacle::Lasting(reason))) => (attempt.obstacle, attempt.deadline) = (reason, now),
         Err(_) => {}
     }
     false
 }
 
-/// Fails with what the promotion waits for.
-async fn try_to_finish(
+async fn drain(running: &Running, promotion: Promotion, is_draining: bool) -> Result<(), String> {
+    running.update_as_lead(LeadChange::Drain { promotion: promotion.id, is_draining }).await.map(drop)
+}
+
+async fn prepare(
     running: &Arc<Running>,
-    definition: &Definition,
+    attempt: &mut Attempt,
     promotion: Promotion,
-    topics: &PromotedTopics,
-) -> Result<(), String> {
-    let drain =
-        |is_draining| running.update_as_lead(LeadChange::Drain { promotion: promotion.id, is_draining });
-    let (statuses, mut partitions) = (status::gather(running).await, Vec::new());
-    for (topic, state) in topics {
-        for index in 0..topic.partition_count() {
-            match check_ready(statuses.get(&topic.name, state, index), state, promotion) {
-                Ok(status) => partitions.push(((state.source_name.as_str().into(), index), status)),
-                Err(obstacle) => {
-                    // Producers must not wait for something that may take long.
-                    if promotion.is_draining {
-                        drain(false).await?;
-                    }
-                    return Err(format!("{}-{index} {obstacle}", topic.name));
-                }
-            }
-        }
+    topics: &Selected,
+) -> Result<(), Obstacle> {
+    if Instant::now() < attempt.next_drain_at {
+        return Err(Obstacle::Passing(attempt.obstacle.clone()));
     }
-    if !promotion.is_draining {
-        return drain(true).await.map(drop);
+    let statuses = status::gather(running).await;
+    let partitions = check_each(&statuses, topics, |status, state| check_ready(status, state, promotion))?;
+    if !promotion.is_reverse {
+        check_groups(
+            running,
+            false,
+            topics,
+            attempt.marks.get_or_insert_with(|| high_watermarks(&partitions)),
+        )
+        .await?;
     }
-    check_ends(definition, promotion, topics, &partitions).await?;
-    sync_groups(running, topics).await?;
-    check_ends(definition, promotion, topics, &partitions).await?;
+    // Last, so that an ACL which was revoked during the wait is not left behind.
+    let problems = super::sync_metadata(running).await?;
+    if promotion.is_whole {
+        let others = running.copying_topics(&running.node().image());
+        let other = others
+            .iter()
+            .find(|(_, it)| !matches!(it.phase, MirrorPhase::Promoting(it) if it.id == promotion.id));
+        let other = other
+            .map(|(topic, _)| format!("topic {} is new in the source; run the command again", topic.name));
+        left_behind(&problems).or(other).map_or(Ok(()), |reason| Err(Obstacle::Lasting(reason)))?;
+    }
+    Ok(drain(running, promotion, true).await?)
+}
+
+async fn finish(running: &Arc<Running>, promotion: Promotion, topics: &Selected) -> Result<(), String> {
+    let (statuses, definition) = (status::gather(running).await, running.definition());
+    let partitions =
+        match check_each(&statuses, topics, |status, state| check_ready(status, state, promotion)) {
+            Ok(partitions) => partitions,
+            Err(obstacle) => return drain(running, promotion, false).await.and(Err(obstacle)),
+        };
+    check_ends(&definition, promotion, topics, &partitions).await?;
+    check_groups(running, promotion.is_reverse, topics, &high_watermarks(&partitions)).await?;
+    check_ends(&definition, promotion, topics, &partitions).await?;
     running.update_as_lead(LeadChange::Stop { promotion: promotion.id }).await.map(drop)
 }
 
-fn check_ready<'a>(
-    status: Option<&'a PartitionStatus>,
-    state: &MirrorTopic,
-    promotion: Promotion,
-) -> Result<&'a PartitionStatus, String> {
-    let status = status.ok_or("has no leader that responds")?;
-    match (&status.failure, status.lag()) {
-        (Some(failure), _) => Err(format!("has failed: {failure}")),
-        (None, None) => Err(format!(
-            "is not being copied: {}",
-            status.error.as_deref().unwrap_or("it is paused or starting")
-        )),
-        _ if !promotion.is_reverse && status.quiet_ms < QUIET_MS_MIN => Err(format!(
-            "may have been written to in the source within the last {} seconds; stop its producers there, or move them with `ottla mirror forward`",
-            QUIET_MS_MIN / 1000
-        )),
-        (None, Some(lag)) if lag > LAG_MAX || state.is_first_copy => {
-            Err(format!("has not caught up; its lag is {lag}"))
-        }
-        _ => Ok(status),
-    }
-}
-
-/// Checks that every partition has stopped forwarding, and has all of the source's records without an open transaction.
-async fn check_ends(
-    definition: &Definition,
-    promotion: Promotion,
-    topics: &PromotedTopics,
-    partitions: &[(Key, &PartitionStatus)],
-) -> Result<(), String> {
-    let source = &definition.source;
-    let names: Vec<&str> = topics.iter().map(|(_, state)| &*state.source_name).collect();
-    let metadata = source.metadata(&source.admin, Topics::Named(&names)).await?;
-    let mut originals = Vec::new();
-    for (topic, state) in topics {
-        let original = source::original(&metadata, state)?;
-        if original.partitions.len() != topic.partitions.len() {
-            return Err(format!(
-                "topic {} has {} partitions in the source",
-                topic.name,
-                original.partitions.len()
-            ));
-        }
-        originals.push(original);
-    }
-    let mut ends = BTreeMap::new();
-    if promotion.is_reverse {
-        let query = SourceQuery::FencedEnds { promotion: promotion.id };
-        for broker in &metadata.brokers {
-            let state = mirrors::call::<SourceState>(
-                &source.admin,
-                Target::Broker(broker.id),
-                operation::ASK_SOURCE,
-                &query,
-            )
-            .await;
-            let fenced = state.map_err(|error| source::failed(&error))?.ends.into_iter();
-            ends.extend(fenced.map(|(name, index, end)| ((name.into(), index), Ok(end))));
-        }
+fn left_behind(problems: &[String]) -> Option<String> {
+    let more = if problems.len() > 1 {
+        format!(" (and {} more problems)", problems.len() - 1)
     } else {
-        ends = source::ends(&source.admin, originals.into_iter()).await;
-    }
-    for (key, status) in partitions {
-        let name = format!("{}-{}", status.topic, status.index);
-        let end = ends.remove(key).ok_or_else(|| format!("{name} is not read-only in the source yet"))?;
-        let end = end.map_err(|error| source::failed(&error))?;
-        if !status.is_drained || status.high_watermark != end || status.source_end != Some(end) {
-            return Err(format!(
-                "{name} ends at offset {} here, and at {end} in the source",
-                status.high_watermark
-            ));
-        } else if status.stable_offset != end {
-            return Err(format!(
-                "{name} has a transaction that has been open since offset {}",
-                status.stable_offset
-            ));
-        }
-    }
-    Ok(())
+        String::new()
+    };
+    problems.first().map(|first| {
+        format!("not everything is copied: {first}{more}. To promote the other topics all the same, name them with a pattern")
+    })
 }
 
-/// Has every broker run a round of the group sync, and returns what they have covered together.
-pub(crate) async fn sync_all_groups(running: &Running) -> Result<Coverage, String> {
-    let (image, call) = (running.node().image(), NodeCall::SyncGroups(running.name.to_string()));
-    let mut asked = Vec::new();
-    for broker in image.brokers().filter(|broker| !broker.fenced).map(|broker| broker.id) {
-        let (image, call) = (&image, &call);
-        asked.push(async move {
-            if broker == running.node().node_id {
-                group_sync::sync_now(running).await
-            } else {
-                calls::to_broker(&running.host.sync_peers, image, broker, call).await
-            }
-        });
+/// Has the lead copy the source's latest topics and access rules before a command promotes the whole mirror.
+///
+/// # Errors
+/// Something cannot be copied. With `is_strict`, also if that cannot be established.
+pub(crate) async fn check_complete(running: &Running, is_strict: bool) -> Result<(), String> {
+    let call = NodeCall::SyncMetadata(running.name.to_string());
+    let asked =
+        calls::to_all(running, &running.host.sync_peers, call, Box::pin(super::sync_metadata(running)));
+    let responses = timeout(COMMAND_CHECK_TIME, asked).await.unwrap_or_else(|_| vec![Err(too_slow())]);
+    match responses.into_iter().collect::<Result<Vec<_>, _>>() {
+        Ok(problems) => left_behind(&problems.concat()).map_or(Ok(()), Err),
+        Err(error) if is_strict => Err(error),
+        Err(_) => Ok(()),
     }
-    let mut all = Coverage::default();
-    for coverage in join_all(asked).await {
-        let Coverage { shards, obstacles } = coverage?;
-        all.shards.extend(shards);
-        all.obstacles.extend(obstacles);
-    }
-    Ok(all)
 }
 
-async fn sync_groups(running: &Running, topics: &PromotedTopics) -> Result<(), String> {
-    let mut coverage = sync_all_groups(running).await?;
-    let shards = running.node().image().topic(CONSUMER_OFFSETS).map_or(0, |topic| topic.partitions.len());
-    if coverage.shards.iter().collect::<BTreeSet<_>>().len() < shards {
-        return Err(format!("a partition of {CONSUMER_OFFSETS} has no leader"));
+/// Checks for a dry run what a promotion would wait for, apart from the lag and the time without direct writes.
+pub(crate) async fn check_dry_run(
+    running: &Arc<Running>,
+    is_reverse: bool,
+    topics: &Selected,
+) -> Result<(), String> {
+    let checked = async {
+        let statuses = status::gather(running).await;
+        let marks = high_watermarks(&check_each(&statuses, topics, |status, _| check_sound(status))?);
+        check_groups(running, is_reverse, topics, &marks).await
+    };
+    timeout(COMMAND_CHECK_TIME, checked).await.unwrap_or_else(|_| Err(too_slow()))
+}
+
+/// Refuses a switchover that could not finish, before the source's producers are stopped for it.
+pub(crate) async fn check_before_fence(running: &Running, topics: &Selected) -> Result<(), String> {
+    match timeout(COMMAND_CHECK_TIME, sync_all_groups(running)).await {
+        Ok(Ok(coverage)) => checks::check_no_readers(&coverage, topics),
+        // The promotion checks again.
+        _ => Ok(()),
     }
-    topics.iter().find_map(|(topic, _)| coverage.obstacles.remove(&*topic.name)).map_or(Ok(()), Err)
+}
+
+fn too_slow() -> String {
+    format!(
+        "the source has not responded, or the copy has not caught up, within {} seconds",
+        COMMAND_CHECK_TIME.as_secs()
+    )
 }

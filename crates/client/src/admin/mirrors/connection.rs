@@ -34,6 +34,12 @@ const OTHER_LOGIN: &str = "a mirror authenticates with PLAIN, SCRAM or a client 
 pub struct Connection(pub BTreeMap<String, String>);
 
 impl Connection {
+    /// Returns whether it authenticates with a password or a client certificate.
+    #[must_use]
+    pub fn has_credentials(&self) -> bool {
+        self.0.contains_key(USER) || self.0.contains_key(KEY)
+    }
+
     /// Converts a client's settings. Reads its keystore and truststore.
     ///
     /// # Errors

@@ -22,7 +22,8 @@ pub struct MirrorEdits {
     /// Topics that are read-only from the start.
     pub new_topics: Vec<(NewTopic, MirrorTopic)>,
     pub new_partitions: Vec<MorePartitions>,
-    pub topic_configs: Vec<(ConfigResource, Vec<ConfigChange>)>,
+    /// Of topics and groups.
+    pub configs: Vec<(ConfigResource, Vec<ConfigChange>)>,
     pub acls: Vec<AccessControlEntryRecord>,
     pub quotas: Vec<QuotaAlteration>,
 }
@@ -61,10 +62,10 @@ pub(crate) fn decide(
             Err(error) => refuse(&format!("add partitions to topic {}", topic.name), error),
         }
     }
-    for (resource, changes) in &edits.topic_configs {
+    for (resource, changes) in &edits.configs {
         match alter_configs::incremental(&Nodes { image, controllers: &[] }, resource, changes, rules) {
             Ok(changed) => records.extend(changed),
-            Err(error) => refuse(&format!("copy the settings of topic {}", resource.name), error),
+            Err(error) => refuse(&format!("copy the settings of {}", resource.name), error),
         }
     }
 

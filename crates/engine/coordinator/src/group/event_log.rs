@@ -35,6 +35,7 @@ pub(super) enum Eviction {
     SyncTimeout,
     GroupFull,
     Administrator,
+    Mirror,
 }
 
 impl Reason {
@@ -69,6 +70,7 @@ impl Eviction {
             Self::SyncTimeout => "no SyncGroup within the rebalance timeout",
             Self::GroupFull => "group exceeds group.max.size",
             Self::Administrator => "removed by an administrator",
+            Self::Mirror => "a mirror has truncated its topic, or the group runs in the mirror's source",
         }
     }
 }

@@ -296,8 +296,8 @@ impl GroupShard {
         }
     }
 
-    /// Removes members whose session or rebalance timeout has expired.
-    fn remove_members(
+    /// Removes members of a consumer, share or streams group.
+    pub(super) fn remove_members(
         &mut self,
         now: Now,
         group_id: &str,

@@ -5,7 +5,7 @@
 
 mod share;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use model::{ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Uuid};
@@ -71,6 +71,7 @@ pub enum GroupRequest {
     /// A mirror's commit of the source's offsets. It skips those that it must not or need not replace. The response is that of
     /// CommitOffsets, with a code for each of the others.
     CopyOffsets(CommitOffsets),
+    Reclaim(Reclaim),
     FetchOffsets(FetchOffsets),
     DeleteOffsets {
         group_id: Str,
@@ -160,6 +161,16 @@ pub struct CommitOffsets {
     pub partitions: Vec<OffsetToCommit>,
 }
 
+/// Takes mirror topics away from their readers: removes the members of the groups that subscribe to one, and lowers the offsets that
+/// lie beyond a log's end.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Reclaim {
+    /// `None` stands for all groups of the shard.
+    pub group_id: Option<Arc<str>>,
+    /// By name. Each has the log ends of those partitions whose offsets are to be checked.
+    pub topics: Arc<BTreeMap<Arc<str>, BTreeMap<i32, Offset>>>,
+}
+
 /// One partition of a commit. Its topic exists.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OffsetToCommit {
@@ -206,6 +217,8 @@ pub enum GroupResponse {
     /// Response to DeleteGroup for a share group: delete these states, then repeat the request.
     DeleteShareStatesFirst(DeleteStates),
     TopicsDeleted,
+    /// The share groups among those that were asked for. Their offsets are in the share coordinators, and remain to be lowered.
+    Reclaimed(Vec<Arc<str>>),
     GroupIds(Vec<Arc<str>>),
     Snapshot(Snapshot),
 }
@@ -260,4 +273,6 @@ pub struct GroupSnapshot {
     pub state: &'static str,
     pub members: usize,
     pub offsets: Vec<(Arc<str>, i32, Offset)>,
+    /// The partitions of mirror topics in which the group has committed in this cluster.
+    pub own_commits: Vec<(Arc<str>, i32)>,
 }

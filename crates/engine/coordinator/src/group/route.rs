@@ -33,8 +33,8 @@ use crate::shard::{CoordinatorRecord, Effect, Ticket};
 use consumer::Heartbeat;
 use model::{ProducerEpoch, ProducerId};
 
-/// Maximum number of tombstones per write. A write is one batch, and batch size is limited.
-const TOMBSTONES_MAX: usize = 1_000;
+/// Maximum number of tombstones or lowered offsets per write. A write is one batch, and batch size is limited.
+const RECORDS_MAX: usize = 1_000;
 /// Maximum length of a member id's prefix. A client id can be as long as any protocol string, and the member
 /// id must still fit in one after the suffix is added.
 const MEMBER_ID_PREFIX_BYTES_MAX: usize = 32_000;
@@ -67,6 +67,7 @@ impl GroupShard {
                 self.commit_offsets(now, ticket, &commit, Some(producer), effects);
             }
             GroupRequest::CopyOffsets(commit) => self.copy_offsets(now, ticket, commit, effects),
+            GroupRequest::Reclaim(request) => self.reclaim(now, ticket, &request, effects),
             GroupRequest::FetchOffsets(request) => {
                 let is_valid = self.validate_fetch(&request);
                 let response = GroupResponse::FetchOffsets(is_valid.map(|()| self.offsets.fetch(&request)));
@@ -294,7 +295,7 @@ impl GroupShard {
         match deleted {
             Ok((tombstones, codes)) => {
                 let reply = (ticket, GroupResponse::DeleteOffsets(Ok(codes)));
-                self.write_tombstones(now, tombstones, Some(reply), effects);
+                self.write_in_batches(now, tombstones, Some(reply), effects);
             }
             Err(error) => effects.push(Effect::Reply(ticket, GroupResponse::DeleteOffsets(Err(error)))),
         }
@@ -319,7 +320,7 @@ impl GroupShard {
             None => tombstones.push(records::group_tombstone(group_id)),
         }
         let reply = (ticket, GroupResponse::DeleteGroup(ErrorCode::None));
-        self.write_tombstones(now, tombstones, Some(reply), effects);
+        self.write_in_batches(now, tombstones, Some(reply), effects);
     }
 
     fn topics_deleted(
@@ -335,7 +336,7 @@ impl GroupShard {
             step.write(vec![record], Vec::new(), GroupTag::default());
         }
         let tombstones = self.offsets.tombstones_of_topics(topics);
-        self.write_tombstones(now, tombstones, Some((ticket, GroupResponse::TopicsDeleted)), effects);
+        self.write_in_batches(now, tombstones, Some((ticket, GroupResponse::TopicsDeleted)), effects);
     }
 
     pub(super) fn expire_offsets(&mut self, now: Now, effects: &mut Vec<GroupEffect>) {
@@ -348,29 +349,29 @@ impl GroupShard {
         for (group_id, group) in self.modern_groups() {
             expire::expire_modern_group(&self.offsets, (group_id, group), due, &mut tombstones);
         }
-        self.write_tombstones(now, tombstones, None, effects);
+        self.write_in_batches(now, tombstones, None, effects);
     }
 
-    /// Writes tombstones in batches of bounded size. The reply is attached to the last batch.
-    fn write_tombstones(
+    /// Writes records in batches of bounded size. The reply is attached to the last batch.
+    fn write_in_batches(
         &mut self,
         now: Now,
-        tombstones: Vec<CoordinatorRecord>,
+        records: Vec<CoordinatorRecord>,
         reply: Option<(Ticket, GroupResponse)>,
         effects: &mut Vec<GroupEffect>,
     ) {
         let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
         let mut reply = reply;
-        let mut tombstones = tombstones.into_iter().peekable();
-        if tombstones.peek().is_none() {
+        let mut records = records.into_iter().peekable();
+        if records.peek().is_none() {
             if let Some((ticket, response)) = reply {
                 step.reply_when_committed(ticket, response);
             }
             return;
         }
-        while tombstones.peek().is_some() {
-            let batch: Vec<_> = tombstones.by_ref().take(TOMBSTONES_MAX).collect();
-            let replies = if tombstones.peek().is_none() { reply.take() } else { None };
+        while records.peek().is_some() {
+            let batch: Vec<_> = records.by_ref().take(RECORDS_MAX).collect();
+            let replies = if records.peek().is_none() { reply.take() } else { None };
             step.write(batch, replies.into_iter().collect(), GroupTag::default());
         }
     }

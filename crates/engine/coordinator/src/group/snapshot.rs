@@ -35,6 +35,7 @@ impl GroupShard {
                 state,
                 members,
                 offsets: self.offsets_of(group_id),
+                own_commits: self.own_commits(group_id),
             };
             offsets += group.offsets.len();
             snapshot.groups.push(group);

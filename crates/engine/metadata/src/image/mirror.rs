@@ -4,9 +4,12 @@
 //! new topic ────────────────────────────────▶ Mirroring ◀──timeout──▶ Promoting
 //!                                               ▲   │ failover            │
 //! existing topic ──failback──▶ Aligning ────────┘   ▼                     │
-//!       │                         ▲             Stopping ◀────────────────┘
-//!       └─promote --reverse─▶ Fenced                └──▶ Stopped (writable)
+//!       │                       ▲    ▲          Stopping ◀────────────────┘
+//!       └─promote --reverse─▶ Fenced │              │
+//!                                    └──revert── Stopped (writable)
 //! ```
+//!
+//! A stopped topic keeps its state after its mirror is deleted, because the old source needs it to fail back.
 //!
 //! Like [node states](super::node_state), all of it is stored as configs of a broker resource that no client can name. The values are JSON.
 
@@ -43,6 +46,8 @@ pub struct Mirror {
     pub is_ended: bool,
     /// It copies topics back from a cluster that had mirrored them.
     pub is_failback: bool,
+    /// Since topics last came back, it has taken charge of the access rules and group settings that the source had copied from here.
+    pub has_adopted: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,12 +62,16 @@ pub struct MirrorTopic {
     pub producer_ids: ProducerIdSwap,
     /// A positive number that is unique to each time that a topic of this name became a mirror topic.
     pub generation: i64,
+    /// The generation in which the source's topic had been a copy of this one when this generation began, or 0.
+    pub source_generation: i64,
     /// When the mirror created the topic, in Unix milliseconds. `None` after a failback.
     pub created_ms: Option<i64>,
     pub phase: MirrorPhase,
     /// Some partition has not caught up with the source yet.
     pub is_first_copy: bool,
     pub is_paused: bool,
+    /// The mirror's settings have ceased to select it. It is paused too, so that older releases stop copying it.
+    pub is_excluded: bool,
     /// Produced batches are sent to the source.
     pub is_forwarding: bool,
     /// Why the last promotion was abandoned.
@@ -98,6 +107,9 @@ pub struct Promotion {
     pub is_reverse: bool,
     /// Forwarding is suspended, so that the lag reaches zero.
     pub is_draining: bool,
+    /// It concerns the whole mirror, so nothing may be left in the source.
+    #[serde(default)]
+    pub is_whole: bool,
 }
 
 /// What a partition's leader has to do, or has done, apart from copying.
@@ -119,7 +131,7 @@ pub enum MirrorStep {
     Restarted {
         at_ms: i64,
     },
-    /// Abort the open transactions.
+    /// Abort the open transactions. In `_schemas`, also skip the ids that the source may have issued.
     Abort(StopPoint),
     Stopped(StopPoint),
 }
@@ -170,6 +182,12 @@ impl MirrorTopic {
         matches!(self.phase, MirrorPhase::Stopped { .. })
     }
 
+    /// Returns whether the topic became writable without having caught up.
+    #[must_use]
+    pub fn has_failed_over(&self) -> bool {
+        matches!(self.phase, MirrorPhase::Stopped { is_planned: false, .. })
+    }
+
     /// Returns whether records and group offsets are copied, unless that is paused.
     #[must_use]
     pub fn is_copying(&self) -> bool {
@@ -186,6 +204,9 @@ impl MirrorTopic {
                     "Topic {name} is read-only, because it is moving to the source of mirror {mirror}. Write to that cluster."
                 )
             }
+            _ if self.is_excluded => format!(
+                "Topic {name} is a read-only copy that mirror {mirror} has stopped updating. To write to it, run `ottla mirror failover {mirror} {name}`."
+            ),
             _ => format!(
                 "Topic {name} is a read-only copy that mirror {mirror} maintains. Write to its source, or run `ottla mirror promote {mirror}`."
             ),
@@ -207,8 +228,10 @@ pub enum MirrorKey<'a> {
     Topic(Uuid),
     /// Holds a [`MirrorStep`].
     Step(Uuid, i32),
-    /// Marks an ACL, quota or user as created by a mirror, which may therefore change and delete it.
+    /// Holds how an ACL, quota, user or group setting relates to the source's.
     Copied { mirror: &'a str, object: &'a str },
+    /// Holds the part of a mirror's status that outlasts a restart.
+    Checkpoint(&'a str),
 }
 
 impl MirrorKey<'_> {
@@ -243,6 +266,7 @@ impl MirrorKey<'_> {
             Self::Topic(id) => format!("topic/{id}"),
             Self::Step(id, index) => format!("step/{id}/{index}"),
             Self::Copied { mirror, object } => format!("copied/{mirror}/{object}"),
+            Self::Checkpoint(name) => format!("checkpoint/{name}"),
         }
     }
 }
@@ -380,12 +404,12 @@ impl MetadataImage {
         parse(self.configs(&Mirror::resource())?.get(&key.name()))
     }
 
-    /// Returns the objects that are marked with [`MirrorKey::Copied`].
+    /// Returns the objects that are marked with [`MirrorKey::Copied`], and the stored values.
     #[must_use]
-    pub fn copied_by_mirror(&self, mirror: &str) -> Vec<&str> {
+    pub fn copied_by_mirror(&self, mirror: &str) -> Vec<(&str, &str)> {
         let prefix = MirrorKey::Copied { mirror, object: "" }.name();
         let configs = self.configs(&Mirror::resource()).into_iter().flat_map(|configs| configs.iter());
-        configs.filter_map(|(name, _)| name.strip_prefix(&prefix)).collect()
+        configs.filter_map(|(name, value)| Some((name.strip_prefix(&prefix)?, value))).collect()
     }
 
     /// Returns a registered broker that runs a release without mirrors.
@@ -430,7 +454,7 @@ mod tests {
         assert_eq!([9, 10].map(|end| restored.is_copied_until(id, 3, end)), [true, false]);
         assert_eq!(
             (restored.copied_by_mirror("main"), restored.copied_by_mirror("mai")),
-            (vec!["acl/x"], vec![])
+            (vec![("acl/x", "null")], vec![])
         );
 
         image

@@ -32,6 +32,19 @@ impl Partition {
         self.append_copies_as(Writers::MirrorCopies, leader_epoch, copies, now)
     }
 
+    /// Like [`Self::append_mirrored`], for a record of the mirror's own that follows the last copy.
+    ///
+    /// # Errors
+    /// Same as [`Self::append_copies`]; `ReadOnly` unless the mirror is stopping.
+    pub fn append_after_copies(
+        &self,
+        batches: &CopiedBatches,
+        leader_epoch: LeaderEpoch,
+        now: Millis,
+    ) -> Result<AppendInfo, PartitionError> {
+        self.append_copies_as(Writers::MirrorAborts, leader_epoch, batches, now)
+    }
+
     fn append_copies_as(
         &self,
         writer: Writers,

@@ -54,7 +54,8 @@ pub(super) async fn describe(session: &Session, args: &TopicsArgs) -> Result<Out
 
 fn text(report: &MirrorReport) -> String {
     let standing = match (&*report.state, report.recovery_point_age_ms) {
-        ("ended", _) => "ended".to_owned(),
+        ("ended", None) => "ended".to_owned(),
+        ("ended", Some(ms)) => format!("ended, recovery point {} ago", span(ms / 1000)),
         (_, Some(ms)) => format!("recovery point {} ago", span(ms / 1000)),
         (_, None) => "no recovery point".to_owned(),
     };
@@ -66,6 +67,11 @@ fn text(report: &MirrorReport) -> String {
     let mut text = format!("source {}, {standing}{paused}\n", escape(&report.source));
     text.push_str(&table(TOPICS, &rows.collect::<Vec<_>>(), false));
     let left_out = report.topics.iter().filter(|it| !it.is_writable && !it.is_in_recovery_point).count();
+    let uncopied = report.topics.iter().filter(|it| it.uncopied > 0);
+    text.extend(
+        uncopied
+            .map(|it| format!("{}: at least {} records were not copied\n", escape(&it.name), it.uncopied)),
+    );
     let left_out = (left_out > 0 && report.recovery_point_age_ms.is_some())
         .then(|| format!("the recovery point leaves out {left_out} of these topics, which are not being copied or have not caught up"));
     let errors = report.topics.iter().flat_map(|topic| &topic.errors);

@@ -5,14 +5,16 @@ use std::time::Duration;
 
 use client::admin::mirrors::{Action, MirrorReport, TopicReport};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{PromoteArgs, TopicsArgs, connection_of, describe, summary};
 use crate::common::Session;
 use crate::ui::{Failure, Outcome, Progress};
-use crate::words::{count, plural};
+use crate::words::{count, plural, span};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a failover waits for the mirror's state. A broker that does not respond delays that by five seconds.
+const REPORT_TIME: Duration = Duration::from_secs(8);
 /// How long the leaders may take to end their copies.
 const STOP_TIME: Duration = Duration::from_secs(60);
 
@@ -33,38 +35,92 @@ pub(super) async fn promote(session: &Session, args: &PromoteArgs) -> Result<Out
     if session.common.dry_run || topics.is_empty() {
         return Ok(summary(&args.topics, &topics, ("promoted", "promote")));
     }
-    await_writable(session, &args.topics.mirror, &topics, args.wait.saturating_add(STOP_TIME)).await
+    // Topics that are new in the source join the promotion of a whole mirror.
+    let is_whole = args.topics.patterns.is_empty();
+    let (mut outcome, report) = await_writable(
+        session,
+        &args.topics.mirror,
+        (&topics, is_whole),
+        args.wait.saturating_add(STOP_TIME),
+    )
+    .await?;
+    let excluded = report.topics.iter().filter(|topic| is_whole && topic.state == "excluded");
+    let excluded = excluded.map(|topic| format!("topic {} is excluded, and stays read-only", topic.name));
+    for problem in excluded.chain(report.problems) {
+        outcome.note(&format!("warning: {problem}"));
+    }
+    Ok(outcome)
 }
 
 pub(super) async fn failover(session: &Session, args: &TopicsArgs) -> Result<Outcome, Failure> {
-    session.confirm_destructive(
-        "Stop copying for good? Records that have not been copied stay in the source.",
-    )?;
+    // Afterwards, the report no longer says which topics the recovery point has left out. Nothing may keep a failover from starting.
+    let before =
+        timeout(REPORT_TIME, describe::report(session, &args.mirror)).await.ok().and_then(Result::ok);
+    session.confirm_destructive("Stop copying? Records that have not been copied stay in the source.")?;
     let topics = args.send(session, Action::Failover).await?;
-    if session.common.dry_run || topics.is_empty() {
-        return Ok(summary(args, &topics, ("failed over", "fail over")));
+    let mut outcome = if session.common.dry_run || topics.is_empty() {
+        summary(args, &topics, ("failed over", "fail over"))
+    } else {
+        await_writable(session, &args.mirror, (&topics, false), STOP_TIME).await?.0
+    };
+    if !topics.is_empty() {
+        losses(before.as_ref(), &topics).iter().for_each(|line| outcome.note(line));
     }
-    await_writable(session, &args.mirror, &topics, STOP_TIME).await
+    Ok(outcome)
 }
 
+/// Describes what a failover of `topics` leaves behind.
+fn losses(report: Option<&MirrorReport>, topics: &[String]) -> Vec<String> {
+    let Some(report) = report else {
+        return vec![
+            "warning: the recovery point could not be read; `ottla mirror describe` shows it".to_owned(),
+        ];
+    };
+    let mut lines = Vec::new();
+    if let Some(age_ms) = report.recovery_point_age_ms {
+        lines.push(format!(
+            "The recovery point is {} old. Later records and group offsets may be missing.",
+            span(age_ms / 1000)
+        ));
+        let topics: BTreeSet<&str> = topics.iter().map(String::as_str).collect();
+        let left_out =
+            report.topics.iter().filter(|it| topics.contains(&*it.name) && !it.is_in_recovery_point);
+        lines
+            .extend(left_out.map(|it| {
+                format!("warning: the recovery point leaves out topic {} ({})", it.name, it.state)
+            }));
+    } else {
+        lines.push(
+            "warning: there is no recovery point, so any records and group offsets may be missing".to_owned(),
+        );
+    }
+    lines.extend(report.problems.iter().map(|problem| format!("warning: {problem}")));
+    lines
+}
+
+/// Returns the outcome for `topics`, and the last report. With `takes_new`, it also waits for topics that join their promotion.
 async fn await_writable(
     session: &Session,
     mirror: &str,
-    topics: &[String],
+    (topics, takes_new): (&[String], bool),
     limit: Duration,
-) -> Result<Outcome, Failure> {
+) -> Result<(Outcome, MirrorReport), Failure> {
     let (started, mut progress) = (Instant::now(), Progress::new(session.common.quiet));
-    let topics: BTreeSet<&str> = topics.iter().map(String::as_str).collect();
+    let mut topics: BTreeSet<String> = topics.iter().cloned().collect();
     loop {
         let is_late = started.elapsed() > limit;
         match describe::report(session, mirror).await {
-            Ok(mut report) => {
-                report.topics.retain(|topic| topics.contains(&*topic.name));
-                let waiting =
-                    report.topics.iter().filter(|it| !it.is_writable && it.promotion_error.is_none()).count();
+            Ok(report) => {
+                let new = report.topics.iter().filter(|it| takes_new && it.state == "promoting");
+                topics.extend(new.map(|it| it.name.clone()));
+                let own: Vec<&TopicReport> =
+                    report.topics.iter().filter(|it| topics.contains(&it.name)).collect();
+                // The error of an earlier promotion stays after a failover.
+                let has_given_up = |it: &TopicReport| it.promotion_error.is_some() && it.state != "stopping";
+                let waiting = own.iter().filter(|it| !it.is_writable && !has_given_up(it)).count();
                 if waiting == 0 || is_late {
                     progress.clear();
-                    return Ok(result(&report));
+                    return Ok((result(&own, report.recovery_point_age_ms), report));
                 }
                 progress.line(&format!("waiting for {}", plural(waiting, "topic")));
             }
@@ -75,14 +131,17 @@ async fn await_writable(
     }
 }
 
-fn result(report: &MirrorReport) -> Outcome {
+fn result(topics: &[&TopicReport], recovery_point_age_ms: Option<u64>) -> Outcome {
     let (mut outcome, mut reasons) = (Outcome::default(), BTreeSet::new());
-    for topic in &report.topics {
+    for topic in topics {
         if topic.is_writable {
-            let item = json!({ "topic": topic.name, "aborted_transactions": topic.aborted_transactions, "uncopied": topic.uncopied });
+            let item = json!({
+                "topic": topic.name, "aborted_transactions": topic.aborted_transactions, "uncopied": topic.uncopied,
+                "recovery_point_age_ms": recovery_point_age_ms,
+            });
             outcome.done(&writable(topic), item);
-        } else if let Some(reason) = &topic.promotion_error {
-            reasons.insert(format!("the promotion has timed out, and mirroring continues: {reason}"));
+        } else if let Some(reason) = topic.promotion_error.as_ref().filter(|_| topic.state != "stopping") {
+            reasons.insert(format!("the promotion was abandoned, and mirroring continues: {reason}"));
         } else {
             let error = topic
                 .errors

@@ -43,6 +43,17 @@ impl ClassicGroup {
         }
     }
 
+    pub(in crate::group) fn evict_all(&mut self, step: &mut Step<'_>, eviction: Eviction) {
+        self.pending_members.clear();
+        for member_id in self.members.keys().cloned().collect::<Vec<_>>() {
+            self.log_eviction(&member_id, eviction);
+            self.remove_waiting(step, &member_id);
+        }
+        if self.state != State::Empty {
+            self.maybe_prepare_rebalance(step, Reason::Evicted(eviction).into());
+        }
+    }
+
     fn leave_one(&mut self, step: &mut Step<'_>, identity: &MemberIdentity) -> Result<(), ErrorCode> {
         let instance_id = identity.group_instance_id.as_deref();
         if !identity.member_id.is_empty() {

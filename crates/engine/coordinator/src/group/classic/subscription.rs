@@ -36,8 +36,9 @@ impl ClassicGroup {
     }
 }
 
-/// Parses the prefix that all subscription versions share.
-fn subscribed_topics(metadata: Bytes) -> Option<Vec<Str>> {
+/// Returns the topics in a consumer's JoinGroup metadata. It parses the prefix that all subscription versions share.
+#[must_use]
+pub fn subscribed_topics(metadata: Bytes) -> Option<Vec<Str>> {
     let mut input = Decoder::new(metadata);
     input.take(size_of::<i16>()).ok()?;
     ConsumerProtocolSubscription::read(&mut input, 0).ok().map(|subscription| subscription.topics)

@@ -107,6 +107,8 @@ pub(in crate::group) trait ModernGroup: fmt::Debug + Send {
 
     fn member_count(&self) -> usize;
 
+    fn member_ids(&self) -> Vec<Arc<str>>;
+
     fn listed(&self) -> ListedGroup;
 
     /// Returns all topics that any member subscribes to.
@@ -144,6 +146,10 @@ impl<H: GroupType> ModernGroup for LiveGroup<H> {
 
     fn member_count(&self) -> usize {
         self.hard.members_by_id().size()
+    }
+
+    fn member_ids(&self) -> Vec<Arc<str>> {
+        self.hard.members_by_id().keys().cloned().collect()
     }
 
     fn listed(&self) -> ListedGroup {

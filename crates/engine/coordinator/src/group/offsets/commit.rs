@@ -66,7 +66,10 @@ pub(in crate::group) fn commit(
     // Backwards, so that a repeated partition writes only its last offset.
     let mut written = HashSet::new();
     for partition in commit.partitions.iter().rev() {
-        if is_too_long(partition.metadata.as_deref(), step.config.offset_metadata_bytes_max) {
+        // A mirror's source has accepted the metadata under its own limit.
+        if image.is_some()
+            && is_too_long(partition.metadata.as_deref(), step.config.offset_metadata_bytes_max)
+        {
             codes.push(ErrorCode::OffsetMetadataTooLarge);
             continue;
         }

@@ -1,22 +1,26 @@
 //! Groups whose offsets a mirror copies from another cluster.
 
-use model::{ApiError, ErrorCode};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use metadata::MirrorPhase;
+use model::{ApiError, ErrorCode, LeaderEpoch};
 use timebase::Now;
 
-use crate::group::GroupEffect;
-use crate::group::classic::State;
+use crate::group::event_log::Eviction;
 use crate::group::group_shard::GroupShard;
 use crate::group::kind::Group;
-use crate::group::offsets::commit;
-use crate::group::request::{CommitOffsets, GroupResponse, OffsetToCommit};
+use crate::group::offsets::{CommittedOffset, commit};
+use crate::group::request::{CommitOffsets, GroupResponse, OffsetToCommit, Reclaim};
 use crate::group::step::Step;
-use crate::shard::{Effect, Ticket};
+use crate::group::{GroupEffect, records};
+use crate::shard::{CoordinatorRecord, Effect, Ticket};
 
 /// An unchanged offset is written again after this fraction of the retention time, so that it is young when the mirror is deleted.
 const REFRESHES_PER_RETENTION: i64 = 10;
 
 impl GroupShard {
-    /// Commits the source's offsets, unless the group has members here.
+    /// Commits the source's offsets, except in the topics that the group's members read here.
     pub(super) fn copy_offsets(
         &mut self,
         now: Now,
@@ -25,13 +29,12 @@ impl GroupShard {
         effects: &mut Vec<GroupEffect>,
     ) {
         let group_id = request.member.group_id.clone();
-        let is_idle = match self.groups.get(&*group_id) {
-            None => true,
-            Some(Group::Classic(group)) => group.state == State::Empty,
-            Some(Group::Share(_)) => false,
-            Some(group) => group.modern().is_some_and(|group| group.member_count() == 0),
-        };
-        request.partitions.retain(|copy| is_idle && self.needs_copy(now, &group_id, copy));
+        let is_share = matches!(self.groups.get(&*group_id), Some(Group::Share(_)));
+        let read = self.topics_being_read(&group_id).filter(|_| !is_share);
+        request.partitions.retain(|copy| {
+            read.as_ref().is_some_and(|read| !read.contains(&*copy.topic))
+                && self.needs_copy(now, &group_id, copy)
+        });
         if request.partitions.is_empty() {
             return effects
                 .push(Effect::ReplyWhenCommitted(ticket, GroupResponse::CommitOffsets(Vec::new())));
@@ -56,6 +59,109 @@ impl GroupShard {
                 && age_ms < self.config.offsets_retention_ms / REFRESHES_PER_RETENTION;
             known.local_generation != topic.generation && !is_current
         })
+    }
+
+    /// Returns the topics that the group's members subscribe to, or `None` if they are unknown.
+    fn topics_being_read(&self, group_id: &str) -> Option<BTreeSet<Arc<str>>> {
+        match self.groups.get(group_id) {
+            Some(Group::Classic(group)) if !group.members.is_empty() => {
+                group.subscribed_topics().map(|topics| topics.into_iter().map(Arc::from).collect())
+            }
+            group => {
+                let active = group.and_then(Group::modern).filter(|group| group.member_count() > 0);
+                Some(active.map(|group| group.topics()).unwrap_or_default())
+            }
+        }
+    }
+
+    /// Returns whether a client has committed the offset to a mirror topic, in that topic's present generation.
+    fn is_own_commit(&self, offset: &CommittedOffset) -> bool {
+        offset.local_generation != 0
+            && (self.cluster.image.mirror_topic(offset.topic_id))
+                .is_some_and(|state| state.generation == offset.local_generation)
+    }
+
+    pub(in crate::group) fn own_commits(&self, group_id: &str) -> Vec<(Arc<str>, i32)> {
+        let offsets = self.offsets.of_group(group_id).filter(|_| self.cluster.image.has_mirrors());
+        let own = offsets.into_iter().flat_map(|it| it.sorted()).filter(|(.., it)| self.is_own_commit(it));
+        own.map(|(topic, partition, _)| (Arc::clone(topic), partition)).collect()
+    }
+
+    pub(super) fn reclaim(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        request: &Reclaim,
+        effects: &mut Vec<GroupEffect>,
+    ) {
+        let all = || self.groups.keys().cloned().collect::<BTreeSet<_>>();
+        let group_ids = request.group_id.clone().map_or_else(all, |group_id| [group_id].into());
+        let (mut lowered, mut share_groups) = (Vec::new(), Vec::new());
+        for group_id in group_ids {
+            let is_reader = match self.topics_being_read(&group_id) {
+                Some(topics) => topics.iter().any(|topic| request.topics.contains_key(topic)),
+                // A consumer group in its first rebalance has not chosen its protocol yet. A request for one group is repeated.
+                None => {
+                    self.classic(&group_id).is_some_and(|group| group.uses_consumer_protocol())
+                        && request.group_id.is_none()
+                }
+            };
+            if is_reader {
+                self.evict_all(now, &group_id, effects);
+            }
+            lowered.extend(self.lowered_offsets(now, &group_id, request));
+            if matches!(self.groups.get(&group_id), Some(Group::Share(_))) {
+                share_groups.push(group_id);
+            }
+        }
+        self.write_in_batches(now, lowered, Some((ticket, GroupResponse::Reclaimed(share_groups))), effects);
+    }
+
+    fn evict_all(&mut self, now: Now, group_id: &Arc<str>, effects: &mut Vec<GroupEffect>) {
+        if let Some(member_ids) = self.modern(group_id).map(|group| group.member_ids()) {
+            for member_id in &member_ids {
+                self.replay_log.evicting(group_id, member_id, Eviction::Mirror);
+            }
+            return self.remove_members(now, group_id, &member_ids, effects);
+        }
+        self.with_group(now, group_id, effects, |group, step| group.evict_all(step, Eviction::Mirror));
+        self.maybe_forget(group_id);
+    }
+
+    /// Returns the records after which the group has no offset beyond a log's end, even if its open transactions commit.
+    fn lowered_offsets(&self, now: Now, group_id: &str, request: &Reclaim) -> Vec<CoordinatorRecord> {
+        let committed = self.offsets.of_group(group_id).into_iter().flat_map(|offsets| offsets.sorted());
+        let mut records = BTreeMap::new();
+        for (topic, partition, offset) in committed.chain(self.offsets.pending_of_group(group_id)) {
+            let Some(end) = request.topics.get(topic).and_then(|ends| ends.get(&partition)) else { continue };
+            // Such a commit is from a member of the time when this cluster was the source, and must not keep the mirror's copy out.
+            let is_leftover = self.is_own_commit(offset)
+                && self
+                    .cluster
+                    .image
+                    .read_only_topic(topic)
+                    .is_some_and(|it| it.phase == MirrorPhase::Aligning);
+            if offset.offset <= *end && !is_leftover {
+                continue;
+            }
+            let record = match self.offsets.get(group_id, topic, partition) {
+                None => records::offset_tombstone(group_id, topic, partition),
+                Some(known) => {
+                    let lowered = CommittedOffset {
+                        offset: known.offset.min(*end),
+                        leader_epoch: LeaderEpoch::NONE,
+                        // Metadata describes the records before its offset.
+                        metadata: if known.offset > *end { "".into() } else { known.metadata.clone() },
+                        commit_timestamp: now.wall,
+                        local_generation: if is_leftover { 0 } else { known.local_generation },
+                        ..known.clone()
+                    };
+                    records::offset_commit(group_id, topic, partition, &lowered)
+                }
+            };
+            records.insert((topic, partition), record);
+        }
+        records.into_values().collect()
     }
 
     /// Returns the error for a heartbeat of a member whose group does not exist with its type.

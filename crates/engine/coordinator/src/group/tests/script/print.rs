@@ -88,7 +88,7 @@ pub(super) fn response(response: &GroupResponse) -> Vec<String> {
         GroupResponse::ConsumerGroupHeartbeat(response) => vec![consumer::heartbeat(response)],
         GroupResponse::ConsumerGroupDescribe(group) => consumer::describe(group),
         GroupResponse::ClusterChanged => Vec::new(),
-        GroupResponse::TopicsDeleted => vec!["done".into()],
+        GroupResponse::Reclaimed(_) | GroupResponse::TopicsDeleted => vec!["done".into()],
         GroupResponse::GroupIds(_) | GroupResponse::Snapshot(_) => Vec::new(),
     }
 }

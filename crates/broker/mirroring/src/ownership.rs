@@ -1,0 +1,211 @@
+//! The life cycle of everything that a mirror copies: which cluster owns it, and what follows from that. Pure.
+//!
+//! A topic's phase decides for all that belongs to the topic: its records, its settings, the ACLs that name it, and the groups' offsets in
+//! it. Everything else belongs to the mirror as a whole, and follows the source for as long as any topic does.
+//!
+//! | | while the source owns it | promotion | failover | it returns to the source (failback, switchover, revert) |
+//! |---|---|---|---|---|
+//! | records | copied | must be complete | end where they are | the surplus is saved and truncated |
+//! | group offsets | copied up to the recovery point | must be final | end at the recovery point | lowered to the log's end, then copied |
+//! | group members | wait until the source has none | none may be behind in the source | may join | are removed |
+//! | schema ids | issued by the source | continue | skip a gap | are the source's again |
+//! | access rules, group settings | copied; see [`crate::objects`] | must be complete | stay as they are | adopted by the returning mirror |
+
+use std::collections::BTreeSet;
+use std::ops::Bound;
+
+use metadata::{MetadataImage, Mirror, MirrorPhase, MirrorTopic};
+use node::topics::SCHEMAS;
+use security::acl::{PatternType, Permission, ResourceType};
+
+use crate::objects::{Content, Object, Objects};
+use crate::settings::MirrorSettings;
+
+const WILDCARD: &str = "*";
+/// Limit for the ACLs that replace the source's patterns.
+const NARROWED_MAX: usize = 100_000;
+
+/// Returns whether the source owns the topic, so that this cluster follows it, or will once it is aligned or resumed.
+pub(crate) fn follows(state: &MirrorTopic) -> bool {
+    !state.is_excluded && (state.is_copying() || state.phase == MirrorPhase::Aligning)
+}
+
+/// Returns whether the topic is the registry's, and is about to continue ids of which the source may have issued more.
+pub(crate) fn needs_id_gap(name: &str, state: &MirrorTopic) -> bool {
+    name == SCHEMAS && state.phase == MirrorPhase::Stopping { is_planned: false }
+}
+
+/// Of a topic and its counterpart in the source that have both been a copy of the other, returns whether this one stopped last. Only
+/// the later stop says how much the logs have in common.
+pub(crate) fn has_stopped_later(here: &MirrorTopic, there: &MirrorTopic) -> bool {
+    let since_ms = |state: &MirrorTopic| match state.phase {
+        MirrorPhase::Stopped { since_ms, .. } => Some(since_ms),
+        _ => None,
+    };
+    // The clocks decide only if neither knew of the other: after an older release, or when both failed back at once.
+    since_ms(here).is_some()
+        && there.source_generation != here.generation
+        && (here.source_generation == there.generation || since_ms(here) > since_ms(there))
+}
+
+/// Decides about access rules and group settings for one mirror.
+pub(crate) struct Ownership<'a> {
+    pub(crate) image: &'a MetadataImage,
+    pub(crate) name: &'a str,
+    pub(crate) mirror: &'a Mirror,
+    pub(crate) settings: &'a MirrorSettings,
+    /// The source mirrors this cluster in turn, as after a switchover of only some topics.
+    pub(crate) is_mutual: bool,
+}
+
+impl Ownership<'_> {
+    /// Returns whether the objects that belong to no topic follow the source. In a mutual pair they do not, because each cluster would
+    /// restore what is deleted in the other.
+    pub(crate) fn follows_as_a_whole(&self) -> bool {
+        !self.mirror.is_ended && !self.is_mutual
+    }
+
+    /// Returns whether the source owns the object. The mirror leaves any other alone.
+    pub(crate) fn follows(&self, object: &Object) -> bool {
+        let state =
+            topic_pattern(object).filter(|(_, is_prefix)| !is_prefix).and_then(|(name, _)| self.state(name));
+        match object {
+            _ if !self.settings.copies(object.kind()) => false,
+            Object::GroupSetting { group, .. } if !self.settings.selects_group(group) => false,
+            _ => state.map_or_else(|| self.follows_as_a_whole(), follows),
+        }
+    }
+
+    fn state(&self, topic: &str) -> Option<&MirrorTopic> {
+        let state = self.image.mirror_topic(self.image.topic(topic)?.id)?;
+        (state.mirror == self.name).then_some(state)
+    }
+
+    /// Restricts the ACLs that allow access to topics to the mirrored ones, so that they do not open this cluster's own. A pattern that
+    /// matches other names too is replaced by one ACL for each mirrored topic. An ACL that denies stays as it is.
+    ///
+    /// # Errors
+    /// That takes too many ACLs.
+    pub(crate) fn narrow(&self, objects: Objects) -> Result<Objects, String> {
+        if self.settings.selects_all_topics("") {
+            return Ok(objects);
+        }
+        let topics: BTreeSet<&str> =
+            self.image.topics_of_mirror(self.name).map(|(topic, _)| &*topic.name).collect();
+        let (mut narrowed, limit) = (Objects::new(), objects.len() + NARROWED_MAX);
+        for (object, content) in objects {
+            let allows =
+                matches!(object, Object::Acl { permission, .. } if permission == Permission::Allow.code());
+            match topic_pattern(&object).filter(|_| allows) {
+                Some((name, false)) if !topics.contains(name) && !self.settings.selects_topic(name) => {}
+                Some((prefix, true)) if !self.settings.selects_all_topics(prefix) => {
+                    let later = topics.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+                    let matching = later.take_while(|topic| topic.starts_with(prefix));
+                    narrowed.extend(matching.map(|topic| (for_topic(&object, topic), Content::Acl)));
+                }
+                _ => drop(narrowed.insert(object, content)),
+            }
+            if narrowed.len() > limit {
+                return Err(format!(
+                    "ACLs are not copied, because restricting their patterns to the mirrored topics takes over {NARROWED_MAX}; \
+                     select the topics by prefix, as in topics=orders.*"
+                ));
+            }
+        }
+        Ok(narrowed)
+    }
+}
+
+/// For an ACL on topics, returns the name, and whether it is a prefix. The wildcard is the empty prefix.
+fn topic_pattern(object: &Object) -> Option<(&str, bool)> {
+    let Object::Acl { resource_type, name, pattern_type, .. } = object else { return None };
+    let is_prefix = *pattern_type != PatternType::Literal.code();
+    (*resource_type == ResourceType::Topic.code())
+        .then(|| if !is_prefix && name == WILDCARD { ("", true) } else { (&**name, is_prefix) })
+}
+
+fn for_topic(acl: &Object, topic: &str) -> Object {
+    let mut acl = acl.clone();
+    if let Object::Acl { name, pattern_type, .. } = &mut acl {
+        (*name, *pattern_type) = (topic.to_owned(), PatternType::Literal.code());
+    }
+    acl
+}
+
+#[cfg(test)]
+mod tests {
+    use metadata::MirrorKey;
+    use model::{Offset, Uuid};
+    use protocol::records::metadata::topic_record::TopicRecord;
+
+    use super::*;
+
+    fn stopped(generation: i64, source_generation: i64, since_ms: i64) -> MirrorTopic {
+        let phase = MirrorPhase::Stopped { is_planned: false, since_ms };
+        MirrorTopic { generation, source_generation, phase, ..MirrorTopic::default() }
+    }
+
+    /// A name that ends in `+` is a prefix.
+    fn acl(name: &str, permission: Permission) -> Object {
+        let pattern = if name.ends_with('+') { PatternType::Prefixed } else { PatternType::Literal };
+        Object::Acl {
+            resource_type: ResourceType::Topic.code(),
+            name: name.trim_end_matches('+').to_owned(),
+            pattern_type: pattern.code(),
+            principal: "User:a".to_owned(),
+            host: "*".to_owned(),
+            operation: 3,
+            permission: permission.code(),
+        }
+    }
+
+    /// The mirror copies `orders`, and has promoted `pay-eu`.
+    fn with_ownership(pairs: &[(&str, &str)], test: impl FnOnce(Ownership<'_>)) {
+        let mut image = MetadataImage::new("here");
+        for (id, name, state) in [(1, "orders", MirrorTopic::default()), (2, "pay-eu", stopped(1, 0, 0))] {
+            let topic_id = Uuid::from_u128(id << 64);
+            let topic = TopicRecord { name: name.into(), topic_id, ..Default::default() };
+            image.apply(&[topic.into(), MirrorKey::Topic(topic_id).set(&state)], Offset(0)).unwrap();
+        }
+        let stored = pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+        let (settings, mirror) = (&MirrorSettings::parse(&stored).unwrap(), &Mirror::default());
+        test(Ownership { image: &image, name: "", mirror, settings, is_mutual: false });
+    }
+
+    #[test]
+    fn generations_decide_the_later_stop_whatever_the_clocks_say() {
+        let (first, second) = (stopped(5, 0, 900), stopped(8, 5, 100));
+        assert!(has_stopped_later(&second, &first) && !has_stopped_later(&first, &second));
+        assert!(has_stopped_later(&first, &stopped(8, 0, 100)));
+    }
+
+    #[test]
+    fn an_acl_moves_with_its_topic() {
+        with_ownership(&[], |ownership| {
+            let names = ["orders", "pay-eu", "*"];
+            assert_eq!(names.map(|it| ownership.follows(&acl(it, Permission::Allow))), [true, false, true]);
+            let mutual = Ownership { is_mutual: true, ..ownership };
+            assert_eq!(names.map(|it| mutual.follows(&acl(it, Permission::Allow))), [true, false, false]);
+        });
+    }
+
+    #[test]
+    fn an_acl_allows_only_mirrored_topics_and_denies_all_that_it_did() {
+        let check = |pairs: &[(&str, &str)], name, permission, expected: &[&str]| {
+            with_ownership(pairs, |ownership| {
+                let narrowed = ownership.narrow([(acl(name, permission), Content::Acl)].into()).unwrap();
+                let expected: Vec<_> = expected.iter().map(|name| acl(name, permission)).collect();
+                assert_eq!(narrowed.into_keys().collect::<Vec<_>>(), expected, "{pairs:?} {name}");
+            });
+        };
+        let (some, allow) = ([("topics", "orders,pay.*")], Permission::Allow);
+        check(&[], "*", allow, &["*"]);
+        check(&some, "*", allow, &["orders", "pay-eu"]);
+        check(&some, "*", Permission::Deny, &["*"]);
+        check(&some, "or+", allow, &["orders"]);
+        check(&some, "pay-+", allow, &["pay-+"]);
+        check(&some, "own", allow, &[]);
+        check(&[("topics.exclude", "own")], "pay+", allow, &["pay+"]);
+        check(&[("topics.exclude", ".*-test")], "pay+", allow, &["pay-eu"]);
+    }
+}
