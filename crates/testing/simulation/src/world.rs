@@ -45,6 +45,8 @@ pub(crate) struct World {
     pub(crate) deleted_topics: RefCell<BTreeSet<&'static str>>,
     /// A workload leaves topics deleted for long. Nothing replaces their lost replicas meanwhile.
     pub(crate) keeps_topics_deleted: Cell<bool>,
+    /// A workload registers schemas in this cluster at any time.
+    pub(crate) registers_schemas: Cell<bool>,
     /// The number of acknowledged records and metadata changes that no ledger has.
     pub(crate) other_writes: Cell<i64>,
     /// Ends the faults early.
@@ -76,6 +78,7 @@ impl World {
             restores_topics: Cell::new(false),
             deleted_topics: RefCell::default(),
             keeps_topics_deleted: Cell::new(false),
+            registers_schemas: Cell::new(false),
             other_writes: Cell::new(0),
             repair: Notify::new(),
             next_id: Cell::new(0),

@@ -1,18 +1,22 @@
-//! A topic that moves between this cluster and a second one, by switchover, failover and failback, while producers write to both.
+//! A topic that moves between this cluster and a second one, by random sequences of all verbs, while producers write to both. Groups,
+//! access rules and schemas move with it.
 //!
 //! In the end all replicas in both clusters are equal, and each acknowledged record is in the topic or was saved by a failback, unless it was
 //! deleted or replaced.
 
+mod access;
+mod application;
 mod group;
 mod operator;
 mod producers;
+mod schemas;
 mod second_cluster;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use futures_util::future::{OptionFuture, join_all};
+use futures_util::future::{OptionFuture, join_all, join3};
 use model::ErrorCode;
 
 use super::{FinalCheck, Workload};
@@ -23,6 +27,8 @@ use crate::ledger::{Ledger, Policy};
 use crate::plan::settings;
 use crate::random::{one_in, pick};
 use crate::world::{World, eventually};
+use access::Access;
+use application::Application;
 
 const PARTITIONS: i32 = 2;
 const UNMIRRORED: &str = "mirrored.unmirrored";
@@ -44,6 +50,15 @@ struct Clusters {
     may_fail_over: Cell<bool>,
     /// A failover or a switchover has been requested.
     has_changed_roles: Cell<bool>,
+    /// The number of changes that the operator has begun and ended.
+    verbs: Cell<u64>,
+    /// A failover may have come between the saving of a surplus and its truncation.
+    has_interrupted_alignment: Cell<bool>,
+    /// A batch that is retried through a failover may then be in both clusters.
+    has_forwarded: Cell<bool>,
+    /// The cluster whose producers pause for a promotion.
+    quiet_side: Cell<Option<usize>>,
+    copies_schemas: bool,
     is_compacted: bool,
     /// The records with shared keys, which each replica compacts away at its own pace.
     replaceable: RefCell<BTreeSet<u64>>,
@@ -64,7 +79,12 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
     world.create_topic(TOPIC, PARTITIONS, configs).await;
     let clusters = Clusters {
         brokers: [world.plan.brokers.clone(), second_cluster::start(&world)],
+        copies_schemas: !world.registers_schemas.get() && !world.plan.has_tables && one_in(2),
         world,
+        verbs: Cell::new(0),
+        has_interrupted_alignment: Cell::new(false),
+        has_forwarded: Cell::new(false),
+        quiet_side: Cell::new(None),
         acknowledged: RefCell::default(),
         uncommitted: RefCell::default(),
         may_fail_over: Cell::new(pick(&[true, true, false])),
@@ -76,12 +96,18 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
     if !one_in(4) {
         operator::advance_start(&clusters).await;
     }
+    let application = OptionFuture::from((!one_in(3)).then(|| Application::prepare(&clusters))).await;
     operator::create(&clusters).await;
     Box::pin(async move {
         let producers = join_all([0, 1].map(|side| producers::run(&clusters, side)));
         let trims = OptionFuture::from(trims.then(|| operator::trim(&clusters)));
-        tokio::join!(operator::run(&clusters), producers, trims, group::run(&clusters));
-        Box::pin(async move { Box::pin(clusters.check()).await }) as FinalCheck
+        let instances =
+            join_all(application.iter().flat_map(|it| [0, 1].map(|side| it.run(&clusters, side))));
+        let schemas = OptionFuture::from(clusters.copies_schemas.then(|| Box::pin(schemas::run(&clusters))));
+        let access = Access::default();
+        let others = join3(Box::pin(access.run(&clusters)), instances, schemas);
+        tokio::join!(Box::pin(operator::run(&clusters)), producers, trims, group::run(&clusters), others);
+        Box::pin(async move { Box::pin(clusters.check(application, access)).await }) as FinalCheck
     })
 }
 
@@ -90,7 +116,7 @@ impl Clusters {
         Client::new(&self.brokers[side])
     }
 
-    async fn check(&self) {
+    async fn check(&self, application: Option<Application>, access: Access) {
         let agreed = async || {
             let source = operator::settle(self).await?;
             operator::repeat_trims(self, source).await?;
@@ -117,6 +143,12 @@ impl Clusters {
         }
         let mut visible = BTreeSet::new();
         for (place, (id, _)) in contents.iter().filter(|(_, (_, is_visible))| *is_visible) {
+            // Whoever replays the saved records would process it twice.
+            let is_kept = self.acknowledged.borrow().get(id) == Some(place) && !self.has_forwarded.get();
+            assert!(
+                !is_kept || !saved.contains(id) || self.has_interrupted_alignment.get(),
+                "record {id} of {TOPIC} was set aside, although it is at {place:?}"
+            );
             assert!(visible.insert(id), "record {id} of {TOPIC} is repeated at {place:?}");
             assert!(
                 !self.uncommitted.borrow().contains(id),
@@ -124,7 +156,13 @@ impl Clusters {
             );
         }
         let last = contents.keys().rfind(|(partition, _)| *partition == 0);
-        group::check_copy(self, source, last.map_or(0, |(_, offset)| *offset)).await;
+        if let Some(application) = application {
+            Box::pin(application.check_nothing_skipped(self, &contents)).await;
+            Box::pin(application.check_one_cluster(self, source)).await;
+        }
+        let check_copy = group::check_copy(self, source, last.map_or(0, |(_, offset)| *offset));
+        Box::pin(producers::in_open_transaction(self, source, check_copy)).await;
+        Box::pin(access.check(self, source)).await;
         eventually("the mirror's comparison", async || {
             operator::verify(self, 1 - source).await.map_err(|error| error.to_string())
         })

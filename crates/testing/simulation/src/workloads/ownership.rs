@@ -3,7 +3,7 @@
 //! A member cannot tell when its session expires, and a deposed coordinator still answers heartbeats. So only a successful commit
 //! proves that a member has owned a partition since it was assigned.
 
-mod protocols;
+pub(super) mod protocols;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

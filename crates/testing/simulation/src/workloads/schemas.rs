@@ -11,6 +11,7 @@ use crate::random::{pause, pick};
 use crate::world::{World, eventually};
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
+    world.registers_schemas.set(true);
     Box::pin(async move {
         let (client, mut registered) = (world.client(), BTreeMap::new());
         while world.is_active() || registered.is_empty() {

@@ -10,19 +10,58 @@ use model::BatchBuilder;
 use protocol::messages::create_acls::AclCreation;
 use tracing::info;
 
-use super::{Clusters, PARTITIONS, TOPIC};
-use crate::clients::{PRODUCE_VERSION, produce, produce_request, push};
+use super::{Clusters, PARTITIONS, TOPIC, schemas};
+use crate::clients::{PRODUCE_VERSION, connect, produce, produce_request, push};
 use crate::plan::{BROKER_PORT, host, join, settings};
-use crate::random::{one_in, pause, pick};
+use crate::random::{millis, one_in, pause, pick};
 use crate::world::eventually;
 
 const MIRROR: &str = "pair";
 
-async fn change(cluster: &Cluster, side: usize, action: Action) -> Result<(), ClientError> {
-    let change = Change { mirror: MIRROR.to_owned(), action, patterns: Vec::new(), dry_run: false };
-    let result = mirrors::change(cluster, &change).await;
-    info!("cluster {side}: {:?}: {result:?}", change.action);
+/// A promotion's command waits for checks.
+const COMMAND_TIME_MS: u64 = 10_000;
+
+async fn send(clusters: &Clusters, side: usize, action: Action, dry_run: bool) -> Result<(), ClientError> {
+    let is_slow = matches!(action, Action::Promote { .. });
+    let cluster = if is_slow {
+        connect(&clusters.brokers[side], millis(COMMAND_TIME_MS..=COMMAND_TIME_MS))
+    } else {
+        clusters.client(side).cluster()
+    };
+    let change = Change { mirror: MIRROR.to_owned(), action, patterns: Vec::new(), dry_run };
+    let result = mirrors::change(&cluster, &change).await;
+    info!(dry_run, "cluster {side}: {:?}: {result:?}", change.action);
     result.map(drop)
+}
+
+async fn change(clusters: &Clusters, side: usize, action: Action) {
+    let is_failover = matches!(action, Action::Failover);
+    clusters.has_forwarded.update(|has| has || matches!(action, Action::Forward { .. }));
+    clusters.verbs.update(|count| count + 1);
+    let result = send(clusters, side, action, false).await;
+    clusters.verbs.update(|count| count + 1);
+    // It may take effect at any later time.
+    clusters.has_interrupted_alignment.update(|has| has || is_failover && result.is_err());
+}
+
+fn switchover(clusters: &Clusters, target: usize) -> Action {
+    Action::Promote { timeout_ms: pick(&[500, 10_000]), reverse: Some(connection(clusters, target)) }
+}
+
+pub(super) async fn rehearse_switchover(clusters: &Clusters, target: usize) -> Result<(), ClientError> {
+    send(clusters, target, switchover(clusters, target), true).await
+}
+
+/// Makes the mirror copy the access rules at once, as the dry run of a promotion does.
+pub(super) async fn sync_access(clusters: &Clusters, target: usize) {
+    drop(rehearse_switchover(clusters, target).await);
+}
+
+/// Returns what `verify` finds, apart from records and group offsets.
+pub(super) async fn differences(clusters: &Clusters, target: usize) -> Result<Vec<String>, ClientError> {
+    let cluster = connect(&clusters.brokers[target], millis(COMMAND_TIME_MS..=COMMAND_TIME_MS));
+    let part = Verify::Metadata { mirror: MIRROR.to_owned(), patterns: Vec::new() };
+    Ok(mirrors::verify(&cluster, Target::Any, &part).await?.differences)
 }
 
 fn connection(clusters: &Clusters, side: usize) -> Connection {
@@ -32,22 +71,46 @@ fn connection(clusters: &Clusters, side: usize) -> Connection {
 
 /// Returns the action that makes `side` mirror the other cluster.
 fn mirror_into(clusters: &Clusters, side: usize, failback: bool) -> Action {
-    let settings = settings(&[("topics", TOPIC), ("groups", TOPIC), ("copy", "acls"), ("sync.ms", "1000")]);
+    let copy = if clusters.copies_schemas { "acls,users,schemas" } else { "acls,users" };
+    let settings =
+        settings(&[("topics", TOPIC), ("groups", "mirrored.*"), ("copy", copy), ("sync.ms", "1000")]);
     Action::Create { connection: connection(clusters, 1 - side), settings, failback }
 }
 
-/// Returns the topic's state in each cluster, or `None` where it is writable.
+/// Returns the state of a read-only topic in each cluster, or `None` where all are writable.
 async fn states(clusters: &Clusters) -> Result<[Option<String>; 2], String> {
     let state = async |side| {
         let reports = mirrors::describe(&clusters.client(side).cluster(), None)
             .await
             .map_err(|error| error.to_string())?;
-        let topic = reports.into_iter().flat_map(|report| report.topics).find(|topic| !topic.is_writable);
+        let read_only =
+            reports.into_iter().flat_map(|report| report.topics).filter(|topic| !topic.is_writable);
+        // The least settled one.
+        let topic =
+            read_only.min_by_key(|it| (it.state != "aligning", is_copying(&it.state), it.name != TOPIC));
         tracing::debug!("cluster {side} reports {topic:?}");
         Ok::<_, String>(topic.map(|topic| topic.state))
     };
     let (first, second) = tokio::join!(state(0), state(1));
     Ok([first?, second?])
+}
+
+fn is_copying(state: &str) -> bool {
+    matches!(state, "mirroring" | "forwarding")
+}
+
+/// Returns the cluster that the other one copies, if there is one.
+pub(super) async fn only_source(clusters: &Clusters) -> Option<usize> {
+    let states = states(clusters).await.ok()?;
+    (0..2).find(|side| states[*side].is_none() && states[1 - side].as_deref().is_some_and(is_copying))
+}
+
+async fn mirrors_all(clusters: &Clusters, target: usize) -> Result<bool, String> {
+    let reports = mirrors::describe(&clusters.client(target).cluster(), None)
+        .await
+        .map_err(|error| error.to_string())?;
+    let has = |name| reports.iter().flat_map(|it| &it.topics).any(|it| it.name == name && !it.is_writable);
+    Ok(has(TOPIC) && (!clusters.copies_schemas || has(schemas::SCHEMAS)))
 }
 
 /// Makes the first partition start above offset 0.
@@ -63,9 +126,12 @@ pub(super) async fn advance_start(clusters: &Clusters) {
 }
 
 pub(super) async fn create(clusters: &Clusters) {
+    while clusters.copies_schemas && schemas::register(clusters.client(0).cluster(), "First").await.is_err() {
+        pause(200..=500).await;
+    }
     let is_created = async || {
-        drop(change(&clusters.client(1).cluster(), 1, mirror_into(clusters, 1, false)).await);
-        states(clusters).await?[1].take().ok_or_else(|| "the topic is not mirrored".to_owned())
+        change(clusters, 1, mirror_into(clusters, 1, false)).await;
+        mirrors_all(clusters, 1).await?.then_some(()).ok_or_else(|| "a topic is not mirrored".to_owned())
     };
     eventually("a mirror", is_created).await;
     if one_in(2) {
@@ -120,20 +186,30 @@ pub(super) async fn run(clusters: &Clusters) {
         pause(300..=3_000).await;
         let Ok(states) = states(clusters).await else { continue };
         let (side, action) = match [states[0].as_deref(), states[1].as_deref()] {
-            [None, None] if clusters.may_fail_over.get() && one_in(3) => {
-                let fail_back = async |side| {
-                    drop(
-                        change(&clusters.client(side).cluster(), side, mirror_into(clusters, side, true))
-                            .await,
-                    );
-                };
+            [None, None] if clusters.may_fail_over.get() && one_in(5) => {
+                let fail_back = |side| change(clusters, side, mirror_into(clusters, side, true));
                 tokio::join!(fail_back(0), fail_back(1));
                 continue;
+            }
+            [None, None] if clusters.may_fail_over.get() && one_in(2) => {
+                let side = pick(&[target, target, 1 - target]);
+                (
+                    side,
+                    pick(&[
+                        Action::Revert,
+                        Action::Revert,
+                        Action::Delete,
+                        mirror_into(clusters, side, true),
+                    ]),
+                )
             }
             [None, None] => (1 - target, mirror_into(clusters, 1 - target, true)),
             [None, Some(state)] | [Some(state), None] => {
                 target = usize::from(states[1].is_some());
                 let Some(action) = next_action(clusters, target, state) else { continue };
+                let is_early =
+                    matches!(action, Action::Failover) && matches!(state, "aligning" | "read-only");
+                clusters.has_interrupted_alignment.update(|has| has || is_early);
                 (target, action)
             }
             _ => {
@@ -141,30 +217,63 @@ pub(super) async fn run(clusters: &Clusters) {
                 continue;
             }
         };
-        clusters.has_changed_roles.update(|has| has || !matches!(action, Action::Forward { .. }));
-        drop(change(&clusters.client(side).cluster(), side, action).await);
+        let keeps_roles =
+            matches!(action, Action::Forward { .. } | Action::Pause | Action::Resume | Action::Set { .. });
+        clusters.has_changed_roles.update(|has| has || !keeps_roles);
+        if matches!(action, Action::Promote { reverse: None, .. }) {
+            Box::pin(promote(clusters, side, action)).await;
+        } else {
+            change(clusters, side, action).await;
+        }
     }
+}
+
+/// Promotes a mirror while the source's own producers pause.
+async fn promote(clusters: &Clusters, target: usize, action: Action) {
+    clusters.quiet_side.set(Some(1 - target));
+    change(clusters, target, action).await;
+    for _ in 0..40 {
+        pause(500..=500).await;
+        if states(clusters).await.is_ok_and(|states| states[target].as_deref() != Some("promoting")) {
+            break;
+        }
+    }
+    clusters.quiet_side.set(None);
 }
 
 /// Fails over a cluster that cannot align, because the other one has failed back too.
 async fn end_opposed_failback(clusters: &Clusters, states: &[Option<String>; 2]) {
     let side = pick(&[0, 1]);
     if clusters.may_fail_over.get()
-        && states[side].as_deref() == Some("aligning")
-        && states[1 - side].is_some()
+        && states[1 - side].as_deref().is_some_and(|other| {
+            states[side]
+                .as_deref()
+                .is_some_and(|own| own == "aligning" || is_copying(own) && is_copying(other))
+        })
     {
-        drop(change(&clusters.client(side).cluster(), side, Action::Failover).await);
+        clusters.has_interrupted_alignment.set(true);
+        change(clusters, side, Action::Failover).await;
     }
 }
 
+fn exclude(pattern: &str) -> Action {
+    Action::Set { settings: settings(&[("topics.exclude", pattern)]), connection: None }
+}
+
 fn next_action(clusters: &Clusters, target: usize, state: &str) -> Option<Action> {
-    let is_copying = matches!(state, "mirroring" | "forwarding");
-    if clusters.may_fail_over.get() && one_in(if is_copying { 3 } else { 8 }) {
-        return Some(Action::Failover);
+    // After a promotion, both registries continue the ids unless the source stays read-only.
+    let may_split = clusters.may_fail_over.get() && !clusters.copies_schemas;
+    let may_fail_over = if state == "read-only" { may_split } else { clusters.may_fail_over.get() };
+    match state {
+        "excluded" => Some(exclude("")),
+        _ if may_fail_over && one_in(if is_copying(state) { 3 } else { 8 }) => Some(Action::Failover),
+        "paused" => Some(Action::Resume),
+        _ if !is_copying(state) => None,
+        _ if may_split && one_in(10) => Some(Action::Promote { timeout_ms: 15_000, reverse: None }),
+        _ if one_in(6) => Some(pick(&[Action::Pause, Action::Resync, exclude(TOPIC)])),
+        _ if one_in(3) => Some(Action::Forward { is_on: state == "mirroring" }),
+        _ => Some(switchover(clusters, target)),
     }
-    let switchover =
-        Action::Promote { timeout_ms: pick(&[500, 10_000]), reverse: Some(connection(clusters, target)) };
-    is_copying.then(|| pick(&[switchover, Action::Forward { is_on: state == "mirroring" }]))
 }
 
 /// Deletes records in either cluster. The read-only one refuses.
@@ -203,12 +312,23 @@ async fn delete_records(
 pub(super) async fn settle(clusters: &Clusters) -> Result<usize, String> {
     let states = states(clusters).await?;
     match [states[0].as_deref(), states[1].as_deref()] {
-        [None, Some("mirroring" | "forwarding")] => return Ok(0),
-        [Some("mirroring" | "forwarding"), None] => return Ok(1),
+        [None, Some(state)] | [Some(state), None] => {
+            let target = usize::from(states[1].is_some());
+            match state {
+                "excluded" => change(clusters, target, exclude("")).await,
+                "paused" => change(clusters, target, Action::Resume).await,
+                _ if !is_copying(state) => {}
+                _ if mirrors_all(clusters, target).await? => return Ok(1 - target),
+                _ => {
+                    change(clusters, target, pick(&[mirror_into(clusters, target, true), Action::Revert]))
+                        .await;
+                }
+            }
+        }
         [None, None] => {
-            // Either choice must keep all records, or be refused.
+            // Any choice must keep all records, or be refused.
             let side = pick(&[0, 1]);
-            drop(change(&clusters.client(side).cluster(), side, mirror_into(clusters, side, true)).await);
+            change(clusters, side, pick(&[mirror_into(clusters, side, true), Action::Revert])).await;
         }
         _ => end_opposed_failback(clusters, &states).await,
     }
@@ -228,11 +348,16 @@ pub(super) async fn verify(clusters: &Clusters, target: usize) -> Result<(), Cli
         return Err(ClientError::Invalid(format!("{report:?}")));
     }
     for partition in 0..PARTITIONS {
-        let part = Verify::Records { topic: TOPIC.to_owned(), partition, from: 0, until: None };
-        let verified =
-            mirrors::verify(&cluster, Target::Broker(cluster.leader(TOPIC, partition).await?), &part).await?;
-        if !verified.differences.is_empty() {
-            return Err(ClientError::Invalid(format!("{:?}", verified.differences)));
+        let mut rest = Some((0, None));
+        while let Some((from, until)) = rest {
+            let part = Verify::Records { topic: TOPIC.to_owned(), partition, from, until };
+            let verified =
+                mirrors::verify(&cluster, Target::Broker(cluster.leader(TOPIC, partition).await?), &part)
+                    .await?;
+            if !verified.differences.is_empty() {
+                return Err(ClientError::Invalid(format!("{:?}", verified.differences)));
+            }
+            rest = verified.rest.map(|(from, until)| (from, Some(until)));
         }
     }
     Ok(())
@@ -240,16 +365,14 @@ pub(super) async fn verify(clusters: &Clusters, target: usize) -> Result<(), Cli
 
 /// Leaves no mirror running, so that the brokers become idle.
 pub(super) async fn end(clusters: &Clusters, target: usize) {
-    clusters.client(target).retry(async |cluster| change(cluster, target, Action::Failover).await).await;
-    let is_over = async || match states(clusters).await? {
-        [None, None] => Ok(()),
-        states => {
-            // A switchover that was delayed in the network can have reversed the mirror just before.
-            if states[1 - target].is_some() {
-                drop(change(&clusters.client(1 - target).cluster(), 1 - target, Action::Failover).await);
-            }
-            Err(format!("the topic's states are {states:?}"))
-        }
+    let is_over = async || {
+        let states = states(clusters).await?;
+        // A switchover that was delayed in the network can have reversed the mirror just before.
+        let Some(side) = [target, 1 - target].into_iter().find(|side| states[*side].is_some()) else {
+            return Ok(());
+        };
+        change(clusters, side, Action::Failover).await;
+        Err(format!("the topic's states are {states:?}"))
     };
     eventually("the last failover", is_over).await;
 }

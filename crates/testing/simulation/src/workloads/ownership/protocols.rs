@@ -29,7 +29,7 @@ const TIMEOUT_MS: i32 = 6_000;
 const PORT: u16 = 8080;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Protocol {
+pub(crate) enum Protocol {
     Consumer,
     Streams,
     Classic,
@@ -64,24 +64,28 @@ pub(super) fn offset(partition: i32) -> GroupOffset {
     GroupOffset { topic: TOPIC.to_owned(), partition, offset: 0, leader_epoch: -1, metadata: String::new() }
 }
 
-pub(super) struct Member {
+pub(crate) struct Member {
     protocol: Protocol,
+    group: &'static str,
+    topic: &'static str,
     pub(super) id: String,
     instance_id: Option<Str>,
     /// 0 until it has joined.
-    pub(super) epoch: i32,
+    pub(crate) epoch: i32,
     topic_id: Uuid,
-    pub(super) assigned: BTreeSet<i32>,
+    pub(crate) assigned: BTreeSet<i32>,
     /// When each partition was assigned. Includes those that are yet to be given up.
     pub(super) owned: BTreeMap<i32, Duration>,
 }
 
 impl Member {
-    pub(super) fn new(protocol: Protocol, number: u64, instance_id: Option<&str>) -> Self {
+    pub(crate) fn new(protocol: Protocol, number: u64, instance_id: Option<&str>) -> Self {
         let id = if protocol == Protocol::Classic { String::new() } else { format!("owner-{number}") };
         let instance_id = instance_id.map(Str::from);
         Self {
             protocol,
+            group: GROUP,
+            topic: TOPIC,
             id,
             instance_id,
             epoch: 0,
@@ -91,8 +95,13 @@ impl Member {
         }
     }
 
+    /// Makes it a stateless consumer of another topic.
+    pub(crate) fn consuming(self, group: &'static str, topic: &'static str) -> Self {
+        Self { group, topic, ..self }
+    }
+
     /// Joins or stays in the group, and updates `assigned`.
-    pub(super) async fn heartbeat(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
+    pub(crate) async fn heartbeat(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
         match self.protocol {
             Protocol::Consumer => self.consumer_heartbeat(cluster, self.epoch).await,
             Protocol::Streams => self.streams_heartbeat(cluster, self.epoch).await,
@@ -101,7 +110,7 @@ impl Member {
     }
 
     /// Keeps its epoch, so that it can try to use it afterwards.
-    pub(super) async fn leave(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
+    pub(crate) async fn leave(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
         match self.protocol {
             Protocol::Consumer => self.consumer_heartbeat(cluster, -1).await,
             Protocol::Streams => self.streams_heartbeat(cluster, -1).await,
@@ -111,9 +120,13 @@ impl Member {
                     group_instance_id: self.instance_id.clone(),
                     ..Default::default()
                 };
-                let request =
-                    LeaveGroupRequest { group_id: GROUP.into(), members: vec![member], ..Default::default() };
-                let response = cluster.send_to_coordinator(CoordinatorKind::Group, GROUP, &request).await?;
+                let request = LeaveGroupRequest {
+                    group_id: self.group.into(),
+                    members: vec![member],
+                    ..Default::default()
+                };
+                let response =
+                    cluster.send_to_coordinator(CoordinatorKind::Group, self.group, &request).await?;
                 check(response.error_code).and_then(|()| check(response.members[0].error_code))
             }
         }
@@ -144,7 +157,7 @@ impl Member {
         }
     }
 
-    pub(super) fn committer(&self) -> Committer {
+    pub(crate) fn committer(&self) -> Committer {
         Committer { member_id: self.id.clone(), generation_id: self.epoch }
     }
 
@@ -156,16 +169,16 @@ impl Member {
         let partitions = self.owned.keys().copied().collect();
         let owned = RequestTopicPartitions { topic_id: self.topic_id, partitions, ..Default::default() };
         let request = ConsumerGroupHeartbeatRequest {
-            group_id: GROUP.into(),
+            group_id: self.group.into(),
             member_id: self.id(),
             member_epoch,
             instance_id: self.instance_id.clone(),
             rebalance_timeout_ms: TIMEOUT_MS,
-            subscribed_topic_names: Some(vec![TOPIC.into()]),
+            subscribed_topic_names: Some(vec![self.topic.into()]),
             topic_partitions: Some(if self.owned.is_empty() { Vec::new() } else { vec![owned] }),
             ..Default::default()
         };
-        let response = cluster.send_to_coordinator(CoordinatorKind::Group, GROUP, &request).await?;
+        let response = cluster.send_to_coordinator(CoordinatorKind::Group, self.group, &request).await?;
         check(response.error_code)?;
         self.epoch = self.epoch.max(response.member_epoch);
         if let Some(assignment) = response.assignment {
@@ -181,15 +194,18 @@ impl Member {
     async fn streams_heartbeat(&mut self, cluster: &Cluster, member_epoch: i32) -> Result<(), ClientError> {
         let subtopology = Subtopology {
             subtopology_id: SUBTOPOLOGY.into(),
-            source_topics: vec![TOPIC.into()],
-            state_changelog_topics: vec![TopicInfo { name: "owners-changelog".into(), ..Default::default() }],
+            source_topics: vec![self.topic.into()],
+            state_changelog_topics: (self.topic == TOPIC)
+                .then(|| TopicInfo { name: "owners-changelog".into(), ..Default::default() })
+                .into_iter()
+                .collect(),
             ..Default::default()
         };
         let topology = Topology { subtopologies: vec![subtopology], ..Default::default() };
         let partitions = self.owned.keys().copied().collect();
         let owned = RequestTaskIds { subtopology_id: SUBTOPOLOGY.into(), partitions, ..Default::default() };
         let request = StreamsGroupHeartbeatRequest {
-            group_id: GROUP.into(),
+            group_id: self.group.into(),
             member_id: self.id(),
             member_epoch,
             rebalance_timeout_ms: TIMEOUT_MS,
@@ -202,7 +218,7 @@ impl Member {
                 .then(|| Box::new(RequestEndpoint { host: self.id(), port: PORT, ..Default::default() })),
             ..Default::default()
         };
-        let response = cluster.send_to_coordinator(CoordinatorKind::Group, GROUP, &request).await?;
+        let response = cluster.send_to_coordinator(CoordinatorKind::Group, self.group, &request).await?;
         check(response.error_code)?;
         self.epoch = self.epoch.max(response.member_epoch);
         if let Some(tasks) = response.active_tasks {
@@ -215,14 +231,15 @@ impl Member {
     async fn classic_heartbeat(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
         if self.epoch > 0 {
             let request = HeartbeatRequest {
-                group_id: GROUP.into(),
+                group_id: self.group.into(),
                 generation_id: self.epoch,
                 member_id: self.id(),
                 group_instance_id: self.instance_id.clone(),
                 ..Default::default()
             };
-            let result =
-                check(cluster.send_to_coordinator(CoordinatorKind::Group, GROUP, &request).await?.error_code);
+            let result = check(
+                cluster.send_to_coordinator(CoordinatorKind::Group, self.group, &request).await?.error_code,
+            );
             if !result.as_ref().is_err_and(|it| {
                 matches!(it.code(), Some(ErrorCode::RebalanceInProgress | ErrorCode::IllegalGeneration))
             }) {
@@ -236,18 +253,26 @@ impl Member {
 
     /// An assignment is a byte for each partition.
     async fn join(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
+        // A consumer's subscription in version 0: one topic, and no user data.
+        let subscription =
+            [&[0, 0, 0, 0, 0, 1, 0, self.topic.len() as u8], self.topic.as_bytes(), &[0; 4]].concat();
         let joined = loop {
+            let metadata = subscription.clone().into();
             let request = JoinGroupRequest {
-                group_id: GROUP.into(),
+                group_id: self.group.into(),
                 session_timeout_ms: TIMEOUT_MS,
                 rebalance_timeout_ms: TIMEOUT_MS,
                 member_id: self.id(),
                 group_instance_id: self.instance_id.clone(),
-                protocol_type: "owners".into(),
-                protocols: vec![JoinGroupRequestProtocol { name: "in-turn".into(), ..Default::default() }],
+                protocol_type: if self.topic == TOPIC { "owners" } else { "consumer" }.into(),
+                protocols: vec![JoinGroupRequestProtocol {
+                    name: "in-turn".into(),
+                    metadata,
+                    ..Default::default()
+                }],
                 ..Default::default()
             };
-            let response = cluster.send_to_coordinator(CoordinatorKind::Group, GROUP, &request).await?;
+            let response = cluster.send_to_coordinator(CoordinatorKind::Group, self.group, &request).await?;
             if response.error_code != ErrorCode::MemberIdRequired.code() {
                 break check(response.error_code).map(|()| response)?;
             }
@@ -263,7 +288,7 @@ impl Member {
             ..Default::default()
         });
         let request = SyncGroupRequest {
-            group_id: GROUP.into(),
+            group_id: self.group.into(),
             generation_id: joined.generation_id,
             member_id: self.id(),
             group_instance_id: self.instance_id.clone(),
@@ -272,7 +297,7 @@ impl Member {
             assignments: assignments.collect(),
             ..Default::default()
         };
-        let response = cluster.send_to_coordinator(CoordinatorKind::Group, GROUP, &request).await?;
+        let response = cluster.send_to_coordinator(CoordinatorKind::Group, self.group, &request).await?;
         check(response.error_code)?;
         (self.epoch, self.assigned) =
             (joined.generation_id, response.assignment.iter().map(|it| i32::from(*it)).collect());
