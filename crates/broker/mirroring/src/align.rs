@@ -3,6 +3,7 @@
 
 mod surplus;
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,7 +20,9 @@ use crate::progress::Deletions;
 use crate::running::{Led, Running};
 use crate::source_api;
 use crate::steps::{self, Finished, REPORTS_MAX};
+use crate::topic_settings::Rules;
 use crate::update::{Done, StepReport};
+use surplus::Surplus;
 
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 const CONCURRENCY: usize = 8;
@@ -87,8 +90,7 @@ async fn report(running: Arc<Running>, led: Led, failover: Option<StopPoint>) ->
 /// Returns the offset up to which the log is kept, and its end.
 async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Result<(i64, i64), String> {
     check_direction(running, led).await?;
-    let (partition, epoch, source) =
-        (Arc::clone(&led.partition), led.epoch, Arc::clone(&running.definition().source));
+    let (partition, epoch) = (Arc::clone(&led.partition), led.epoch);
     let settled =
         file_work::run(move || partition.settled_offsets(Writers::MirrorCopies, epoch, clock::now())).await;
     let local = settled
@@ -97,24 +99,53 @@ async fn align(running: &Running, led: &Led, failover: Option<StopPoint>) -> Res
     let (start, end) = (local.log_start_offset.0, local.log_end_offset.0);
     let common = common_end(running, led, &local, failover).await?;
 
-    let mut kept = common;
-    let config = local_log::config(running.node(), led);
-    if running.with_progress(led.id(), |progress| progress.deletions != Deletions::Complete) {
-        kept = 0;
-    } else if config.cleanup_policy.compact && common > start {
-        let last = headers(&local_log::read(led, common - 1, 1).await?).next();
-        let next = source.read(&led.state, led.index(), common, PROBE_BYTES).await?;
-        let (since_ms, now_ms) = (last.map_or(0, |last| last.max_timestamp), clock::now().0);
-        if next.offsets.start == common
-            && local_log::may_lack_deletions(&config, &next.batches, common, since_ms, now_ms)
-        {
-            kept = 0;
-        }
-    }
     let open_since = failover.map_or(common, |stop| stop.stable_offset.min(common));
-    let saved = surplus::save(running, led, open_since.max(start), common.max(start)..end).await?;
+    let is_complete = is_complete(running, led, start..common).await?;
+    let Surplus { saved, has_marker } =
+        surplus::save(running, led, open_since.max(start), common.max(start)..end).await?;
+    let kept = match failover.filter(|stop| limit(*stop) == common) {
+        _ if !is_complete => 0,
+        _ if !has_marker || !local_log::config(running.node(), led).cleanup_policy.compact => common,
+        // Compaction may have acted on the outcome of a transaction that the truncation reopens, and the source can decide otherwise.
+        // A log that was compacted beyond the offset of its truncation is discarded.
+        Some(_) => open_since,
+        None => 0,
+    };
     tracing::info!(mirror = %running.name, partition = %led.partition.id(), common, end, saved, "compared a log with its mirror's source");
     Ok((kept, end))
+}
+
+/// Returns whether the copy can continue after the `common` offsets. Otherwise it must begin again.
+async fn is_complete(running: &Running, led: &Led, common: Range<i64>) -> Result<bool, String> {
+    let (source, now_ms) = (Arc::clone(&running.definition().source), clock::now().0);
+    if running.with_progress(led.id(), |progress| progress.deletions != Deletions::Complete) {
+        return Ok(false);
+    }
+    // Records that the source still needs may have been deleted here, as a Kafka Streams application does during a drill.
+    let there = source.bounds(&led.state, led.index()).await?;
+    if there.start < common.start && common.start <= there.end {
+        let before = source.read(&led.state, led.index(), common.start - 1, PROBE_BYTES).await?;
+        let age_ms = headers(&before.batches).next().map_or(0, |it| now_ms.saturating_sub(it.max_timestamp));
+        let (node, image) = (running.node(), running.node().image());
+        if !Rules::new(&node.config, &image).may_have_expired(&led.partition.id().topic, age_ms) {
+            return Ok(false);
+        }
+    }
+    let config = local_log::config(running.node(), led);
+    if !config.cleanup_policy.compact || common.is_empty() {
+        return Ok(true);
+    }
+    let last = headers(&local_log::read(led, common.end - 1, 1).await?).next();
+    let next = source.read(&led.state, led.index(), common.end, PROBE_BYTES).await?;
+    let since_ms = last.map_or(0, |last| last.max_timestamp);
+    Ok(next.offsets.start != common.end
+        || !local_log::may_lack_deletions(&config, &next.batches, common.end, since_ms, now_ms))
+}
+
+/// Returns the offset after which the logs have parted. Beyond it, a forwarded batch and its retry can be at the same offset, which would
+/// mislead a search.
+fn limit(stop: StopPoint) -> i64 {
+    if stop.is_unaligned { stop.stable_offset } else { stop.offset }
 }
 
 /// Fails if the source copies this topic in turn, because each cluster would remove records on the strength of the other's copy.
@@ -143,8 +174,6 @@ async fn common_end(
 ) -> Result<i64, String> {
     let source = Arc::clone(&running.definition().source);
     let (there, end) = (source.bounds(&led.state, led.index()).await?, local.log_end_offset.0);
-    // After the logs have parted, a forwarded batch and its retry can be at the same offset, which would mislead the search.
-    let limit = |stop: StopPoint| if stop.is_unaligned { stop.stable_offset } else { stop.offset };
     let copied = failover.map_or(end, |stop| limit(stop).min(end));
     let (mut low, high) = (there.start.max(local.log_start_offset.0), copied.min(there.end));
     // What the source has copied from this log is the same, unless a comparison shows otherwise.

@@ -68,6 +68,17 @@ impl<'a> Rules<'a> {
         settings
     }
 
+    /// Returns whether the topic's retention can have deleted a record of this age.
+    pub(crate) fn may_have_expired(&self, name: &str, age_ms: i64) -> bool {
+        let own = self.image.configs(&ConfigResource::topic(name));
+        let limit = |key: &str| {
+            let value =
+                own.and_then(|own| own.get(key)).or_else(|| self.defaults.get(key).map(String::as_str));
+            value.and_then(|value| value.trim().parse::<i64>().ok()).filter(|limit| *limit >= 0)
+        };
+        limit("retention.bytes").is_some() || limit("retention.ms").is_some_and(|ms| age_ms > ms)
+    }
+
     /// Returns the changes that make an existing topic match its source.
     pub(crate) fn changes(&self, name: &str, source: &TopicSettings) -> SettingChanges {
         let wanted = self.wanted(name, source);

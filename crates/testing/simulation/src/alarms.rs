@@ -2,6 +2,7 @@
 //!
 //! A fault excuses only the messages that it explains, from its node, and for as long as its effects last.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -46,6 +47,8 @@ const OF_LOST_DISK: &[&str] = &["lacks committed entries", "the replica's disk i
 
 /// The topic that a failback truncates.
 pub(crate) const MIRRORED_TOPIC: &str = "mirrored";
+/// Whether a failback truncates the registry's topic too.
+pub(crate) static MIRRORS_SCHEMAS: AtomicBool = AtomicBool::new(false);
 
 /// A fault of a node's disk, which the node may report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -144,8 +147,11 @@ pub(crate) fn check(level: Level, line: &str) {
         || process.is_some_and(|it| is_excused(it.machine(), elapsed(), |cause| cause.explains(line)));
     let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless && !is_explained();
     let is_of = |topic| line.contains(&format!("partition={topic}"));
-    let is_accepted_loss =
-        || has(&[TRUNCATED]) && is_of(MIRRORED_TOPIC) || has(&[TRUNCATED, UNSUPPLIED]) && is_of(LOSSY_TOPIC);
+    let is_accepted_loss = || {
+        has(&[TRUNCATED])
+            && (is_of(MIRRORED_TOPIC) || is_of("_schemas") && MIRRORS_SCHEMAS.load(Ordering::Relaxed))
+            || has(&[TRUNCATED, UNSUPPLIED]) && is_of(LOSSY_TOPIC)
+    };
     let is_forbidden = has(&NEVER) && !is_accepted_loss();
     assert!(!is_damage && !is_forbidden, "no fault explains: {line}");
 }

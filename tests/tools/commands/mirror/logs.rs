@@ -1,5 +1,7 @@
 //! Mirrors of tiered, compacted and trimmed logs, and of clusters that lose a broker.
 
+use std::io::Write as _;
+
 use testkit::requests::{self, assigned_topic};
 use tests::cluster::Cluster;
 use tests::tiered::{self, RemoteStore};
@@ -149,4 +151,28 @@ fn a_tiered_reader_gets_no_truncated_records_from_the_cache() {
     east.says("config set topic:t local.retention.ms=100");
     until("the new records are only in remote storage", || !first_segment.exists());
     assert_eq!(east.says("consume t"), new);
+}
+
+#[test]
+fn a_revert_restores_what_the_drill_has_deleted_or_compacted_away() {
+    let ((_source, east), (_target, west)) = (start(&[]), start(&["log.cleaner.backoff.ms=50"]));
+    east.says("topic create trimmed -n 1");
+    east.says("topic create compacted -n 1 --set cleanup.policy=compact --set segment.ms=1 --set min.cleanable.dirty.ratio=0");
+    east.write("trimmed", "a\nb\n");
+    let mut producer = east.tool("produce compacted --txn open --key k").spawn_with_input();
+    writeln!(producer.stdin.as_mut().unwrap(), "split").unwrap();
+    west.mirror(&east, "");
+    west.await_output("consume trimmed", "a\nb\n");
+    west.await_output("consume compacted", "split\n");
+    west.says("mirror failover m --yes");
+    west.says("topic trim trimmed --before 1 --yes");
+    // The marker is in the active segment, so compaction ends exactly where the copy did.
+    west.await_output("consume compacted", "");
+    drop(producer.stdin.take());
+    assert!(producer.wait().unwrap().success());
+
+    west.says("mirror revert m --yes");
+    west.await_output("consume trimmed", "a\nb\n");
+    west.await_output("consume compacted --committed", "split\n");
+    west.says("mirror verify m");
 }

@@ -57,15 +57,23 @@ impl Selection {
     }
 }
 
-/// Saves `surplus`, and the records from `open_since` on that belong to a transaction which is open at its start. Returns their number.
+#[derive(Default)]
+pub(super) struct Surplus {
+    /// The number of records.
+    pub(super) saved: usize,
+    /// Whether a transaction ends in it.
+    pub(super) has_marker: bool,
+}
+
+/// Saves `surplus`, and the records from `open_since` on that belong to a transaction which is open at its start.
 pub(super) async fn save(
     running: &Running,
     led: &Led,
     open_since: i64,
     surplus: Range<i64>,
-) -> Result<usize, String> {
+) -> Result<Surplus, String> {
     if open_since >= surplus.end {
-        return Ok(0);
+        return Ok(Surplus::default());
     }
     let (mut selection, mut next) = (Selection { common: surplus.start, ..Selection::default() }, open_since);
     while let Some(batches) = read(led, &mut next, surplus.start).await? {
@@ -82,9 +90,11 @@ pub(super) async fn save(
         aborted.iter().map(|it| ((it.producer_id, it.first_offset.0), it.last_offset.0)).collect();
 
     let (selection, index, mut saved) = (Arc::new(selection), led.index(), 0);
-    let name = &led.partition.id().topic;
+    let (name, mut has_marker) = (&led.partition.id().topic, false);
     next = open_since;
     while let Some(batches) = read(led, &mut next, surplus.end).await? {
+        has_marker |=
+            headers(&batches).any(|it| it.attributes.is_control() && it.base_offset.0 >= surplus.start);
         // One batch at a time, because each may be large once it is decompressed.
         let mut rest = batches;
         while !rest.is_empty() {
@@ -103,7 +113,7 @@ pub(super) async fn save(
             (saved, rest) = (saved + count, after);
         }
     }
-    Ok(saved)
+    Ok(Surplus { saved, has_marker })
 }
 
 /// Reads the batches at `next` and advances it, unless it has reached `end`.

@@ -15,12 +15,13 @@ mod second_cluster;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::atomic::Ordering;
 
 use futures_util::future::{OptionFuture, join_all, join3};
 use model::ErrorCode;
 
 use super::{FinalCheck, Workload};
-use crate::alarms::MIRRORED_TOPIC as TOPIC;
+use crate::alarms::{MIRRORED_TOPIC as TOPIC, MIRRORS_SCHEMAS};
 use crate::clients::Client;
 use crate::convergence::read_whole;
 use crate::ledger::{Ledger, Policy};
@@ -93,6 +94,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         replaceable: RefCell::default(),
         trimmed: Default::default(),
     };
+    MIRRORS_SCHEMAS.store(clusters.copies_schemas, Ordering::Relaxed);
     if !one_in(4) {
         operator::advance_start(&clusters).await;
     }

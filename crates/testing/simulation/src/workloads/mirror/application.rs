@@ -1,6 +1,6 @@
 //! An application whose instances come and go in both clusters, whatever their roles are. It skips no record, and never stays in both.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -149,29 +149,36 @@ impl Application {
             result.inspect_err(|_| *member = self::member(clusters, protocol))
         };
         eventually("a member in the target", async || stay(&mut moved, &here).await).await;
-        let mut refusals = 0;
-        eventually("the group in one cluster", async || {
-            let (in_source, in_target) = tokio::join!(stay(&mut original, &there), stay(&mut moved, &here));
-            refusals = if in_source.is_ok() && in_target.is_err() { refusals + 1 } else { 0 };
-            if refusals > 3 {
-                Ok(())
-            } else {
-                Err(format!("{in_source:?} in the source, and {in_target:?} in the target"))
+        // A member that is held back waits for its response, during which the other one's session must not expire.
+        let has_joined = Cell::new(false);
+        let keep_original = async {
+            loop {
+                if stay(&mut original, &there).await.is_ok() {
+                    let start = [(TOPIC.to_owned(), 0, 0)];
+                    let committed = groups::commit_as(&there, GROUP, &original.committer(), &start).await;
+                    has_joined.set(committed.is_ok_and(|results| results[0].1.is_ok()));
+                }
+                pause(500..=1_000).await;
             }
-        })
-        .await;
-        eventually("a refused switchover", async || {
-            stay(&mut original, &there).await?;
-            let start = [(TOPIC.to_owned(), 0, 0)];
-            groups::commit_as(&there, GROUP, &original.committer(), &start)
-                .await
-                .map_err(|error| error.to_string())?;
-            match operator::rehearse_switchover(clusters, 1 - source).await {
+        };
+        let check = async {
+            let mut refusals = 0;
+            let is_kept_out = async || {
+                let result = stay(&mut moved, &here).await;
+                refusals = if has_joined.get() && result.is_err() { refusals + 1 } else { 0 };
+                if refusals > 2 { Ok(()) } else { Err(format!("the target says {result:?}")) }
+            };
+            eventually("the group in one cluster", is_kept_out).await;
+            let is_refused = async || match operator::rehearse_switchover(clusters, 1 - source).await {
                 Err(error) if error.to_string().contains("both clusters") => Ok(()),
                 other => Err(format!("the dry run says {other:?}")),
-            }
-        })
-        .await;
+            };
+            eventually("a refused switchover", is_refused).await;
+        };
+        tokio::select! {
+            () = Box::pin(keep_original) => {}
+            () = Box::pin(check) => {}
+        }
         drop(original.leave(&there).await);
     }
 }
