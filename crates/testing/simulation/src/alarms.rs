@@ -41,8 +41,13 @@ const REFETCHED: &str = "log is missing records; refetching them";
 
 /// Parts of the messages that each fault of a disk explains.
 const OF_FULL_DISK: &[&str] = &["No space left", "the disk is full"];
-const OF_DISK_ERRORS: &[&str] =
-    &["Input/output error", "offline", "no log directory is online", "metadata quorum: channel closed"];
+const OF_DISK_ERRORS: &[&str] = &[
+    "Input/output error",
+    "offline",
+    "no log directory is online",
+    "metadata quorum: channel closed",
+    "failed to receive from RaftCore",
+];
 const OF_LOST_DISK: &[&str] = &["lacks committed entries", "the replica's disk is missing", REFETCHED];
 
 /// The topic that a failback truncates.
