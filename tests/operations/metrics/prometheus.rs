@@ -8,11 +8,14 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 use tests::broker_process::{BrokerProcess, binary};
+use tests::ports::free_ports;
 use tests::tool::{Tool, end};
 use tests::wait::until;
 
 use super::http::get_by;
 use super::traffic::kcat;
+
+const DASHBOARDS: [&str; 6] = ["ottla", "confluent", "strimzi", "strimzi-reporter", "kminion", "redpanda"];
 
 fn generated(args: &[&str]) -> String {
     Tool::new(binary()).arg("generate").args(args).stdout()
@@ -57,7 +60,7 @@ fn promtool_accepts_what_is_generated_for_all_dashboards() {
     let rules = dir.path().join("ottla-alerts.yml").display().to_string();
     let checked = Tool::new("promtool").args(["check", "rules", &rules]).stdout();
     assert!(checked.contains("rules found"), "{checked}");
-    for dashboards in ["ottla", "confluent", "strimzi", "strimzi-reporter", "kminion", "redpanda"] {
+    for dashboards in DASHBOARDS {
         let config = generated(&["prometheus", "a:9644", "b:9644", "--cluster", "it's", "--for", dashboards]);
         let path = dir.path().join("prometheus.yml");
         std::fs::write(&path, &config).unwrap();
@@ -112,4 +115,65 @@ fn prometheus_scrapes_evaluates_every_rule_and_fills_the_panels() {
         assert!(value(&query).is_some(), "nothing for {query}");
     }
     end(child);
+}
+
+/// Metrics that exist only with the feature that they measure.
+const OF_FEATURES: [&str; 7] = [
+    "ottla_mirror_",
+    "ottla_table_",
+    "ottla_share_group_",
+    "ottla_certificate_",
+    "ottla_remote_",
+    "kafka_server_brokertopicmetrics_remote",
+    "ottla_registry_",
+];
+
+#[test]
+#[ignore = "tier 2: needs kcat, prometheus"]
+fn with_any_dashboards_the_rules_find_their_series_and_only_a_dead_node_alerts() {
+    let broker = BrokerProcess::start(&[]);
+    kcat(&broker, &["-P", "-t", "t", "-p", "0"]).stdin("a\n").succeeds();
+    kcat(&broker, &["-G", "g", "-q", "-c", "1", "-X", "auto.offset.reset=earliest", "t"]).succeeds();
+    let (alive, dead) =
+        (broker.metrics_address().unwrap().to_string(), format!("127.0.0.1:{}", free_ports(1)));
+    let check = |dashboards: &str| {
+        let dir = tempfile::tempdir().unwrap();
+        let config = generated(&["prometheus", &alive, &dead, "--for", dashboards]);
+        std::fs::write(
+            dir.path().join("prometheus.yml"),
+            format!("global:\n  scrape_interval: 2s\n{config}"),
+        )
+        .unwrap();
+        std::fs::write(dir.path().join("ottla-alerts.yml"), generated(&["alerts"])).unwrap();
+        let (child, address) = prometheus(dir.path());
+        until("it is ready", || get_by("HTTP/1.0", address, "/-/ready").status == 200);
+        let count = |query: &str| {
+            ask(address, &format!("/api/v1/query?query={}", encoded(query)))["result"]
+                .as_array()
+                .unwrap()
+                .len()
+        };
+        let jobs = config.matches("job_name").count();
+        until("every target was scraped", || [count("up == 1"), count("up == 0")] == [jobs; 2]);
+        let rules = ask(address, "/api/v1/rules");
+        let rules =
+            rules["groups"].as_array().unwrap().iter().flat_map(|group| group["rules"].as_array().unwrap());
+        let (mut alerting, mut missing) = (Vec::new(), Vec::new());
+        for rule in rules {
+            let (name, query) = (rule["name"].as_str().unwrap().to_owned(), rule["query"].as_str().unwrap());
+            let words = query.split(|it: char| !it.is_ascii_alphanumeric() && it != '_');
+            let metrics =
+                words.filter(|it| ["kafka_", "ottla_", "process_"].iter().any(|start| it.starts_with(start)));
+            let expected = metrics.filter(|it| {
+                *it != "kafka_cluster" && !OF_FEATURES.iter().any(|start| it.starts_with(start))
+            });
+            missing.extend(expected.filter(|metric| count(metric) == 0).map(str::to_owned));
+            // These depend on the machine that runs the test.
+            let is_of_machine = ["KafkaDiskFillsUp", "KafkaBrokerBusy"].contains(&&*name);
+            alerting.extend((!is_of_machine && count(query) > 0).then_some(name));
+        }
+        end(child);
+        assert_eq!((alerting, missing), (vec!["KafkaNotScraped".to_owned()], Vec::new()), "{dashboards}");
+    };
+    std::thread::scope(|scope| drop(DASHBOARDS.map(|dashboards| scope.spawn(move || check(dashboards)))));
 }

@@ -26,7 +26,7 @@ checks! {
     NO_ACTIVE_CONTROLLER = "KafkaNoActiveController", Critical, Controllers,
         "Start controllers until a majority runs, and check the network between the nodes. The quorum then resumes by itself.",
         alert(
-            "sum by (kafka_cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1",
+            "sum by (kafka_cluster) (max by (kafka_cluster, instance) (kafka_controller_kafkacontroller_activecontrollercount)) != 1",
             "1m",
             "Cluster {{ $labels.kafka_cluster }} has {{ $value }} active controllers"
         );
@@ -61,7 +61,7 @@ checks! {
     BROKER_DOWN = "KafkaBrokerFenced", Degraded, Brokers,
         "Start the broker. If it is gone for good, run `ottla broker decommission ID`.",
         alert(
-            "sum by (kafka_cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0",
+            "max by (kafka_cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0",
             "5m",
             "{{ $value }} registered brokers are down"
         );
@@ -114,7 +114,7 @@ checks! {
     PARTITIONS_OFFLINE = "KafkaPartitionsOffline", Critical, Partitions,
         "Start the brokers that `ottla partition list --unhealthy` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records.",
         alert(
-            "sum by (kafka_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0",
+            "max by (kafka_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0",
             "1m",
             "{{ $value }} partitions have no leader"
         );

@@ -4,7 +4,7 @@ groups:
   - name: ottla-cluster
     rules:
       - alert: KafkaNoActiveController
-        expr: "sum by (kafka_cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1"
+        expr: "sum by (kafka_cluster) (max by (kafka_cluster, instance) (kafka_controller_kafkacontroller_activecontrollercount)) != 1"
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -32,7 +32,7 @@ groups:
           summary: "{{ $labels.instance }} started without {{ $value }} committed metadata entries"
           action: "Repeat the changes to topics, settings and ACLs that were made during the backup. A restart clears this finding."
       - alert: KafkaBrokerFenced
-        expr: "sum by (kafka_cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0"
+        expr: "max by (kafka_cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0"
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -88,7 +88,7 @@ groups:
           summary: "A connection, request or job of {{ $labels.instance }} ended in a panic"
           action: "Search the node's log for `panicked`, and report the bug. Only one connection, request or attempt has failed."
       - alert: KafkaPartitionsOffline
-        expr: "sum by (kafka_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0"
+        expr: "max by (kafka_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0"
         for: 1m
         labels: {severity: critical}
         annotations:
