@@ -9,6 +9,7 @@ use tests::broker_process::BrokerProcess;
 use tests::cluster::Cluster;
 use tests::ports::free_ports;
 use tests::subject::KEEPS_OLD_RECORDS;
+use tests::tiered::{self, RemoteStore};
 use tests::tool::end;
 use tests::wait::until;
 
@@ -56,6 +57,25 @@ fn group_lag_is_reported_in_records_and_seconds() {
     let samples = scrape(&broker);
     assert_eq!(samples.value("kafka_consumergroup_lag", &partition), 0.0);
     assert_eq!(samples.value("ottla_group_lag_seconds", &partition), 0.0);
+}
+
+#[test]
+fn lag_in_seconds_includes_records_that_are_only_in_tiered_storage() {
+    let (store, started_s) = (RemoteStore::new(), UNIX_EPOCH.elapsed().unwrap().as_secs_f64());
+    let broker = BrokerProcess::start(&store.settings(&[KEEPS_OLD_RECORDS]));
+    let mut client = broker.client();
+    client.create_topic(tiered::topic("orders", 1, 1024));
+    for _ in 0..6 {
+        client.produce("orders", 0, RawBatch::of(&[&"x".repeat(600)], LONG_AGO_MS));
+    }
+    let first_segment = broker.data_dir().join("orders-0/00000000000000000000.log");
+    until("the first record is only in remote storage", || !first_segment.exists());
+    client.commit_offset("billing", "orders", 0, 0);
+    let lag = scrape(&broker).value(
+        "ottla_group_lag_seconds",
+        &[("consumergroup", "billing"), ("topic", "orders"), ("partition", "0")],
+    );
+    assert!(lag > started_s - LONG_AGO_S - 10.0, "{lag}");
 }
 
 #[test]

@@ -21,15 +21,45 @@ use end_history::EndHistory;
 pub(crate) use shares::ShareProgress;
 pub use shares::{SharePosition, SharePositions};
 
-/// Records whose timestamps are looked up in one measurement. The others wait for a later one.
+/// Records whose timestamps are looked up in one measurement. The others keep their last age, and take turns.
 const LOOKUPS_MAX: usize = 1000;
 /// How long a measurement waits for other brokers: once for the positions of share groups, and once for end offsets.
 const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Consecutive transaction markers that are skipped in search of the next record.
 const MARKERS_MAX: usize = 16;
 
-/// The timestamps of the records that groups have to read next, by group, topic and partition. Known for one offset.
-type Timestamps = HashMap<(Arc<str>, Arc<str>, i32), (Offset, NextBatch)>;
+/// By group, topic and partition.
+type Timestamps = HashMap<(Arc<str>, Arc<str>, i32), Measured>;
+
+#[derive(Clone, Copy, Debug)]
+struct Measured {
+    /// The group's position at the last lookup, and what it had to read next.
+    offset: Offset,
+    next: NextBatch,
+    /// The age that was last reported.
+    seconds: Option<f64>,
+}
+
+/// Spreads the lookups over measurements, so that no partition waits for ever.
+#[derive(Debug, Default)]
+struct Turns {
+    /// The number of the first lookup that this measurement makes.
+    first: usize,
+    /// The number of lookups that it has wanted.
+    wanted: usize,
+}
+
+impl Turns {
+    fn advance(&mut self) {
+        let next = self.first + LOOKUPS_MAX;
+        *self = Self { first: if next < self.wanted { next } else { 0 }, wanted: 0 };
+    }
+
+    fn take(&mut self) -> bool {
+        self.wanted += 1;
+        (self.first..self.first + LOOKUPS_MAX).contains(&(self.wanted - 1))
+    }
+}
 
 /// Fills in the offsets of the share groups among `groups`, until all groups together have `offsets_max`. Blocks while it
 /// asks the share coordinators.
@@ -58,6 +88,7 @@ fn wait_for<T>(node: &Node, responses: impl Future<Output = T>) -> Option<T> {
 #[derive(Debug, Default)]
 pub(crate) struct LagMeter {
     timestamps: Timestamps,
+    turns: Turns,
     remote_ends: EndHistory,
 }
 
@@ -73,12 +104,13 @@ impl LagMeter {
     ) -> Lookups<'_> {
         self.remote_ends.update(remote_ends(node, image, groups), now);
         let known = std::mem::take(&mut self.timestamps);
+        self.turns.advance();
         Lookups {
             shares,
             remote_ends: &self.remote_ends,
             known,
             next: &mut self.timestamps,
-            left: LOOKUPS_MAX,
+            turns: &mut self.turns,
             now,
         }
     }
@@ -119,7 +151,7 @@ pub(crate) struct Lookups<'a> {
     remote_ends: &'a EndHistory,
     known: Timestamps,
     next: &'a mut Timestamps,
-    left: usize,
+    turns: &'a mut Turns,
     now: Millis,
 }
 
@@ -154,19 +186,23 @@ impl Lookups<'_> {
         partition: &Partition,
         unread: Range<Offset>,
     ) -> Option<f64> {
-        let next = match self.known.get(&key).filter(|(start, _)| *start == unread.start) {
-            Some((_, next @ NextBatch::Records { .. })) => *next,
-            Some((_, next @ NextBatch::OnlyMarkers { end })) if *end == unread.end => *next,
-            _ => {
-                self.left = self.left.checked_sub(1)?;
-                next_batch(partition, unread.clone(), self.now)?
-            }
+        let known = self.known.get(&key).copied();
+        let next = match known.filter(|it| it.offset == unread.start).map(|it| it.next) {
+            Some(next @ NextBatch::Records { .. }) => Some(next),
+            Some(next @ NextBatch::OnlyMarkers { end }) if end == unread.end => Some(next),
+            _ => self.turns.take().then(|| next_batch(partition, unread.clone(), self.now)).flatten(),
         };
-        self.next.insert(key, (unread.start, next));
-        match next {
-            NextBatch::Records { timestamp } => seconds_since(timestamp, self.now),
-            NextBatch::OnlyMarkers { .. } => Some(0.0),
-        }
+        let measured = next.map(|next| {
+            let seconds = match next {
+                NextBatch::Records { timestamp } => seconds_since(timestamp, self.now),
+                NextBatch::OnlyMarkers { .. } => Some(0.0),
+            };
+            Measured { offset: unread.start, next, seconds }
+        });
+        // A missing series would look like a group that is up to date.
+        let measured = measured.or(known)?;
+        self.next.insert(key, measured);
+        measured.seconds
     }
 }
 
@@ -185,7 +221,11 @@ enum NextBatch {
 /// Finds the first batch of records in `unread`. Many clients never commit past a trailing marker, which must not count as lag in time.
 fn next_batch(partition: &Partition, mut unread: Range<Offset>, now: Millis) -> Option<NextBatch> {
     for _ in 0..MARKERS_MAX {
-        let header = header_at(partition, unread.start, now)?;
+        let Some(header) = header_at(partition, unread.start, now) else {
+            return partition
+                .remote_timestamp(unread.start)
+                .map(|timestamp| NextBatch::Records { timestamp });
+        };
         if !header.attributes.is_control() {
             let timestamp = match header.attributes.timestamp_type() {
                 TimestampType::LogAppendTime => header.max_timestamp,
@@ -227,6 +267,17 @@ fn header_at(partition: &Partition, offset: Offset, now: Millis) -> Option<Batch
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_lookup_gets_its_turn() {
+        let (mut turns, count) = (Turns::default(), 2 * LOOKUPS_MAX + 1);
+        let mut measure = || {
+            turns.advance();
+            (0..count).filter(|_| turns.take()).collect::<Vec<_>>()
+        };
+        let made = [(); 4].map(|()| measure());
+        assert!(made[..3].concat().into_iter().eq(0..count) && made[3] == made[0]);
+    }
 
     #[test]
     fn lag_in_time_is_never_negative_and_unknown_without_a_timestamp() {

@@ -78,6 +78,11 @@ impl RemoteRecords for Reader {
         Ok(Some(within(batches, remote_request.max_bytes)))
     }
 
+    fn max_timestamp(&self, partition: &Partition, offset: Offset) -> Option<i64> {
+        let (_, epochs) = partition.local_start()?;
+        Some(self.0.remote_state.log(key_of(partition), &epochs).holding(offset)?.segment.max_timestamp)
+    }
+
     fn begin_replica(&self, partition: &Arc<Partition>) {
         self.0.begin_replica(partition);
     }

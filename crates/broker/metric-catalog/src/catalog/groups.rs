@@ -52,7 +52,8 @@ metrics! {
     /// Sum of the group's lag over the topic's partitions.
     GROUP_LAG_SUM = Gauge "kafka_consumergroup_lag_sum" ["consumergroup", "topic"];
     /// Age of the group's next record, by the first timestamp of its batch; 0 if only transaction markers are left. If the
-    /// coordinator has no replica of the partition, the time since a scrape first saw that offset in use.
+    /// coordinator has no replica of the partition, the time since a scrape first saw that offset in use. In tiered storage,
+    /// the age of its segment's newest record. Each scrape looks up 1,000 changed offsets, in turn; the others keep their last age.
     GROUP_LAG_SECONDS = Gauge "ottla_group_lag_seconds" ["consumergroup", "topic", "partition"];
     /// Same as `ottla_group_lag_seconds`, in milliseconds.
     GROUP_LAG_MS = Gauge "kafka_consumer_lag_millis" ["consumergroup", "topic", "partition"];

@@ -35,6 +35,9 @@ pub trait RemoteRecords: Send + Sync + fmt::Debug {
         remote_request: RemoteReadRequest,
     ) -> Result<Option<RemoteBatches>, PartitionError>;
 
+    /// Returns the highest timestamp of the remote segment that holds the offset. Does not block.
+    fn max_timestamp(&self, partition: &Partition, offset: Offset) -> Option<i64>;
+
     /// Starts a follower whose next records the leader has only in remote storage. Looks up the leader's
     /// local log start offset and calls [`Partition::restart_after_remote_log`]. Does not block.
     fn begin_replica(&self, partition: &Arc<Partition>);
@@ -157,6 +160,12 @@ impl Partition {
         let state = self.lock();
         let log = state.open.as_ref().and_then(|open| open.log.lock().ok());
         log.is_some_and(|log| log.segment_count() < 2 && log.earliest_offset() >= log.log_start_offset())
+    }
+
+    /// Returns a time that a record in remote storage is no newer than, without reading it.
+    #[must_use]
+    pub fn remote_timestamp(&self, offset: Offset) -> Option<i64> {
+        self.host.remote.get()?.max_timestamp(self, offset)
     }
 
     /// Returns whether the record is only in remote storage.
