@@ -24,7 +24,7 @@ struct Encoder<'a> {
     steps_left: usize,
     /// The reason encoding was aborted, once a limit has been reached.
     stopped: Option<String>,
-    /// Whether the value is a field's default, in which bytes and decimals are strings with one character per byte.
+    /// Whether the value is a field's default, in which a decimal is given as its bytes.
     is_default: bool,
 }
 
@@ -88,7 +88,6 @@ impl<'a> Encoder<'a> {
 
     fn scalar(&mut self, of: &Type, value: &Json) -> Written {
         let wrong = || wrong(value, of);
-        let bytes = if self.is_default { default_bytes } else { bytes };
         let out = &mut self.out;
         if let (Some(scale), Json::Number(text) | Json::String(text), false) =
             (of.decimal_scale(), value, self.is_default)
@@ -251,7 +250,13 @@ fn shown(value: &Json) -> String {
 }
 
 fn wrong(value: &Json, of: &Type) -> String {
-    format!("{} is not a valid {}", shown(value), of.full_name())
+    let is_wide = value.as_str().is_some_and(|text| text.chars().any(|it| u8::try_from(it).is_err()));
+    let hint = if is_wide && matches!(of.kind, Kind::Bytes | Kind::Fixed(_)) {
+        r#": each character stands for one byte, so give other text as {"base64": "…"}"#
+    } else {
+        ""
+    };
+    format!("{} is not a valid {}{hint}", shown(value), of.full_name())
 }
 
 fn not_one_of<'a>(value: &Json, names: impl Iterator<Item = &'a str>) -> String {
@@ -281,16 +286,13 @@ fn float(value: &Json, of: &Type) -> Option<(f64, bool)> {
     number.is_finite().then_some((number, is_exact))
 }
 
+/// A string has one character for each byte, as in Avro's JSON encoding.
 fn bytes(value: &Json) -> Option<Vec<u8>> {
     match (value, value.as_object()) {
-        (Json::String(text), _) => Some(text.clone().into_bytes()),
+        (Json::String(text), _) => text.chars().map(|character| u8::try_from(character).ok()).collect(),
         (_, Some([(name, Json::String(text))])) if name == "base64" => STANDARD.decode(text).ok(),
         _ => None,
     }
-}
-
-fn default_bytes(value: &Json) -> Option<Vec<u8>> {
-    value.as_str()?.chars().map(|character| u8::try_from(character).ok()).collect()
 }
 
 fn write_long(number: i64, out: &mut Vec<u8>) {

@@ -38,14 +38,15 @@ fn defaults_fill_missing_fields_and_unions_may_name_their_type() {
 }
 
 #[test]
-fn binary_defaults_have_one_character_per_byte() {
+fn binary_values_and_defaults_have_one_character_per_byte() {
     let schema = parse(
         r#"{"type": "record", "name": "A", "fields": [
             {"name": "raw", "type": "bytes", "default": "\u00ff"},
             {"name": "total", "type": {"type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 2}, "default": "\u0005"},
             {"name": "given", "type": "bytes"}]}"#,
     );
-    assert_eq!(schema.encode(&json!({ "given": "ÿ" })).unwrap(), [2, 0xff, 2, 5, 4, 0xc3, 0xbf]);
+    assert_eq!(schema.encode(&json!({ "given": "ÿ" })).unwrap(), [2, 0xff, 2, 5, 2, 0xff]);
+    assert!(schema.encode(&json!({ "given": "€" })).unwrap_err().to_string().contains("base64"));
 }
 
 #[test]
