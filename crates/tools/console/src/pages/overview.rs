@@ -42,7 +42,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         "brokers": alive.iter().chain(&snapshot.fenced).collect::<BTreeSet<_>>().len(),
         "brokers_up": alive.len(),
         "topics": metadata.topics.iter().filter(|topic| !topic.is_internal).count(),
-        "partitions": metadata.topics.iter().map(|topic| topic.partitions.len()).sum::<usize>(),
+        "partitions": metadata.topics.iter().filter(|topic| !topic.is_internal).map(|topic| topic.partitions.len()).sum::<usize>(),
         "largest": largest(&names, &dirs),
     });
     Ok(Page::new(body, user.ottla_command("doctor"), missing))

@@ -8,13 +8,13 @@ export function plural(value, one, many = one + 's') {
   return `${count(value)} ${value === 1 ? one : many}`;
 }
 
-const UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
+const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
 export function size(bytes) {
   if (bytes === null || bytes === undefined) return '–';
   let unit = 0;
-  while (bytes >= 1000 && unit < UNITS.length - 1) {
-    bytes /= 1000;
+  while (bytes >= 1024 && unit < UNITS.length - 1) {
+    bytes /= 1024;
     unit += 1;
   }
   return `${bytes >= 10 || unit === 0 ? Math.round(bytes) : bytes.toFixed(1)} ${UNITS[unit]}`;

@@ -60,8 +60,12 @@ export class Plot {
       const y = (/** @type {number} */ value) => HEIGHT - (value / top) * HEIGHT;
       const paths = lines.flatMap((line, number) => [false, true].map((isIncomplete) => {
         const d = this.path(line.values, y, isIncomplete);
-        return d && svg('path', { d, class: `line-${number}${isIncomplete ? ' incomplete' : ''}` });
-      }));
+        const dots = (d.match(/M([^ML]+)L\1(?=M|$)/g) ?? []).join('');
+        return [
+          d && svg('path', { d, class: `line-${number}${isIncomplete ? ' incomplete' : ''}` }),
+          dots && svg('path', { d: dots, class: `line-${number} dots` }),
+        ];
+      }).flat());
       this.area.replaceChildren(
         svg('svg', { class: 'chart wide', viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
           this.shades(), [0, HEIGHT / 2, HEIGHT].map((at) => svg('line', { class: 'grid', x1: 0, x2: WIDTH, y1: at, y2: at })),
