@@ -44,7 +44,9 @@ def load(binary: Path, verbs: tuple[str, ...] = ()) -> Command:
     # The help shows the values of environment variables, so it runs without any.
     text = subprocess.run([binary, *verbs, "-h"], env={}, capture_output=True, text=True, check=True).stdout
     text = "\n".join(line.rstrip() for line in text.strip().splitlines())
-    listing = re.search(r"^Commands:\n((?: .*\n?)+)", text, re.MULTILINE)
+    # The top level has a list for each task, between the usage and the options.
+    pattern = r"^Commands:\n((?: .*\n?)+)" if verbs else r"^ +ottla <COMMAND>\n((?s:.*?))^Options:"
+    listing = re.search(pattern, text, re.MULTILINE)
     names = re.findall(r"^  (\S+)", listing[1], re.MULTILINE) if listing else []
     subcommands = {name: load(binary, (*verbs, name)) for name in names if name != "help"}
     return Command(" ".join(("ottla", *verbs)), text, subcommands)

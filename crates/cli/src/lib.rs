@@ -15,6 +15,7 @@ mod generate;
 mod health;
 mod install_tools;
 mod kubernetes;
+mod overview;
 mod remote;
 mod serve;
 mod start_error;
@@ -26,7 +27,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use config::{Config, ConfigErrors, Sources};
 
@@ -106,7 +107,7 @@ enum Verb {
     /// List and delete unknown objects in tiered storage
     #[command(disable_help_flag = true)]
     Remote(Rest),
-    /// Find problems in a cluster, and show how to fix them
+    /// Examine a whole cluster in depth, and show how to fix its problems
     #[command(disable_help_flag = true)]
     Doctor(Rest),
     /// Collect a cluster's state in an archive, for troubleshooting
@@ -157,14 +158,14 @@ enum Verb {
     /// Generate TLS certificates for development
     #[command(subcommand)]
     Tls(tls::TlsVerb),
-    /// Install links that run ottla as Kafka's scripts: kafka-topics.sh and twelve others
+    /// Install links that run ottla as kafka-topics.sh and twelve other scripts
     #[command(after_help = "Examples:\n  ottla install-kafka-tools ~/.local/bin\n  \
                             kafka-topics.sh --bootstrap-server localhost:9092 --list")]
     InstallKafkaTools(install_tools::InstallArgs),
     /// Print a Prometheus scrape configuration, alert rules or a Grafana dashboard
     #[command(subcommand)]
     Generate(generate::GenerateVerb),
-    /// Check whether a broker is healthy: exit code 0 or 1 and one line, for container health checks
+    /// Probe one node, with exit code 0 or 1; cluster health probes all nodes
     #[command(after_help = "Examples:\n  ottla health\n  ottla health --url http://localhost:9644\n  \
                             ottla health -b localhost:9092\n  ottla health --profile prod\n  \
                             ottla health --safe-to-stop --wait 10m\n  ottla health --caught-up --wait 30m")]
@@ -290,7 +291,9 @@ fn run(commit: &str) -> ExitCode {
     if let Some(noun) = help_noun() {
         return run_noun(noun, vec!["--help".into()]);
     }
-    let cli = Cli::parse_from(std::env::args_os().take(1).chain(arguments));
+    let parser = overview::with_grouped_commands(Cli::command());
+    let matches = parser.get_matches_from(std::env::args_os().take(1).chain(arguments));
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     match cli.verb {
         None => serve::run(cli.config),
         Some(Verb::Serve(args)) => serve::run_as_child(args),

@@ -25,7 +25,8 @@ pub(crate) enum ClusterVerb {
         after_help = "Examples:\n  ottla cluster health\n  ottla cluster health --wait 2m      after a restart"
     )]
     Health(HealthArgs),
-    /// Show the progress of maintenance, decommissions and self-balancing; --dry-run adds the controller's plan
+    /// Show the progress of maintenance, decommissions and self-balancing; --dry-run adds the controller's plan.
+    /// It moves nothing, unlike ottla partition balance
     #[command(after_help = "This command changes nothing. To turn self-balancing on:\n  \
                             ottla config set brokers ottla.balance.enable=true\n\n\
                             Examples:\n  ottla cluster balance --dry-run\n  ottla cluster balance --watch")]

@@ -38,7 +38,7 @@ pub(crate) enum PartitionVerb {
     Move(MoveArgs),
     /// List the reassignments in progress
     Moves(PlainArgs),
-    /// Balance the number of replicas and leaders across the brokers
+    /// Balance the number of replicas and leaders across the brokers, once; ottla cluster balance shows self-balancing
     #[command(
         after_help = "Examples:\n  ottla partition balance --dry-run\n  ottla partition balance --wait"
     )]
