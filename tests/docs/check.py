@@ -2,7 +2,7 @@
 
     OTTLA_BIN=target/debug/ottla ~/.cache/ottla/venv/bin/python -m tests.docs.check [NAME...]
 
-NAME is `links`, `usage`, or a function of procedures.py. `UPDATE=1` rewrites docs/command-reference.md.
+NAME is `links`, `markdown`, `usage`, or a function of procedures.py. `UPDATE=1` rewrites docs/command-reference.md.
 """
 
 import os
@@ -62,7 +62,7 @@ def abort(number: int, _frame: object) -> None:
 
 def main(names: list[str]) -> int:
     checks: dict[str, Callable[[], list[str]]] = {each.__name__: partial(follow, each) for each in procedures.ALL}
-    checks |= {"usage": check_usage, "links": pages.check_links}
+    checks |= {"usage": check_usage, "links": pages.check_links, "markdown": pages.check_tables}
     if not set(names) <= set(checks):
         print(f"usage: check.py [NAME...]; names: {' '.join(checks)}", file=sys.stderr)
         return 2

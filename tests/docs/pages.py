@@ -110,6 +110,30 @@ def links(page: Page) -> list[tuple[str, Path, str]]:
     return found
 
 
+def broken_tables(page: Page) -> list[str]:
+    """Reports table rows that were joined with others, lack a separator row, or have another number of cells than their header."""
+    problems, columns, previous = [], 0, -2
+    for index, (location, line) in enumerate(page.prose):
+        text, number = line.strip(), int(location.rpartition(":")[2])
+        cells = len(re.findall(r"(?<!\\)\|", text)) - 1
+        if not text.startswith("|"):
+            if re.search(r"\| *:?---", text):
+                problems.append(f"{location}: a table's rows are on one line")
+            continue
+        if number != previous + 1:
+            columns, following = cells, "".join(each for _, each in page.prose[index + 1 : index + 2])
+            if not re.fullmatch(r"(\| *:?-+:? *)+\|", following.strip()):
+                problems.append(f"{location}: a table's second row must be its separator")
+        elif cells != columns:
+            problems.append(f"{location}: the row has {cells} cells, and its header {columns}")
+        previous = number
+    return problems
+
+
+def check_tables() -> list[str]:
+    return [problem for page in all_pages() for problem in broken_tables(page)]
+
+
 def check_links() -> list[str]:
     """Reports broken relative links in all Markdown files, and pages that the manual's index omits."""
     problems = []
