@@ -225,6 +225,8 @@ impl<'a> Draft<'a> {
         }
         self.mirror.is_ended = false;
         let known = self.image.mirror_topic(topic.id).map_or(0, |known| known.source_generation);
+        // A revert is a failback too if the source has been a copy in the meantime.
+        self.mirror.is_failback |= existing.state.source_generation != 0;
         self.mirror.has_adopted &= known == existing.state.source_generation;
         for index in 0..topic.partition_count() {
             let step = MirrorStep::Align { failover: existing.stops.get(&index).copied(), is_original: true };

@@ -197,6 +197,23 @@ fn an_unaligned_stop_remembers_where_the_logs_parted() {
 }
 
 #[test]
+fn a_mirror_adopts_objects_once_for_each_time_that_the_source_was_a_copy() {
+    let mut cluster = mirroring();
+    let mut return_after = |source_generation| {
+        cluster.update(Change::Failover { topics: cluster.topics() }).unwrap();
+        (0..2).for_each(|partition| _ = cluster.report(partition, 0, Done::Ended(StopPoint::default())));
+        let mut change = create(MirrorPhase::Aligning);
+        let Change::Create { topics, .. } = &mut change else { unreachable!() };
+        topics[0].state.source_generation = source_generation;
+        cluster.update(change).unwrap();
+        let mirror = Mirror::clone(cluster.0.mirror("m").unwrap());
+        cluster.lead(LeadChange::Adopted);
+        mirror.is_failback && !mirror.has_adopted
+    };
+    assert_eq!([0, 7, 7, 9].map(&mut return_after), [false, true, false, true]);
+}
+
+#[test]
 fn promotion_stops_a_topic_only_while_it_drains() {
     let (mut cluster, promotion) = (
         mirroring(),

@@ -109,6 +109,8 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         let access = Access::default();
         let others = join3(Box::pin(access.run(&clusters)), instances, schemas);
         tokio::join!(Box::pin(operator::run(&clusters)), producers, trims, group::run(&clusters), others);
+        // Brokers may find damage in them only until the final checks begin.
+        Box::pin(eventually("the saved records", async || clusters.saved(0).await)).await;
         Box::pin(async move { Box::pin(clusters.check(application, access)).await }) as FinalCheck
     })
 }
