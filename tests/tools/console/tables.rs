@@ -27,6 +27,7 @@ fn an_invalid_record_is_reported_everywhere() {
     });
     let report = &console.get("/topics/orders")["tables"][0];
     assert_eq!(json!([report["state"], report["rows"], report["invalid_records"]]), json!(["running", 2, 1]));
+    assert_eq!(console.get("/tables")["tables"][0]["rows"], 2);
     let samples = Samples::parse(&http::get(broker.metrics_address().unwrap(), "/metrics").body);
     let values = ["ottla_table_rows", "ottla_table_invalid_records_total"]
         .map(|name| samples.value(name, &[("table", "orders")]));
@@ -35,9 +36,11 @@ fn an_invalid_record_is_reported_everywhere() {
 
 #[test]
 #[ignore = "tier 2: needs chromium"]
-fn a_topics_page_shows_its_table() {
+fn a_topics_page_and_the_list_show_a_table() {
     let ((_broker, console), mut browser) = (start(), Browser::start());
     browser.open(&format!("{}/topics/orders", console.url()));
     browser.wait_for("/Iceberg table.*ottla.orders.*2 rows.*1 invalid record.*not valid JSON/s.test(document.body.innerText)");
+    browser.open(&format!("{}/tables", console.url()));
+    browser.wait_for("/ottla.orders.*append.*running/s.test(document.body.innerText)");
     assert_eq!(browser.console_errors(), Vec::<String>::new());
 }

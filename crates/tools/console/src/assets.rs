@@ -64,6 +64,7 @@ assets! {
     "pages/reset.js": SCRIPT,
     "pages/schemas.js": SCRIPT,
     "pages/share.js": SCRIPT,
+    "pages/tables.js": SCRIPT,
     "pages/topics.js": SCRIPT,
     "pages/transactions.js": SCRIPT,
     "pages/mirrors.js": SCRIPT,

@@ -21,6 +21,7 @@ pub(crate) mod schemas;
 pub(crate) mod search;
 pub(crate) mod share_groups;
 pub(crate) mod skew;
+pub(crate) mod tables;
 pub(crate) mod tail;
 pub(crate) mod topics;
 pub(crate) mod transactions;

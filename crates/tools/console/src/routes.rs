@@ -22,7 +22,8 @@ use crate::memory::{Memory, Purpose, READING_BYTES, TAIL_BYTES};
 use crate::options::Options;
 use crate::pages::{
     acls, brokers, charts, create, groups, hot_keys, log_dirs, message, messages, mirrors, overview, produce,
-    quorum, quotas, resend, reset, schemas, search, share_groups, skew, tail, topics, transactions, users,
+    quorum, quotas, resend, reset, schemas, search, share_groups, skew, tables, tail, topics, transactions,
+    users,
 };
 use crate::parameters::{Parameters, segments};
 use crate::password::Password;
@@ -226,6 +227,7 @@ impl Console {
             ["groups"] => groups::page(user).await,
             ["groups", group] => groups::group(user, group).await,
             ["share-groups"] => share_groups::page(user).await,
+            ["tables"] => tables::page(user).await,
             ["mirrors"] => mirrors::page(user).await,
             ["transactions"] => transactions::page(user).await,
             ["acls"] => acls::page(user).await,

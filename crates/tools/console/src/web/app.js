@@ -13,6 +13,7 @@ import { topicCharts } from '/assets/pages/charts.js';
 import { group, groups } from '/assets/pages/groups.js';
 import { message, messages } from '/assets/pages/messages.js';
 import { mirrors } from '/assets/pages/mirrors.js';
+import { tables } from '/assets/pages/tables.js';
 import { overview } from '/assets/pages/overview.js';
 import { produce } from '/assets/pages/produce.js';
 import { schemaById, subject, subjects, topicSchemas } from '/assets/pages/schemas.js';
@@ -49,13 +50,14 @@ const PAGES = [
   ['log-dirs', logDirs],
   ['quorum', quorum],
   ['mirrors', mirrors],
+  ['tables', tables],
   ['acls', acls],
   ['users', users],
 ];
 
 /** @type {[string | null, string[][]][]} */
 const NAVIGATION = [
-  [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/schemas', 'Schemas'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions']]],
+  [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/schemas', 'Schemas'], ['/tables', 'Tables'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions']]],
   ['Cluster', [['/brokers', 'Brokers'], ['/log-dirs', 'Log directories'], ['/moves', 'Partition moves'], ['/quorum', 'Quorum'], ['/mirrors', 'Mirrors']]],
   ['Access', [['/acls', 'ACLs'], ['/users', 'Users and quotas']]],
 ];
