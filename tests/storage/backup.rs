@@ -201,6 +201,7 @@ fn a_node_that_is_restored_into_a_running_cluster_catches_up() {
     backup.restore(&cluster.data_dir(1));
     cluster.restart(1);
     await_isr(&cluster, 1, 3);
+    until("the others have shown that the cluster is the original", || !is_waiting(&cluster));
     cluster.stop(leader);
     until("the restored node leads", || await_isr(&cluster, 1, 2) == 1);
     assert_eq!(count(&mut cluster.client(), 20), 20);
@@ -241,6 +242,7 @@ fn a_cluster_is_restored_from_backups_of_its_running_nodes() {
     await_isr(&cluster, 1, 3);
     assert_eq!(count(&mut cluster.client(), 10), 10);
     produce(&mut cluster.client(), TOPIC, 1);
+    assert!(is_waiting(&cluster));
 }
 
 /// Starts a broker with a tiered topic.
@@ -348,4 +350,43 @@ fn a_topic_that_is_newer_than_the_restored_metadata_is_deleted_only_by_command()
     broker.ottla(&["remote", "delete-unknown", "--yes"]).succeeds();
     assert_eq!((sorted_files(&store, TOPIC), store.files_of("later")), (known, vec![]));
     assert_eq!(count(&mut broker.client(), 30), 30);
+}
+
+#[test]
+fn a_restored_cluster_uploads_and_deletes_nothing_until_it_is_confirmed() {
+    let store = RemoteStore::new();
+    let mut live = tiered_broker(&store);
+    produce_tiered(&live, TOPIC);
+    live.stop();
+    let (dir, before) = (tempfile::tempdir().unwrap(), sorted_files(&store, ""));
+    Backup::of(live.data_dir()).restore(dir.path());
+    // A segment that the backup does not know. The scan that counts it shows that the tiering tasks have run.
+    let mut live = live.restart();
+    produce_tiered(&live, TOPIC);
+    live.stop();
+    let with_later = sorted_files(&store, "");
+
+    let restored = BrokerProcess::start_on(dir.path(), &store.settings(&[]));
+    produce(&mut restored.client(), TOPIC, 30);
+    restored.ottla(&["config", "set", "topic:orders", "retention.ms=1"]).succeeds();
+    let restored = restored.stop_and_restart();
+    until("the scan has run", || metric(&restored, "ottla_remote_unknown_objects") > 0);
+    assert!(doctor(&restored).contains("KafkaRestoreUnconfirmed"));
+    assert!(
+        restored.ottla(&["remote", "delete-unknown", "--yes"]).fails().stderr.contains("confirm-original")
+    );
+    assert_eq!(restored.ottla(&["cluster", "confirm-original"]).run().code, Some(2));
+    assert_eq!(sorted_files(&store, ""), with_later);
+
+    restored.ottla(&["cluster", "confirm-original", "--yes"]).succeeds();
+    until("retention deletes the segments", || {
+        !sorted_files(&store, "")
+            .iter()
+            .any(|it| before.contains(it) && it.extension().is_some_and(|extension| extension == "log"))
+    });
+    assert!(!doctor(&restored).contains("KafkaRestoreUnconfirmed"));
+}
+
+fn is_waiting(cluster: &Cluster) -> bool {
+    cluster.ottla(&["cluster", "confirm-original", "--dry-run"]).stdout().contains("would confirm")
 }

@@ -38,12 +38,15 @@ class Lake(Cluster):
         assert done.returncode == 0, f"ottla {' '.join(words)}: {done.stdout}{done.stderr}"
         return done.stdout
 
+    def connect(self, engine: str) -> str:
+        return self.ottla("table", "connect", "--for", engine)
+
     def report(self, table: str) -> Row:
         return json.loads(self.ottla("table", "describe", table, "-o", "json"))["items"][0]
 
     def catalog(self) -> Any:
         names: dict[str, Any] = {}
-        exec(self.ottla("table", "connect", "--for", "pyiceberg"), names)  # noqa: S102
+        exec(self.connect("pyiceberg"), names)  # noqa: S102
         return names["lake"]
 
     def duckdb(self) -> duckdb.DuckDBPyConnection:
@@ -53,7 +56,7 @@ class Lake(Cluster):
             assert package and package.origin
             connection.execute(f"LOAD '{next(Path(package.origin).parent.rglob('*.duckdb_extension'))}'")
         connection.execute("SET TimeZone = 'UTC'")
-        connection.execute(self.ottla("table", "connect", "--for", "duckdb"))
+        connection.execute(self.connect("duckdb"))
         return connection
 
     def rows(self, table: str, condition: str = "true") -> list[Row]:
@@ -61,8 +64,8 @@ class Lake(Cluster):
         first = self.catalog().load_table(f"ottla.{table}").scan(row_filter=condition).to_arrow()
         second: Any = self.duckdb().execute(f"SELECT * FROM lake.ottla.{table} WHERE {condition}").to_arrow_table()
         rows = [sorted(plain(each.to_pylist(maps_as_pydicts="strict")), key=place) for each in (first, second)]
-        projected = [as_pyiceberg(row, pyarrow.struct(first.schema)) for row in rows[1]]
-        assert_same(rows[0], projected, f"PyIceberg and DuckDB on {table} where {condition}")
+        projected = [[as_pyiceberg(row, pyarrow.struct(first.schema)) for row in each] for each in rows]
+        assert_same(projected[0], projected[1], f"PyIceberg and DuckDB on {table} where {condition}")
         return rows[1]
 
     def flushed_rows(self, table: str) -> list[Row]:
@@ -87,8 +90,17 @@ def plain(value: Any) -> Any:
     return str(value) if isinstance(value, uuid.UUID) else value
 
 
+def stored(value: Any) -> Any:
+    """Returns a record's value as a table has it: a time of day is text."""
+    if isinstance(value, dict):
+        return {key: stored(each) for key, each in value.items()}
+    if isinstance(value, list):
+        return [stored(each) for each in value]
+    return value.isoformat("microseconds") if isinstance(value, datetime.time) else plain(value)
+
+
 def as_pyiceberg(value: Any, of: Any) -> Any:
-    """PyIceberg rebuilds each list or map of structs from its offsets alone, so that a null one becomes an empty one."""
+    """PyIceberg rebuilds each list or map of structs from its offsets alone, so that a null one becomes an empty one, unless its file lacks the column."""
     types = pyarrow.types
     if (types.is_list(of) or types.is_large_list(of)) and types.is_struct(of.value_type):
         return [as_pyiceberg(each, of.value_type) for each in value or []]

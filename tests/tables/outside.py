@@ -1,21 +1,25 @@
-"""Spark reads through the built-in catalog. With an external one, it rewrites, expires and rolls back tables while Ottla writes them.
+"""Spark reads through the built-in catalog, with credentials. With an external one, it rewrites, expires and rolls back tables while Ottla writes them.
 
 Needs java and mvn.
 """
 
 import contextlib
+import datetime
 import os
 import subprocess
 import tempfile
 import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 from confluent_kafka import Producer
+from confluent_kafka.schema_registry import SchemaRegistryClient
 
-from ..faults.nodes import read_all, until
+from ..faults.nodes import OTTLA, free_ports, read_all, until
 from .lake import Lake, assert_same, place
 from .servers import HERE, jars, rest_catalog
+from .values import every_type
 
 TOPICS = {"events": "append", "state": "upsert"}
 SETTINGS = [
@@ -34,11 +38,32 @@ MAINTENANCE = [
 ]
 
 
+class SecuredLake(Lake):
+    """Has a second listener with SASL, whose users the catalog authenticates."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.sasl = f"127.0.0.1:{free_ports(1)[0]}"
+
+    def properties(self, node: int) -> dict[str, object]:
+        properties, users = super().properties(node), 'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";'
+        secured = {"sasl.enabled.mechanisms": "PLAIN", "listener.name.sasl_plaintext.plain.sasl.jaas.config": users}
+        return properties | secured | {"listeners": f"{properties['listeners']},SASL_PLAINTEXT://{self.sasl}"}
+
+    def registry(self) -> SchemaRegistryClient:
+        return SchemaRegistryClient({"url": f"http://127.0.0.1:{self.registries[0]}", "basic.auth.user.info": "alice:secret"})
+
+    def connect(self, engine: str) -> str:
+        settings = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password=secret"]
+        command = [OTTLA, "table", "connect", "--for", engine, "-b", self.sasl, *(f"-X{it}" for it in settings)]
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout.replace("USER", "alice").replace("PASSWORD", "secret")
+
+
 @contextlib.contextmanager
 def spark(catalogs: dict[str, Lake]) -> Iterator[Callable[[str], str]]:
     settings = list(SETTINGS)
     for name, lake in catalogs.items():
-        settings += lake.ottla("table", "connect", "--for", "spark").replace("catalog.lake", f"catalog.{name}").splitlines()
+        settings += lake.connect("spark").replace("catalog.lake", f"catalog.{name}").splitlines()
         settings.append(f"spark.sql.catalog.{name}.cache-enabled=false")
     options = [*(f"-D{it}" for it in settings), *(f"--add-opens=java.base/{it}=ALL-UNNAMED" for it in OPENED), "-XX:TieredStopAtLevel=1"]
     with tempfile.TemporaryDirectory() as dir, open(Path(dir, "log"), "w") as log:
@@ -111,11 +136,38 @@ def roll_back(lake: Lake, sql: Callable[[str], str]) -> None:
     check(lake, "other", sql)
 
 
+def literal(value: Any) -> str:
+    if isinstance(value, datetime.datetime):
+        return f"{'TIMESTAMP' if value.tzinfo else 'TIMESTAMP_NTZ'} '{value.isoformat()}'"
+    if isinstance(value, datetime.date):
+        return f"DATE '{value}'"
+    if isinstance(value, str):
+        return f"CAST(X'{value.encode().hex()}' AS STRING)"
+    return f"X'{value.hex()}'" if isinstance(value, bytes) else f"{value!r}D" if isinstance(value, float) else str(value)
+
+
+def predicates(lake: Lake, sql: Callable[[str], str]) -> None:
+    for name, value, offset in every_type(lake):
+        found = sql(f"SELECT _kafka_offset FROM own.ottla.types WHERE {name} = {literal(value)}")
+        assert found == f"[[{offset}]]", (name, value, found)
+
+
+def rename(lake: Lake, sql: Callable[[str], str]) -> None:
+    """Dropping a table that the catalog has under another name leaves its files. Dropping another deletes them."""
+    count, files = sql("SELECT count(*) FROM other.ottla.events"), Path(lake.report("state")["location"].removeprefix("file://"))
+    call(sql, "ALTER TABLE other.ottla.events RENAME TO ottla.renamed")
+    write(lake, range(5))
+    until(lambda: "rename it back" in str(lake.report("events")["error"]), 60, "the table stops")
+    for table in TOPICS:
+        lake.ottla("table", "drop", table, "--yes")
+    assert sql("SELECT count(value) + count_if(value IS NULL) FROM other.ottla.renamed") == count and not list(files.rglob("*.parquet"))
+
+
 def main() -> None:
     with contextlib.ExitStack() as stack:
         dir = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         config: dict[str, object] = {"ottla.table.storage": f"file://{dir}", "ottla.table.catalog.uri": f"http://127.0.0.1:{stack.enter_context(rest_catalog(dir))}"}
-        lakes = {"own": stack.enter_context(Lake()), "other": stack.enter_context(Lake(1, config))}
+        lakes = {"own": stack.enter_context(SecuredLake()), "other": stack.enter_context(Lake(1, config))}
         for lake in lakes.values():
             for topic, mode in TOPICS.items():
                 lake.ottla("topic", "create", topic, "-n", "1")
@@ -124,8 +176,10 @@ def main() -> None:
         sql = stack.enter_context(spark(lakes))
         for name, lake in lakes.items():
             check(lake, name, sql)
+        predicates(lakes["own"], sql)
         maintain(lakes["other"], sql)
         roll_back(lakes["other"], sql)
+        rename(lakes["other"], sql)
 
 
 if __name__ == "__main__":

@@ -1,9 +1,12 @@
 """Checks the columns and values of tables on one node without any table setting. Argument: a seed."""
 
+import base64
 import datetime
 import json
 import random
+import shutil
 import sys
+import uuid
 from decimal import Decimal
 from typing import Any
 
@@ -13,9 +16,11 @@ from confluent_kafka.schema_registry.avro import AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
+from pyiceberg.expressions import EqualTo
 
+from ..faults.nodes import until
 from . import generated
-from .lake import Lake, Row, assert_same, plain
+from .lake import Lake, Row, assert_same, stored
 
 DAY_MS = 86_400_000
 
@@ -70,7 +75,7 @@ def random_types(lake: Lake, rng: random.Random, format: str) -> None:
     for _ in range(7):
         values = [generated.random_value(rng, of, format) for _ in range(12)]
         write(lake, format, [serializer(generated.fill(message(), it) if format == "protobuf" else it, context(format)) for it in values])
-        expected += plain(values)
+        expected += stored(values)
         lake.ottla("table", "flush", format)
     assert_same(own(lake.rows(format)), expected, format)
     assert lake.report(format)["files"] < 7
@@ -103,19 +108,134 @@ def evolution(lake: Lake) -> None:
     ids = [lake.registry().register_schema("renamed-value", Schema(f'syntax = "proto3"; message M {{ {it} }}', "PROTOBUF")) for it in ("int32 a = 1;", "int64 b = 1; int32 a = 2;")]
     write(lake, "renamed", [b"\0" + ids[0].to_bytes(4) + b"\0\x08\x01", b"\0" + ids[1].to_bytes(4) + b"\0\x08\x02\x10\x03"])
     lake.ottla("config", "set", "topic:renamed", "ottla.table.mode=append")
-    by_number = [list(row.values()) for row in own(lake.flushed_rows("renamed"))]
-    assert by_number == [[1, None], [2, 3]], by_number
+    assert_same(own(lake.flushed_rows("renamed")), [{"a": 1, "b": None}, {"a": 3, "b": 2}], "renamed")
+
+    second = lake.registry().register_schema("second-value", Schema('syntax = "proto3"; message A { string id = 1; } message B { int32 id = 1; }', "PROTOBUF"))
+    write(lake, "second", [b"\0" + second.to_bytes(4) + b"\x02\x02\x08\x07"])
+    lake.ottla("table", "enable", "second")
+    assert_same(own(lake.flushed_rows("second")), [{"id": 7}], "second")
 
 
 def plain_json(lake: Lake) -> None:
     write(lake, "plain", [b'{"a": 1.10}'])
-    lake.ottla("table", "enable", "plain")
+    lake.ottla("table", "enable", "plain", "value=latest")
     lake.registry().register_schema("plain-value", Schema('{"properties": {"a": {"type": ["number", "string"]}, "any": {}}}', "JSON"))
     write(lake, "plain", [b'{"unknown": [{}], "a": 2, "any": {"b": [1, null]}}', b'{"a": true}'])
     rows = lake.flushed_rows("plain")
     nulls = dict.fromkeys(["value", "a", "any"])
     assert_same(own(rows), [nulls | {"value": '{"a": 1.10}'}, nulls | {"a": {"number": 2.0, "string": None}, "any": '{"b":[1,null]}'}, nulls], "plain")
-    assert "field a" in rows[2]["_kafka_error"]
+    assert "field a" in rows[2]["_kafka_error"] and rows[1]["_kafka_extra"] == '{"unknown":[{}]}'
+
+
+def declared_json(lake: Lake) -> None:
+    """Alternatives and conditions declare columns too, and a value that too many subschemas describe is JSON text."""
+    events = [{"properties": {"data": {"properties": {f"f{n}": {"type": "integer"}}}}} for n in range(40)]
+    many = {"anyOf": [{"properties": {"a": {"const": n}}} for n in range(1100)]}
+    schema = {"oneOf": events, "properties": {"many": many}, "if": {"required": ["data"]}, "then": {"properties": {"card": {"type": "string"}}}}
+    head = b"\0" + lake.registry().register_schema("declared-value", Schema(json.dumps(schema), "JSON")).to_bytes(4)
+    write(lake, "declared", [head + b'{"data": {"f39": 1, "other": 1.10}, "card": "c", "many": {"a": 1}}'])
+    lake.ottla("table", "enable", "declared")
+    (row,) = lake.flushed_rows("declared")
+    assert (row["data"]["f39"], row["card"], row["many"], row["_kafka_extra"]) == (1, "c", '{"a":1}', '{"data":{"other":1.10}}'), row
+
+
+def inferred_json(lake: Lake) -> None:
+    first = [{"id": 1, "price": 10, "n": 1, "tags": [], "none": None}, {"id": 2**62, "price": 10.5, "tags": ["a", 1], "user": {"name": "x", "age": None}}]
+    later = [{"id": "three", "price": 2**62, "n": 0.5, "user": {"age": 7, "name": {}}, "items": [{"a": True}, {"b": 1}]}, {"n": 2}, "text"]
+    write(lake, "inferred", [json.dumps(it).encode() for it in first])
+    assert "5 columns" in lake.ottla("table", "enable", "inferred")
+    lake.ottla("table", "flush", "inferred")
+    write(lake, "inferred", [json.dumps(it).encode() for it in later])
+    rows, nulls = lake.flushed_rows("inferred"), dict.fromkeys(["id", "price", "n", "tags", "user", "n_2", "items", "value"])
+    expected = [
+        {"id": 1, "price": 10.0, "n": 1, "tags": []},
+        {"id": 2**62, "price": 10.5, "tags": ["a", None], "user": {"name": "x", "age": None}},
+        {"n_2": 0.5, "user": {"name": None, "age": 7}, "items": [{"a": True, "b": None}, {"a": None, "b": 1}]},
+        {"n_2": 2.0},
+        {"value": "text"},
+    ]
+    assert_same(own(rows), [nulls | it for it in expected], "inferred")
+    extras = [row["_kafka_extra"] and json.loads(row["_kafka_extra"]) for row in rows]
+    assert extras == [None, {"tags": {"1": 1}}, {"id": "three", "price": 2**62, "user": {"name": {}}}, None, None], extras
+    assert "_kafka_extra" in str(lake.report("inferred")["notes"])
+
+
+def connect_envelope(lake: Lake) -> None:
+    """Debezium's events in Connect's JSON. `tests.tables.debezium` has them from a real database."""
+    amount = {"type": "bytes", "name": "org.apache.kafka.connect.data.Decimal", "parameters": {"scale": "2", "connect.decimal.precision": "9"}}
+    fields = {"id": {"type": "int32"}, "body": {"type": "string"}, "amount": amount, "day": {"type": "int32", "name": "io.debezium.time.Date"}}
+
+    def struct(fields: dict[str, Any]) -> dict[str, Any]:
+        return {"type": "struct", "fields": [of | {"field": name} for name, of in fields.items()]}
+
+    def commit(*changes: tuple[str, int | None, str | None]) -> list[Any]:
+        rows = [body and {"id": id, "body": body, "amount": base64.b64encode(b"\xff\x00").decode(), "day": -1} for _, id, body in changes]
+        events = [{"schema": struct({"after": struct(fields), "op": {"type": "string"}}), "payload": {"after": row, "op": op}} for row, (op, *_) in zip(rows, changes)]
+        keys = [id and json.dumps({"schema": struct({"id": fields["id"]}) | {"name": op}, "payload": {"id": id}}) for op, id, _ in changes]
+        write(lake, "envelopes", [json.dumps(it).encode() for it in events], key=keys)
+        lake.ottla("table", "enable", "envelopes", "mode=upsert", "unwrap=debezium")
+        return lake.flushed_rows("envelopes")
+
+    gone = "__debezium_unavailable_value"
+    rows = commit(("c", 1, "a"), ("c", 2, "b"), ("u", 2, gone), ("u", 2, gone), ("c", 3, "c"), ("d", 3, None))
+    assert own(rows)[0] == {"id": 1, "body": "a", "amount": Decimal("-2.56"), "day": datetime.date(1969, 12, 31)} and rows[0]["_kafka_key"] == {"id": 1}, rows
+    # More placeholders than a batch takes, so that some lead to the open file.
+    assert [row["body"] for row in commit(*[("u", 1, gone), ("u", 2, gone)] * 100)] == ["a", "b"]
+    assert [row["body"] for row in commit(("c", 4, "d"), ("t", None, None), ("c", 2, "e"))] == ["e"]
+    assert lake.report("envelopes")["invalid_records"] == 0
+
+
+def keys_in_two_partitions(lake: Lake) -> None:
+    """A backfill of several commits must not read a key's tombstone in one, and its older record of another partition in the next."""
+    lake.ottla("topic", "create", "spread", "-n", "2")
+    producer, now_ms = Producer({"bootstrap.servers": lake.bootstrap, "log_level": 0}), int(datetime.datetime.now(datetime.UTC).timestamp() * 1000)
+    for key in range(400):
+        producer.produce("spread", b"x" * 50_000, str(key), partition=1, timestamp=now_ms - 1_000)
+        producer.produce("spread", b"new" if key == 399 else None, str(key), partition=0, timestamp=now_ms)
+    assert producer.flush(30) == 0
+    lake.ottla("table", "enable", "spread", "mode=upsert", "value=string")
+    assert own(lake.flushed_rows("spread")) == [{"value": "new"}]
+
+
+def every_type(lake: Lake) -> list[tuple[str, Any, int]]:
+    """Writes the table `types`, with a column for each type. Returns a column, a value and its row's offset for each predicate."""
+    leaves = [leaf for leaf in generated.LEAVES if leaf.avro]
+    fields = [(f"c{index}", ["null", leaf.avro]) for index, leaf in enumerate(leaves)]
+    uuids = [uuid.UUID(int=it << 120) for it in (0x01, 0x7F, 0x80, 0xFF)]
+    columns = {name: uuids if isinstance(leaf.values[0], uuid.UUID) else leaf.values for (name, _), leaf in zip(fields, leaves)}
+    values = [{name: each[row] if row < len(each) else None for name, each in columns.items()} for row in range(6)]
+    lake.ottla("topic", "create", "types", "-n", "1")
+    write(lake, "types", [avro(lake, "types", record(*fields))(it) for it in values])
+    lake.ottla("table", "enable", "types", "partition.by=bucket(1, c1)")
+    lake.ottla("table", "flush", "types")
+    # A later field has the name of the partition field.
+    lake.registry().set_compatibility("types-value", "NONE")
+    write(lake, "types", [avro(lake, "types", record(("c1_bucket_1", "int")))({"c1_bucket_1": 1})])
+    lake.ottla("table", "flush", "types")
+    return [(name, value, row) for row, each in enumerate(stored(values)) for name, value in each.items() if value not in (None, "NaN", float("inf"))]
+
+
+def predicates(lake: Lake) -> None:
+    wanted, table, duckdb = every_type(lake), lake.catalog().load_table("ottla.types"), lake.duckdb()
+    for name, value, offset in wanted:
+        literal = value.isoformat() if isinstance(value, datetime.date) else value
+        first = table.scan(row_filter=EqualTo(name, literal), selected_fields=("_kafka_offset",)).to_arrow()["_kafka_offset"].to_pylist()
+        second = [row[0] for row in duckdb.execute(f"SELECT _kafka_offset FROM lake.ottla.types WHERE {name} = ?", [value]).fetchall()]
+        assert first == second == [offset], (name, value, first, second)
+
+
+def moved_directory(lake: Lake) -> None:
+    """Deletes name their data files by URL. A disabled table follows too."""
+    before = {table: lake.rows(table) for table in ("changes", "pruned")}
+    lake.ottla("table", "disable", "pruned")
+    lake.stop()
+    moved = shutil.copytree(lake.log_dir(0), lake.dir / "moved")
+    shutil.rmtree(lake.log_dir(0))
+    lake.config["log.dirs"] = moved
+    lake.start()
+    for table, rows in before.items():
+        until(lambda table=table: "/moved/" in lake.report(table)["location"], 60, "the table has moved")
+        assert_same(lake.rows(table), rows, table)
 
 
 def pruning(lake: Lake, rng: random.Random) -> None:
@@ -169,13 +289,20 @@ def main() -> None:
     rng = random.Random(int(sys.argv[1]) if sys.argv[1:] else 1)
     with Lake() as lake:
         lake.ottla("topic", "create", "orders", "avro", "protobuf", "json", "evolving", "renamed", "plain", "pruned", "changes", "-n", "1")
+        lake.ottla("topic", "create", "second", "declared", "inferred", "envelopes", "-n", "1")
         first_table(lake)
         for format in ("avro", "protobuf", "json"):
             random_types(lake, rng, format)
         evolution(lake)
         plain_json(lake)
+        declared_json(lake)
+        inferred_json(lake)
         pruning(lake, rng)
+        predicates(lake)
         debezium(lake)
+        connect_envelope(lake)
+        keys_in_two_partitions(lake)
+        moved_directory(lake)
 
 
 if __name__ == "__main__":

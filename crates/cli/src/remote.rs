@@ -98,6 +98,12 @@ async fn delete(session: &Session, topics: &[String]) -> Result<Outcome, Failure
         );
         return Err(Failure::new("READ_ONLY", message).with_hint("run the command against the live cluster"));
     }
+    if commands::restored_brokers(session).await?.is_some() {
+        let message =
+            "this cluster was restored or copied, so the objects may belong to its original".to_owned();
+        return Err(Failure::new("READ_ONLY", message)
+            .with_hint("if it replaces the original, run `ottla cluster confirm-original`"));
+    }
     let unknown = find_unknown(session, &store, topics).await?;
     let mut outcome = Outcome::default();
     let Some(newest) = unknown.iter().flat_map(|it| &it.objects).map(|object| object.written.0).max() else {

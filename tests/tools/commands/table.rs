@@ -1,11 +1,12 @@
 //! `ottla table`: the life of a table, and what it does when its topic's history changes. `tests/tables` checks the rows, with other readers.
 
-use std::path::Path;
+mod restoring;
 
 use serde_json::Value;
 use testkit::requests;
 use tests::broker_process::BrokerProcess;
 use tests::cluster::Cluster;
+use tests::disk::SmallDisk;
 use tests::tiered::{self, Outage, RemoteStore, files_below};
 use tests::tool::Tool;
 use tests::wait::until;
@@ -202,46 +203,40 @@ fn a_cluster_needs_storage_and_a_truncated_topic_stops_its_table() {
 }
 
 #[test]
-fn a_restored_backup_deletes_no_file_of_the_commits_that_it_lacks() {
-    let (store, dirs) = (RemoteStore::new(), tempfile::tempdir().unwrap());
-    let (live, backup) = (dirs.path().join("live"), dirs.path().join("backup"));
-    let open = |dir: &Path, more: &str| {
-        let broker = BrokerProcess::start_on(
-            dir,
-            &[&format!("{}{more}", storage(&store)), "ottla.table.listener=none"],
-        );
-        (Lake(broker.address().to_string()), broker)
-    };
-    let (lake, mut broker) = open(&live, "");
+#[ignore = "tier 2: needs root"]
+fn a_table_leaves_the_rest_of_a_disk_to_the_topics() {
+    let dir = tempfile::tempdir().unwrap();
+    let disk = SmallDisk::mount(dir.path()).expect("mounting a small disk needs root");
+    // So that the few pages that stay free are under a tenth, and still enough for the table.
+    std::fs::write(dir.path().join("other"), vec![1; 1 << 20]).unwrap();
+    let (_broker, lake) = start(&[&format!("ottla.table.storage=file://{}", dir.path().display())]);
     lake.says("topic create t -n 1");
     lake.says("table enable t value=string");
-    broker.stop();
-    Tool::new("cp").arg("-r").args([&live, &backup]).succeeds();
-    let commit = |lake: &Lake| (lake.write("t", 1), lake.totals("t")).1;
-    let (lake, mut broker) = open(&live, "");
-    assert_eq!([commit(&lake), commit(&lake), commit(&lake)][2], [3, 0, 0]);
-    broker.stop();
-    let files = || files_below(store.path()).into_iter().collect::<std::collections::BTreeSet<_>>();
-    let before = files();
-
-    let (lake, mut broker) = open(&backup, "?read_only=true");
+    disk.fill();
+    let before = files_below(dir.path()).len();
     lake.write("t", 1);
-    until("the table knows that it is read-only", || lake.report("t")["state"] == "read-only");
-    broker.stop();
-    assert_eq!(files(), before);
-    let (lake, _broker) = open(&backup, "");
-    lake.refuses("table flush t", "restored backup");
-    lake.says("config set topic:t ottla.table.snapshot.retention.ms=0");
-    lake.says("table resume t");
-    until("a sweep has counted the other files", || {
-        commit(&lake)[0] > 1 && lake.says("table describe t").contains("leaves alone")
-    });
-    assert!(files().is_superset(&before));
+    lake.refuses("table flush t --wait 100ms", "has not caught up");
+    until("doctor reports it", || lake.tool("doctor").run().stdout.contains("tables leave the last"));
+    assert_eq!(files_below(dir.path()).len(), before);
+    disk.free();
+    assert_eq!(lake.totals("t"), [1, 0, 0]);
 }
 
 #[test]
-fn upserts_refuse_more_partitions_and_an_index_that_does_not_fit() {
-    let (_broker, lake) = start(&["ottla.table.memory.bytes=1048576"]);
+fn enabling_picks_the_format_of_the_records() {
+    let (_broker, lake) = start(&[]);
+    for (topic, records, format) in [("text", "hello\n", "string"), ("objects", "{\"a\":1}\n{\n[]\n", "json")]
+    {
+        lake.tool(&format!("produce {topic} --create")).stdin(records).succeeds();
+        let finished = lake.tool(&format!("table enable {topic}")).run();
+        assert!(finished.stderr.contains(&format!("ottla.table.value is {format}")), "{finished}");
+    }
+    assert_eq!((lake.totals("text"), lake.totals("objects")), ([1, 0, 0], [3, 1, 0]));
+}
+
+#[test]
+fn upserts_refuse_more_partitions_and_another_key_and_outgrow_their_memory() {
+    let (broker, lake) = start(&["ottla.table.memory.bytes=1048576"]);
     lake.says("topic create t -n 1");
     lake.says("table enable t mode=upsert value=string");
     lake.refuses("topic alter t -n 1", "upsert table");
@@ -251,7 +246,13 @@ fn upserts_refuse_more_partitions_and_an_index_that_does_not_fit() {
     lake.says("produce t --key 3 --tombstone");
     assert_eq!(lake.totals("t"), [11, 0, 0]);
     lake.tool("produce t -K :").stdin(keyed(0..15_000)).succeeds();
-    lake.refuses("table flush t", "raise ottla.table.memory.bytes");
+    assert_eq!(lake.totals("t"), [15_000, 0, 0]);
+    lake.says("table disable t");
+    lake.refuses("table enable t key=string", "would duplicate them");
+    let _broker = broker.kill_and_restart();
+    lake.says("table enable t");
+    lake.tool("produce t -K :").stdin(keyed(10_000..20_000)).succeeds();
+    assert_eq!(lake.totals("t"), [20_000, 0, 0]);
 }
 
 #[test]
@@ -293,6 +294,9 @@ fn a_table_needs_the_permissions_of_its_topic() {
     allow("Describe");
     assert_eq!([load(as_eve), lake.says(&eve("table list -o name"))], ["403", "t\n"]);
     allow("AlterConfigs");
+    lake.refuses(&eve("table drop t --yes"), "TOPIC_AUTHORIZATION_FAILED");
+    assert!(lake.says(&eve("table describe t")).contains("running"));
+    assert!(lake.says(&eve("table connect --for spark")).contains("rest.auth.basic.username=USER"));
     lake.says(&eve("table disable t"));
     lake.refuses(&eve("config set topic:t ottla.table.mode=append"), "needs Read");
     for line in ["table enable t --dry-run", "table drop t --yes"] {

@@ -10,6 +10,7 @@ mod clients;
 mod cruise_control;
 mod handlers;
 mod panics;
+mod restored;
 mod sampler;
 mod scrape;
 
@@ -87,6 +88,6 @@ impl Service for Monitoring {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        panic_findings(&self.node)
+        panic_findings(&self.node).into_iter().chain(restored::finding(&self.node)).collect()
     }
 }

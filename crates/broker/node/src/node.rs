@@ -117,6 +117,20 @@ impl Node {
             && image.is_decommissioned(self.node_id, &dirs.chain(vote()).collect::<Vec<_>>())
     }
 
+    /// Returns whether this broker may write to or delete from anything outside the cluster's disks: a store, a catalog or a mirror's
+    /// source. A restored or copied cluster shares those with its original, and may not until an operator has confirmed it.
+    #[must_use]
+    pub fn may_change_shared_state(&self) -> bool {
+        let image = self.image();
+        self.knows_own_registration(&image) && !image.restored_brokers().contains_key(&self.node_id)
+    }
+
+    /// Returns whether `image` has this process's registration. An older one cannot say whether the broker was restored.
+    #[must_use]
+    pub fn knows_own_registration(&self, image: &MetadataImage) -> bool {
+        image.offset().0 >= self.broker_epoch().0
+    }
+
     /// Returns the current metadata image.
     #[must_use]
     pub fn image(&self) -> Arc<MetadataImage> {

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use config::Config;
-use config::table::TableSettings;
+use config::keys::topic::OTTLA_TABLE_KEY;
+use config::table::{Decoding, TableSettings};
 use metadata::{ConfigImage, ConfigResource, MetadataImage, TableState};
 use model::{ApiError, ErrorCode};
 use storage::log::Hold;
@@ -39,6 +40,7 @@ pub fn check_settings(
 ) -> Result<(), ApiError> {
     let refusal = |message: String| ApiError::new(ErrorCode::InvalidConfig, message);
     let Some(after) = TableSettings::of(config, topic, after).map_err(refusal)? else { return Ok(()) };
+    check_decodings(image, topic, &after).map_err(refusal)?;
     let (name, mode) = (&after.name, after.mode());
     if settings(config, image, topic).is_some_and(|before| (&before.name, before.mode()) == (name, mode)) {
         return Ok(());
@@ -58,6 +60,34 @@ pub fn check_settings(
         ),
         _ => return Ok(()),
     }))
+}
+
+fn check_decodings(image: &MetadataImage, topic: &str, after: &TableSettings) -> Result<(), String> {
+    let older = image.brokers().find(|broker| !TableState::is_json_supported_by(broker));
+    if let Some(broker) = older.filter(|_| [after.key, after.value].contains(&Decoding::Json)) {
+        return Err(format!(
+            "Broker {} runs a release whose tables lack the format json. Upgrade it first.",
+            broker.id
+        ));
+    }
+    let has_rows = |state: &TableState| {
+        state.topic == topic && state.mode == after.mode() && !state.is_dropping && state.totals.files > 0
+    };
+    let Some(state) = image.table(&after.name).filter(|state| after.is_upsert && has_rows(state)) else {
+        return Ok(());
+    };
+    let setting = image.configs(&ConfigResource::topic(topic)).and_then(|before| before.get(OTTLA_TABLE_KEY));
+    let before =
+        if state.key.is_empty() { setting.map_or(Decoding::Bytes.name(), str::trim) } else { &state.key };
+    if before == after.key.name() {
+        return Ok(());
+    }
+    Err(format!(
+        "Table {0} identifies its rows with {OTTLA_TABLE_KEY}={before}, and {1} would duplicate them. Keep that value, or run \
+         `ottla table drop {0}` first.",
+        after.name,
+        after.key.name()
+    ))
 }
 
 /// # Errors

@@ -19,6 +19,7 @@ use supervisor::Task;
 
 use crate::history::{EARLIEST, LATEST, SNAPSHOT};
 use crate::host::{NodeCall, decode, encode};
+use crate::report::waiting_reason;
 use crate::{Tables, directory, preview};
 
 /// The name of the API in the audit log and in logged denials.
@@ -173,11 +174,15 @@ impl Tables {
                     "resume table {name}{}",
                     from.as_ref().map(|from| format!(" from {from:.20}")).unwrap_or_default()
                 );
-                (
-                    Box::pin(self.edit(&entry, &|state| resumed(state, from.as_deref()))).await,
-                    Some(description),
-                )
+                let offset = node.image().offset().0;
+                let resume = |state| resumed(state, entry.is_waiting, from.as_deref(), offset);
+                (Box::pin(self.edit(&entry, &resume)).await, Some(description))
             }
+            Action::Drop if entry.is_waiting => {
+                let message = format!("Table {name} cannot be dropped: {}.", waiting_reason(name));
+                (Err(ApiError::new(ErrorCode::PolicyViolation, message)), None)
+            }
+            // The last refusal, so that a client disables only a table that it may drop.
             Action::Drop if entry.is_enabled => {
                 (Err(refusal(format!("Table {name} is enabled. Disable it first."))), None)
             }
@@ -240,12 +245,20 @@ impl Tables {
     }
 }
 
-fn resumed(state: TableState, from: Option<&str>) -> Result<TableState, ApiError> {
+fn resumed(
+    state: TableState,
+    is_waiting: bool,
+    from: Option<&str>,
+    resumed_at: i64,
+) -> Result<TableState, ApiError> {
     match from {
-        _ if state.stop.is_none() => Err(refusal("The table is not stopped.".to_owned())),
-        None | Some(EARLIEST | LATEST | SNAPSHOT) => {
-            Ok(TableState { stop: None, resume: Some(from.unwrap_or_default().to_owned()), ..state })
-        }
+        _ if state.stop.is_none() && !is_waiting => Err(refusal("The table is not stopped.".to_owned())),
+        None | Some(EARLIEST | LATEST | SNAPSHOT) => Ok(TableState {
+            stop: None,
+            resume: Some(from.unwrap_or_default().to_owned()),
+            resumed_at,
+            ..state
+        }),
         Some(other) => {
             Err(refusal(format!("A table cannot resume from {other:.20}. Use earliest, latest or snapshot.")))
         }

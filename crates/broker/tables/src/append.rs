@@ -6,25 +6,25 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::copy::visit_records;
-use config::table::{Decoding, TableSettings};
+use config::table::TableSettings;
 use metadata::{TableState, TopicImage};
-use model::{BatchHeader, ErrorCode, Offset};
+use model::{ErrorCode, Offset};
 use node::clock;
-use table_format::{Change, Converter, KeyIndex, Origin, Position, Sink};
+use table_format::{Change, Converter, KeyIndex, Position, Sink};
 use tokio::time::Instant;
 
 use crate::fault::Fault;
+use crate::fetched::Fetched;
 use crate::history::History;
 use crate::round::Round;
-use crate::source::{self, Batches};
+use crate::source;
 use crate::uploader::Uploader;
 
 /// A round commits after this much, and the next one follows at once.
 const READ_BYTES_MAX: usize = 1 << 30;
 const FILES_MAX: usize = 1_000;
 const TIME_MAX: Duration = Duration::from_secs(60);
-/// The limit until a commit has succeeded. The files of failed rounds remain until then.
+/// The limit until a commit has succeeded. A round that cannot succeed then wastes little.
 const TRIAL_BYTES_MAX: usize = 16 << 20;
 
 /// The state of a conversion, which moves to the blocking pool and back.
@@ -46,80 +46,20 @@ struct Remainder {
 }
 
 pub(crate) fn needs_registry(settings: &TableSettings) -> bool {
-    [settings.key, settings.value].iter().any(|it| matches!(it, Decoding::Schema | Decoding::Latest))
-}
-
-/// Converts the records of `batches` from `position` to `end`, and advances it. It returns early if the converter has `bytes_max`.
-pub(crate) fn convert(
-    converter: &mut Converter,
-    (partition, position, end): (i32, &mut Position, i64),
-    batches: &mut Batches,
-    bytes_max: usize,
-) -> Result<(), Fault> {
-    while let Some((header, bytes)) =
-        batches.front().filter(|_| position.next_offset < end && !converter.is_full(bytes_max))
-    {
-        if let Some(bytes) = bytes.as_ref().filter(|_| header.records_count > 0)
-            && !convert_batch(converter, (partition, position), (header, bytes), bytes_max)?
-        {
-            break;
-        }
-        *position = Position {
-            next_offset: header.next_offset().0.max(position.next_offset),
-            leader_epoch: header.partition_leader_epoch.0,
-        };
-        batches.pop_front();
-    }
-    Ok(())
-}
-
-/// Returns whether the batch is complete.
-fn convert_batch(
-    converter: &mut Converter,
-    (partition, position): (i32, &mut Position),
-    (header, bytes): (&BatchHeader, &[u8]),
-    bytes_max: usize,
-) -> Result<bool, Fault> {
-    let (mut outcome, from) = (Ok(true), position.next_offset);
-    let visited = visit_records(header, bytes, |offset, timestamp_ms, record| {
-        if offset < from || outcome != Ok(true) {
-            return;
-        }
-        outcome = if converter.is_full(bytes_max) {
-            Ok(false)
-        } else {
-            converter.push(Origin { partition, offset, timestamp_ms }, &record).map(|()| true)
-        };
-        if outcome == Ok(true) {
-            *position = Position { next_offset: offset + 1, leader_epoch: header.partition_leader_epoch.0 };
-        }
-    });
-    match (visited, outcome) {
-        // Damage is an outage, because the scrub repairs it.
-        (Err(reason), _) if model::batch::check_crc(bytes).is_err() => {
-            Err(Fault::Retry(format!("failed to read partition {partition}: {reason}")))
-        }
-        (Err(reason), Ok(true)) => {
-            let offset = position.next_offset.max(header.base_offset.0);
-            let origin = Origin { partition, offset, timestamp_ms: header.max_timestamp };
-            converter.push_invalid(origin, None, Some(bytes), &reason).map(|()| true).map_err(Fault::Stop)
-        }
-        (_, outcome) => outcome.map_err(Fault::Stop),
-    }
+    [settings.key, settings.value].iter().any(|it| it.uses_registry())
 }
 
 impl Pipeline {
-    fn write_batches(&mut self) -> Result<(), String> {
-        self.converter
-            .take_batches()
-            .into_iter()
-            .try_for_each(|batch| self.sink.write_batch(batch, self.index.as_mut()))
-    }
-
     fn finish(&mut self) -> Result<(), String> {
-        self.write_batches()?;
         self.index.iter_mut().try_for_each(|index| self.sink.write_deletes(index, self.row_group_bytes))?;
         self.sink.close()
+    }
+
+    /// Returns the timestamp up to which all partitions must be read before a commit, if any.
+    ///
+    /// An index forgets its tombstones at a commit. An older record of the same key in another partition would then bring the row back.
+    fn required_ms(&self) -> Option<i64> {
+        self.converter.last_deletion_ms.filter(|_| !self.converter.is_totally_ordered)
     }
 }
 
@@ -155,8 +95,10 @@ impl Round<'_> {
         let (slot, is_first) = (host.resources.slot().await, before.commit == 0);
         let (table, topic_name, own_settings) =
             (Arc::clone(&metadata), Arc::clone(&topic.name), settings.clone());
+        let is_totally_ordered = ends.len() == 1;
         let converter = host.resources.compute(move || {
             let mut converter = Converter::new(&table, &topic_name, own_settings, schemas)?;
+            converter.is_totally_ordered = is_totally_ordered;
             if is_first {
                 converter.add_expected_columns();
             }
@@ -177,13 +119,15 @@ impl Round<'_> {
         let (last_invalid, problems) = (converter.last_invalid.clone(), converter.problems.clone());
         let is_complete = !remainder.is_behind && remainder.error.is_none() && remainder.stop.is_none();
         let complete_ms = if is_complete { started_ms } else { self.state.complete_ms };
-        let state =
-            TableState { complete_ms, is_behind: remainder.is_behind, resume: None, ..self.state.clone() };
+        let (is_behind, key) = (remainder.is_behind, settings.key.name().to_owned());
+        let state = TableState { complete_ms, is_behind, key, resume: None, ..self.state.clone() };
+        converter.describe_misfits().into_iter().for_each(|text| self.runner.note("misfits", Some(text)));
         if checkpoint != before || self.state.resume.is_some() {
             let mut change = Change::of_records(sink, converter, checkpoint);
             change.gaps.clone_from(&gaps);
             Box::pin(self.commit(change, (state, index), settings.snapshot_retention_ms)).await?;
         } else {
+            self.unoffered = None;
             self.keep_index(index);
             self.store_state(self.with_table(TableState { complete_ms: self.state.complete_ms, ..state }))
                 .await?;
@@ -228,13 +172,15 @@ impl Round<'_> {
             unread.map(|at| Reverse((i64::MIN, rand::random(), at))).collect();
         let (mut uploader, deadline) = (Uploader::default(), Instant::now() + TIME_MAX);
         let mut bytes_left = if self.cache.is_proven { READ_BYTES_MAX } else { TRIAL_BYTES_MAX };
-        while let Some(Reverse((_, rank, at))) =
-            queue.pop().filter(|_| remainder.stop.is_none() && !remainder.is_behind)
-        {
+        let mut until_ms = None;
+        while let Some(Reverse((_, rank, at))) = queue.pop().filter(|_| remainder.stop.is_none()) {
+            if remainder.is_behind {
+                let Some(required_ms) = until_ms.or(pipeline.required_ms()) else { break };
+                until_ms = Some(required_ms);
+            }
             let (index, offsets) = (logs[at].0, &logs[at].1);
-            let (partition, mut position, end) =
-                (index as i32, history.checkpoint.positions[index], offsets.end);
-            let mut batches = match source::read(self.host, topic, partition, position, end).await {
+            let (partition, position) = (index as i32, history.checkpoint.positions[index]);
+            let batches = match source::read(self.host, topic, partition, position, offsets.end).await {
                 Ok(Some(batches)) => batches,
                 Ok(None) => {
                     history.diverge(index, offsets)?;
@@ -249,44 +195,60 @@ impl Round<'_> {
             history.check_compaction(index, batches.iter().map(|(header, _)| *header));
             let timestamp = batches.back().map_or(0, |(header, _)| header.max_timestamp);
             bytes_left = bytes_left.saturating_sub(batches.iter().map(|(header, _)| header.size()).sum());
-            while !batches.is_empty()
-                && position.next_offset < end
+            let mut fetched = Fetched { partition, position, end: offsets.end, batches, is_cut: false };
+            while fetched.has_more()
                 && remainder.stop.is_none()
-                && pipeline.sink.written().0 < FILES_MAX
+                && (until_ms.is_some() || pipeline.sink.written().0 < FILES_MAX)
             {
-                let step = self.host.resources.compute(move || {
-                    let converted = convert(
-                        &mut pipeline.converter,
-                        (partition, &mut position, end),
-                        &mut batches,
-                        pipeline.row_group_bytes,
-                    );
-                    let written = if pipeline.converter.is_full(pipeline.row_group_bytes) {
-                        pipeline.write_batches()
-                    } else {
-                        Ok(())
-                    };
-                    (pipeline, batches, position, written.map_err(Fault::Retry).and(converted))
-                });
+                let limits = (pipeline.row_group_bytes, until_ms.unwrap_or(i64::MAX));
+                let step = move || (fetched.convert(&mut pipeline.converter, limits), pipeline, fetched);
                 let outcome;
-                (pipeline, batches, position, outcome) = step.await;
+                (outcome, pipeline, fetched) = self.host.resources.compute(step).await;
                 match outcome {
                     Err(Fault::Stop(reason)) => remainder.stop = Some(reason),
                     outcome => outcome?,
                 }
-                self.fit_index(pipeline.index.as_ref())?;
-                uploader.send(&self.store, pipeline.sink.take_pieces()).await?;
+                if pipeline.converter.is_full(pipeline.row_group_bytes) {
+                    pipeline = Box::pin(self.write_batches(pipeline, &mut uploader)).await?;
+                }
             }
-            history.checkpoint.positions[index] = position;
-            queue.extend((position.next_offset < end).then_some(Reverse((timestamp, rank, at))));
-            remainder.is_behind = !queue.is_empty()
+            history.checkpoint.positions[index] = fetched.position;
+            let is_unfinished = fetched.position.next_offset < offsets.end && !fetched.is_cut;
+            queue.extend(is_unfinished.then_some(Reverse((timestamp, rank, at))));
+            remainder.is_behind |= !queue.is_empty()
                 && (bytes_left == 0 || pipeline.sink.written().0 >= FILES_MAX || Instant::now() >= deadline);
         }
+        // A backfill cannot have read that far in a partition that has failed.
+        if let Some(error) =
+            remainder.error.clone().filter(|_| !history.had_caught_up && pipeline.required_ms().is_some())
+        {
+            return Err(Fault::Retry(error));
+        }
+        let mut pipeline = Box::pin(self.write_batches(pipeline, &mut uploader)).await?;
         let (finished, mut pipeline) =
             self.host.resources.compute(move || (pipeline.finish(), pipeline)).await;
         finished?;
-        self.fit_index(pipeline.index.as_ref())?;
+        self.fit_index(pipeline.index.as_mut())?;
         uploader.send(&self.store, pipeline.sink.take_pieces()).await?;
+        Ok(pipeline)
+    }
+
+    /// Encodes and uploads the rows that the converter has.
+    async fn write_batches(
+        &mut self,
+        mut pipeline: Box<Pipeline>,
+        uploader: &mut Uploader,
+    ) -> Result<Box<Pipeline>, Fault> {
+        for mut batch in pipeline.converter.take_batches() {
+            if let Some(index) = pipeline.index.take_if(|_| batch.has_placeholders()) {
+                let read = Box::pin(self.read_stored((batch, pipeline.sink, index), uploader)).await?;
+                (batch, pipeline.sink, pipeline.index) = (read.0, read.1, Some(read.2));
+            }
+            let write = move || pipeline.sink.write_batch(batch, pipeline.index.as_mut()).map(|()| pipeline);
+            pipeline = self.host.resources.compute(write).await?;
+            self.fit_index(pipeline.index.as_mut())?;
+            uploader.send(&self.store, pipeline.sink.take_pieces()).await?;
+        }
         Ok(pipeline)
     }
 }

@@ -18,7 +18,7 @@ use crate::host::Host;
 use crate::owner;
 use crate::runner::{Runner, Status};
 
-/// A table, or a topic's wish for one.
+/// A table, or a topic whose table is still to be created.
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub(crate) name: String,
@@ -29,6 +29,8 @@ pub(crate) struct Entry {
     /// The other topic that has the table of this name.
     pub(crate) rival: Option<Arc<str>>,
     pub(crate) owner: Option<BrokerId>,
+    /// See [`is_waiting`].
+    pub(crate) is_waiting: bool,
 }
 
 #[derive(Debug, Default)]
@@ -64,7 +66,9 @@ impl Directory {
     pub(crate) fn entries(&self, image: &MetadataImage) -> Vec<Entry> {
         let entry = |name: &str, topic: Arc<str>, state: Option<TableState>| {
             let owner = owner_of(image, name, state.as_ref());
-            Entry { name: name.to_owned(), topic, state, is_enabled: false, rival: None, owner }
+            let is_waiting =
+                owner.zip(state.as_ref()).is_some_and(|(owner, state)| is_waiting(image, owner, state));
+            Entry { name: name.to_owned(), topic, state, is_enabled: false, rival: None, owner, is_waiting }
         };
         let stored = image.table_names().filter_map(|name| {
             image.table(name).map(|state| entry(name, (*state.topic).into(), Some(state)))
@@ -93,17 +97,17 @@ impl Directory {
         let mut runners = self.runners.lock();
         let mut before = std::mem::take(&mut *runners);
         for Entry { name, topic, state, is_enabled, owner, .. } in self.entries(&host.node.image()) {
-            if owner != Some(host.node.node_id)
-                || !(is_enabled || state.is_some_and(|state| state.is_dropping))
-            {
+            // A disabled table has a runner too, because its files may have moved.
+            if owner != Some(host.node.node_id) || !is_enabled && state.is_none() {
                 continue;
             }
+            let is_active = is_enabled || state.is_some_and(|state| state.is_dropping);
             let kept = before
                 .get(&name)
-                .is_some_and(|runner| runner.topic == topic)
+                .is_some_and(|runner| runner.topic == topic && runner.is_active == is_active)
                 .then(|| before.remove(&name))
                 .flatten();
-            runners.insert(name.clone(), kept.unwrap_or_else(|| start(host, name, topic)));
+            runners.insert(name.clone(), kept.unwrap_or_else(|| start(host, name, topic, is_active)));
         }
         before.values().for_each(|runner| runner.cancel.cancel());
     }
@@ -121,12 +125,13 @@ impl Directory {
     }
 }
 
-fn start(host: &Arc<Host>, name: String, topic: Arc<str>) -> Arc<Runner> {
+fn start(host: &Arc<Host>, name: String, topic: Arc<str>, is_active: bool) -> Arc<Runner> {
     let cancel = host.node.shutdown.child_token();
     let runner = Arc::new(Runner {
         host: Arc::clone(host),
         name,
         topic,
+        is_active,
         status: Mutex::default(),
         wake: Notify::new(),
         cancel,
@@ -135,6 +140,12 @@ fn start(host: &Arc<Host>, name: String, topic: Arc<str>) -> Arc<Runner> {
         runner.cancel.clone().run_until_cancelled_owned(Box::pin(owner::run(runner)))
     });
     runner
+}
+
+/// Returns whether a broker must leave a table alone, because it may belong to the cluster that this one was copied from. This is the rule of
+/// [`node::Node::may_change_shared_state`], except that `ottla table resume` confirms a single table.
+pub(crate) fn is_waiting(image: &MetadataImage, broker: BrokerId, state: &TableState) -> bool {
+    state.is_shared() && image.restored_brokers().get(&broker).is_some_and(|since| state.resumed_at < since.0)
 }
 
 fn owner_of(image: &MetadataImage, name: &str, state: Option<&TableState>) -> Option<BrokerId> {

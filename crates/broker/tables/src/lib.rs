@@ -8,18 +8,26 @@
 //! ```
 //!
 //! A round starts from what is committed, and keeps nothing if it fails. So a crash, a takeover and an outage are all the same case, and a table
-//! holds no rows between its commits. Without a table, no task runs.
+//! holds no rows between its commits. After a restore or a move, `recovery` and `relocation` come first.
+//! Without a table, no task runs.
 
 mod api;
 mod append;
 mod directory;
+mod disk;
+mod dropping;
 mod endpoint;
 mod fault;
+mod fetched;
 mod history;
 mod host;
+mod indexing;
 mod monitoring;
+mod opened;
 mod owner;
 mod preview;
+mod recovery;
+mod relocation;
 mod report;
 mod resources;
 mod rest;

@@ -31,7 +31,8 @@ pub(crate) fn findings(tables: &Tables) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (TableReport { name, state, error, notes, .. }, incident_ms) in owned(tables) {
         let subject = format!("table {name}");
-        let failing = error.map(|error| {
+        // A waiting table is reported with its cluster.
+        let failing = error.filter(|_| state != "waiting").map(|error| {
             checks::TABLE_FAILING.finding(&subject, format!("Table {name} is {state}: {error}"))
         });
         let is_recent = incident_ms.is_some_and(|at| clock::now().0 - at < clamp::millis_i64(RECENT));

@@ -12,7 +12,9 @@ use remote_store::FileStore;
 use schema_formats::framing::SchemaId;
 use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::directory::is_waiting;
 use crate::fault::Fault;
+use crate::relocation::new_location;
 use crate::round::{Cache, Round, Schedule};
 use crate::runner::Runner;
 use crate::source;
@@ -77,25 +79,38 @@ async fn round(
     let settings =
         table_topics::settings(&host.node.config, &image, &runner.topic).filter(|it| it.name == runner.name);
     let (state, enabled) = (image.table(&runner.name), image.topic(&runner.topic).cloned().zip(settings));
-    drop(image);
     let store = host
         .store(state.as_ref().map_or_else(|| host.local_broker(), |state| Ok(state.local_broker))?)
         .await?;
     runner.status.lock().is_read_only = store.is_read_only();
     let state = match (state, &enabled) {
         _ if store.is_read_only() => return Ok(BACKOFF_MAX),
+        _ if !host.node.knows_own_registration(&image) => return Ok(POLL_INTERVAL),
         (Some(state), _) if *state.topic == *runner.topic => state,
         (None, Some((topic, settings))) => create(runner, &store, topic, settings).await?,
         _ => return Ok(POLL_INTERVAL),
     };
-    let mut round = Round { runner, host, store, state, cache };
-    if round.state.is_dropping {
-        return Box::pin(round.drop_table()).await.map(|()| POLL_INTERVAL);
-    }
-    let Some((topic, settings)) = enabled.filter(|_| round.state.stop.is_none()) else {
+    if is_waiting(&image, host.node.node_id, &state) {
         return Ok(POLL_INTERVAL);
+    }
+    drop(image);
+    let moved_to = new_location(&store, &state);
+    let store = moved_to.as_ref().map(|to| Arc::new(store.with_moved(&state.location, to))).unwrap_or(store);
+    let mut round =
+        Round { runner, host, store, is_moved: moved_to.is_some(), state, unoffered: None, cache };
+    let outcome = match (moved_to, enabled) {
+        _ if round.state.is_dropping => Box::pin(round.drop_table()).await.map(|()| POLL_INTERVAL),
+        (Some(to), _) => Box::pin(round.relocate(&to)).await.map(|()| Duration::ZERO),
+        (None, None) => Ok(BACKOFF_MAX),
+        _ if round.state.stop.is_some() => Ok(POLL_INTERVAL),
+        (None, Some((topic, settings))) => {
+            let advanced = Box::pin(round.advance(&topic, &settings, schedule)).await;
+            advanced.map(|()| if round.state.is_behind { Duration::ZERO } else { settings.commit_interval })
+        }
     };
-    match Box::pin(round.advance(&topic, &settings, schedule)).await {
+    Box::pin(round.discard_attempt()).await;
+    match outcome {
+        Err(Fault::Stop(_)) if round.state.stop.is_some() => Ok(BACKOFF_MAX),
         Err(Fault::Stop(reason)) if may_stop => {
             *round.cache = Cache::default();
             let stop = Some(reason.chars().take(ERROR_CHARS_MAX).collect());
@@ -103,9 +118,7 @@ async fn round(
             tracing::warn!(table = runner.name, reason, "stopped a table");
             Ok(POLL_INTERVAL)
         }
-        advanced => {
-            advanced.map(|()| if round.state.is_behind { Duration::ZERO } else { settings.commit_interval })
-        }
+        outcome => outcome,
     }
 }
 
@@ -127,6 +140,7 @@ async fn create(
         topic: topic.name.to_string(),
         topic_id: topic.id.to_string(),
         mode: settings.mode().to_owned(),
+        key: settings.key.name().to_owned(),
         local_broker: host.local_broker()?,
         is_external: host.setting(keys::OTTLA_TABLE_CATALOG_URI).is_some(),
         complete_ms: clock::now().0,
@@ -153,6 +167,12 @@ impl Round<'_> {
             return Err(Fault::Stop(format!(
                 "its mode is {}; set ottla.table.mode to that, or drop the table",
                 self.state.mode
+            )));
+        }
+        let (key, has_rows) = (&self.state.key, self.state.totals.files > 0);
+        if settings.is_upsert && has_rows && !key.is_empty() && key != settings.key.name() {
+            return Err(Fault::Stop(format!(
+                "its rows are identified with key={key}; set ottla.table.key to that, or drop the table"
             )));
         }
         let started_ms = clock::now().0;

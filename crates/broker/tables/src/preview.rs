@@ -4,14 +4,15 @@ use std::ops::Range;
 
 use client::admin::tables::{Preview, PreviewRequest};
 use config::keys::{self, topic::OTTLA_TABLE_MODE};
-use config::table::{self, Decoding, OnInvalid, TableSettings};
+use config::table::{self, OnInvalid, TableSettings};
 use metadata::{ConfigResource, MetadataImage, TopicImage};
 use model::{ApiError, ErrorCode, Offset};
 use node::table_topics;
 use table_format::{Converter, Position, TableMetadata};
 
-use crate::append::{convert, needs_registry};
+use crate::append::needs_registry;
 use crate::fault::Fault;
+use crate::fetched::Fetched;
 use crate::host::Host;
 use crate::source;
 
@@ -80,19 +81,18 @@ pub(crate) async fn preview(host: &Host, request: PreviewRequest) -> Result<Prev
         namespace: state
             .as_ref()
             .map_or_else(|| node.config.get_str(keys::OTTLA_TABLE_NAMESPACE), |it| it.namespace.clone()),
-        subject: schemas
-            .latest(&subject)
-            .filter(|_| matches!(settings.value, Decoding::Schema | Decoding::Latest))
-            .map(|_| subject),
+        subject: schemas.latest(&subject).filter(|_| settings.value.uses_registry()).map(|_| subject),
         backlog: (0..ends.len())
             .map(|index| (ends[index] - done(index).max(ranges[index].start.0)).max(0))
             .sum(),
         ..Preview::default()
     };
     let (_slot, name) = (host.resources.slot().await, topic.name.clone());
+    let is_totally_ordered = ends.len() == 1;
     let converter = host.resources.compute(move || {
         let settings = TableSettings { on_invalid: OnInvalid::Skip, ..settings };
         let mut converter = Converter::new(&TableMetadata::new("", "", 0)?, &name, settings, schemas)?;
+        converter.is_totally_ordered = is_totally_ordered;
         converter.add_expected_columns();
         Ok::<_, String>(Box::new(converter))
     });
@@ -118,12 +118,13 @@ async fn convert_last(
         (0..ends.len()).filter(|index| ranges[*index].start.0 < ends[*index]).take(PARTITIONS_MAX).collect();
     for index in filled.iter().copied() {
         let (partition, end) = (index as i32, ends[index]);
-        let mut position = Position::at(ranges[index].start.0.max(end - RECORDS / filled.len() as i64));
-        let mut batches =
+        let position = Position::at(ranges[index].start.0.max(end - RECORDS / filled.len() as i64));
+        let batches =
             Box::pin(source::read(host, topic, partition, position, end)).await?.unwrap_or_default();
         let sample = host.resources.compute(move || {
-            while !batches.is_empty() && position.next_offset < end {
-                convert(&mut converter, (partition, &mut position, end), &mut batches, bytes_max)?;
+            let mut fetched = Fetched { partition, position, end, batches, is_cut: false };
+            while fetched.has_more() {
+                fetched.convert(&mut converter, (bytes_max, i64::MAX))?;
                 converter.take_batches();
             }
             Ok(converter)

@@ -14,6 +14,13 @@ use crate::host::NodeCall;
 use crate::runner::Status;
 use crate::{Tables, source};
 
+pub(crate) fn waiting_reason(table: &str) -> String {
+    format!(
+        "this cluster runs on a restored backup or a copy, whose original may still write the table; if it does not, run \
+         `ottla cluster confirm-original`, or `ottla table resume {table}` for this table alone"
+    )
+}
+
 /// Describes a table without its lag. `status` is `None` if its owner has not reported it.
 pub(crate) fn summary(entry: &Entry, status: Option<&Status>) -> TableReport {
     let state = entry.state.clone().unwrap_or_default();
@@ -22,9 +29,11 @@ pub(crate) fn summary(entry: &Entry, status: Option<&Status>) -> TableReport {
         .as_ref()
         .map(|rival| format!("topic {rival} has the table of this name; choose another ottla.table.name"));
     let (stop, error) = (rival.or(state.stop), status.and_then(|status| status.error.clone()));
+    let is_waiting = entry.is_waiting && !status.is_some_and(|status| status.is_read_only);
     let name = match () {
         () if state.is_dropping => "dropping",
         () if !entry.is_enabled && entry.rival.is_none() => "disabled",
+        () if is_waiting => "waiting",
         () if stop.is_some() => "stopped",
         () if state.resume.is_some() => "resuming",
         () if error.is_some() => "retrying",
@@ -53,7 +62,7 @@ pub(crate) fn summary(entry: &Entry, status: Option<&Status>) -> TableReport {
         metadata_file: state.metadata_file,
         is_external: state.is_external,
         owner: entry.owner.map(|id| id.0),
-        error: stop.or(error),
+        error: is_waiting.then(|| waiting_reason(&entry.name)).or(stop).or(error),
         notes: status.map(|status| status.notes.values().cloned().collect()).unwrap_or_default(),
         ..TableReport::default()
     }

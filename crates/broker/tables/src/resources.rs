@@ -10,6 +10,7 @@ use config::keys;
 use network::file_work;
 use network::memory::{Account, Kind, Reservation};
 use node::Node;
+use table_format::KeyIndex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::fault::Fault;
@@ -87,23 +88,28 @@ impl Resources {
         file_work::run(move || (work(), core).0).await
     }
 
-    /// Replaces `memory` by that of an index of this size.
+    /// Replaces `memory` by that of `index`, and limits it to a share that leaves room for the others.
     pub(crate) fn fit_index(
         &self,
         memory: &mut Option<IndexMemory>,
-        (bytes, keys): (usize, usize),
+        index: &mut KeyIndex,
     ) -> Result<(), Fault> {
         *memory = None;
+        let bytes = index.memory_bytes();
         let others = self.index_bytes.fetch_add(bytes, Ordering::Relaxed);
         let reservation = self.account.reservation(Kind::RemoteReads).with_allocated(bytes);
         *memory = Some(IndexMemory { reservation, total: Arc::clone(&self.index_bytes) });
+        let (left, indexes) =
+            (self.index_bytes_max.saturating_sub(others), Arc::strong_count(&self.index_bytes) - 1);
+        index.limit_memory((left / 4 * 3).min(self.index_bytes_max / indexes));
         if others + bytes <= self.index_bytes_max {
             return Ok(());
         }
         Err(Fault::Stop(format!(
-            "the index of its {keys} keys needs {} KiB, and this broker has {} KiB left for indexes; raise {}, and {} to 16 times that",
+            "the index of its {} rows needs {} KiB, and this broker has {} KiB left for indexes; raise {}, and {} to 16 times that",
+            index.rows(),
             bytes >> 10,
-            self.index_bytes_max.saturating_sub(others) >> 10,
+            left >> 10,
             keys::OTTLA_TABLE_MEMORY_BYTES,
             keys::OTTLA_MEMORY_BUDGET_BYTES,
         )))

@@ -180,18 +180,18 @@ impl RestCatalog {
         (response.status != 409).then(|| response.into_table("commit")).transpose()
     }
 
-    /// Drops a table, unless it is not the one that Ottla created with this id.
-    pub(crate) async fn drop_table(&self, namespace: &str, table: &str, id: &str) -> Result<(), String> {
+    /// Drops a table, unless it is not the one that Ottla created with this id. Returns whether it has.
+    pub(crate) async fn drop_table(&self, namespace: &str, table: &str, id: &str) -> Result<bool, String> {
         let loaded = self.load(namespace, table).await?;
         if loaded.is_none_or(|(metadata, _)| TableMetadata::id_in(&metadata) != Some(id)) {
-            return Ok(());
+            return Ok(false);
         }
         let path = format!("/{namespace}/tables/{table}");
         // Only the catalog knows the files of other engines, but not every catalog purges.
         if self.call("DELETE", &format!("{path}?purgeRequested=true"), None).await?.or_refusal("").is_err() {
             self.call("DELETE", &path, None).await?.or_refusal("drop the table")?;
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Calls a path below the namespaces.

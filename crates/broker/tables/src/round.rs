@@ -1,10 +1,10 @@
-//! The state of a round, and what it leaves to the next. The modules `append`, `table` and `upkeep` have its steps.
+//! The state of a round, and what it leaves to the next. Its steps are in modules such as `append`, `table` and `upkeep`.
 
 use std::sync::Arc;
 
 use metadata::TableState;
 use remote_store::FileStore;
-use table_format::{FileInfo, KeyIndex, Manifest, TableMetadata};
+use table_format::{Attempt, FileInfo, KeyIndex, Manifest, TableMetadata};
 use tokio::time::Instant;
 
 use crate::fault::Fault;
@@ -15,7 +15,7 @@ use crate::runner::Runner;
 #[derive(Clone)]
 pub(crate) struct Table {
     pub(crate) metadata: Arc<TableMetadata>,
-    /// The URL of the metadata, unless the table is new.
+    /// The URL of the metadata, unless the table is new, recovered or being moved.
     pub(crate) file: Option<String>,
     /// Those of the current snapshot.
     pub(crate) manifests: Vec<Arc<Manifest>>,
@@ -55,7 +55,11 @@ pub(crate) struct Round<'a> {
     pub(crate) runner: &'a Runner,
     pub(crate) host: &'a Host,
     pub(crate) store: Arc<FileStore>,
+    /// The store leads from the table's location to another one.
+    pub(crate) is_moved: bool,
     pub(crate) state: TableState,
+    /// The attempt that is being written, until a catalog is asked to commit it.
+    pub(crate) unoffered: Option<Attempt>,
     pub(crate) cache: &'a mut Cache,
 }
 

@@ -30,6 +30,8 @@ pub(crate) struct Runner {
     pub(crate) host: Arc<Host>,
     pub(crate) name: String,
     pub(crate) topic: Arc<str>,
+    /// The table is enabled, or is being dropped. A change replaces the runner, which ends its round and frees its memory.
+    pub(crate) is_active: bool,
     pub(crate) status: Mutex<Status>,
     pub(crate) wake: Notify,
     pub(crate) cancel: CancellationToken,

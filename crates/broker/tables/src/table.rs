@@ -1,7 +1,7 @@
 //! Loads a table from its catalog, and commits to it.
 //!
 //! The built-in catalog is the table's state in the cluster's metadata: its commit is one conditional change, which also moves the offsets.
-//! An external catalog decides by itself, and the state only follows it. Whatever fails, nothing is deleted, and the next round loads the
+//! An external catalog decides by itself, and the state only follows it. Once a commit was requested, no failure deletes its files, and the next round loads the
 //! table again to learn the outcome.
 
 use std::collections::HashMap;
@@ -55,8 +55,9 @@ impl Round<'_> {
         self.cache.table.clone().ok_or_else(|| Fault::Retry("the table is not loaded".to_owned()))
     }
 
-    pub(crate) fn next_attempt(&self, metadata: &TableMetadata, last_commit: u64) -> Attempt {
-        Attempt::new(&metadata.location, last_commit.max(self.state.kept_attempts) + 1, rand::random())
+    pub(crate) fn next_attempt(&mut self, metadata: &TableMetadata, last_commit: u64) -> Attempt {
+        let number = last_commit.max(self.state.kept_attempts) + 1;
+        self.unoffered.insert(Attempt::new(&metadata.location, number, rand::random())).clone()
     }
 
     /// Brings the cached table up to date, and returns its metadata. A table that does not exist yet is created.
@@ -68,8 +69,11 @@ impl Round<'_> {
         {
             return Ok(Arc::clone(&table.metadata));
         }
-        let (metadata, file) =
-            if self.state.is_external { self.load_external().await? } else { self.load_built_in().await? };
+        let (metadata, file) = if self.state.is_external {
+            self.load_external().await?
+        } else {
+            Box::pin(self.load_built_in()).await?
+        };
         let (host, store, known) = (self.host, &*self.store, self.cache.table.take());
         let mut table = Table { metadata: Arc::new(metadata), file, manifests: Vec::new() };
         match (table.metadata.current_snapshot(), known) {
@@ -94,36 +98,6 @@ impl Round<'_> {
         Ok(Arc::clone(&self.cache.table.insert(table).metadata))
     }
 
-    async fn load_built_in(&mut self) -> Result<(TableMetadata, Option<String>), Fault> {
-        let metadata = match &self.state.metadata_file {
-            None => TableMetadata::new(&self.state.id, &self.state.location, clock::now().0)?,
-            Some(url) => {
-                let file = self.store.read(url, FILE_BYTES_MAX).await?;
-                let parse = move || {
-                    TableMetadata::parse(serde_json::from_slice(&file).map_err(|error| error.to_string())?)
-                };
-                self.host
-                    .resources
-                    .compute(parse)
-                    .await
-                    .map_err(|error| format!("failed to read {url}: {error}"))?
-            }
-        };
-        let last = metadata.checkpoint()?.map_or(0, |last| last.commit).max(self.state.kept_attempts);
-        let folders = self.store.folders_in(&format!("{}/metadata", metadata.location)).await?;
-        let newest = folders.iter().filter_map(|name| Attempt::number_of_folder(name)).max().unwrap_or(0);
-        if newest > last + 1 && self.state.resume.is_none() {
-            return Err(Fault::Stop(format!(
-                "its storage has commits up to {newest}, and this cluster knows only {last}, as after a restored backup; if no other cluster \
-                 writes there, `ottla table resume {}` continues from commit {last}, and keeps the later files",
-                self.runner.name
-            )));
-        } else if newest > last + 1 {
-            self.store_state(TableState { kept_attempts: newest + 1, ..self.state.clone() }).await?;
-        }
-        Ok((metadata, self.state.metadata_file.clone()))
-    }
-
     async fn load_external(&self) -> Result<(TableMetadata, Option<String>), Fault> {
         let (catalog, TableState { id, namespace, location, .. }, name) =
             (self.host.external().await?, &self.state, &self.runner.name);
@@ -134,7 +108,8 @@ impl Round<'_> {
             }
             None => {
                 return Err(Fault::Stop(format!(
-                    "the catalog no longer has it; restore it there, or run `ottla table drop {name}`"
+                    "the catalog has no table {namespace}.{name}; if it was renamed, rename it back and run `ottla table resume {name}`; \
+                     `ottla table drop {name}` makes Ottla forget it, and leaves its files alone"
                 )));
             }
         };
@@ -172,7 +147,7 @@ impl Round<'_> {
         };
         let offsets = last.positions.iter().map(|position| position.next_offset).collect();
         TableState {
-            metadata_file: table.file.clone(),
+            metadata_file: table.file.clone().or(state.metadata_file),
             location: table.metadata.location.clone(),
             topic_id: last.topic_id,
             offsets,
@@ -193,10 +168,12 @@ impl Round<'_> {
             let base = self.table()?;
             let prepared = Box::pin(self.prepare(&base, &change, retention_ms)).await?;
             let next = if self.state.is_external {
+                self.unoffered = None;
                 self.commit_external(&base, prepared).await?
             } else {
                 Some(self.write_metadata(&base, prepared, &change).await?)
             };
+            self.unoffered = None;
             let Some(next) = next else {
                 if change.still_applies(&base.metadata, &*Box::pin(self.load()).await?) && index.is_none() {
                     continue;

@@ -1,10 +1,15 @@
 //! Uploads the pieces that a sink produces.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use network::file_work;
 use remote_store::{FileStore, RemoteError, Upload};
 use table_format::Piece;
+
+use crate::disk::check_space;
+use crate::fault::Fault;
 
 /// Requests to the store that one table has in flight.
 pub(crate) const CONCURRENCY: usize = 8;
@@ -16,11 +21,10 @@ pub(crate) struct Uploader {
 }
 
 impl Uploader {
-    pub(crate) async fn send(
-        &mut self,
-        store: &Arc<FileStore>,
-        pieces: Vec<Piece>,
-    ) -> Result<(), RemoteError> {
+    pub(crate) async fn send(&mut self, store: &Arc<FileStore>, pieces: Vec<Piece>) -> Result<(), Fault> {
+        if let Some(dir) = store.directory().filter(|_| !pieces.is_empty()).map(Path::to_owned) {
+            file_work::run(move || check_space(&dir)).await?;
+        }
         let mut files = Vec::new();
         for pieces in pieces.chunk_by(|piece, _| !piece.is_last) {
             let (store, mut upload) = (Arc::clone(store), self.open.take().unwrap_or_default());

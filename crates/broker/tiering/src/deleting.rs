@@ -89,7 +89,9 @@ impl Tiering {
     pub(super) async fn run_deleted_topic_cleanup(self: Arc<Self>) {
         loop {
             let Some(node) = self.node.upgrade() else { return };
-            self.delete_leftovers_of_topics(&node).await;
+            if self.may_write(&node) {
+                self.delete_leftovers_of_topics(&node).await;
+            }
             drop(node);
             tokio::time::sleep(self.interval).await;
         }

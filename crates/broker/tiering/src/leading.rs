@@ -131,7 +131,7 @@ impl LeaderPass<'_> {
             return Ok(());
         }
         let view = if self.restore_epochs(&view).await? { self.view().await? } else { view };
-        if self.tiering.store.is_read_only() {
+        if !self.tiering.may_write(&self.node) {
             return Ok(());
         }
         // First: a store that is full takes no copies before something has gone.

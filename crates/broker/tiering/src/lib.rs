@@ -238,6 +238,11 @@ impl Tiering {
         }
     }
 
+    /// Returns whether this broker may upload to the store and delete from it.
+    fn may_write(&self, node: &Node) -> bool {
+        !self.store.is_read_only() && node.may_change_shared_state()
+    }
+
     /// Returns whether the partition has nothing to copy and nothing in remote storage.
     fn is_idle(&self, partition: &Partition) -> bool {
         partition.is_one_segment()

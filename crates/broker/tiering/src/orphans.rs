@@ -66,7 +66,7 @@ impl Tiering {
             }
             unknown += self.report_unknown(node, &id).await?;
             // A refused delete must not hide the unknown objects of other partitions.
-            if !self.store.is_read_only()
+            if self.may_write(node)
                 && let Err(error) = self.remove_abandoned(&id).await
             {
                 tracing::warn!(partition = %id, %error, "failed to remove abandoned uploads from remote storage");

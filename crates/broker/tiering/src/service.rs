@@ -21,13 +21,12 @@ impl Service for Tiering {
             tracing::warn!(
                 "remote storage is read-only: no segment is uploaded, and none is deleted from it"
             );
-        } else {
-            node.spawn_until_shutdown(
-                "tiering-deleted-topics",
-                Arc::clone(&self),
-                Self::run_deleted_topic_cleanup,
-            );
         }
+        node.spawn_until_shutdown(
+            "tiering-deleted-topics",
+            Arc::clone(&self),
+            Self::run_deleted_topic_cleanup,
+        );
         node.spawn_until_shutdown("tiering-orphans", Arc::clone(&self), Self::run_orphan_scans);
         node.spawn_until_shutdown("tiering-scans", self, Self::run_partition_scans);
     }

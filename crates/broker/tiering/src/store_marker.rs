@@ -74,7 +74,8 @@ impl Tiering {
         if !is_empty(node, topic).await? {
             return Err(error.into());
         }
-        if topic.partition(0).and_then(|partition| partition.leader) == Some(node.node_id) {
+        let is_leader = topic.partition(0).and_then(|partition| partition.leader) == Some(node.node_id);
+        if is_leader && node.may_change_shared_state() {
             let store_id = self.store.mark(random_id()).await?;
             tracing::info!(%store_id, "marked new remote storage as belonging to this cluster");
         }

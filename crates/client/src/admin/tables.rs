@@ -23,7 +23,8 @@ pub struct TableReport {
     pub topic: String,
     /// `append` or `upsert`.
     pub mode: String,
-    /// `starting`, `backfilling`, `running`, `retrying`, `stopped`, `resuming`, `disabled`, `dropping` or `read-only`.
+    /// `starting`, `backfilling`, `running`, `retrying`, `stopped`, `resuming`, `disabled`, `dropping`, `read-only`, or
+    /// `waiting` in a restored cluster that is not confirmed yet.
     pub state: String,
     pub rows: u64,
     pub files: u64,

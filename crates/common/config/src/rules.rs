@@ -259,7 +259,9 @@ fn check_remote_storage_location(config: &Config, problems: &mut Vec<Problem>) {
             format!("{}: no remote storage location is configured", named(config, system)),
             remedy,
         )),
-        Some(url) if !url.starts_with("s3://") && !url.starts_with("file:///") => {
+        Some(url)
+            if !["s3://", "az://", "gs://", "file:///"].iter().any(|scheme| url.starts_with(scheme)) =>
+        {
             problems.push(Problem::with_remedy(
                 format!("{} is not a valid remote storage location", named(config, location_key)),
                 remedy,

@@ -35,8 +35,25 @@ pub enum Decoding {
     Schema,
     /// With its subject's latest schema, or as JSON text if there is none.
     Latest,
+    /// As JSON, with or without Kafka Connect's envelope, unless it has a schema id.
+    Json,
     String,
     Bytes,
+}
+
+impl Decoding {
+    const ALL: [Self; 5] = [Self::Schema, Self::Latest, Self::Json, Self::String, Self::Bytes];
+
+    /// Returns its value in the settings.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        ["schema", "latest", "json", "string", "bytes"][self as usize]
+    }
+
+    #[must_use]
+    pub fn uses_registry(self) -> bool {
+        !matches!(self, Self::String | Self::Bytes)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,11 +83,8 @@ impl TableSettings {
         let dynamic = DynamicBrokerConfigs::default();
         let settings = TopicConfig::new(config, &dynamic, overrides);
         let is_upsert = settings.text(topic::OTTLA_TABLE_MODE) == "upsert";
-        let decoding = |key| match &*settings.text(key) {
-            "schema" => Decoding::Schema,
-            "latest" => Decoding::Latest,
-            "string" => Decoding::String,
-            _ => Decoding::Bytes,
+        let decoding = |key| {
+            Decoding::ALL.into_iter().find(|it| it.name() == settings.text(key)).unwrap_or(Decoding::Bytes)
         };
         let name = Some(settings.text(topic::OTTLA_TABLE_NAME)).filter(|name| !name.is_empty());
         let name = name.unwrap_or_else(|| topic_name.replace(['.', '-'], "_"));

@@ -119,7 +119,7 @@ mod tests {
     #[test]
     fn configuration_errors_hide_url_credentials() {
         for setting in [
-            ("ottla.remote.storage", "gs://me:hush@bucket"),
+            ("ottla.remote.storage", "ftp://me:hush@bucket"),
             ("ottla.remote.storage", "\"s3://me:hush@bucket\""),
             ("num.partitions", "https://idp?token=hush"),
         ] {

@@ -246,6 +246,8 @@ checks! {
             "15m",
             "{{ $labels.instance }} fails to upload or delete remote segments"
         );
+    RESTORE_UNCONFIRMED = "KafkaRestoreUnconfirmed", Degraded, Brokers,
+        "If this cluster replaces the one that it was copied from, run `ottla cluster confirm-original`. In a restore drill, leave it waiting.";
     UNKNOWN_REMOTE_OBJECTS = "KafkaUnknownRemoteObjects", Warning, Disks,
         "Review `ottla remote list-unknown`. If no other cluster uses these objects, run `ottla remote delete-unknown`.",
         alert(

@@ -23,6 +23,6 @@ mod varint;
 
 pub use comparison::{Comparison, Difference, Policy};
 pub use error::{PayloadError, SchemaError};
-pub use json_schema::visit_json;
+pub use json_schema::{parse_json, visit_json, visit_parsed_json};
 pub use schema::{ENCODED_BYTES_MAX, Schema};
 pub use source::{Dependency, Format, Rendering, SCHEMA_BYTES_MAX, Source, Strictness};

@@ -40,15 +40,13 @@ pub enum Shape {
 pub struct Member {
     pub name: String,
     pub aliases: Vec<String>,
-    /// The full name of a Protobuf field's message, and the field's number.
-    pub number: Option<(String, u32)>,
     pub shape: Shape,
 }
 
 impl Member {
     #[must_use]
     pub fn new(name: &str, shape: Shape) -> Self {
-        Self { name: name.to_owned(), aliases: Vec::new(), number: None, shape }
+        Self { name: name.to_owned(), aliases: Vec::new(), shape }
     }
 }
 

@@ -31,6 +31,7 @@ pub(crate) mod raise_internal_topics;
 pub(crate) mod reassign_partitions;
 pub(crate) mod register_broker;
 pub(crate) mod restored_broker;
+pub(crate) mod restored_cluster;
 #[cfg(test)]
 mod tests;
 pub(crate) mod undelete_topic;

@@ -15,6 +15,7 @@ pub(crate) mod mirror;
 pub(crate) mod move_terms;
 pub(crate) mod node_state;
 pub(crate) mod records;
+pub(crate) mod restored_brokers;
 pub(crate) mod scram;
 pub(crate) mod table;
 pub(crate) mod topic;

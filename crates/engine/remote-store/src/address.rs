@@ -1,4 +1,4 @@
-//! Parses the address of the remote store: `s3://bucket/prefix?region=…` or `file:///dir`.
+//! Parses the address of the remote store: `s3://bucket/prefix?region=…`, `az://container/prefix?account=…`, `gs://bucket/prefix` or `file:///dir`.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -11,14 +11,18 @@ use url::Url;
 pub enum AddressError {
     #[error("not a valid URL ({0}): expected s3://bucket/prefix or file:///dir")]
     Url(String),
-    #[error("unsupported scheme `{0}:`: expected s3://bucket/prefix or file:///dir")]
+    #[error("unsupported scheme `{0}:`: expected s3://, az://, gs:// or file:///")]
     Scheme(String),
     #[error(
-        "the URL must not contain a user name or password: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+        "the URL must not contain a user name or password: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the variables of your cloud"
     )]
     Credentials,
     #[error("the URL has no bucket: expected s3://bucket/prefix")]
     Bucket,
+    #[error(
+        "parameter `account` is missing or invalid: expected az://container/prefix?account=name, with letters and digits"
+    )]
+    Account,
     #[error("invalid prefix `{0}`")]
     Prefix(String),
     #[error("the URL is not a local directory: expected file:///dir, with three slashes")]
@@ -34,21 +38,35 @@ pub enum AddressError {
 }
 
 const S3_PARAMETERS: &str = "expected region, endpoint, allow_http, virtual_hosted_style or read_only";
+const AZURE_PARAMETERS: &str = "expected account, endpoint, allow_http or read_only";
+const GOOGLE_PARAMETERS: &str = "expected endpoint, allow_http or read_only";
 const FOLDER_PARAMETERS: &str = "a file:// URL accepts only read_only";
 const READ_ONLY: &str = "read_only";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Address {
-    S3(S3Address),
+    Bucket(BucketAddress),
     Folder(PathBuf),
 }
 
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Cloud {
+    #[default]
+    S3,
+    Azure,
+    Google,
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct S3Address {
+pub(crate) struct BucketAddress {
+    pub(crate) cloud: Cloud,
+    /// Azure's storage account. Empty for other clouds.
+    pub(crate) account: String,
+    /// In Azure, the container.
     pub(crate) bucket: String,
     pub(crate) prefix: Path,
     pub(crate) region: Option<String>,
-    /// The endpoint of an S3-compatible store other than Amazon's.
+    /// The endpoint of a compatible store or an emulator.
     pub(crate) endpoint: Option<String>,
     pub(crate) allow_http: Option<bool>,
     /// The bucket is part of the endpoint's host, not of the path.
@@ -65,7 +83,9 @@ impl Address {
             boolean(READ_ONLY, &value)?;
         }
         match url.scheme() {
-            "s3" => S3Address::parse(&url).map(Self::S3),
+            "s3" => BucketAddress::parse(&url, Cloud::S3, S3_PARAMETERS).map(Self::Bucket),
+            "az" => BucketAddress::parse(&url, Cloud::Azure, AZURE_PARAMETERS).map(Self::Bucket),
+            "gs" => BucketAddress::parse(&url, Cloud::Google, GOOGLE_PARAMETERS).map(Self::Bucket),
             "file" => {
                 if let Some((name, _)) = url.query_pairs().find(|(name, _)| name != READ_ONLY) {
                     return Err(AddressError::Parameter {
@@ -86,25 +106,32 @@ impl Address {
     }
 }
 
-impl S3Address {
-    fn parse(url: &Url) -> Result<Self, AddressError> {
+impl BucketAddress {
+    fn parse(url: &Url, cloud: Cloud, known: &'static str) -> Result<Self, AddressError> {
         let bucket = url.host_str().filter(|bucket| !bucket.is_empty()).ok_or(AddressError::Bucket)?;
         let prefix =
             Path::from_url_path(url.path()).map_err(|_| AddressError::Prefix(url.path().to_owned()))?;
-        let mut address = Self { bucket: bucket.to_owned(), prefix, ..Self::default() };
+        let mut address = Self { cloud, bucket: bucket.to_owned(), prefix, ..Self::default() };
         for (name, value) in url.query_pairs() {
             match &*name {
-                "region" => address.region = Some(value.into_owned()),
+                "account" if cloud == Cloud::Azure => address.account = value.into_owned(),
+                "region" if cloud == Cloud::S3 => address.region = Some(value.into_owned()),
                 "endpoint" => address.endpoint = Some(endpoint(&value)?),
                 "allow_http" => address.allow_http = Some(boolean("allow_http", &value)?),
-                "virtual_hosted_style" => {
+                "virtual_hosted_style" if cloud == Cloud::S3 => {
                     address.virtual_hosted_style = Some(boolean("virtual_hosted_style", &value)?);
                 }
                 READ_ONLY => {}
                 _ => {
-                    return Err(AddressError::Parameter { name: name.into_owned(), known: S3_PARAMETERS });
+                    return Err(AddressError::Parameter { name: name.into_owned(), known });
                 }
             }
+        }
+        // The account becomes part of a host name.
+        let is_account =
+            !address.account.is_empty() && address.account.bytes().all(|it| it.is_ascii_alphanumeric());
+        if cloud == Cloud::Azure && !is_account {
+            return Err(AddressError::Account);
         }
         let is_plain = address.endpoint.as_ref().is_some_and(|endpoint| endpoint.starts_with("http:"));
         if is_plain && address.allow_http != Some(true) {
@@ -129,12 +156,18 @@ fn endpoint(value: &str) -> Result<String, AddressError> {
     if is_server { Ok(value.trim_end_matches('/').to_owned()) } else { Err(bad()) }
 }
 
-/// Displays the address without its query parameters.
+/// Displays the address as query engines spell it, without its query parameters.
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::S3(address) if address.prefix.is_root() => write!(f, "s3://{}", address.bucket),
-            Self::S3(address) => write!(f, "s3://{}/{}", address.bucket, address.prefix),
+            Self::Bucket(BucketAddress { cloud, account, bucket, prefix, .. }) => {
+                match cloud {
+                    Cloud::S3 => write!(f, "s3://{bucket}"),
+                    Cloud::Azure => write!(f, "abfss://{bucket}@{account}.dfs.core.windows.net"),
+                    Cloud::Google => write!(f, "gs://{bucket}"),
+                }?;
+                if prefix.is_root() { Ok(()) } else { write!(f, "/{prefix}") }
+            }
             Self::Folder(path) => write!(f, "file://{}", path.display()),
         }
     }
@@ -149,15 +182,18 @@ mod tests {
         let text = "s3://logs/ottla/a%20b?region=eu-west-1&endpoint=http://127.0.0.1:9000/&allow_http=true";
         let address = Address::parse(text).unwrap();
         assert_eq!(address.to_string(), "s3://logs/ottla/a b");
-        let expected = S3Address {
+        let expected = BucketAddress {
             bucket: "logs".into(),
             prefix: Path::parse("ottla/a b").unwrap(),
             region: Some("eu-west-1".into()),
             endpoint: Some("http://127.0.0.1:9000".into()),
             allow_http: Some(true),
-            virtual_hosted_style: None,
+            ..BucketAddress::default()
         };
-        assert_eq!(address, Address::S3(expected));
+        assert_eq!(address, Address::Bucket(expected));
+        let shown =
+            ["az://logs/a?account=acme", "gs://logs/a"].map(|it| Address::parse(it).unwrap().to_string());
+        assert_eq!(shown, ["abfss://logs@acme.dfs.core.windows.net/a", "gs://logs/a"]);
         assert_eq!(Address::parse("file:///var/tier").unwrap(), Address::Folder("/var/tier".into()));
     }
 
@@ -166,7 +202,10 @@ mod tests {
         let refused = |text| Address::parse(text).unwrap_err().to_string();
         for (text, says) in [
             ("", "expected s3://bucket/prefix or file:///dir"),
-            ("gs://logs", "unsupported scheme `gs:`"),
+            ("ftp://logs", "unsupported scheme `ftp:`"),
+            ("az://logs", "`account` is missing"),
+            ("az://logs?account=a.example.org/", "`account` is missing or invalid"),
+            ("gs://logs?region=x", "unknown parameter `region`: expected endpoint"),
             ("s3:///prefix", "has no bucket"),
             ("file://dir", "three slashes"),
             ("file:///dir?region=x", "accepts only read_only"),

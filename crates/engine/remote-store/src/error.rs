@@ -71,7 +71,10 @@ impl RemoteError {
         let is_transient = TRANSIENT_CODES.iter().any(|code| reason.contains(code));
         let is_wrong_region = reason.contains("redirect without LOCATION");
         match (error, http_status(error)) {
-            _ if reason.contains("NoSuchBucket") || is_wrong_region => {
+            _ if reason.contains("NoSuchBucket")
+                || reason.contains("ContainerNotFound")
+                || is_wrong_region =>
+            {
                 Self::Refused { action, object, reason }
             }
             // For a write, 404 means that the multipart upload was aborted.

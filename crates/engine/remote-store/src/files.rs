@@ -8,21 +8,24 @@ use model::Millis;
 use object_store::MultipartUpload;
 use object_store::path::Path;
 
-use crate::address::{Address, S3Address};
+use crate::address::{Address, BucketAddress, Cloud};
+use crate::clients::Credentials;
 use crate::error::RemoteError;
-use crate::objects::{Credentials, Objects};
+use crate::objects::Objects;
 
 /// Some stores require that all parts but the last have the same size.
 const PART_BYTES: usize = 8 << 20;
 
 /// A bucket or a directory.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct FileStore {
     objects: Objects,
     /// The URL of the bucket or directory.
     root: String,
     base: String,
     s3: Option<S3Access>,
+    /// The former URL of a folder, and its present one.
+    moved: Option<(String, String)>,
 }
 
 /// What another program needs to reach a bucket, apart from credentials.
@@ -58,14 +61,15 @@ impl FileStore {
     fn at(address: Address) -> Result<Self, String> {
         let base = address.to_string().trim_end_matches('/').to_owned();
         let (root, s3) = match address {
-            Address::S3(s3) => {
-                let access = S3Access { endpoint: s3.endpoint.clone(), region: s3.region.clone() };
-                (Address::S3(S3Address { prefix: Path::default(), ..s3 }), Some(access))
+            Address::Bucket(bucket) => {
+                let access = S3Access { endpoint: bucket.endpoint.clone(), region: bucket.region.clone() };
+                let access = Some(access).filter(|_| bucket.cloud == Cloud::S3);
+                (Address::Bucket(BucketAddress { prefix: Path::default(), ..bucket }), access)
             }
             folder @ Address::Folder(_) => (folder, None),
         };
         let objects = Objects::open(&root, &Credentials::Environment)?;
-        Ok(Self { objects, root: root.to_string().trim_end_matches('/').to_owned(), base, s3 })
+        Ok(Self { objects, root: root.to_string().trim_end_matches('/').to_owned(), base, s3, moved: None })
     }
 
     /// Returns the URL of the configured prefix.
@@ -84,7 +88,27 @@ impl FileStore {
         self.objects.is_read_only()
     }
 
+    /// Returns its path, if it is a directory.
+    #[must_use]
+    pub fn directory(&self) -> Option<&std::path::Path> {
+        self.objects.folder()
+    }
+
+    /// Returns whether `url` is in this bucket or directory.
+    #[must_use]
+    pub fn reaches(&self, url: &str) -> bool {
+        self.path(url).is_ok()
+    }
+
+    /// Returns a view of the store in which the URLs below the folder `from` lead to the same files below `to`.
+    #[must_use]
+    pub fn with_moved(&self, from: &str, to: &str) -> Self {
+        Self { moved: Some((from.to_owned(), to.to_owned())), ..self.clone() }
+    }
+
     fn path(&self, url: &str) -> Result<Path, RemoteError> {
+        let moved = self.moved.as_ref().and_then(|(from, to)| Some([to, url.strip_prefix(from)?].concat()));
+        let url = moved.as_deref().unwrap_or(url);
         // Hadoop's spellings.
         let usual = url.replacen("s3a://", "s3://", 1);
         let usual = match usual.strip_prefix("file:") {

@@ -23,6 +23,7 @@
 
 mod address;
 mod cache;
+mod clients;
 mod error;
 mod faults;
 mod files;
@@ -41,13 +42,13 @@ mod uploads;
 mod walk;
 
 pub use address::AddressError;
+pub use clients::Credentials;
 pub use error::RemoteError;
 pub use faults::{Faults, FaultyStore};
 pub use files::{FileStore, S3Access, Upload};
 pub use metadata_record::{
     PartitionDeleteState, RecordError, RemoteEvent, RemoteMetadataRecord, SegmentUpdate,
 };
-pub use objects::Credentials;
 pub use partition::{RemotePartition, ReplayError};
 pub use remote_log::{Expired, Piece, RemoteLog, Retention};
 pub use segment::{RemoteSegment, SegmentState, epochs_between};

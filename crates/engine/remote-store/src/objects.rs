@@ -3,60 +3,30 @@
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 use std::{fmt, io};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt, TryStreamExt};
 use model::{Millis, clamp};
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{
-    BackoffConfig, ClientConfigKey, GetOptions, GetRange, GetResult, GetResultPayload, MultipartUpload,
-    ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, PutOptions, RetryConfig,
+    GetOptions, GetRange, GetResult, GetResultPayload, MultipartUpload, ObjectMeta, ObjectStore,
+    ObjectStoreExt, PutMode, PutOptions,
 };
 use supervisor::Task;
 use tokio::runtime::Handle;
 
-use crate::address::{Address, S3Address};
+use crate::address::Address;
+use crate::clients::{self, Credentials, IDLE_TIMEOUT};
 use crate::error::{RemoteError, http_status};
 use crate::uploads::Uploads;
 
-/// Maximum wait for a response, and between two parts of its body. A slow transfer continues as long as it
-/// makes progress.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
-/// Upper limit for a request including its body: enough for all concurrent parts of 8 MiB over a link of 1 Mbit/s. Uploads start with a
-/// much shorter limit, see `uploads.rs`.
-const REQUEST_MAX: Duration = Duration::from_secs(10 * 60);
-const CONNECT_TIMEOUT: &str = "3s";
-/// Time limit for starting retries. Even with the last retry, a call to an unresponsive store takes less than
-/// `remote.list.offsets.request.timeout.ms`.
-const RETRY_TIMEOUT: Duration = Duration::from_secs(8);
-const RETRIES_MAX: usize = 4;
 /// Maximum buffer size that is allocated before the data has arrived.
 const PREALLOCATED_BYTES_MAX: usize = 1 << 20;
 
-/// The broker's credentials for an S3-compatible store. Never printed.
-#[derive(Clone, Default)]
-pub enum Credentials {
-    /// The usual chain: `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, a web identity, the container's
-    /// role, the instance's role.
-    #[default]
-    Environment,
-    /// Explicit credentials. The environment is ignored.
-    Static { access_key_id: String, secret_access_key: String, session_token: Option<String> },
-}
-
-impl fmt::Debug for Credentials {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Environment => "Environment",
-            Self::Static { .. } => "Static",
-        })
-    }
-}
-
+#[derive(Clone)]
 pub(crate) struct Objects {
     store: Arc<dyn ObjectStore>,
     /// Clients of the same store without a read timeout: it sends nothing until it has the whole request.
@@ -80,9 +50,10 @@ impl Objects {
     /// The library's error message.
     pub(crate) fn open(address: &Address, credentials: &Credentials) -> Result<Self, String> {
         let (store, uploads, prefix): (Arc<dyn ObjectStore>, _, _) = match address {
-            Address::S3(s3) => {
-                let (store, uploads) = s3_stores(s3, credentials, IDLE_TIMEOUT)?;
-                (Arc::new(store), uploads, s3.prefix.clone())
+            Address::Bucket(bucket) => {
+                let (store, uploads) =
+                    clients::open(bucket, credentials, IDLE_TIMEOUT).map_err(|error| error.to_string())?;
+                (store, uploads, bucket.prefix.clone())
             }
             Address::Folder(path) => {
                 // Do not create the directory: if the shared one is not mounted, it would end up on this
@@ -101,7 +72,7 @@ impl Objects {
         };
         let folder = match address {
             Address::Folder(path) => Some(path.clone()),
-            Address::S3(_) => None,
+            Address::Bucket(_) => None,
         };
         Ok(Self { store, uploads, is_read_only: false, prefix, address: address.to_string(), folder })
     }
@@ -120,6 +91,10 @@ impl Objects {
 
     pub(crate) fn read_only(self, is_read_only: bool) -> Self {
         Self { is_read_only, ..self }
+    }
+
+    pub(crate) fn folder(&self) -> Option<&std::path::Path> {
+        self.folder.as_deref()
     }
 
     pub(crate) fn is_read_only(&self) -> bool {
@@ -293,71 +268,6 @@ fn remove_staged(folder: &std::path::Path, written_before: Millis) -> io::Result
     Ok(())
 }
 
-/// Returns a client whose responses may not stall for longer than `silence_max`, and the clients for uploads.
-fn s3_stores(
-    address: &S3Address,
-    credentials: &Credentials,
-    silence_max: Duration,
-) -> Result<(AmazonS3, Arc<Uploads>), String> {
-    let to_message = |error: object_store::Error| error.to_string();
-    let silence_max = format!("{}ms", silence_max.as_millis());
-    let read_timeout = AmazonS3ConfigKey::Client(ClientConfigKey::ReadTimeout);
-    let store = s3_builder(address, credentials).with_config(read_timeout, silence_max).build();
-    let store = store.map_err(to_message)?;
-    let uploads = s3_builder(address, credentials).with_credentials(Arc::clone(store.credentials()));
-    // Object Lock requires a checksum. SHA-256 costs nothing extra, because the signature needs it anyway.
-    let with_checksums = match uploads.get_config_value(&AmazonS3ConfigKey::Checksum) {
-        Some(_) => uploads.clone(),
-        None => uploads.clone().with_checksum_algorithm(Checksum::SHA256),
-    };
-    let (with_checksums, without) =
-        (with_checksums.build().map_err(to_message)?, uploads.build().map_err(to_message)?);
-    Ok((store, Uploads::new(Arc::new(with_checksums), Arc::new(without), Some(IDLE_TIMEOUT))))
-}
-
-fn s3_builder(address: &S3Address, credentials: &Credentials) -> AmazonS3Builder {
-    let mut builder = match credentials {
-        Credentials::Environment => AmazonS3Builder::from_env(),
-        Credentials::Static { access_key_id, secret_access_key, session_token } => {
-            let builder = AmazonS3Builder::new()
-                .with_access_key_id(access_key_id)
-                .with_secret_access_key(secret_access_key);
-            match session_token {
-                Some(token) => builder.with_token(token),
-                None => builder,
-            }
-        }
-    };
-    if let Some(region) = &address.region {
-        builder = builder.with_region(region);
-    }
-    if let Some(endpoint) = &address.endpoint {
-        // This key overrides all other endpoint settings, including the environment's.
-        builder = builder.with_config(AmazonS3ConfigKey::S3Endpoint, endpoint);
-    }
-    if let Some(allow_http) = address.allow_http {
-        builder = builder.with_allow_http(allow_http);
-    }
-    if let Some(is_in_host) = address.virtual_hosted_style {
-        builder = builder.with_virtual_hosted_style_request(is_in_host);
-    }
-    let backoff = BackoffConfig {
-        init_backoff: Duration::from_millis(100),
-        max_backoff: Duration::from_secs(2),
-        ..BackoffConfig::default()
-    };
-    builder
-        .with_bucket_name(&address.bucket)
-        .with_config(
-            AmazonS3ConfigKey::Client(ClientConfigKey::Timeout),
-            format!("{}s", REQUEST_MAX.as_secs()),
-        )
-        .with_config(AmazonS3ConfigKey::Client(ClientConfigKey::ConnectTimeout), CONNECT_TIMEOUT)
-        // Not every store supports bulk deletion.
-        .with_disable_bulk_delete(true)
-        .with_retry(RetryConfig { backoff, max_retries: RETRIES_MAX, retry_timeout: RETRY_TIMEOUT })
-}
-
 /// Reads a response body and checks that it has exactly the announced length.
 async fn body(path: &Path, found: GetResult) -> Result<Bytes, RemoteError> {
     let len = clamp::size(found.range.end - found.range.start);
@@ -398,6 +308,7 @@ mod status_tests;
 mod tests {
     use std::io::{BufRead, BufReader, Read, Write};
     use std::net::{TcpListener, TcpStream};
+    use std::time::Duration;
 
     use super::*;
 
@@ -439,14 +350,14 @@ mod tests {
             }
         });
         let url = format!("s3://bucket?region=r&endpoint=http://{address}&allow_http=true");
-        let Address::S3(address) = Address::parse(&url).unwrap() else { panic!("no folder") };
+        let Address::Bucket(address) = Address::parse(&url).unwrap() else { panic!("no folder") };
         let credentials = Credentials::Static {
             access_key_id: "key".into(),
             secret_access_key: "secret".into(),
             session_token: None,
         };
-        let (store, uploads) = s3_stores(&address, &credentials, IDLE_TIMEOUT).unwrap();
-        let objects = Objects { uploads, ..Objects::over(Arc::new(store)) };
+        let (store, uploads) = clients::open(&address, &credentials, IDLE_TIMEOUT).unwrap();
+        let objects = Objects { uploads, ..Objects::over(store) };
         objects.write(&Path::from("object"), Bytes::from(vec![0; 100_000])).await.unwrap();
         assert_eq!(objects.read_whole(&Path::from("slow"), 20).await.unwrap(), [b'x'; 20][..]);
         let silent = objects.read_whole(&Path::from("silent"), 20).await.unwrap_err();

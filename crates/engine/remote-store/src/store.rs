@@ -25,8 +25,9 @@ use tokio::sync::Semaphore;
 
 use crate::address::{Address, AddressError};
 use crate::cache::LoadingCache;
+use crate::clients::Credentials;
 use crate::indexes::SegmentIndexes;
-use crate::objects::{Credentials, Objects};
+use crate::objects::Objects;
 use aborted::PieceKey;
 pub use inventory::ListedObject;
 

@@ -12,7 +12,7 @@ const RANDOM_DIGITS: usize = 16;
 #[derive(Clone, Debug)]
 pub struct Attempt {
     pub(crate) number: u64,
-    location: String,
+    pub(crate) location: String,
     /// The folder of its files. The random part keeps two attempts with the same number apart.
     name: String,
 }
@@ -37,6 +37,13 @@ impl Attempt {
         format!("{}/{folder}/{}/{file}", self.location, self.name)
     }
 
+    /// Returns the number of the attempt that wrote a metadata file of the built-in catalog, and the id of its current snapshot.
+    #[must_use]
+    pub fn of_metadata_file(url: &str) -> Option<(u64, i64)> {
+        let (number, name) = Self::of_file(url)?;
+        Some((number, name.strip_suffix(".metadata.json")?.rsplit_once('-')?.1.parse().ok()?))
+    }
+
     /// Returns the number of the attempt whose folder has this name.
     #[must_use]
     pub fn number_of_folder(name: &str) -> Option<u64> {
@@ -53,4 +60,9 @@ impl Attempt {
         let (parent, name) = folder.rsplit_once('/')?;
         Some((Self::number_of_folder(name)?, &url[parent.len() + 1..]))
     }
+}
+
+/// Returns the URL that a file has after its table has moved between these locations.
+pub(crate) fn moved(url: &str, from: &str, to: &str) -> String {
+    url.strip_prefix(from).map_or_else(|| url.to_owned(), |rest| [to, rest].concat())
 }

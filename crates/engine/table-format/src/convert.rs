@@ -5,35 +5,29 @@ use std::sync::Arc;
 use config::table::{Decoding, OnInvalid, TableSettings};
 use hashbrown::HashMap;
 use model::Record;
-use schema_formats::framing::{Frame, KEY_HEADER, SchemaId, VALUE_HEADER};
+use schema_formats::Format;
+use schema_formats::json::Json;
 use schema_formats::shape::{Member, Shape};
 use schema_formats::value::{Event, Scalar, Visitor};
-use schema_formats::{Format, Schema, visit_json};
 
-use crate::debezium::{self, Unwrapper};
-use crate::evolution::{Binding, Columns};
+use crate::batch::{Batch, Upserts};
+use crate::debezium::Operation;
+use crate::evolution::Binding;
+use crate::extra::EXTRA_COLUMN;
+use crate::key_map::{KeyHash, Stamp};
 use crate::metadata::{OFFSET_COLUMN, PARTITION_COLUMN, TableMetadata};
 use crate::partition::{Partition, Spec, Specs, Transform};
-use crate::rows::Rows;
 use crate::shred::RowWriter;
+use crate::source::{KEY_COLUMN, Part, Payload, Schemas, Sources};
+use crate::toast;
 use crate::tree::Tree;
 
 pub(crate) const KEY_HASH_COLUMN: &str = "_kafka_key_hash";
 /// A batch is full when its partitions have this many columns together, because each becomes a file.
 const FILE_COLUMNS_MAX: usize = 20_000;
-const SOURCES_MAX: usize = 1_024;
 const REASON_CHARS_MAX: usize = 300;
-
-/// The 128-bit XXH3 hash of a key.
-pub(crate) type KeyHash = [u8; 16];
-
-/// The schema registry, with everything that was registered before the records were read.
-pub trait Schemas: Send + Sync {
-    /// # Errors
-    /// There is no such schema, or it is unusable.
-    fn get(&self, id: SchemaId) -> Result<Arc<Schema>, String>;
-    fn latest(&self, subject: &str) -> Option<SchemaId>;
-}
+/// Values that inference sees before a table gets its first columns from them.
+const SAMPLES_MAX: usize = 1_000;
 
 /// Where a record is in its topic.
 #[derive(Clone, Copy, Debug)]
@@ -42,42 +36,6 @@ pub struct Origin {
     pub offset: i64,
     pub timestamp_ms: i64,
 }
-
-/// Rows with one schema.
-#[derive(Debug)]
-pub struct Batch {
-    pub(crate) rows: Rows,
-    pub(crate) partitions: Vec<Partition>,
-    /// For each row, its position in `partitions`.
-    pub(crate) groups: Vec<Option<u32>>,
-    /// For upserts, each key's last row, or `None` after a tombstone.
-    pub(crate) keys: HashMap<KeyHash, Option<usize>>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Part {
-    Key,
-    Value,
-}
-
-/// How a key or value is read, and where it goes.
-struct Source {
-    reader: Reader,
-    binding: Binding,
-}
-
-enum Reader {
-    Bytes,
-    String,
-    Json,
-    Schema(Arc<Schema>, Vec<u32>),
-}
-
-/// The bytes of a key or value without their framing, and their source.
-type Payload<'r> = (Arc<Source>, &'r [u8]);
-
-/// A part, with its schema and message path if it has them.
-type SourceId = (Part, Option<SchemaId>, Vec<u32>);
 
 /// Ottla's own columns.
 struct Own {
@@ -92,20 +50,17 @@ struct Own {
 
 pub struct Converter {
     settings: TableSettings,
-    schemas: Box<dyn Schemas>,
-    /// The latest schemas of the key's and the value's subject.
-    latest: [Option<SchemaId>; 2],
-    pub(crate) columns: Columns,
+    pub(crate) sources: Sources,
+    samples_left: usize,
     pub(crate) specs: Specs,
     pub(crate) spec: Spec,
     /// The spec's transforms, each with the position of its column.
     transforms: Vec<(usize, Transform)>,
     own: Arc<Own>,
-    sources: HashMap<SourceId, Result<Arc<Source>, String>>,
     writer: RowWriter,
     partitions: HashMap<Partition, u32>,
     groups: Vec<Option<u32>>,
-    keys: HashMap<KeyHash, Option<usize>>,
+    upserts: Upserts,
     /// Batches that a change of the schema has ended.
     sealed: Vec<Batch>,
     /// Why `ottla.table.partition.by` does not fully apply.
@@ -115,6 +70,12 @@ pub struct Converter {
     pub invalid_records: u64,
     /// Describes the latest invalid record.
     pub last_invalid: Option<String>,
+    /// The latest record that has a value in the extra column.
+    last_extra: Option<Origin>,
+    /// The highest timestamp of a record that has deleted its key.
+    pub last_deletion_ms: Option<i64>,
+    /// The topic has one partition, so that a truncation has a place in the order of all records.
+    pub is_totally_ordered: bool,
 }
 
 impl std::fmt::Debug for Converter {
@@ -133,9 +94,10 @@ impl Converter {
         schemas: Box<dyn Schemas>,
     ) -> Result<Self, String> {
         let mut columns = table.columns()?;
+        columns.rename_partition_namesakes();
         let header =
             Shape::Struct(vec![Member::new("key", Shape::String), Member::new("value", Shape::Bytes)]);
-        let raw_key = if settings.key == Decoding::Bytes { "_kafka_key" } else { "_kafka_raw_key" };
+        let raw_key = if settings.key == Decoding::Bytes { KEY_COLUMN } else { "_kafka_raw_key" };
         let own = Own {
             partition: columns.bind_own(PARTITION_COLUMN, &Shape::Int),
             offset: columns.bind_own(OFFSET_COLUMN, &Shape::Long),
@@ -149,25 +111,29 @@ impl Converter {
             .map(|(name, shape)| columns.bind_own(name, &shape)),
             key_hash: settings.is_upsert.then(|| columns.bind_own(KEY_HASH_COLUMN, &Shape::Bytes)),
         };
+        let writer = RowWriter::new(Tree::new(&columns.schema.fields, columns.last_id)?);
+        let sources = Sources::new(columns, topic, &settings, schemas);
+        let needs_samples = settings.value == Decoding::Json && sources.inference.is_empty();
         let mut converter = Self {
-            latest: ["key", "value"].map(|part| schemas.latest(&format!("{topic}-{part}"))),
-            writer: RowWriter::new(Tree::new(&columns.schema.fields, columns.last_id)?),
+            samples_left: if needs_samples { SAMPLES_MAX } else { 0 },
+            writer,
             specs: table.specs(),
             own: Arc::new(own),
             settings,
-            schemas,
-            columns,
+            sources,
             spec: Spec::default(),
             transforms: Vec::new(),
-            sources: HashMap::new(),
             partitions: HashMap::new(),
             groups: Vec::new(),
-            keys: HashMap::new(),
+            upserts: Upserts::default(),
             sealed: Vec::new(),
             problems: Vec::new(),
             records: 0,
             invalid_records: 0,
             last_invalid: None,
+            last_extra: None,
+            last_deletion_ms: None,
+            is_totally_ordered: false,
         };
         converter.resolve_spec();
         Ok(converter)
@@ -175,24 +141,51 @@ impl Converter {
 
     /// Adds the columns that the settings and the subjects' latest schemas imply, so that a table without rows has them too.
     pub fn add_expected_columns(&mut self) {
-        for (part, decoding) in [(Part::Key, self.settings.key), (Part::Value, self.settings.value)] {
-            let id = self.latest[part as usize]
-                .filter(|_| matches!(decoding, Decoding::Schema | Decoding::Latest));
-            if id.is_some() || decoding != Decoding::Schema {
-                // The records that need this source will report its error.
-                drop(self.source((part, id, Vec::new())));
-            }
+        self.sources.bind_expected();
+        self.follow_columns();
+    }
+
+    /// Returns whether the records ahead should go to [`Self::sample`] before the first is pushed.
+    #[must_use]
+    pub fn needs_samples(&self) -> bool {
+        self.samples_left > 0
+    }
+
+    /// Looks ahead, so that a field whose first values happen to be integers does not get a second column for its fractions.
+    pub fn sample(&mut self, record: &Record<'_>) {
+        if let Some(value) = record.value.filter(|_| self.needs_samples()) {
+            self.samples_left -= 1;
+            self.sources.sample(value);
         }
     }
 
-    pub(crate) fn key_hash_field(&self) -> Option<i32> {
-        self.own.key_hash.as_ref().map(|column| column.id)
+    /// Describes the values that are not in the column where a reader would expect them.
+    #[must_use]
+    pub fn describe_misfits(&self) -> Option<String> {
+        let extra = self.last_extra.map(|Origin { partition, offset, .. }| {
+            format!("the record at offset {offset} of partition {partition} has values that fit no column, and are in {EXTRA_COLUMN}")
+        });
+        let widened = self.sources.inference.growth.has_widened.then(|| {
+            "a field with integers has met a fraction, and continues in a column NAME_2 of doubles".to_owned()
+        });
+        extra.into_iter().chain(widened).reduce(|first, second| format!("{first}; {second}"))
+    }
+
+    /// Returns the field ids of the key's hash, the partition and the time, if this is an upsert table.
+    pub(crate) fn key_fields(&self) -> Option<[i32; 3]> {
+        self.own.key_hash.as_ref().map(|hash| [hash.id, self.own.partition.id, self.own.time.id])
     }
 
     /// Returns the name and type of each column.
     #[must_use]
     pub fn describe_columns(&self) -> Vec<(String, String)> {
-        self.columns.schema.fields.iter().map(|field| (field.name.clone(), field.kind.to_string())).collect()
+        self.sources
+            .columns
+            .schema
+            .fields
+            .iter()
+            .map(|field| (field.name.clone(), field.kind.to_string()))
+            .collect()
     }
 
     /// Converts a record.
@@ -200,7 +193,7 @@ impl Converter {
     /// # Errors
     /// It is invalid, and the table stops at such records.
     pub fn push(&mut self, origin: Origin, record: &Record<'_>) -> Result<(), String> {
-        self.records += 1;
+        (self.records, self.samples_left) = (self.records + 1, 0);
         match self.convert(origin, record) {
             Ok(()) => Ok(()),
             Err(reason) => self.push_invalid(origin, Some(record), record.value, &reason),
@@ -256,9 +249,10 @@ impl Converter {
     #[must_use]
     pub fn is_full(&self, bytes_max: usize) -> bool {
         let rows = &self.writer.rows;
-        let bytes = rows.bytes + self.keys.len() * size_of::<(KeyHash, Option<usize>)>();
+        let bytes = rows.bytes + self.upserts.keys.len() * size_of::<(KeyHash, Stamp, Option<usize>)>();
         bytes >= bytes_max
             || !self.sealed.is_empty()
+            || self.upserts.unavailable.len() >= toast::ROWS_MAX
             || self.partitions.len() * rows.columns.len() >= FILE_COLUMNS_MAX
     }
 
@@ -268,136 +262,106 @@ impl Converter {
     }
 
     fn seal(&mut self) {
-        if self.groups.is_empty() && self.keys.is_empty() {
+        if self.groups.is_empty() && self.upserts.keys.is_empty() && !self.upserts.truncates {
             return;
         }
         let mut partitions = vec![Partition::default(); self.partitions.len()];
         self.partitions.drain().for_each(|(partition, position)| partitions[position as usize] = partition);
-        let (groups, keys) = (std::mem::take(&mut self.groups), std::mem::take(&mut self.keys));
-        self.sealed.push(Batch { rows: self.writer.take_rows(), partitions, groups, keys });
+        let (groups, upserts) = (std::mem::take(&mut self.groups), std::mem::take(&mut self.upserts));
+        self.sealed.push(Batch { rows: self.writer.take_rows(), partitions, groups, upserts });
     }
 
     fn resolve_spec(&mut self) {
-        let schema = &self.columns.schema;
+        let schema = &self.sources.columns.schema;
         (self.spec, self.problems) = self.specs.resolve(&self.settings.partitioning, schema);
         let positions =
             self.spec.fields.iter().map(|field| self.writer.tree.node(field.source_id).columns.start);
         self.transforms = positions.zip(self.spec.transforms(schema).unwrap_or_default()).collect();
+        self.sources.columns.partition_names = self.specs.names();
     }
 
-    fn convert(&mut self, origin: Origin, record: &Record<'_>) -> Result<(), String> {
-        let hash = self.key_hash(record);
-        if self.settings.is_upsert && hash.is_none() {
-            return Err("it has no key, which an upsert table needs".to_owned());
-        } else if let (Some(hash), None) = (hash, record.value) {
-            self.keys.insert(hash, None);
-            return Ok(());
-        }
-        // Both first, because a new schema ends the batch.
-        let key = self.locate(Part::Key, record).map_err(|reason| format!("its key: {reason}"))?;
-        let value = self.locate(Part::Value, record).map_err(|reason| format!("its value: {reason}"))?;
-        if let Some((source, payload)) = value {
-            let (unwraps, mut is_delete) = (self.settings.unwraps_debezium, false);
-            let walk = |row: &mut dyn Visitor| {
-                if !unwraps {
-                    return source.walk(payload, row);
-                }
-                let mut event = Unwrapper::new(row);
-                source.walk(payload, &mut event)?;
-                event.is_delete().map(|is_deleted| is_delete = is_deleted)
-            };
-            let written = match source.reader {
-                Reader::Json if !unwraps => source.write_json(payload, &mut self.writer),
-                _ => self.writer.write(&source.binding, source.format(), walk),
-            };
-            written.map_err(|reason| format!("its value: {reason}"))?;
-            if is_delete {
-                self.writer.discard_row();
-                if let Some(hash) = hash {
-                    self.keys.insert(hash, None);
-                    return Ok(());
-                }
-            }
-        }
-        if let Some((source, payload)) = key {
-            let written =
-                self.writer.write(&source.binding, source.format(), |column| source.walk(payload, column));
-            written.map_err(|reason| format!("its key: {reason}"))?;
-        }
-        self.finish_row(origin, Some(record), hash)
-    }
-
-    /// Returns what identifies a record's row, if this is an upsert table: its key without the schema id.
-    fn key_hash(&self, record: &Record<'_>) -> Option<KeyHash> {
-        let key = record.key.filter(|_| self.settings.is_upsert)?;
-        let unframed = || {
-            let frame = Frame::read(header(record, KEY_HEADER), key).ok()?;
-            frame.split(self.schemas.get(frame.id).ok()?.format()).ok().map(|(_, payload)| payload)
-        };
-        let payload = (self.settings.key == Decoding::Schema).then(unframed).flatten().unwrap_or(key);
-        Some(twox_hash::XxHash3_128::oneshot(payload).to_be_bytes())
-    }
-
-    /// Returns the source and payload of a key or value that is not null.
-    fn locate<'r>(&mut self, part: Part, record: &Record<'r>) -> Result<Option<Payload<'r>>, String> {
-        let (data, decoding, header_name) = match part {
-            Part::Key => (record.key, self.settings.key, KEY_HEADER),
-            Part::Value => (record.value, self.settings.value, VALUE_HEADER),
-        };
-        let Some(data) = data else { return Ok(None) };
-        let (id, path, payload) = match decoding {
-            Decoding::Schema => {
-                let frame =
-                    Frame::read(header(record, header_name), data).map_err(|error| error.to_string())?;
-                let (path, payload) =
-                    frame.split(self.schemas.get(frame.id)?.format()).map_err(|error| error.to_string())?;
-                (Some(frame.id), if *path == [0] { Vec::new() } else { path.to_vec() }, payload)
-            }
-            Decoding::Latest => (self.latest[part as usize], Vec::new(), data),
-            Decoding::String | Decoding::Bytes => (None, Vec::new(), data),
-        };
-        Ok(Some((self.source((part, id, path))?, payload)))
-    }
-
-    fn source(&mut self, id: SourceId) -> Result<Arc<Source>, String> {
-        if let Some(known) = self.sources.get(&id) {
-            return known.clone();
-        } else if self.sources.len() >= SOURCES_MAX {
-            self.sources.clear();
-        }
-        let source = self.bind(&id).map(Arc::new);
-        self.sources.insert(id, source.clone());
-        source
-    }
-
-    fn bind(&mut self, (part, id, path): &SourceId) -> Result<Source, String> {
-        let (reader, shape) =
-            match (id, if *part == Part::Key { self.settings.key } else { self.settings.value }) {
-                (Some(id), _) => {
-                    let schema = self.schemas.get(*id)?;
-                    let shape = schema.shape(path).map_err(|error| error.0)?;
-                    (Reader::Schema(schema, path.clone()), shape)
-                }
-                (None, Decoding::Bytes) => (Reader::Bytes, Shape::Bytes),
-                (None, Decoding::String) => (Reader::String, Shape::String),
-                (None, _) => (Reader::Json, Shape::Json),
-            };
-        let mut columns = self.columns.clone();
-        let binding = match part {
-            Part::Key => columns.bind_own("_kafka_key", &shape),
-            Part::Value if self.settings.unwraps_debezium => columns.bind_value(&debezium::row_shape(shape)?),
-            Part::Value => columns.bind_value(&shape),
-        };
-        let tree = (columns.schema != self.columns.schema)
-            .then(|| Tree::new(&columns.schema.fields, columns.last_id))
-            .transpose()?;
-        self.columns = columns;
-        if let Some(tree) = tree {
+    /// Ends the batch if a source has changed the columns.
+    fn follow_columns(&mut self) {
+        if let Some(tree) = self.sources.new_tree.take() {
             self.seal();
             self.writer = RowWriter::new(tree);
             self.resolve_spec();
         }
-        Ok(Source { reader, binding })
+    }
+
+    fn locate<'r>(&mut self, part: Part, record: &Record<'r>) -> Result<Option<Payload<'r>>, String> {
+        let payload = self.sources.locate(part, record);
+        self.follow_columns();
+        payload
+    }
+
+    fn convert(&mut self, origin: Origin, record: &Record<'_>) -> Result<(), String> {
+        let (of_key, of_value) =
+            (|it: String| format!("its key: {it}"), |it: String| format!("its value: {it}"));
+        let no_key = || "it has no key, which an upsert table needs".to_owned();
+        let hash = self.key_hash(record);
+        let lacks_key = self.settings.is_upsert && hash.is_none();
+        // A truncation has no key.
+        if lacks_key && !self.settings.unwraps_debezium {
+            return Err(no_key());
+        } else if let (Some(hash), None) = (hash, record.value) {
+            self.delete(origin, hash);
+            return Ok(());
+        }
+        // Both first, because a new schema ends the batch.
+        let key = self.locate(Part::Key, record).map_err(of_key)?;
+        let value = self.locate(Part::Value, record).map_err(of_value)?;
+        let written = value.map(|value| value.write(&mut self.writer)).transpose().map_err(of_value)?;
+        let (operation, extra) = written.unwrap_or((Operation::Write, None));
+        if operation != Operation::Write {
+            self.writer.discard_row();
+        }
+        match (operation, hash) {
+            (Operation::Truncate, _) => return self.truncate(),
+            _ if lacks_key => return Err(no_key()),
+            (Operation::Delete, Some(hash)) => {
+                self.delete(origin, hash);
+                return Ok(());
+            }
+            _ => {}
+        }
+        let written = key.map(|key| key.write(&mut self.writer)).transpose().map_err(of_key)?;
+        self.write_extra(origin, extra, written.and_then(|(_, extra)| extra))?;
+        self.finish_row(origin, Some(record), hash)
+    }
+
+    fn delete(&mut self, origin: Origin, hash: KeyHash) {
+        self.upserts.put(hash, Stamp::new(origin.timestamp_ms, origin.partition), None);
+        self.last_deletion_ms = self.last_deletion_ms.max(Some(origin.timestamp_ms));
+    }
+
+    fn truncate(&mut self) -> Result<(), String> {
+        if !(self.settings.is_upsert && self.is_totally_ordered) {
+            return Err(
+                "it is a truncation, which applies only to the upsert table of a topic with one partition"
+                    .to_owned(),
+            );
+        }
+        self.upserts = Upserts { truncates: true, ..Upserts::default() };
+        Ok(())
+    }
+
+    fn write_extra(
+        &mut self,
+        origin: Origin,
+        of_value: Option<Json>,
+        of_key: Option<Json>,
+    ) -> Result<(), String> {
+        let mut members = if let Some(Json::Object(members)) = of_value { members } else { Vec::new() };
+        members.extend(of_key.map(|extra| (KEY_COLUMN.to_owned(), extra)));
+        let Some(column) = self.sources.extra.as_ref().filter(|_| !members.is_empty()) else { return Ok(()) };
+        self.last_extra = Some(origin);
+        self.writer.write_scalar(column, Scalar::String(&Json::Object(members).to_string()))
+    }
+
+    /// Returns what identifies a record's row, if this is an upsert table.
+    fn key_hash(&self, record: &Record<'_>) -> Option<KeyHash> {
+        self.settings.is_upsert.then(|| self.sources.key_hash(record))?
     }
 
     /// Writes Ottla's own columns, and assigns the row to its partition.
@@ -435,46 +399,19 @@ impl Converter {
         };
         let next = self.partitions.len() as u32;
         self.groups.push(Some(*self.partitions.entry(partition).or_insert(next)));
-        self.keys.extend(hash.map(|hash| (hash, Some(writer.rows.count))));
+        if let Some(hash) = hash {
+            if self.settings.unwraps_debezium {
+                self.upserts.note_placeholders(&writer.rows, hash);
+            }
+            self.upserts.put(
+                hash,
+                Stamp::new(origin.timestamp_ms, origin.partition),
+                Some(writer.rows.count),
+            );
+        }
         writer.finish_row();
         Ok(())
     }
-}
-
-impl Source {
-    fn format(&self) -> Format {
-        if let Reader::Schema(schema, _) = &self.reader { schema.format() } else { Format::Json }
-    }
-
-    fn walk(&self, payload: &[u8], visitor: &mut dyn Visitor) -> Result<(), String> {
-        let scalar = match &self.reader {
-            Reader::Bytes => Scalar::Bytes(payload),
-            Reader::String => Scalar::String(str::from_utf8(payload).map_err(|error| error.to_string())?),
-            Reader::Schema(schema, path) if schema.format() != Format::Json => {
-                return schema.visit(path, payload, visitor).map_err(|error| error.0);
-            }
-            Reader::Schema(..) | Reader::Json => {
-                return visit_json(payload, visitor).map_err(|error| error.0);
-            }
-        };
-        _ = visitor.visit(Event::Scalar(scalar));
-        Ok(())
-    }
-
-    /// Writes JSON without a schema as it is, so that its numbers keep their digits.
-    fn write_json(&self, payload: &[u8], writer: &mut RowWriter) -> Result<(), String> {
-        serde_json::from_slice::<serde::de::IgnoredAny>(payload)
-            .map_err(|error| format!("not valid JSON: {error}"))?;
-        writer.write_scalar(
-            &self.binding,
-            Scalar::String(str::from_utf8(payload).map_err(|error| error.to_string())?),
-        )
-    }
-}
-
-/// Like Java's deserializers, it takes the last header of that name.
-fn header<'r>(record: &Record<'r>, name: &str) -> Option<&'r [u8]> {
-    record.headers.filter(|(known, _)| *known == name.as_bytes()).last()?.1
 }
 
 fn visit_headers(record: &Record<'_>, column: &mut dyn Visitor) -> std::ops::ControlFlow<()> {

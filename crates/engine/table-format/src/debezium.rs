@@ -2,11 +2,37 @@
 
 use std::ops::ControlFlow;
 
+use schema_formats::json::Json;
 use schema_formats::shape::Shape;
 use schema_formats::value::{Event, Scalar, Visitor};
 
-const AFTER: &str = "after";
+pub(crate) const AFTER: &str = "after";
 const OPERATION: &str = "op";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Operation {
+    Write,
+    Delete,
+    Truncate,
+}
+
+impl Operation {
+    fn parse(code: &str) -> Result<Self, String> {
+        match code {
+            "c" | "u" | "r" => Ok(Self::Write),
+            "d" => Ok(Self::Delete),
+            "t" => Ok(Self::Truncate),
+            other => Err(format!("its {OPERATION} is {:?}, and not c, u, r, d or t", format!("{other:.20}"))),
+        }
+    }
+}
+
+/// Returns the operation of an event in JSON, and its row.
+pub(crate) fn unwrap_json(event: Json) -> Result<(Operation, Json), String> {
+    let operation = Operation::parse(event.get(OPERATION).and_then(Json::as_str).unwrap_or_default())?;
+    let members = if let Json::Object(members) = event { members } else { Vec::new() };
+    Ok((operation, members.into_iter().find(|(name, _)| name == AFTER).map_or(Json::Null, |(_, row)| row)))
+}
 
 /// Returns the shape of an event's row.
 pub(crate) fn row_shape(event: Shape) -> Result<Shape, String> {
@@ -17,7 +43,11 @@ pub(crate) fn row_shape(event: Shape) -> Result<Shape, String> {
         }
         _ => None,
     }
-    .ok_or_else(|| format!("its schema has no field {AFTER}, which ottla.table.unwrap=debezium needs"))
+    .ok_or_else(no_row)
+}
+
+pub(crate) fn no_row() -> String {
+    format!("its schema has no field {AFTER}, which ottla.table.unwrap=debezium needs")
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,15 +71,11 @@ impl<'a> Unwrapper<'a> {
         Self { row, depth: 0, member: Member::Other, operation: String::new(), has_stopped: false }
     }
 
-    /// Returns whether the visited event deletes its row.
-    pub(crate) fn is_delete(&self) -> Result<bool, String> {
-        match &*self.operation {
-            "d" => Ok(true),
-            "c" | "u" | "r" => Ok(false),
-            // The row's visitor has its own error.
-            _ if self.has_stopped => Ok(false),
-            other => Err(format!("its {OPERATION} is {other:?}, and not c, u, r or d")),
-        }
+    /// Returns the operation of the visited event.
+    pub(crate) fn operation(&self) -> Result<Operation, String> {
+        // The row's visitor has its own error.
+        Operation::parse(&self.operation)
+            .or_else(|error| self.has_stopped.then_some(Operation::Write).ok_or(error))
     }
 }
 

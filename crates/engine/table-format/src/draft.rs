@@ -23,6 +23,8 @@ pub struct Change {
     removed: HashSet<Arc<str>>,
     /// The columns, the specs and the default spec that the added files need. `None` for a compaction.
     layout: Option<(Columns, Specs, i32)>,
+    /// The former location of the table, if its files have been moved from there.
+    pub moved_from: Option<String>,
     pub checkpoint: Checkpoint,
     /// Describes the offsets that were deleted before the table had them.
     pub gaps: Vec<String>,
@@ -33,7 +35,7 @@ impl Change {
     #[must_use]
     pub fn of_records(sink: Sink, converter: Converter, checkpoint: Checkpoint) -> Self {
         Self {
-            layout: Some((converter.columns, converter.specs, converter.spec.id)),
+            layout: Some((converter.sources.columns, converter.specs, converter.spec.id)),
             ..Self::of_compaction(sink, &[], checkpoint)
         }
     }
@@ -44,7 +46,7 @@ impl Change {
         let (attempt, added) = sink.into_files();
         let checkpoint = Checkpoint { commit: attempt.number, ..checkpoint };
         let removed = replaced.iter().map(|file| Arc::clone(&file.url)).collect();
-        Self { attempt, added, removed, layout: None, checkpoint, gaps: Vec::new() }
+        Self { attempt, added, removed, layout: None, moved_from: None, checkpoint, gaps: Vec::new() }
     }
 
     #[must_use]
@@ -124,7 +126,11 @@ impl Draft {
         };
         let is_writable =
             |id| specs.all.iter().any(|spec| spec.id == id && spec.transforms(&columns.schema).is_some());
-        let (manifests, rewrites) = manifests_to_rewrite(manifests, &change.removed, is_writable);
+        let is_outdated = |manifest: &Manifest| {
+            change.moved_from.is_some()
+                || manifest.files.iter().any(|file| change.removed.contains(&file.url))
+        };
+        let (manifests, rewrites) = manifests_to_rewrite(manifests, is_outdated, is_writable);
         Ok(Self { table, change, columns, is_schema_new, specs, snapshot, manifests, rewrites })
     }
 
@@ -137,8 +143,9 @@ impl Draft {
     pub fn rewrite(&mut self, group: &[(Arc<Manifest>, Bytes)]) -> Result<(String, Bytes), String> {
         let (first, _) = group.first().ok_or("there is no manifest to rewrite")?;
         let change = Arc::clone(&self.change);
+        let moved = change.moved_from.as_deref().map(|from| (from, &*change.attempt.location));
         self.write_manifest((first.spec_id, first.has_deletes), |writer| {
-            group.iter().try_for_each(|(manifest, file)| writer.copy(manifest, file, &change.removed))
+            group.iter().try_for_each(|(manifest, file)| writer.copy(manifest, file, &change.removed, moved))
         })
     }
 
@@ -194,6 +201,8 @@ impl Draft {
         properties.extend(
             (self.table.properties.get(COLUMN_KEYS) != Some(&keys)).then(|| (COLUMN_KEYS.to_owned(), keys)),
         );
+        // The earlier snapshots of a moved table lead to its former location.
+        let retention_ms = if change.moved_from.is_some() { -1 } else { retention_ms };
         let commit = Commit {
             schema: self.is_schema_new.then_some((self.columns.schema, self.columns.last_id)),
             default_spec_id: change.layout.as_ref().map_or(self.table.default_spec_id, |(.., id)| *id),

@@ -1,8 +1,11 @@
 //! Grows a table's schema into the union of the schemas that it meets, and binds each of them to its columns.
 //!
-//! A column remembers the *keys* of the fields that it has taken: `.name` for a name or alias, `#Message:3` for a Protobuf number, and
-//! `$_kafka_key` for Ottla's own columns. A field takes the first column that has one of its keys and can hold its type. Otherwise it gets
-//! a new one. Columns are never dropped, so a binding stays valid.
+//! A column remembers the *keys* of the fields that it has taken: `.name` for a name or alias, and `$_kafka_key` for Ottla's own columns.
+//! A field takes the first column that has one of its keys and can hold its type. Otherwise it gets a new one. Columns are never
+//! dropped, so a binding stays valid.
+//!
+//! A Protobuf field's number is no key. Kafka Connect numbers fields by their position, so a renamed field cannot be told from another
+//! that has taken its number. Older tables may still list numbers, as `#Message:3`.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -17,7 +20,7 @@ const OWN_PREFIX: &str = "_kafka_";
 const RESERVED: [&str; 6] = ["_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id"];
 /// Limit for a table's fields, including nested ones.
 pub(crate) const FIELDS_MAX: i32 = 5_000;
-const NAME_CHARS_MAX: usize = 250;
+pub(crate) const NAME_CHARS_MAX: usize = 250;
 /// The field id that stands for the row itself.
 pub(crate) const ROW: i32 = 0;
 
@@ -28,6 +31,8 @@ pub(crate) struct Columns {
     pub(crate) last_id: i32,
     /// By field id. A column without an entry has its name as its key.
     pub(crate) keys: BTreeMap<i32, Vec<String>>,
+    /// The partition fields' names, in lower case. Engines refuse to load a table that has a column with one of them.
+    pub(crate) partition_names: Vec<String>,
 }
 
 /// Where the values of a [`Shape`] go.
@@ -74,23 +79,13 @@ struct Wanted<'a> {
 
 impl<'a> Wanted<'a> {
     fn of(member: &'a Member, is_branch: bool) -> Self {
-        let number = member.number.iter().map(|(message, number)| format!("#{message}:{number}"));
         let names = [&member.name].into_iter().chain(&member.aliases).map(|name| format!(".{name}"));
         let name = if is_branch { member.name.rsplit('.').next().unwrap_or_default() } else { &member.name };
         // Engines take a period for the path of a nested column.
         let name: String =
             name.trim_matches(['[', ']']).replace('.', "_").chars().take(NAME_CHARS_MAX).collect();
         let name = if name.is_empty() { "_".to_owned() } else { name };
-        Self { name, keys: number.chain(names).collect(), shape: &member.shape }
-    }
-
-    /// Returns whether a column with these keys belongs to another field of the same Protobuf message.
-    fn is_rival_of(&self, keys: &[String]) -> bool {
-        let own = &self.keys[0];
-        let message = own.rsplit_once(':').filter(|_| own.starts_with('#')).map(|(message, _)| message);
-        message.is_some()
-            && !keys.contains(own)
-            && keys.iter().any(|key| key.rsplit_once(':').map(|it| it.0) == message)
+        Self { name, keys: names.collect(), shape: &member.shape }
     }
 }
 
@@ -122,6 +117,23 @@ impl Columns {
         bindings
     }
 
+    /// Renames the columns to which an older release gave the name of a partition field.
+    pub(crate) fn rename_partition_namesakes(&mut self) {
+        let mut names: HashSet<String> =
+            self.schema.fields.iter().map(|field| field.name.to_lowercase()).collect();
+        names.extend(self.partition_names.clone());
+        for field in self.schema.fields.iter_mut().filter(|field| self.partition_names.contains(&field.name))
+        {
+            let mut numbered = (2..).map(|number| format!("{}_{number}", field.name));
+            field.name = numbered.find(|name| names.insert(name.clone())).unwrap_or_default();
+        }
+    }
+
+    /// Returns the name in the records of the field for which a column was added, or `None` for Ottla's own columns.
+    pub(crate) fn source_name(&self, field: &Field) -> Option<String> {
+        self.keys_of(field).iter().find_map(|key| key.strip_prefix('.')).map(str::to_owned)
+    }
+
     fn keys_of(&self, field: &Field) -> Vec<String> {
         let mark = if field.name.starts_with(OWN_PREFIX) { '$' } else { '.' };
         self.keys.get(&field.id).cloned().unwrap_or_else(|| vec![format!("{mark}{}", field.name)])
@@ -135,18 +147,15 @@ impl Columns {
             keys.iter().for_each(|key| by_key.entry(key).or_default().push(position));
         }
         let (mut chosen, mut is_taken) = (vec![None; wanted.len()], vec![false; fields.len()]);
-        // A field's own name or number comes before another field's alias.
-        for key_count in [1, usize::MAX] {
+        // The column that was added for a field's name comes before one that has taken the name later, as an alias.
+        for is_exact in [true, false] {
             for (wanted, chosen) in wanted.iter().zip(&mut chosen).filter(|(_, chosen)| chosen.is_none()) {
-                let mut candidates = wanted
-                    .keys
-                    .iter()
-                    .take(key_count)
-                    .filter_map(|key| by_key.get(&**key))
-                    .flatten()
-                    .copied();
+                let is_own =
+                    |at: usize| keys[at].iter().find(|key| !key.starts_with('#')) == wanted.keys.first();
+                let mut candidates =
+                    wanted.keys.iter().filter_map(|key| by_key.get(&**key)).flatten().copied();
                 *chosen = candidates.find(|at| {
-                    !is_taken[*at] && fits(&fields[*at].kind, wanted.shape) && !wanted.is_rival_of(&keys[*at])
+                    !is_taken[*at] && (!is_exact || is_own(*at)) && fits(&fields[*at].kind, wanted.shape)
                 });
                 chosen.inspect(|at| is_taken[*at] = true);
             }
@@ -157,7 +166,9 @@ impl Columns {
     fn bind_fields(&mut self, fields: &mut Vec<Field>, wanted: &[Wanted<'_>], is_top: bool) -> Vec<Binding> {
         // Most engines ignore case.
         let mut names: HashSet<String> = fields.iter().map(|field| field.name.to_lowercase()).collect();
-        names.extend(RESERVED.iter().filter(|_| is_top).map(|name| (*name).to_owned()));
+        if is_top {
+            names.extend(RESERVED.map(str::to_owned).into_iter().chain(self.partition_names.clone()));
+        }
         let mut bindings = Vec::with_capacity(wanted.len());
         for (wanted, chosen) in wanted.iter().zip(self.match_fields(fields, wanted)) {
             let position = chosen.unwrap_or_else(|| {
@@ -240,6 +251,7 @@ fn named(members: &[Member], bindings: Vec<Binding>) -> Members {
 /// Returns whether a column can hold the shape, after a promotion or with more fields if necessary.
 fn fits(kind: &Type, shape: &Shape) -> bool {
     match (kind, shape) {
+        (Type::Primitive(Primitive::Time), Shape::Time) => true,
         (Type::Primitive(known), _) => primitive(shape).and_then(|wanted| known.widened(wanted)).is_some(),
         (Type::Struct { .. }, Shape::Struct(_) | Shape::Union(_)) => true,
         (Type::List { element, .. }, Shape::List(shape)) => fits(element, shape),
@@ -261,11 +273,11 @@ fn primitive(shape: &Shape) -> Option<Primitive> {
             Primitive::Decimal { precision, scale }
         }
         Shape::Date => Primitive::Date,
-        Shape::Time => Primitive::Time,
         Shape::Timestamp { is_local: true } => Primitive::Timestamp,
         Shape::Timestamp { is_local: false } => Primitive::Timestamptz,
         Shape::Uuid => Primitive::Uuid,
-        Shape::String | Shape::Json | Shape::Decimal { .. } => Primitive::String,
+        // Spark cannot load a table that has a column of the type `time`.
+        Shape::String | Shape::Json | Shape::Time | Shape::Decimal { .. } => Primitive::String,
         Shape::Bytes => Primitive::Binary,
         Shape::List(_) | Shape::Map(..) | Shape::Struct(_) | Shape::Union(_) => return None,
     })

@@ -3,7 +3,9 @@
 //! ```text
 //! record ─▶ Converter ─▶ Batch ─▶ Sink ─▶ Parquet files ─▶ Draft ─▶ manifests, Commit ─▶ TableMetadata, or a REST request
 //!              │           └─ upserts ─▶ KeyIndex ─▶ position deletes
-//!              └─ evolution: a schema's Shape ─▶ columns        ParquetFile ─▶ rows, for compaction and the index
+//!              └─ source: a schema, Connect's envelope or inference ─▶ Shape ─▶ evolution ─▶ columns
+//!
+//! ParquetFile ─▶ rows, for compaction, the index, and the values that Debezium leaves out
 //! ```
 //!
 //! An [`Attempt`] names the files of one commit, and a [`Checkpoint`] in each snapshot says where the table ends in its topic.
@@ -11,13 +13,18 @@
 
 mod attempt;
 mod avro;
+mod batch;
 mod bounds;
 mod checkpoint;
+mod connect;
 mod convert;
 mod debezium;
 mod draft;
 mod evolution;
+mod extra;
 mod index;
+mod inference;
+mod key_map;
 pub mod maintenance;
 mod manifest;
 mod metadata;
@@ -28,16 +35,22 @@ mod scalars;
 mod schema;
 mod shred;
 mod sink;
+mod source;
 #[cfg(test)]
 mod tests;
+mod toast;
 mod tree;
 
 pub use attempt::Attempt;
+pub use batch::Batch;
 pub use checkpoint::{Checkpoint, Position};
-pub use convert::{Batch, Converter, Origin, Schemas};
+pub use convert::{Converter, Origin};
 pub use draft::{Change, Draft, Prepared};
 pub use index::KeyIndex;
+pub use key_map::{NewScratch, Scratch};
 pub use manifest::{Content, FileInfo, Manifest};
 pub use metadata::{Commit, Snapshot, TableMetadata};
 pub use reader::{FOOTER_TAIL_BYTES, ParquetFile, Span};
 pub use sink::{Piece, Sink};
+pub use source::Schemas;
+pub use toast::StoredRow;

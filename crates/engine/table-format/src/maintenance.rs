@@ -8,7 +8,7 @@ use crate::index::KeyIndex;
 use crate::manifest::{Content, FileInfo, Manifest};
 use crate::metadata::TableMetadata;
 use crate::partition::Partition;
-use crate::sink::{FILE_BYTES, fingerprint_in};
+use crate::sink::{FILE_BYTES, fingerprint_in, row_groups_max};
 
 /// The fewest and the most files that are merged at a time.
 const MERGED_MIN: usize = 6;
@@ -43,10 +43,10 @@ fn tier<T>(mut items: Vec<T>, size: impl Fn(&T) -> u64, bytes_max: u64) -> Vec<T
     items
 }
 
-/// Splits manifests into those that the next snapshot keeps, and groups that it merges. Those with `removed` files are in a group.
+/// Splits manifests into those that the next snapshot keeps, and groups that it merges. Each outdated one is in a group.
 pub(crate) fn manifests_to_rewrite(
     manifests: &[Arc<Manifest>],
-    removed: &HashSet<Arc<str>>,
+    is_outdated: impl Fn(&Manifest) -> bool,
     is_writable: impl Fn(i32) -> bool,
 ) -> (Vec<Arc<Manifest>>, Vec<Vec<Arc<Manifest>>>) {
     let live = || manifests.iter().filter(|manifest| !manifest.files.is_empty());
@@ -56,9 +56,8 @@ pub(crate) fn manifests_to_rewrite(
     });
     let mut groups: Vec<Vec<Arc<Manifest>>> = Vec::new();
     for ((spec_id, _), all) in kinds {
-        let (mut chosen, mut others): (Vec<_>, Vec<_>) = all
-            .into_iter()
-            .partition(|manifest| manifest.files.iter().any(|file| removed.contains(&file.url)));
+        let (mut chosen, mut others): (Vec<_>, Vec<_>) =
+            all.into_iter().partition(|manifest| is_outdated(manifest));
         others.retain(|manifest| manifest.bytes < MANIFEST_BYTES / 2 && is_writable(spec_id));
         chosen.extend(tier(others, |manifest| manifest.bytes, MANIFEST_BYTES));
         let mut bytes = u64::MAX;
@@ -97,8 +96,9 @@ pub fn files_to_compact(
     for file in files().filter(|file| writable.contains(&file.partition.spec_id)) {
         partitions.entry(&file.partition).or_default().push(file);
     }
+    let row_group_bytes = FILE_BYTES.div_ceil(row_groups_max(columns.schema.leaves()) as u64);
     let mut choices: Vec<_> =
-        partitions.into_values().map(|files| choose_in_partition(files, index)).collect();
+        partitions.into_values().map(|files| choose_in_partition(files, index, row_group_bytes)).collect();
     choices.sort_by_key(|files| std::cmp::Reverse(files.len()));
     let (mut chosen, mut bytes) = (Vec::new(), 0_u64);
     for files in choices {
@@ -110,7 +110,14 @@ pub fn files_to_compact(
     chosen
 }
 
-fn choose_in_partition<'a>(files: Vec<&'a FileInfo>, index: Option<&KeyIndex>) -> Vec<&'a FileInfo> {
+/// A file is also full by its number of row groups, so each counts as at least `row_group_bytes`. Otherwise the full files of a wide
+/// table would be merged into as many again, without end.
+fn choose_in_partition<'a>(
+    files: Vec<&'a FileInfo>,
+    index: Option<&KeyIndex>,
+    row_group_bytes: u64,
+) -> Vec<&'a FileInfo> {
+    let size = |file: &&FileInfo| file.bytes.max(row_group_bytes.saturating_mul(file.row_groups as u64));
     let (data, deletes): (Vec<_>, Vec<_>) = files.into_iter().partition(|file| file.content == Content::Data);
     let mut schemas: BTreeMap<&str, Vec<&FileInfo>> = BTreeMap::new();
     for (file, schema) in data.into_iter().filter_map(|file| Some((file, fingerprint_in(&file.url)?))) {
@@ -127,11 +134,8 @@ fn choose_in_partition<'a>(files: Vec<&'a FileInfo>, index: Option<&KeyIndex>) -
             .filter(is_sparse)
             .max_by_key(|file| file.bytes)
             .filter(|_| deletes.len() >= MERGED_MIN);
-        let mut chosen = tier(
-            files.into_iter().filter(|file| file.bytes < FILE_BYTES / 2).collect(),
-            |file| file.bytes,
-            FILE_BYTES,
-        );
+        let mut chosen =
+            tier(files.into_iter().filter(|file| size(file) < FILE_BYTES / 2).collect(), size, FILE_BYTES);
         chosen.extend(sparse.filter(|sparse| chosen.iter().all(|file| file.url != sparse.url)));
         // In the order of their commits, which keeps the bounds of each row group narrow.
         chosen.sort_by_key(|file| &file.url);

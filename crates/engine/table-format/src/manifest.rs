@@ -22,6 +22,7 @@ const FILE_FORMAT: i64 = 101;
 const PARTITION: i64 = 102;
 const RECORD_COUNT: i64 = 103;
 const FILE_SIZE: i64 = 104;
+const SPLIT_OFFSETS: i64 = 132;
 const FILE_CONTENT: i64 = 134;
 /// The ids of a map, of its keys and of its values.
 type MapIds = [i64; 3];
@@ -70,6 +71,8 @@ pub struct FileInfo {
     pub(crate) partition: Partition,
     pub rows: u64,
     pub bytes: u64,
+    /// 1 if its manifest does not say.
+    pub(crate) row_groups: usize,
 }
 
 impl FileInfo {
@@ -88,6 +91,7 @@ impl FileInfo {
             partition: Partition { spec_id, values: fields.iter().map(datum).collect() },
             rows: file.long(RECORD_COUNT)?.try_into().ok()?,
             bytes: file.long(FILE_SIZE)?.try_into().ok()?,
+            row_groups: if let Value::List(offsets) = file.field(SPLIT_OFFSETS) { offsets.len() } else { 1 },
         })
     }
 }
@@ -100,7 +104,7 @@ pub(crate) struct DataFile {
 }
 
 impl DataFile {
-    pub(crate) fn new(info: FileInfo, metrics: &[Metrics]) -> Self {
+    pub(crate) fn new(info: FileInfo, metrics: &[Metrics], row_group_offsets: &[usize]) -> Self {
         let map = |[id, key, value]: MapIds, of: &dyn Fn(&Metrics) -> Option<Value>| {
             let entry = |it: &Metrics| {
                 Some(Value::Record(vec![(key, Value::Long(it.field_id.into())), (value, of(it)?)]))
@@ -114,6 +118,7 @@ impl DataFile {
             (FILE_FORMAT, Value::text("PARQUET")),
             (RECORD_COUNT, Value::Long(info.rows as i64)),
             (FILE_SIZE, Value::Long(info.bytes as i64)),
+            (SPLIT_OFFSETS, Value::List(row_group_offsets.iter().copied().map(count).collect())),
             map(VALUE_COUNTS, &|it| Some(count(it.entries))),
             map(NULL_COUNTS, &|it| Some(count(it.nulls))),
             map(NAN_COUNTS, &|it| it.nans.map(count)),

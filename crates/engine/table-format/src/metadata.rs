@@ -145,7 +145,12 @@ impl TableMetadata {
             .ok_or("the table has no current schema")?;
         let keys = self.properties.get(COLUMN_KEYS).map(|json| serde_json::from_str(json)).transpose();
         let keys = keys.map_err(|error| format!("the table's property {COLUMN_KEYS} is invalid: {error}"))?;
-        Ok(Columns { schema: schema.clone(), last_id: self.last_column_id, keys: keys.unwrap_or_default() })
+        Ok(Columns {
+            schema: schema.clone(),
+            last_id: self.last_column_id,
+            keys: keys.unwrap_or_default(),
+            partition_names: self.specs().names(),
+        })
     }
 
     pub(crate) fn specs(&self) -> Specs {
@@ -208,6 +213,29 @@ impl TableMetadata {
     #[must_use]
     pub fn checkpoint_of_snapshot(&self) -> Option<Checkpoint> {
         self.ancestors().find_map(|snapshot| Checkpoint::read(&snapshot.summary))?
+    }
+
+    /// Returns the table as it was at one of Ottla's snapshots, without any other, or `None` if that has expired.
+    #[must_use]
+    pub fn at_snapshot(&self, id: i64) -> Option<Self> {
+        let snapshot = self.snapshots.iter().find(|snapshot| snapshot.snapshot_id == id)?;
+        let checkpoint = Checkpoint::read(&snapshot.summary)??;
+        let (snapshots, metadata_log) = (vec![snapshot.clone()], Vec::new());
+        let mut table = Self { current_snapshot_id: Some(id), snapshots, metadata_log, ..self.clone() };
+        table.refs.clear();
+        Some(table.with_checkpoint(&checkpoint))
+    }
+
+    #[must_use]
+    pub fn with_checkpoint(mut self, checkpoint: &Checkpoint) -> Self {
+        self.properties.extend(checkpoint.properties());
+        self
+    }
+
+    /// Returns the base for the commit that moves the table; see [`Change::moved_from`](crate::Change::moved_from).
+    #[must_use]
+    pub fn at_location(&self, location: &str) -> Self {
+        Self { location: location.to_owned(), metadata_log: Vec::new(), ..self.clone() }
     }
 
     /// Returns the metadata after a commit. `file` is the URL of this metadata, if it is stored.

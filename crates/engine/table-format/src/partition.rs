@@ -139,6 +139,12 @@ pub(crate) struct Specs {
 }
 
 impl Specs {
+    /// Returns the names that no column may have. Only an identity may share the name of a column.
+    pub(crate) fn names(&self) -> Vec<String> {
+        let fields = self.all.iter().flat_map(|spec| &spec.fields);
+        fields.filter(|field| field.transform != "identity").map(|field| field.name.to_lowercase()).collect()
+    }
+
     /// Finds or adds the spec for `terms`. Also returns a description of each term that is left out, because it fits no column yet.
     pub(crate) fn resolve(&mut self, terms: &[PartitionTerm], schema: &Schema) -> (Spec, Vec<String>) {
         let (mut fields, mut problems): (Vec<SpecField>, _) = (Vec::new(), Vec::new());
@@ -177,9 +183,13 @@ impl Specs {
         }
         self.last_field_id += 1;
         let suffix = transform.trim_end_matches(']').replace('[', "_");
-        let mut name = if transform == "identity" { column.to_owned() } else { format!("{column}_{suffix}") };
-        // Only an identity may share the name of a column.
-        if transform != "identity" && schema.find(&name).is_some() {
+        let mut name = if transform == "identity" {
+            column.to_owned()
+        } else {
+            format!("{}_{suffix}", column.replace('.', "_"))
+        };
+        let is_column = schema.fields.iter().any(|field| field.name.eq_ignore_ascii_case(&name));
+        if transform != "identity" && is_column || self.names().contains(&name.to_lowercase()) {
             name = format!("{name}_{}", self.last_field_id);
         }
         SpecField { source_id, field_id: self.last_field_id, name, transform: transform.to_owned() }

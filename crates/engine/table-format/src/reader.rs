@@ -11,7 +11,6 @@ use parquet::errors::ParquetError;
 use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData, ParquetMetaDataReader};
 use parquet::file::reader::{ChunkReader, Length};
 use parquet::file::serialized_reader::SerializedPageReader;
-use parquet::schema::types::SchemaDescriptor;
 
 use crate::index::KeyIndex;
 use crate::manifest::{Content, FileInfo};
@@ -22,7 +21,7 @@ use crate::tree::{DELETED_PATH, DELETED_POSITION};
 /// The end of a file, which has the length of its footer.
 pub const FOOTER_TAIL_BYTES: u64 = 8;
 const MAGIC: &[u8] = b"PAR1";
-/// Rows that are decoded at a time.
+/// Rows that are indexed at a time.
 const STEP_ROWS: usize = 4_096;
 
 /// Bytes from a file.
@@ -92,7 +91,17 @@ impl ParquetFile {
         self.metadata.row_groups().len()
     }
 
-    fn first_row(&self, group: usize) -> u64 {
+    /// Returns the row group that has the row at `position`.
+    #[must_use]
+    pub fn group_of(&self, position: u64) -> Option<usize> {
+        let mut end = 0;
+        self.metadata.row_groups().iter().position(|group| {
+            end += group.num_rows() as u64;
+            position < end
+        })
+    }
+
+    pub(crate) fn first_row(&self, group: usize) -> u64 {
         self.metadata.row_groups()[..group].iter().map(|group| group.num_rows() as u64).sum()
     }
 
@@ -113,45 +122,70 @@ impl ParquetFile {
     #[must_use]
     pub fn range_to_index(&self, group: usize, index: &KeyIndex) -> Range<u64> {
         let ids = if self.info.content == Content::Data {
-            [index.field_id; 2]
+            &index.field_ids[..]
         } else {
-            [DELETED_PATH, DELETED_POSITION]
+            &[DELETED_PATH, DELETED_POSITION]
         };
-        covering(ids.into_iter().filter_map(|id| self.chunk(group, id)))
+        covering(ids.iter().filter_map(|id| self.chunk(group, *id)))
     }
 
     /// Adds the keys or deletes of a row group to an index. It must have all deletes before the first key.
     pub fn index(&self, group: usize, span: Span, index: &mut KeyIndex) -> Result<(), String> {
         let (span, rows) = (Arc::new(span), self.metadata.row_groups()[group].num_rows() as usize);
-        let reader = |id| self.chunk(group, id).map(|chunk| Decoder::new(&span, chunk, rows)).transpose();
-        let mut read = || -> Result<(), ParquetError> {
-            if self.info.content == Content::Data {
-                let (Some(mut hashes), mut position) = (reader(index.field_id)?, self.first_row(group))
-                else {
-                    return Ok(());
-                };
-                while let Some(hashes) = hashes.next()? {
-                    index.restore_keys(&self.info.url, position, &hashes);
-                    position += hashes.definitions.len() as u64;
-                }
-                return Ok(());
-            }
-            let missing = || ParquetError::General("it lacks a column".to_owned());
-            let (mut paths, mut positions) =
-                reader(DELETED_PATH)?.zip(reader(DELETED_POSITION)?).ok_or_else(missing)?;
-            while let Some((paths, positions)) = paths.next()?.zip(positions.next()?) {
-                for pair in paths.values.iter().zip(positions.values.iter()) {
-                    let (Cell::Bytes(path), Cell::Long(position)) = pair else { return Err(missing()) };
-                    index.restore_delete(&String::from_utf8_lossy(path), position);
-                }
-            }
-            Ok(())
+        let failed = |error: ParquetError| unreadable(&self.info, &error);
+        let decoder = |id| {
+            self.chunk(group, id).map(|chunk| Decoder::new(&span, chunk, rows)).transpose().map_err(failed)
         };
-        read().map_err(|error| unreadable(&self.info, &error))
+        let step = |decoder: &mut Option<Decoder<'_>>| {
+            decoder.as_mut().map_or(Ok(None), |decoder| decoder.next(STEP_ROWS)).map_err(failed)
+        };
+        if self.info.content == Content::Data {
+            let [hashes, partitions, times] = index.field_ids.map(decoder);
+            let (mut hashes, mut partitions, mut times) = (hashes?, partitions?, times?);
+            let mut position = self.first_row(group);
+            while let Some(hashes) = step(&mut hashes)? {
+                let (partitions, times) = (step(&mut partitions)?, step(&mut times)?);
+                index.add_keys(
+                    &self.info.url,
+                    position,
+                    [Some(&hashes), partitions.as_ref(), times.as_ref()],
+                )?;
+                position += hashes.definitions.len() as u64;
+            }
+            return Ok(());
+        }
+        let missing = || unreadable(&self.info, &"it lacks a column");
+        let (mut paths, mut positions) = (decoder(DELETED_PATH)?, decoder(DELETED_POSITION)?);
+        paths.as_ref().and(positions.as_ref()).ok_or_else(missing)?;
+        while let Some((paths, positions)) = step(&mut paths)?.zip(step(&mut positions)?) {
+            for pair in paths.values.iter().zip(positions.values.iter()) {
+                let (Cell::Bytes(path), Cell::Long(position)) = pair else { return Err(missing()) };
+                index.restore_delete(&String::from_utf8_lossy(path), position);
+            }
+        }
+        Ok(())
     }
 
-    /// Passes the rows of a row group that are not deleted to `sink`, which writes them once it has collected `bytes_max`. Levels and values
-    /// are copied, and no record is assembled.
+    /// Decodes a field's column in a row group, if the file has it.
+    pub(crate) fn column(&self, group: usize, span: &Arc<Span>, id: i32) -> Result<Option<Column>, String> {
+        self.chunk(group, id).map(|chunk| self.decode_whole(group, span, chunk)).transpose()
+    }
+
+    fn decode_whole(
+        &self,
+        group: usize,
+        span: &Arc<Span>,
+        chunk: &ColumnChunkMetaData,
+    ) -> Result<Column, String> {
+        let rows = self.metadata.row_groups()[group].num_rows() as usize;
+        let decoded = Decoder::new(span, chunk, rows).and_then(|mut decoder| decoder.next(rows));
+        let is_whole = |it: &Column| it.repetitions.iter().filter(|level| **level == 0).count() == rows;
+        let column = decoded.map_err(|error| unreadable(&self.info, &error))?.filter(is_whole);
+        column.ok_or_else(|| unreadable(&self.info, &"a column lacks rows"))
+    }
+
+    /// Passes the rows of a row group that are not deleted to `sink`, which joins row groups up to `bytes_max`. It never splits one, so
+    /// that files which fit into one by their row groups become one. Levels and values are copied, and no record is assembled.
     pub fn copy(
         &self,
         group: usize,
@@ -160,39 +194,29 @@ impl ParquetFile {
         mut index: Option<&mut KeyIndex>,
     ) -> Result<(), String> {
         let (span, metadata) = (Arc::new(span), &self.metadata.row_groups()[group]);
-        let schema: Arc<SchemaDescriptor> = metadata.schema_descr_ptr();
-        let failed = |error: ParquetError| unreadable(&self.info, &error);
-        let is_other = |(partition, rows): &(_, Rows)| {
-            *partition != self.info.partition || rows.schema.root_schema() != schema.root_schema()
+        let (schema, first) = (metadata.schema_descr_ptr(), self.first_row(group));
+        let mut rows = Rows::new(&schema);
+        rows.count = metadata.num_rows() as usize;
+        // One column at a time, because each decoder has a decompression context.
+        for (column, chunk) in rows.columns.iter_mut().zip(metadata.columns()) {
+            *column = self.decode_whole(group, &span, chunk)?;
+            rows.bytes += column.memory_bytes();
+        }
+        let is_other = |(partition, collected): &(_, Rows)| {
+            *partition != self.info.partition
+                || collected.bytes + rows.bytes > bytes_max
+                || collected.schema.root_schema() != schema.root_schema()
         };
         if sink.collected.as_ref().is_some_and(is_other) {
             sink.flush_collected(index.as_deref_mut())?;
         }
-        let (mut position, count) = (self.first_row(group), metadata.num_rows() as usize);
-        let decoders = metadata.columns().iter().map(|chunk| Decoder::new(&span, chunk, count));
-        let mut decoders: Vec<Decoder<'_>> = decoders.collect::<Result<_, _>>().map_err(failed)?;
-        for done in (0..count).step_by(STEP_ROWS) {
-            let mut rows = Rows::new(&schema);
-            rows.count = (count - done).min(STEP_ROWS);
-            for (column, decoder) in rows.columns.iter_mut().zip(&mut decoders) {
-                let decoded = decoder.next().map_err(failed)?;
-                let is_whole =
-                    |it: &Column| it.repetitions.iter().filter(|level| **level == 0).count() == rows.count;
-                *column =
-                    decoded.filter(is_whole).ok_or_else(|| unreadable(&self.info, &"a column lacks rows"))?;
-            }
-            let groups = match &index {
-                Some(index) => index.live_rows(&self.info.url, position..position + rows.count as u64),
-                None => vec![Some(0); rows.count],
-            };
-            position += rows.count as u64;
-            let (_, collected) =
-                sink.collected.get_or_insert_with(|| (self.info.partition.clone(), Rows::new(&schema)));
-            rows.distribute(&groups, std::slice::from_mut(collected));
-            if collected.bytes >= bytes_max {
-                sink.flush_collected(index.as_deref_mut())?;
-            }
-        }
+        let groups = match &index {
+            Some(index) => index.live_rows(&self.info.url, first..first + rows.count as u64),
+            None => vec![Some(0); rows.count],
+        };
+        let (_, collected) =
+            sink.collected.get_or_insert_with(|| (self.info.partition.clone(), Rows::new(&schema)));
+        rows.distribute(&groups, std::slice::from_mut(collected));
         Ok(())
     }
 }
@@ -228,20 +252,26 @@ impl<'a> Decoder<'a> {
         Ok(Self { chunk, reader: get_column_reader(chunk.column_descr_ptr(), Box::new(pages)) })
     }
 
-    /// Returns the next [`STEP_ROWS`] rows, or those that are left.
-    fn next(&mut self) -> Result<Option<Column>, ParquetError> {
+    /// Returns the next `rows` rows, or those that are left.
+    fn next(&mut self, rows: usize) -> Result<Option<Column>, ParquetError> {
         let mut column = Column::new(self.chunk.column_descr());
         match &mut self.reader {
-            ColumnReader::BoolColumnReader(it) => decode(it, &mut column, |value| Cell::Bool(*value)),
-            ColumnReader::Int32ColumnReader(it) => decode(it, &mut column, |value| Cell::Int(*value)),
-            ColumnReader::Int64ColumnReader(it) => decode(it, &mut column, |value| Cell::Long(*value)),
-            ColumnReader::FloatColumnReader(it) => decode(it, &mut column, |value| Cell::Float(*value)),
-            ColumnReader::DoubleColumnReader(it) => decode(it, &mut column, |value| Cell::Double(*value)),
+            ColumnReader::BoolColumnReader(it) => decode(it, (&mut column, rows), |value| Cell::Bool(*value)),
+            ColumnReader::Int32ColumnReader(it) => decode(it, (&mut column, rows), |value| Cell::Int(*value)),
+            ColumnReader::Int64ColumnReader(it) => {
+                decode(it, (&mut column, rows), |value| Cell::Long(*value))
+            }
+            ColumnReader::FloatColumnReader(it) => {
+                decode(it, (&mut column, rows), |value| Cell::Float(*value))
+            }
+            ColumnReader::DoubleColumnReader(it) => {
+                decode(it, (&mut column, rows), |value| Cell::Double(*value))
+            }
             ColumnReader::ByteArrayColumnReader(it) => {
-                decode(it, &mut column, |value| Cell::Bytes(value.data()))
+                decode(it, (&mut column, rows), |value| Cell::Bytes(value.data()))
             }
             ColumnReader::FixedLenByteArrayColumnReader(it) => {
-                decode(it, &mut column, |value| Cell::Bytes(value.data()))
+                decode(it, (&mut column, rows), |value| Cell::Bytes(value.data()))
             }
             ColumnReader::Int96ColumnReader(_) => Err(ParquetError::NYI("INT96".to_owned())),
         }?;
@@ -251,12 +281,12 @@ impl<'a> Decoder<'a> {
 
 fn decode<T: DataType>(
     reader: &mut ColumnReaderImpl<T>,
-    column: &mut Column,
+    (column, rows): (&mut Column, usize),
     cell: fn(&T::T) -> Cell<'_>,
 ) -> Result<(), ParquetError> {
     let mut values = Vec::new();
     let (_, _, entries) = reader.read_records(
-        STEP_ROWS,
+        rows,
         Some(&mut column.definitions),
         Some(&mut column.repetitions),
         &mut values,

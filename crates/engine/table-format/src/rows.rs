@@ -19,7 +19,7 @@ pub(crate) enum Cell<'a> {
 }
 
 /// The values of a column that are not null.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Values {
     Bool(Vec<bool>),
     Int(Vec<i32>),
@@ -101,7 +101,7 @@ impl Values {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Column {
     pub(crate) definitions: Vec<i16>,
     pub(crate) repetitions: Vec<i16>,
@@ -127,11 +127,24 @@ impl Column {
         ENTRY_BYTES + if let Some(Cell::Bytes(bytes)) = cell { bytes.len() } else { 0 }
     }
 
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let data = if let Values::Bytes { data, .. } = &self.values { data.len() } else { 0 };
+        self.definitions.len() * ENTRY_BYTES + data
+    }
+
     /// Iterates over the levels and value of each entry.
     pub(crate) fn entries(&self) -> impl Iterator<Item = (i16, i16, Option<Cell<'_>>)> {
         let (levels, mut values) = (self.definitions.iter().zip(&self.repetitions), self.values.iter());
         levels.map(move |(definition, repetition)| {
             (*definition, *repetition, if *definition == self.defined { values.next() } else { None })
+        })
+    }
+
+    /// Like [`Self::entries`], with the number of each entry's row.
+    pub(crate) fn entries_by_row(&self) -> impl Iterator<Item = (usize, (i16, i16, Option<Cell<'_>>))> {
+        self.entries().scan(0, |rows, entry| {
+            *rows += usize::from(entry.1 == 0);
+            Some((rows.saturating_sub(1), entry))
         })
     }
 

@@ -89,6 +89,14 @@ fn write_text(scalar: Scalar<'_>, out: &mut Vec<u8>) -> Option<()> {
         Scalar::Decimal(number) => write!(out, "{number}").ok(),
         // A Protobuf enum's number that its schema does not name.
         Scalar::Int(number) => write!(out, "{number}").ok(),
+        Scalar::TimeOfDay { count, unit_ns } => {
+            let micros = i128::from(count).checked_mul(unit_ns.into())?.div_euclid(MICROSECOND_NS);
+            // PostgreSQL has 24:00:00.
+            let micros = i64::try_from(micros).ok().filter(|micros| (0..=DAY_MICROS).contains(micros))?;
+            let (seconds, fraction) = (micros / 1_000_000, micros % 1_000_000);
+            write!(out, "{:02}:{:02}:{:02}.{fraction:06}", seconds / 3_600, seconds / 60 % 60, seconds % 60)
+                .ok()
+        }
         Scalar::Duration { ns } => {
             let (sign, ns) = (if ns < 0 { "-" } else { "" }, ns.unsigned_abs());
             let seconds = format!("{}.{:09}", ns / SECOND_NS, ns % SECOND_NS);

@@ -105,6 +105,11 @@ impl Schema {
         found
     }
 
+    /// Returns the number of its columns in a Parquet file.
+    pub(crate) fn leaves(&self) -> usize {
+        self.fields.iter().map(|field| field.kind.leaves()).sum()
+    }
+
     /// Returns the type of a column that is in no list or map.
     pub(crate) fn primitive(&self, id: i32) -> Option<Primitive> {
         fn search(fields: &[Field], id: i32) -> Option<Primitive> {
@@ -118,6 +123,15 @@ impl Schema {
 }
 
 impl Type {
+    fn leaves(&self) -> usize {
+        match self {
+            Self::Primitive(_) => 1,
+            Self::List { element, .. } => element.leaves(),
+            Self::Map { key, value, .. } => key.leaves() + value.leaves(),
+            Self::Struct { fields } => fields.iter().map(|field| field.kind.leaves()).sum(),
+        }
+    }
+
     fn fields(&self) -> &[Field] {
         if let Self::Struct { fields } = self { fields } else { &[] }
     }

@@ -28,12 +28,23 @@ pub(crate) struct RowWriter {
     scratch: Vec<u8>,
     /// Hashes of the keys of the open maps.
     map_keys: Vec<u64>,
+    /// The last value has a member that its binding lacks.
+    pub(crate) has_skipped: bool,
 }
 
 impl RowWriter {
     pub(crate) fn new(tree: Tree) -> Self {
         let (rows, written_in) = (Rows::new(&tree.schema), vec![0; tree.id_count()]);
-        Self { tree, rows, written_in, structs: 1, row: (1, 0), scratch: Vec::new(), map_keys: Vec::new() }
+        Self {
+            tree,
+            rows,
+            written_in,
+            structs: 1,
+            row: (1, 0),
+            scratch: Vec::new(),
+            map_keys: Vec::new(),
+            has_skipped: false,
+        }
     }
 
     /// Writes a column of the row, or all that a value's members are bound to. `walk` passes the value to the visitor.
@@ -43,6 +54,7 @@ impl RowWriter {
         format: Format,
         walk: impl FnOnce(&mut dyn Visitor) -> Result<(), String>,
     ) -> Result<(), String> {
+        self.has_skipped = false;
         let mut shredder = Shredder::new(self, binding, format);
         walk(&mut shredder)?;
         shredder.error.map_or(Ok(()), Err)
@@ -209,6 +221,7 @@ impl<'a> Shredder<'a> {
                     self.out.written_in[member.id as usize] = frame.number;
                     (member, frame.repetition)
                 });
+                self.out.has_skipped |= self.next.is_none();
             }
             Target::Map(key_id, value) => {
                 let repetition = self.begin_entry();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use parquet::basic::{Compression, ZstdLevel};
+use parquet::basic::{Compression, LogicalType, ZstdLevel};
 use parquet::column::writer::ColumnWriter;
 use parquet::data_type::{ByteArray, FixedLenByteArray};
 use parquet::errors::ParquetError;
@@ -12,12 +12,13 @@ use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::types::SchemaDescriptor;
 
 use crate::attempt::{Attempt, DATA};
+use crate::batch::Batch;
 use crate::bounds::Metrics;
-use crate::convert::Batch;
 use crate::index::{KeyIndex, Location};
 use crate::manifest::{Content, DataFile, FileInfo};
 use crate::partition::Partition;
 use crate::rows::{Column, Rows, Values, field_id};
+use crate::toast;
 
 /// A file is closed once it has this size.
 pub(crate) const FILE_BYTES: u64 = 128 << 20;
@@ -51,6 +52,13 @@ struct OpenFile {
     schema: Arc<SchemaDescriptor>,
     writer: SerializedFileWriter<Vec<u8>>,
     metrics: Vec<Option<Metrics>>,
+    /// Where each row group starts.
+    offsets: Vec<usize>,
+}
+
+/// Returns the number of row groups after which a file with this many columns is closed.
+pub(crate) fn row_groups_max(columns: usize) -> usize {
+    COLUMN_CHUNKS_MAX.div_ceil(columns.max(1))
 }
 
 fn failed(error: impl std::fmt::Display) -> String {
@@ -80,10 +88,11 @@ impl Sink {
 
     /// Writes each partition of a batch as a row group. An upsert table's `index` learns of the new rows and tombstones.
     pub fn write_batch(&mut self, batch: Batch, index: Option<&mut KeyIndex>) -> Result<(), String> {
-        let Batch { rows, partitions, mut groups, keys } = batch;
+        let Batch { mut rows, partitions, mut groups, upserts } = batch;
+        toast::fill(&mut rows, &upserts.unavailable);
         let mut index = index;
         if let Some(index) = &mut index {
-            index.drop_replaced(&rows, &keys, &mut groups);
+            index.drop_replaced(&rows, &upserts, &mut groups)?;
         }
         let mut split: Vec<Rows> = Vec::new();
         if partitions.len() == 1 && !groups.contains(&None) {
@@ -136,7 +145,7 @@ impl Sink {
         let fits = |open: &OpenFile| {
             (open.info.content, &open.info.partition) == (content, partition)
                 && open.info.bytes < FILE_BYTES
-                && open.writer.flushed_row_groups().len() * schema.num_columns() < COLUMN_CHUNKS_MAX
+                && open.offsets.len() < row_groups_max(schema.num_columns())
                 && open.schema.root_schema() == schema.root_schema()
         };
         if let Some(open) = self.open.as_ref().filter(|open| fits(open)) {
@@ -152,18 +161,31 @@ impl Sink {
             .set_statistics_enabled(EnabledStatistics::Chunk)
             .set_offset_index_disabled(true)
             .set_dictionary_page_size_limit(DICTIONARY_BYTES);
+        // Spark compares UUIDs as signed numbers, and would skip row groups that have the wanted one.
+        let uuids = schema.columns().iter().filter(|it| it.logical_type_ref() == Some(&LogicalType::Uuid));
+        let properties = uuids.fold(properties, |properties, column| {
+            properties.set_column_statistics_enabled(column.path().clone(), EnabledStatistics::None)
+        });
         let writer =
             SerializedFileWriter::new(Vec::new(), schema.root_schema_ptr(), properties.build().into())
                 .map_err(failed)?;
-        let info =
-            FileInfo { url: Arc::clone(&url), content, partition: partition.clone(), rows: 0, bytes: 0 };
+        let info = FileInfo {
+            url: Arc::clone(&url),
+            content,
+            partition: partition.clone(),
+            rows: 0,
+            bytes: 0,
+            row_groups: 0,
+        };
         let metrics = schema.columns().iter().map(|column| Metrics::of(column)).collect();
-        self.open = Some(OpenFile { info, schema: Arc::clone(schema), writer, metrics });
+        self.open = Some(OpenFile { info, schema: Arc::clone(schema), writer, metrics, offsets: Vec::new() });
         Ok((url, 0))
     }
 
     fn write_row_group(&mut self, rows: Rows) -> Result<(), String> {
         let Some(open) = &mut self.open else { return Ok(()) };
+        open.offsets.push(open.writer.bytes_written());
+        open.info.row_groups += 1;
         let mut group = open.writer.next_row_group().map_err(failed)?;
         for (column, metrics) in rows.columns.into_iter().zip(&mut open.metrics) {
             metrics.iter_mut().for_each(|metrics| metrics.add(&column));
@@ -180,14 +202,24 @@ impl Sink {
         Ok(())
     }
 
+    /// Returns a file of this sink, which is completed if it is still open.
+    pub fn complete_file(&mut self, url: &str) -> Result<Option<FileInfo>, String> {
+        if self.open.as_ref().is_some_and(|open| *open.info.url == *url) {
+            self.close()?;
+        }
+        Ok(self.files.iter().map(|file| &file.info).find(|info| *info.url == *url).cloned())
+    }
+
     /// Completes the open file.
     pub fn close(&mut self) -> Result<(), String> {
-        let Some(OpenFile { mut info, writer, metrics, .. }) = self.open.take() else { return Ok(()) };
+        let Some(OpenFile { mut info, writer, metrics, offsets, .. }) = self.open.take() else {
+            return Ok(());
+        };
         let bytes = Bytes::from(writer.into_inner().map_err(failed)?);
         info.bytes += bytes.len() as u64;
         self.written_bytes += bytes.len() as u64;
         self.pieces.push(Piece { url: Arc::clone(&info.url), bytes, is_last: true });
-        self.files.push(DataFile::new(info, &metrics.into_iter().flatten().collect::<Vec<_>>()));
+        self.files.push(DataFile::new(info, &metrics.into_iter().flatten().collect::<Vec<_>>(), &offsets));
         Ok(())
     }
 }

@@ -28,8 +28,14 @@ impl Schemas for NoSchemas {
     }
 }
 
+fn scratch() -> NewScratch {
+    Arc::new(|| Ok(Box::new(std::io::Cursor::new(Vec::new()))))
+}
+
 struct Lake {
     is_upsert: bool,
+    value: Decoding,
+    row_group_bytes: usize,
     table: Arc<TableMetadata>,
     manifests: Vec<Arc<Manifest>>,
     files: BTreeMap<String, Bytes>,
@@ -41,7 +47,16 @@ struct Lake {
 impl Lake {
     fn new(is_upsert: bool) -> Self {
         let table = Arc::new(TableMetadata::new("id", "file:///t", 0).unwrap());
-        Self { is_upsert, table, manifests: Vec::new(), files: BTreeMap::new(), counter: 0, now_ms: 0 }
+        Self {
+            is_upsert,
+            value: Decoding::String,
+            row_group_bytes: usize::MAX,
+            table,
+            manifests: Vec::new(),
+            files: BTreeMap::new(),
+            counter: 0,
+            now_ms: 0,
+        }
     }
 
     fn next(&mut self) -> i64 {
@@ -54,7 +69,7 @@ impl Lake {
             name: "t".to_owned(),
             is_upsert: self.is_upsert,
             key: Decoding::Bytes,
-            value: Decoding::String,
+            value: self.value,
             partitioning: Vec::new(),
             unwraps_debezium: false,
             commit_interval: std::time::Duration::ZERO,
@@ -98,7 +113,7 @@ impl Lake {
     fn index(&self) -> Option<KeyIndex> {
         let mut files = self.is_upsert.then(|| self.live_files())?;
         files.sort_by_key(|file| file.content == Content::Data);
-        let mut index = KeyIndex::new(&self.table, &self.converter(), &files).unwrap();
+        let mut index = KeyIndex::new(&self.table, &self.converter(), &files, scratch()).unwrap();
         for (file, span) in files.iter().map(|info| self.open(info)) {
             (0..file.row_groups()).for_each(|group| file.index(group, span.clone(), &mut index).unwrap());
         }
@@ -107,15 +122,24 @@ impl Lake {
 
     /// Uploads the data files of records, which are keys with or without a value.
     fn convert(&mut self, records: &[(u8, bool)]) -> Change {
+        let records = records.iter().map(|(key, has_value)| (*key, has_value.then_some("v"), (0, 0)));
+        self.convert_all(&records.collect::<Vec<_>>())
+    }
+
+    /// Each record has a key, a value, and its partition and timestamp.
+    fn convert_all(&mut self, records: &[(u8, Option<&str>, (i32, i64))]) -> Change {
         let (mut converter, mut sink, mut index) = (self.converter(), self.sink(), self.index());
-        for (key, has_value) in records {
-            let (key, value) = (Some(&[*key][..]), has_value.then_some(&b"v"[..]));
+        for (number, (key, value, (partition, timestamp_ms))) in (1..).zip(records.iter().copied()) {
+            let (key, value) = (Some(&[key][..]), value.map(str::as_bytes));
             let record =
                 Record { offset_delta: 0, timestamp_delta: 0, key, value, headers: Default::default() };
-            converter.push(Origin { partition: 0, offset: self.next(), timestamp_ms: 0 }, &record).unwrap();
-        }
-        for batch in converter.take_batches() {
-            sink.write_batch(batch, index.as_mut()).unwrap();
+            converter.push(Origin { partition, offset: self.next(), timestamp_ms }, &record).unwrap();
+            if number == records.len() || converter.is_full(self.row_group_bytes) {
+                converter
+                    .take_batches()
+                    .into_iter()
+                    .for_each(|it| sink.write_batch(it, index.as_mut()).unwrap());
+            }
         }
         index.iter_mut().for_each(|index| sink.write_deletes(index, usize::MAX).unwrap());
         self.upload(&mut sink);
@@ -131,7 +155,7 @@ impl Lake {
         let mut sink = self.sink();
         for (file, span) in replaced.iter().filter(|it| it.content == Content::Data).map(|it| self.open(it)) {
             for group in 0..file.row_groups() {
-                file.copy(group, span.clone(), (&mut sink, usize::MAX), index.as_mut()).unwrap();
+                file.copy(group, span.clone(), (&mut sink, self.row_group_bytes), index.as_mut()).unwrap();
             }
         }
         sink.flush_collected(index.as_mut()).unwrap();
@@ -193,6 +217,11 @@ impl Lake {
     }
 }
 
+fn live_keys(index: &mut KeyIndex) -> BTreeSet<u8> {
+    let hash = |key: u8| twox_hash::XxHash3_128::oneshot(&[key]).to_be_bytes();
+    (0..=u8::MAX).filter(|key| index.locate(&hash(*key)).unwrap().is_some()).collect()
+}
+
 #[test]
 fn files_and_snapshots_stay_bounded() {
     let mut lake = Lake::new(false);
@@ -222,10 +251,10 @@ fn an_upsert_table_has_one_row_for_each_live_key() {
         }
         lake.append(&records);
         lake.compact();
-        let index = lake.index().unwrap();
+        let mut index = lake.index().unwrap();
         assert_eq!(
-            (index.keys(), (lake.stored_rows() - index.deleted_rows()) as usize),
-            (live.len(), live.len())
+            (live_keys(&mut index), (lake.stored_rows() - index.deleted_rows()) as usize),
+            (live.clone(), live.len())
         );
     }
     assert!(lake.stored_rows() < 80 && lake.live_files().len() < 16);
@@ -287,4 +316,53 @@ fn the_columns_are_the_same_whichever_schema_comes_first() {
     let columns = union([&old, &new]);
     assert_eq!(columns, union([&new, &old]));
     assert!(columns.len() == 7 && columns.contains("a long") && columns.contains("b double"), "{columns:?}");
+}
+
+#[test]
+fn between_partitions_the_highest_timestamp_wins_in_whichever_order_they_are_read() {
+    let (row, old, new) = (Some("v"), (1, 10), (0, 20));
+    // Key 3 has equal timestamps, and key 4 a falling one in a single partition.
+    let first = [(0, row, old), (1, None, new), (2, row, new), (3, row, (1, 20)), (4, row, new)];
+    let second = [(0, None, new), (1, row, old), (2, None, old), (3, None, new), (4, None, (0, 5))];
+    for row_group_bytes in [1, usize::MAX] {
+        let mut lake = Lake { row_group_bytes, ..Lake::new(true) };
+        let change = lake.convert_all(&[first, second].concat());
+        lake.commit(change);
+        assert_eq!(live_keys(&mut lake.index().unwrap()), [2, 3].into());
+        // The rows' timestamps are read from the files.
+        let change = lake.convert_all(&[(2, None, old), (3, None, (0, 21))]);
+        lake.commit(change);
+        assert_eq!(live_keys(&mut lake.index().unwrap()), [2].into());
+    }
+}
+
+#[test]
+fn every_compaction_of_a_wide_table_leaves_fewer_files() {
+    let mut lake = Lake { value: Decoding::Json, row_group_bytes: 1, ..Lake::new(false) };
+    let fields: Vec<String> = (0..990).map(|number| format!(r#""c{number}":1"#)).collect();
+    let value = format!("{{{}}}", fields.join(","));
+    // Each row is a row group, and 21 of them fill a file.
+    for rows in [6 * 21, 1, 1, 1, 1, 1, 1] {
+        let change = lake.convert_all(&vec![(0, Some(&*value), (0, 0)); rows]);
+        lake.commit(change);
+        let before = (lake.table.snapshots.len(), lake.live_files().len());
+        lake.compact();
+        assert!(lake.table.snapshots.len() == before.0 || lake.live_files().len() < before.1);
+    }
+    assert_eq!((lake.live_files().len(), lake.stored_rows()), (7, 132));
+}
+
+#[test]
+fn no_column_has_the_name_of_a_partition_field() {
+    let mut json = serde_json::to_value(&*Lake::new(false).table).unwrap();
+    let field = serde_json::json!({ "source-id": 2, "field-id": 1000, "name": "n_bucket_2", "transform": "bucket[2]" });
+    json["partition-specs"][0]["fields"] = vec![field].into();
+    let mut columns = TableMetadata::parse(json).unwrap().columns().unwrap();
+    let mut earlier = evolution::Columns { partition_names: Vec::new(), ..columns.clone() };
+    for columns in [&mut columns, &mut earlier] {
+        columns.bind_value(&Shape::Struct(vec![Member::new("n_bucket_2", Shape::Int)]));
+    }
+    earlier.partition_names.clone_from(&columns.partition_names);
+    earlier.rename_partition_namesakes();
+    assert_eq!((&*columns.schema.fields[0].name, &earlier), ("n_bucket_2_2", &columns));
 }

@@ -13,6 +13,7 @@ use super::common::{Common, Session};
 use super::controllers;
 use super::doctor::cluster_health;
 use super::feature;
+use super::restored;
 use super::ui::{Column, Failure, Outcome, col, escape};
 use super::words::{iso, parse_span, plural};
 
@@ -46,6 +47,11 @@ pub(crate) enum ClusterVerb {
     /// Remove a voter from the metadata quorum
     #[command(after_help = "Examples:\n  ottla cluster remove-controller 4")]
     RemoveController(controllers::RemoveArgs),
+    /// Let a restored or moved cluster write to its stores, catalogs and mirror sources
+    #[command(
+        after_help = "Never run this in a restore drill: the copy would delete the live cluster's files."
+    )]
+    ConfirmOriginal(PlainArgs),
 }
 
 #[derive(Args, Debug)]
@@ -86,6 +92,9 @@ pub(crate) fn run(verb: ClusterVerb) -> ExitCode {
         ClusterVerb::Quorum(args) => args.common.run("cluster quorum", quorum),
         ClusterVerb::AddController(args) => controllers::run_add(&args),
         ClusterVerb::RemoveController(args) => controllers::run_remove(&args),
+        ClusterVerb::ConfirmOriginal(args) => {
+            args.common.run("cluster confirm-original", restored::confirm_original)
+        }
         ClusterVerb::Features(args) => {
             args.common.clone().run("cluster features", async |s| features(s, args.set.as_ref()).await)
         }

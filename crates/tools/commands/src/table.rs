@@ -11,6 +11,7 @@ use clap::{Args, Subcommand};
 use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::tables::{self, Action, Change, TableReport};
 use config::keys::topic::OTTLA_TABLE_MODE;
+use model::ErrorCode;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
@@ -171,11 +172,11 @@ async fn catch_up(session: &Session, table: &str, wait: Duration) -> Result<(Tab
     let mut polls = 0;
     loop {
         let report = find(session, table).await?;
-        if report.state == "disabled" || report.state == "stopped" {
+        if ["disabled", "stopped", "waiting"].contains(&&*report.state) {
             let cause = report
                 .error
                 .as_ref()
-                .filter(|_| report.state == "stopped")
+                .filter(|_| report.state != "disabled")
                 .map(|error| format!(": {error}"))
                 .unwrap_or_default();
             return Err(Failure::new(
@@ -248,6 +249,14 @@ async fn disable(session: &Session, name: &str) -> Result<Outcome, Failure> {
     Ok(done(session, &report, ("disabled", "disable"), ""))
 }
 
+/// Requests a drop. The brokers check last whether the table is enabled, so a drop that they refuse for another reason changes nothing.
+async fn is_refused_as_enabled(session: &Session, table: &str) -> Result<bool, Failure> {
+    match tables::change(&session.cluster, &Change { table: table.to_owned(), action: Action::Drop }).await {
+        Err(error) if error.code() == Some(ErrorCode::InvalidRequest) => Ok(true),
+        dropped => Ok(dropped.map(|()| false)?),
+    }
+}
+
 async fn drop_table(session: &Session, args: &WaitArgs) -> Result<Outcome, Failure> {
     let (report, deadline) = (find(session, &args.name.table).await?, Instant::now() + args.wait);
     if session.confirm_destructive(&format!(
@@ -255,15 +264,18 @@ async fn drop_table(session: &Session, args: &WaitArgs) -> Result<Outcome, Failu
         report.name,
         count(report.rows)
     ))? {
-        turn_off(session, &report).await?;
+        // A table that was never created is gone with its setting, and its name may belong to another topic's table.
+        let is_created = !report.location.is_empty();
+        if !is_created || is_refused_as_enabled(session, &report.name).await? {
+            turn_off(session, &report).await?;
+        }
         let remaining = async || {
             let all = tables::describe(&session.cluster, Some(&report.name)).await?.tables;
             Ok::<_, Failure>(
                 all.into_iter().find(|it| (&it.name, &it.topic) == (&report.name, &report.topic)),
             )
         };
-        // A table that was never created is gone with its setting.
-        if remaining().await?.is_some() {
+        if remaining().await?.is_some_and(|it| it.state == "disabled") {
             change(session, &report.name, Action::Drop).await?;
         }
         while let Some(left) = remaining().await?.filter(|it| it.state == "dropping") {

@@ -76,6 +76,8 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
     let inter_broker = config.inter_broker_listener_name();
     let mut endpoints: Vec<_> = listeners.iter().map(|bound| bound.endpoint.clone()).collect();
     endpoints.sort_by_key(|endpoint| !endpoint.listener_name.eq_ignore_ascii_case(&inter_broker));
+    let is_copy =
+        log_manager.dirs().iter().chain(log_manager.metadata_dir()).any(|it| it.has_copied_metadata());
     BrokerRegistration {
         id: BrokerId(config.node_id()),
         incarnation_id: if log_manager.is_restored() {
@@ -87,6 +89,7 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
         features: [
             metadata::supported_features(config.feature_levels()),
             vec![metadata::Mirror::feature(), metadata::TableState::feature()],
+            is_copy.then(metadata::copied_data_feature).into_iter().collect(),
         ]
         .concat(),
         rack: config.get_optional_str(keys::BROKER_RACK).map(Arc::from),

@@ -6,7 +6,7 @@ use crate::key::{list, long, password, string};
 config_keys! {
     TABLES for Broker
 
-    /// Location of the tables' files: s3://BUCKET/PREFIX, or file:///DIRECTORY for a directory shared by all brokers. A single node
+    /// Location of the tables' files: a bucket or shared directory, in the form of ottla.remote.storage. A single node
     /// defaults to the directory `tables` in its first log directory. See docs/tables.md.
     OTTLA_TABLE_STORAGE = "ottla.table.storage", string().medium();
     /// The Iceberg namespace of new tables.

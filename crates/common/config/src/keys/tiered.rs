@@ -9,13 +9,16 @@ config_keys! {
     /// Whether tiered storage is enabled on this broker.
     REMOTE_LOG_STORAGE_SYSTEM_ENABLE = "remote.log.storage.system.enable",
         boolean().default("false").medium();
-    /// Location of tiered segments: s3://BUCKET/PREFIX, or file:///DIRECTORY for a directory shared by all
-    /// brokers. See docs/tiered-storage.md.
+    /// Location of tiered segments: s3://BUCKET/PREFIX, az://CONTAINER/PREFIX?account=NAME, gs://BUCKET/PREFIX, or
+    /// file:///DIRECTORY for a directory shared by all brokers. See docs/tiered-storage.md.
     OTTLA_REMOTE_STORAGE = "ottla.remote.storage", string().medium();
     /// How long a deleted tiered topic keeps its local and remote data and can be restored with `ottla topic
     /// undelete`. Applies if it is longer than file.delete.delay.ms.
     OTTLA_REMOTE_STORAGE_DELETE_DELAY_MS = "ottla.remote.storage.delete.delay.ms",
         long().default("0").at_least(0).cluster_wide().medium();
+    /// Set by the controller to the brokers of a restored or copied cluster. They change nothing in a shared store, a catalog or a
+    /// mirror's source until `ottla cluster confirm-original` removes it. See docs/backup.md.
+    OTTLA_RESTORED_BROKERS = "ottla.restored.brokers", string().cluster_wide().low();
     /// Prefix of the remote storage plugin's keys.
     REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX = "remote.log.storage.manager.impl.prefix",
         string().default("rsm.config.").not_empty().medium().no_effect();

@@ -175,12 +175,12 @@ config_keys! {
     /// The table's name. The default is the topic's, with _ for . and -.
     OTTLA_TABLE_NAME = "ottla.table.name", string().default("").per_entity().low().internal();
     /// How values become columns: schema, by the id in each record; latest, by the subject's latest schema, or as JSON text without
-    /// one; string; or bytes.
+    /// one; json, which also infers columns from plain JSON and reads Kafka Connect's envelope; string; or bytes.
     OTTLA_TABLE_VALUE = "ottla.table.value",
-        string().default("schema").one_of(&["schema", "latest", "string", "bytes"]).per_entity().medium().internal();
+        string().default("schema").one_of(&["schema", "latest", "json", "string", "bytes"]).per_entity().medium().internal();
     /// How keys become the column _kafka_key. The choices are those of ottla.table.value.
     OTTLA_TABLE_KEY = "ottla.table.key",
-        string().default("bytes").one_of(&["schema", "latest", "string", "bytes"]).per_entity().low().internal();
+        string().default("bytes").one_of(&["schema", "latest", "json", "string", "bytes"]).per_entity().low().internal();
     /// The table's partitioning, such as `day(_kafka_time), bucket(16, id)`, or none. The default is day(_kafka_time) for an
     /// append table, and none for upserts.
     OTTLA_TABLE_PARTITION_BY = "ottla.table.partition.by", string().default("").per_entity().low().internal();

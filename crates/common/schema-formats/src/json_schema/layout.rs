@@ -26,7 +26,7 @@ pub(super) fn layout(graph: &Graph) -> Layout {
 }
 
 /// Returns a subschema, and those that it refers to or combines.
-pub(super) fn applying(graph: &Graph, id: NodeId) -> impl Iterator<Item = &Node> {
+fn applying(graph: &Graph, id: NodeId) -> impl Iterator<Item = &Node> {
     let (mut found, mut at) = (vec![id], 0);
     while let Some(&next) = found.get(at) {
         at += 1;
@@ -39,7 +39,7 @@ pub(super) fn applying(graph: &Graph, id: NodeId) -> impl Iterator<Item = &Node>
     found.into_iter().map(move |id| &graph.nodes[id])
 }
 
-pub(super) fn types(graph: &Graph, id: NodeId) -> Vec<ValueType> {
+fn types(graph: &Graph, id: NodeId) -> Vec<ValueType> {
     let mut types = Vec::new();
     for node in applying(graph, id) {
         let listed = node.values.iter().flatten().chain(&node.constant).map(|json| type_of_value(json));
@@ -52,7 +52,7 @@ pub(super) fn types(graph: &Graph, id: NodeId) -> Vec<ValueType> {
     types
 }
 
-fn value_type(of: Type) -> ValueType {
+pub(super) fn value_type(of: Type) -> ValueType {
     match of {
         Type::Null => ValueType::Null,
         Type::Boolean => ValueType::Boolean,
@@ -63,7 +63,7 @@ fn value_type(of: Type) -> ValueType {
     }
 }
 
-fn type_of_value(json: &str) -> ValueType {
+pub(super) fn type_of_value(json: &str) -> ValueType {
     match json.as_bytes().first() {
         Some(b'"') => ValueType::String,
         Some(b'n') => ValueType::Null,

@@ -17,7 +17,11 @@ pub(super) fn parse(payload: &[u8]) -> Result<Value, PayloadError> {
     serde_json::from_slice(payload).map_err(|error| PayloadError(format!("not valid JSON: {error}")))
 }
 
-fn parse_exactly(payload: &[u8]) -> Result<Json, PayloadError> {
+/// Parses a payload, and keeps its order of members and its digits.
+///
+/// # Errors
+/// The text is not JSON, or has too many values.
+pub fn parse_json(payload: &[u8]) -> Result<Json, PayloadError> {
     check_size(payload)?;
     let text = str::from_utf8(payload).map_err(|error| PayloadError(format!("not valid JSON: {error}")))?;
     Json::parse(text).map_err(|error| PayloadError(format!("not valid JSON: {error}")))
@@ -25,7 +29,7 @@ fn parse_exactly(payload: &[u8]) -> Result<Json, PayloadError> {
 
 /// Returns the payload on one line, with its order of members and its digits.
 pub(crate) fn decode(payload: &[u8]) -> Result<String, PayloadError> {
-    parse_exactly(payload).map(|json| json.to_string())
+    parse_json(payload).map(|json| json.to_string())
 }
 
 /// Passes the values of JSON text to `visitor`, until it stops. A number is a [`Scalar::Long`] if it is written as an integer.
@@ -33,7 +37,15 @@ pub(crate) fn decode(payload: &[u8]) -> Result<String, PayloadError> {
 /// # Errors
 /// The text is not JSON, or has too many values.
 pub fn visit_json(payload: &[u8], visitor: &mut dyn Visitor) -> Result<(), PayloadError> {
-    outcome(walk(&parse_exactly(payload)?, visitor)).map_err(PayloadError)
+    visit_parsed_json(&parse_json(payload)?, visitor)
+}
+
+/// Like [`visit_json`], for the result of [`parse_json`].
+///
+/// # Errors
+/// A number is too large.
+pub fn visit_parsed_json(json: &Json, visitor: &mut dyn Visitor) -> Result<(), PayloadError> {
+    outcome(walk(json, visitor)).map_err(PayloadError)
 }
 
 fn walk(json: &Json, visitor: &mut dyn Visitor) -> Walked {

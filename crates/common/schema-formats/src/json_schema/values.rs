@@ -1,21 +1,47 @@
 //! Describes the values that a schema allows as a [`Shape`]. Alternatives of the same JSON type are merged.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use super::graph::{Graph, Node, NodeId, Type};
-use super::layout::{applying, types};
+use super::layout::{type_of_value, value_type};
 use crate::layout::ValueType;
 use crate::shape::{Expansion, Member, Shape};
 
-/// Number of subschemas whose definitions of one value are merged.
-const MERGED_MAX: usize = 16;
+/// A value that more subschemas describe is JSON text.
+const MERGED_MAX: usize = 1_024;
+/// Values of an `enum` whose types are considered.
+const LISTED_MAX: usize = 64;
+
+/// Returns these subschemas and all that may apply to the same value, or `None` if they are too many.
+fn merged<'a>(graph: &'a Graph, ids: &[NodeId]) -> Option<Vec<&'a Node>> {
+    let (mut found, mut seen) = (ids.to_vec(), HashSet::new());
+    let mut nodes = Vec::new();
+    for at in 0..=MERGED_MAX {
+        let Some(id) = found.get(at).copied() else { return Some(nodes) };
+        if !seen.insert(id) {
+            continue;
+        }
+        let node = &graph.nodes[id];
+        nodes.push(node);
+        // `not` and `if` only test the value, and declare nothing about it.
+        let tests = node.applicators.as_ref().map(|it| [it.not, it.condition]).unwrap_or_default();
+        found.extend(node.in_place_children().into_iter().filter(|child| !tests.contains(&Some(*child))));
+        if found.len() > MERGED_MAX {
+            break;
+        }
+    }
+    None
+}
+
+fn scalar_types(node: &Node) -> impl Iterator<Item = ValueType> {
+    let listed = node.values.iter().flatten().chain(&node.constant).map(|json| type_of_value(json));
+    node.types.iter().copied().map(value_type).chain(listed.take(LISTED_MAX))
+}
 
 /// Returns the shape of a value that any of these subschemas may describe.
 pub(super) fn shape(graph: &Graph, ids: &[NodeId], expansion: &mut Expansion) -> Shape {
-    let ids = &ids[..ids.len().min(MERGED_MAX)];
-    let Some(first) = ids.first().copied() else { return Shape::Json };
-    let nodes: Vec<&Node> = ids.iter().flat_map(|id| applying(graph, *id)).collect();
-    let scalars: Vec<ValueType> = ids.iter().flat_map(|id| types(graph, *id)).collect();
+    let Some((first, nodes)) = ids.first().copied().zip(merged(graph, ids)) else { return Shape::Json };
+    let scalars: Vec<ValueType> = nodes.iter().flat_map(|node| scalar_types(node)).collect();
     let allows = |wanted: Type| nodes.iter().any(|node| node.types.contains(&wanted));
     let is_untyped = nodes.iter().all(|node| node.types.is_empty());
     let number = match () {

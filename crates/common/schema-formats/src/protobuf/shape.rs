@@ -18,10 +18,7 @@ pub(super) fn message(types: &Types, of: &Message, expansion: &mut Expansion) ->
         (Some(_), [wrapped]) => expansion.nested(id, 1, |expansion| value(types, wrapped, expansion)),
         (Some(_), _) => Shape::Json,
         (None, fields) => expansion.nested(id, fields.len(), |expansion| {
-            let member = |it: &Field| Member {
-                number: Some((of.name().to_owned(), it.number)),
-                ..Member::new(&it.name, field(types, it, expansion))
-            };
+            let member = |it: &Field| Member::new(&it.name, field(types, it, expansion));
             Shape::Struct(fields.iter().map(member).collect())
         }),
     }

@@ -17,7 +17,8 @@ pub struct Decimal<'a> {
 
 impl<'a> Decimal<'a> {
     /// Returns `None` if there are no bytes, or if the number exceeds the limits.
-    pub(crate) fn new(unscaled: &'a [u8], scale: usize) -> Option<Self> {
+    #[must_use]
+    pub fn new(unscaled: &'a [u8], scale: usize) -> Option<Self> {
         ((1..=BYTES_MAX).contains(&unscaled.len()) && scale <= DIGITS_MAX).then_some(Self { unscaled, scale })
     }
 

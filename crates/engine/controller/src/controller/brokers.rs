@@ -7,7 +7,8 @@ use super::{Controller, to_api_error};
 use crate::commands::alter_partition::{self, IsrChange, IsrChanged};
 use crate::commands::register_broker::{self, BrokerRegistration};
 use crate::commands::{
-    controlled_shutdown, cordon_log_dirs, fence_brokers, full_log_dirs, raise_internal_topics, unfence_broker,
+    controlled_shutdown, cordon_log_dirs, fence_brokers, full_log_dirs, raise_internal_topics,
+    restored_cluster, unfence_broker,
 };
 use crate::fencing::{BrokerHeartbeat, Sessions, Transition};
 use crate::limits::check_node_lists;
@@ -31,7 +32,14 @@ impl Controller {
         check_node_lists(&[broker.log_dirs.len(), broker.endpoints.len(), broker.features.len()])?;
         let decide = |image: &MetadataImage| {
             let next_offset = self.node.next_offset().max(Offset(image.offset().0 + 1));
-            register_broker::decide(image, self.rules(), &broker, next_offset)
+            let mut decision = register_broker::decide(image, self.rules(), &broker, next_offset);
+            if !decision.records.is_empty() {
+                // Directly after the registration, so that the broker learns of both together.
+                let listing =
+                    restored_cluster::on_registration(image, (&broker, next_offset), self.options.is_copy);
+                decision.records.splice(1..1, listing);
+            }
+            decision
         };
         self.urgent_command(decide).await?
     }
@@ -107,6 +115,9 @@ impl Controller {
             sessions.contact((self.options.monotonic_clock)(), heartbeat);
             sessions.transition(&image, broker, heartbeat, || leads_any(&image, id))
         });
+        if restored_cluster::is_witness(&image, id) {
+            self.urgent_command(|image| restored_cluster::on_heartbeat(image, id)).await?;
+        }
         let offline = &heartbeat.offline_log_dirs;
         if broker.log_dirs.iter().any(|dir| offline.contains(dir)) {
             self.directories_failed((id, epoch), offline).await?;

@@ -15,6 +15,8 @@ pub const LOCAL_TABLES_DIR: &str = "tables";
 const RESOURCE_PREFIX: &str = "ottla.table/";
 /// A feature that brokers register and that is never finalized. A broker without it would not let retention wait for a table.
 const FEATURE: &str = "ottla.tables";
+/// The feature's level from which a broker knows the decoding `json`.
+const JSON_LEVEL: i16 = 2;
 /// A table's JSON is cut into values of this length, because a config's value is limited.
 const PART_BYTES: usize = 30_000;
 
@@ -29,6 +31,8 @@ pub struct TableState {
     pub topic: String,
     pub topic_id: String,
     pub mode: String,
+    /// The value of `ottla.table.key`, which decides what identifies the rows of an upsert table. Empty if an older release created it.
+    pub key: String,
     /// The URL below which its files are.
     pub location: String,
     /// The only broker that can reach `location`, if that is in its log directory.
@@ -50,6 +54,8 @@ pub struct TableState {
     pub resume: Option<String>,
     /// Files of attempts up to this number are never deleted, because they may belong to a history that a restored backup lacks.
     pub kept_attempts: u64,
+    /// The metadata offset at which an operator last resumed it. That confirms the table on the brokers that were restored before.
+    pub resumed_at: i64,
     pub is_dropping: bool,
 }
 
@@ -71,15 +77,26 @@ impl TableState {
         resource.name.strip_prefix(RESOURCE_PREFIX).filter(|_| resource.kind == ConfigResourceKind::Broker)
     }
 
+    /// Returns whether its files or its catalog are outside the cluster's disks, so that a copy of the cluster has the same.
+    #[must_use]
+    pub fn is_shared(&self) -> bool {
+        self.is_external || self.local_broker.is_none()
+    }
+
     /// Returns the feature with which a broker registers its support for tables.
     #[must_use]
     pub fn feature() -> FeatureRange {
-        FeatureRange { name: FEATURE.into(), min_supported_version: 0, max_supported_version: 1 }
+        FeatureRange { name: FEATURE.into(), min_supported_version: 0, max_supported_version: JSON_LEVEL }
     }
 
     #[must_use]
     pub fn is_supported_by(broker: &BrokerImage) -> bool {
         broker.features.iter().any(|feature| &*feature.name == FEATURE)
+    }
+
+    #[must_use]
+    pub fn is_json_supported_by(broker: &BrokerImage) -> bool {
+        broker.features.iter().any(|it| &*it.name == FEATURE && it.max_supported_version >= JSON_LEVEL)
     }
 }
 

@@ -63,9 +63,9 @@ pub(super) fn manifest(spec: &Spec, transforms: &[Transform]) -> Json {
         map(NAN_COUNTS, "nan_value_counts", "long"),
         map(LOWER_BOUNDS, "lower_bounds", "bytes"),
         map(UPPER_BOUNDS, "upper_bounds", "bytes"),
-        // Only the files of other engines have the rest.
         optional(131, "key_metadata", "bytes"),
-        optional(132, "split_offsets", array(133, "long")),
+        optional(SPLIT_OFFSETS, "split_offsets", array(133, "long")),
+        // Only the files of other engines have the rest, and key metadata.
         optional(135, "equality_ids", array(136, "int")),
         optional(140, "sort_order_id", "int"),
         optional(143, "referenced_data_file", "string"),

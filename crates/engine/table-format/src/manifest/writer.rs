@@ -83,23 +83,31 @@ impl<'a> ManifestWriter<'a> {
         self.push(entry, Status::Added, file.info.clone()).ok_or_else(|| FAILED.to_owned())
     }
 
-    /// Copies the entries of an earlier manifest, and marks those in `removed` as deleted.
+    /// Copies the entries of an earlier manifest, and marks those in `removed` as deleted. `moved` has the table's former location and its new one.
     pub(crate) fn copy(
         &mut self,
         manifest: &Manifest,
         file: &[u8],
         removed: &HashSet<Arc<str>>,
+        moved: Option<(&str, &str)>,
     ) -> Result<(), String> {
         let inherited = [
             (SNAPSHOT_ID, ADDED_SNAPSHOT_ID),
             (SEQUENCE_NUMBER, MANIFEST_SEQUENCE_NUMBER),
             (FILE_SEQUENCE_NUMBER, MANIFEST_SEQUENCE_NUMBER),
         ];
-        manifest.visit_live(file, |mut entry, info| {
+        manifest.visit_live(file, |mut entry, mut info| {
             for (id, from) in inherited {
                 entry.set(id, Value::Long(entry.long(id).or_else(|| manifest.record.long(from))?));
             }
-            if removed.contains(&info.url) {
+            let is_removed = removed.contains(&info.url);
+            if let Some((from, to)) = moved {
+                let mut record = entry.field(DATA_FILE).clone();
+                info.url = crate::attempt::moved(&info.url, from, to).into();
+                record.set(FILE_PATH, Value::text(&info.url));
+                entry.set(DATA_FILE, record);
+            }
+            if is_removed {
                 entry.set(SNAPSHOT_ID, Value::Long(self.snapshot.snapshot_id));
                 return self.push(entry, Status::Deleted, info);
             }

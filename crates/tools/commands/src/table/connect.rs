@@ -1,6 +1,7 @@
-//! `ottla table connect`. What it prints has no credentials.
+//! `ottla table connect`. It prints placeholders for the credentials that the built-in catalog needs.
 
 use clap::ValueEnum;
+use client::Properties;
 use client::admin::tables::{self, Access};
 use serde_json::json;
 
@@ -17,11 +18,47 @@ pub(super) enum Engine {
     Trino,
 }
 
+/// The credentials of the built-in catalog, which are those of a Kafka client.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Authentication {
+    None,
+    Basic,
+    Bearer,
+}
+
+impl Authentication {
+    fn of(properties: &Properties) -> Self {
+        let setting = |keys| properties.first(keys).unwrap_or_default().to_ascii_uppercase();
+        match &*setting(&["sasl.mechanism", "sasl.mechanisms"]) {
+            _ if !setting(&["security.protocol"]).starts_with("SASL") => Self::None,
+            "OAUTHBEARER" => Self::Bearer,
+            _ => Self::Basic,
+        }
+    }
+
+    fn advice(self, engine: Engine) -> Option<&'static str> {
+        match (self, engine) {
+            (Self::None, _) => None,
+            (Self::Basic, Engine::Trino) => {
+                Some("The catalog needs HTTP Basic credentials, for which Trino has no setting.")
+            }
+            (Self::Basic, _) => {
+                Some("Replace USER and PASSWORD with those of a Kafka user who may read the topics.")
+            }
+            (Self::Bearer, _) => {
+                Some("Replace ACCESS_TOKEN with the token of a Kafka user who may read the topics.")
+            }
+        }
+    }
+}
+
 /// A catalog and its store.
 struct Target<'a> {
     url: &'a str,
     warehouse: Option<&'a str>,
-    is_s3: bool,
+    /// The scheme of the tables' locations.
+    scheme: &'a str,
+    authentication: Authentication,
     access: &'a Access,
 }
 
@@ -39,10 +76,17 @@ pub(super) async fn connect(session: &Session, engine: Engine) -> Result<Outcome
         )
     })?;
     let warehouse = access.warehouse.as_deref().filter(|_| table.is_external);
+    let mut schemes = tables.iter().filter_map(|it| Some(it.location.split_once("://")?.0));
+    let authentication = if table.is_external {
+        Authentication::None
+    } else {
+        Authentication::of(&session.common.properties()?)
+    };
     let target = Target {
         url,
         warehouse,
-        is_s3: tables.iter().any(|it| it.location.starts_with("s3")),
+        scheme: schemes.find(|scheme| *scheme != "file").unwrap_or("file"),
+        authentication,
         access: &access,
     };
     let lines = match engine {
@@ -52,7 +96,9 @@ pub(super) async fn connect(session: &Session, engine: Engine) -> Result<Outcome
         Engine::Trino => target.trino(),
     };
     let text = lines.iter().map(|line| escape(line) + "\n").collect::<Vec<_>>().concat();
-    Ok(Outcome::table(COLUMNS, vec![json!({ "url": url, "text": text })]).text(text))
+    let mut outcome = Outcome::table(COLUMNS, vec![json!({ "url": url, "text": text })]).text(text);
+    authentication.advice(engine).into_iter().for_each(|advice| outcome.note(advice));
+    Ok(outcome)
 }
 
 impl Target<'_> {
@@ -83,18 +129,32 @@ impl Target<'_> {
                 )
             });
         let (warehouse, url) = (quoted(self.warehouse.unwrap_or("ottla")), quoted(self.url));
-        secret
-            .into_iter()
-            .chain([format!(
-                "ATTACH {warehouse} AS lake (TYPE iceberg, ENDPOINT {url}, AUTHORIZATION_TYPE 'none');"
-            )])
-            .collect()
+        let basic = (self.authentication == Authentication::Basic).then(|| {
+            format!(
+                "CREATE SECRET lake (TYPE http, SCOPE {url}, EXTRA_HTTP_HEADERS MAP {{'Authorization': 'Basic ' || base64(encode('USER:PASSWORD'))}});"
+            )
+        });
+        let authorization = if self.authentication == Authentication::Bearer {
+            "TOKEN 'ACCESS_TOKEN'"
+        } else {
+            "AUTHORIZATION_TYPE 'none'"
+        };
+        let attach = format!("ATTACH {warehouse} AS lake (TYPE iceberg, ENDPOINT {url}, {authorization});");
+        secret.into_iter().chain(basic).chain([attach]).collect()
     }
 
     fn pyiceberg(&self) -> Vec<String> {
         let settings = self.settings(["uri", "warehouse", "s3.endpoint", "", "s3.region"]);
-        let settings: Vec<String> =
+        let mut settings: Vec<String> =
             settings.map(|(name, value)| format!("{}: {}", json!(name), json!(value))).collect();
+        settings.extend(match self.authentication {
+            Authentication::None => None,
+            Authentication::Basic => Some(
+                r#""auth": {"type": "basic", "basic": {"username": "USER", "password": "PASSWORD"}}"#
+                    .to_owned(),
+            ),
+            Authentication::Bearer => Some(r#""token": "ACCESS_TOKEN""#.to_owned()),
+        });
         vec![
             "from pyiceberg.catalog import load_catalog".to_owned(),
             format!(r#"lake = load_catalog("lake", **{{{}}})"#, settings.join(", ")),
@@ -102,9 +162,18 @@ impl Target<'_> {
     }
 
     fn spark(&self) -> Vec<String> {
-        let fixed = [("type", "rest")]
-            .into_iter()
-            .chain(self.is_s3.then_some(("io-impl", "org.apache.iceberg.aws.s3.S3FileIO")));
+        let credentials: &[_] = match self.authentication {
+            Authentication::None => &[],
+            Authentication::Basic => &[
+                ("rest.auth.type", "basic"),
+                ("rest.auth.basic.username", "USER"),
+                ("rest.auth.basic.password", "PASSWORD"),
+            ],
+            Authentication::Bearer => &[("rest.auth.type", "oauth2"), ("token", "ACCESS_TOKEN")],
+        };
+        let fixed = [("type", "rest")].into_iter().chain(credentials.iter().copied()).chain(
+            self.scheme.starts_with("s3").then_some(("io-impl", "org.apache.iceberg.aws.s3.S3FileIO")),
+        );
         let settings = fixed.chain(self.settings([
             "uri",
             "warehouse",
@@ -120,7 +189,17 @@ impl Target<'_> {
     }
 
     fn trino(&self) -> Vec<String> {
-        let files = if self.is_s3 { "fs.native-s3.enabled" } else { "fs.hadoop.enabled" };
+        let files = match self.scheme {
+            "s3" | "s3a" => "fs.native-s3.enabled",
+            "abfss" => "fs.native-azure.enabled",
+            "gs" => "fs.native-gcs.enabled",
+            _ => "fs.hadoop.enabled",
+        };
+        let token = [
+            ("iceberg.rest-catalog.security", "OAUTH2"),
+            ("iceberg.rest-catalog.oauth2.token", "ACCESS_TOKEN"),
+        ];
+        let token = token.into_iter().filter(|_| self.authentication == Authentication::Bearer);
         let fixed = [("connector.name", "iceberg"), ("iceberg.catalog.type", "rest"), (files, "true")];
         let names = [
             "iceberg.rest-catalog.uri",
@@ -129,6 +208,11 @@ impl Target<'_> {
             "s3.path-style-access",
             "s3.region",
         ];
-        fixed.into_iter().chain(self.settings(names)).map(|(name, value)| format!("{name}={value}")).collect()
+        fixed
+            .into_iter()
+            .chain(token)
+            .chain(self.settings(names))
+            .map(|(name, value)| format!("{name}={value}"))
+            .collect()
     }
 }

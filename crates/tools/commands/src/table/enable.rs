@@ -1,10 +1,11 @@
 //! `ottla table enable`.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::tables::{self, Preview, PreviewRequest};
-use config::keys::topic::{OTTLA_TABLE_MODE, OTTLA_TABLE_VALUE};
+use config::keys::topic::{OTTLA_TABLE_KEY, OTTLA_TABLE_MODE, OTTLA_TABLE_UNWRAP, OTTLA_TABLE_VALUE};
 use config::table::PREFIX;
 use serde_json::json;
 
@@ -24,17 +25,16 @@ pub(super) async fn enable(session: &Session, args: &EnableArgs) -> Result<Outco
     let mut request =
         PreviewRequest { topic: args.topic.clone(), settings: args.settings.iter().map(full_key).collect() };
     let (mut preview, mut notes) = (tables::preview(&session.cluster, &request).await?, Vec::new());
-    if preview.invalid > 0
-        && !request.settings.contains_key(OTTLA_TABLE_VALUE.name())
-        && !has_value_setting(session, &args.topic).await?
-    {
-        let mut bare = request.clone();
-        bare.settings.insert(OTTLA_TABLE_VALUE.to_string(), "latest".to_owned());
-        let other = tables::preview(&session.cluster, &bare).await?;
-        if other.invalid == 0 {
-            (request, preview) = (bare, other);
-            notes.push(format!("The records have no schema id, so {OTTLA_TABLE_VALUE} is latest."));
-        }
+    let stored = stored_settings(session, &args.topic).await?;
+    let is_new = !stored.contains(OTTLA_TABLE_MODE.name());
+    let is_open =
+        |request: &PreviewRequest, key: &str| !request.settings.contains_key(key) && !stored.contains(key);
+    if is_open(&request, OTTLA_TABLE_VALUE.name()) {
+        notes.extend(pick_format(session, (&mut request, &mut preview), is_new).await);
+    }
+    let unwraps = request.settings.get(OTTLA_TABLE_UNWRAP.name()).is_some_and(|it| it == "debezium");
+    if is_new && unwraps && is_open(&request, OTTLA_TABLE_KEY.name()) {
+        notes.extend(pick_key_format(session, (&mut request, &mut preview)).await);
     }
     request.settings.insert(OTTLA_TABLE_MODE.to_string(), preview.mode.clone());
     set(session, &args.topic, request.settings).await?;
@@ -73,11 +73,82 @@ pub(super) async fn enable(session: &Session, args: &EnableArgs) -> Result<Outco
     Ok(outcome)
 }
 
-async fn has_value_setting(session: &Session, topic: &str) -> Result<bool, Failure> {
+/// The settings so far, and what they make of the topic's last records.
+type Choice<'a> = (&'a mut PreviewRequest, &'a mut Preview);
+
+/// Adopts a setting if the brokers accept it, and `is_better` accepts its preview.
+async fn adopt(
+    session: &Session,
+    (request, preview): Choice<'_>,
+    (key, value): (&str, &str),
+    is_better: impl Fn(&Preview, &Preview) -> bool,
+) -> bool {
+    let mut other = request.clone();
+    other.settings.insert(key.to_owned(), value.to_owned());
+    let Some(found) =
+        tables::preview(&session.cluster, &other).await.ok().filter(|it| is_better(it, preview))
+    else {
+        return false;
+    };
+    (*request, *preview) = (other, found);
+    true
+}
+
+/// Picks the format of the values, and describes it unless it is the default.
+async fn pick_format(session: &Session, (request, preview): Choice<'_>, is_new: bool) -> Option<String> {
+    let (key, has_subject, mut note) = (OTTLA_TABLE_VALUE.name(), preview.subject.is_some(), None);
+    if is_new && !has_subject && preview.sampled == 0 {
+        let is_json = adopt(session, (request, preview), (key, "json"), |_, _| true).await;
+        return is_json.then(|| {
+            format!("The topic is empty, so {key} is json, which also reads records with a schema id.")
+        });
+    }
+    let formats = [
+        ("latest", "have no schema id"),
+        ("json", "are JSON"),
+        ("string", "are text"),
+        ("bytes", "are binary"),
+    ];
+    for (format, description) in formats {
+        let is_candidate = match format {
+            "latest" => has_subject,
+            "json" => true,
+            // These accept nearly everything, so a few invalid records must not cost the others their columns.
+            _ => is_new && preview.invalid * 2 > preview.sampled,
+        };
+        let converts_more = |found: &Preview, before: &Preview| {
+            // Bare payloads cannot be recognized, so only a sample without any error counts as evidence.
+            found.invalid < if format == "latest" { 1 } else { before.invalid }
+        };
+        if is_candidate
+            && preview.invalid > 0
+            && adopt(session, (request, preview), (key, format), converts_more).await
+        {
+            note = Some(format!("The records {description}, so {key} is {format}."));
+        }
+    }
+    note
+}
+
+/// Decodes Debezium's keys, which have a schema id or are JSON, unless that makes records invalid.
+async fn pick_key_format(session: &Session, choice: Choice<'_>) -> Option<String> {
+    let key = OTTLA_TABLE_KEY.name();
+    let is_json =
+        adopt(session, choice, (key, "json"), |found, before| found.invalid <= before.invalid).await;
+    is_json
+        .then(|| format!("The keys are decoded too: {key} is json, which also reads keys with a schema id."))
+}
+
+/// Returns the names of the topic's own table settings.
+async fn stored_settings(session: &Session, topic: &str) -> Result<BTreeSet<String>, Failure> {
     let described =
         configs::describe(&session.cluster, &[Resource::new(ResourceKind::Topic, topic)], false).await;
-    let Some((_, settings)) = described.into_iter().next() else { return Ok(false) };
-    Ok(settings?.iter().any(|setting| &*setting.name == OTTLA_TABLE_VALUE.name()))
+    let Some((_, settings)) = described.into_iter().next() else { return Ok(BTreeSet::new()) };
+    Ok(settings?
+        .iter()
+        .map(|setting| setting.name.to_string())
+        .filter(|name| name.starts_with(PREFIX))
+        .collect())
 }
 
 fn headline(preview: &Preview) -> String {

@@ -8,7 +8,7 @@ use super::{World, broker};
 use crate::commands::assign_replicas_to_dirs::{self, DirectoryAssignment};
 use crate::commands::create_topics::NewTopic;
 use crate::commands::register_broker::BrokerRegistration;
-use crate::commands::{delete_topics, undelete_topic};
+use crate::commands::{delete_topics, restored_cluster, undelete_topic};
 use crate::test_rules::TestRules;
 
 /// Returns a cluster with one partition on `replicas` and `min.insync.replicas=2`.
@@ -292,4 +292,22 @@ fn a_partition_gets_a_leader_although_its_last_member_crashed_before_it_reported
     report(&mut world, 2);
     world.elect_automatically(&[(1, 0, 5), (2, 0, 10)]);
     assert_eq!(world.image.topic("kept.cached").unwrap().partitions[0].leader, Some(BrokerId(2)));
+}
+
+#[test]
+fn a_new_disk_does_not_show_that_a_restored_cluster_is_the_original() {
+    let mut world = World::with_brokers(&[None, None, None]);
+    let mut register = |broker: &BrokerRegistration, is_metadata_copied| {
+        let offset = model::Offset(world.image.offset().0 + 1);
+        let record = restored_cluster::on_registration(&world.image, (broker, offset), is_metadata_copied);
+        world.image.apply(record.as_slice(), offset).unwrap();
+        [1, 2, 3, 4].map(|id| restored_cluster::is_witness(&world.image, BrokerId(id)))
+    };
+    let copied = BrokerRegistration { features: vec![metadata::copied_data_feature()], ..restored(1) };
+    let empty = |id| BrokerRegistration { log_dirs: vec![Uuid([99; 16])], ..broker(id, 50, None) };
+    // A lost journal, and a new broker in a living cluster.
+    assert_eq!([register(&restored(1), false), register(&empty(4), false)], [[false; 4]; 2]);
+    assert_eq!(register(&empty(4), true), [true, true, true, false]);
+    assert_eq!(register(&copied, false), [false, true, true, false]);
+    assert_eq!(register(&empty(2), false), [false, false, true, false]);
 }
