@@ -148,6 +148,8 @@ impl<'a> Draft<'a> {
             self.disown_leftovers();
         }
         self.mirror.is_failback |= definition.is_failback;
+        // A pause concerned the topics of that time.
+        self.mirror.is_paused &= !self.mirror.is_ended;
         topics.iter().try_for_each(|topic| self.attach(topic))
     }
 

@@ -36,13 +36,19 @@ pub(crate) fn is_lead(running: &Running) -> bool {
     lead_of(&running.node().image(), running.id) == Some(running.node().node_id)
 }
 
+fn has_fence(running: &Running) -> bool {
+    let image = running.node().image();
+    image.topics_of_mirror(&running.name).any(|(_, state)| matches!(state.phase, MirrorPhase::Fenced { .. }))
+}
+
 pub(crate) async fn run(running: Arc<Running>) {
     let (mut changes, mut settings_at) = (running.host.metadata_changed.subscribe(), Instant::now());
     let mut synced: Option<(Arc<Definition>, usize)> = None;
     loop {
         changes.mark_unchanged();
         let (started, definition) = (Instant::now(), running.definition());
-        if !is_lead(&running) || definition.mirror.is_paused {
+        // Only the lead can end a fence, so a pause must not stop that.
+        if !is_lead(&running) || definition.mirror.is_paused && !has_fence(&running) {
             running.notices.lock().retain(|part, _| !PARTS.contains(part));
             changes.changed().await.ok();
             continue;
@@ -84,13 +90,8 @@ pub(crate) async fn run(running: Arc<Running>) {
 
 /// Creates and grows topics, and resolves fences. Returns the problems.
 async fn sync_topics(running: &Running, definition: &Definition) -> Result<Vec<String>, String> {
-    let is_ended = definition.mirror.is_ended;
-    let image = running.node().image();
-    if is_ended
-        && !image
-            .topics_of_mirror(&running.name)
-            .any(|(_, state)| matches!(state.phase, MirrorPhase::Fenced { .. }))
-    {
+    let (is_ended, image) = (definition.mirror.is_ended, running.node().image());
+    if is_ended && !has_fence(running) {
         return Ok(Vec::new());
     }
     let found = discover(running.node(), &running.name, &definition.source, &definition.settings).await?;
