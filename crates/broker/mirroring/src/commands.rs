@@ -16,6 +16,7 @@ pub(crate) use create::fence;
 
 use crate::decide::{refusal, unknown};
 use crate::discovery::discover;
+use crate::forward::UNCONFIRMED;
 use crate::lead::promotion::{self, Selected};
 use crate::running::{Host, Running, RunningMirrors};
 use crate::settings::Patterns;
@@ -128,6 +129,8 @@ async fn promote(
     let name = &running.name;
     if reverse.is_some() && !running.definition().settings.prefix.is_empty() {
         return Err(refusal(format!("Mirror {name} renames its topics, so it cannot be reversed.")));
+    } else if reverse.is_some() && !running.node().may_change_shared_state() {
+        return Err(not_promoted(UNCONFIRMED));
     }
     let update = |change| {
         calls::update(

@@ -19,6 +19,9 @@ use tokio::time::Instant;
 use crate::running::{Running, RunningMirrors};
 use crate::source::{REQUEST_TIMEOUT, Source};
 
+/// Why a cluster leaves its mirrors' sources alone.
+pub(crate) const UNCONFIRMED: &str = "this cluster runs on restored data; if the original is gone for good, run `ottla cluster confirm-original`";
+
 type Outcome = Result<Forwarded, ApiError>;
 
 /// One batch on its way. It counts as in flight until it is dropped.
@@ -105,6 +108,9 @@ impl RunningMirrors {
             else {
                 continue;
             };
+            if !running.node().may_change_shared_state() {
+                return Err(not_sent(UNCONFIRMED));
+            }
             let is_open = match state.phase {
                 // In a switchover, the source is read-only from the start.
                 MirrorPhase::Promoting(promotion) => !promotion.is_draining && !promotion.is_reverse,

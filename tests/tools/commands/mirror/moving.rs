@@ -95,6 +95,8 @@ fn a_drill_is_reverted_and_sets_aside_only_what_it_wrote() {
     let mut producer = east.open_transaction("t", "split");
     west.mirror(&east, "");
     west.await_output("consume t", "a\nsplit\n");
+    // The pause must not outlast the failover.
+    west.says("mirror pause m");
     west.says("mirror failover m --yes");
     west.write("t", "drill\n");
     assert_eq!(west.says("consume t --group g --from start --committed"), "a\ndrill\n");
@@ -156,4 +158,24 @@ fn a_consumer_in_the_source_blocks_a_promotion_only_while_it_is_behind() {
             west.says("produce t --value c -X retries=0");
         }
     });
+}
+
+#[test]
+fn a_restored_target_changes_nothing_in_the_source_until_it_is_confirmed() {
+    let ((_source, east), (mut target, west)) = (start(&[]), start(&[]));
+    east.says("topic create t -n 1");
+    west.mirror(&east, "");
+    west.await_state("t", "mirroring");
+    west.says("mirror forward m");
+    target.broker.stop();
+    std::fs::write(target.broker.data_dir().join(".restored"), "").unwrap();
+    let _restored = target.broker.restart();
+    east.write("t", "a\n");
+    west.await_output("consume t", "a\n");
+    west.refuses("mirror promote m --reverse", "confirm-original");
+    west.refuses("produce t --value drill -X retries=0 --timeout 5s", "confirm-original");
+
+    west.says("cluster confirm-original --yes");
+    west.write("t", "b\n");
+    assert_eq!(east.says("consume t"), "a\nb\n");
 }
