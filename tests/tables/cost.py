@@ -16,7 +16,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from pyiceberg.catalog.memory import InMemoryCatalog
 
 from .lake import Lake
-from .values import avro, record
+from .values import avro, record, write
 
 TEXTS = [f"text{index}" for index in range(10)]
 SCHEMA = record(("id", "long"), ("amount", "double"), ("status", "string"), *((name, "string") for name in TEXTS))
@@ -108,13 +108,31 @@ def many_commits(lake: Lake, commits: int) -> None:
         print(f"after {target} commits: {report['files']} data files, metadata of {metadata // 1000} kB; {stored} files stored")
 
 
+def wide_compaction(lake: Lake) -> None:
+    """Compaction must not keep a decompressor for each column, which takes 280 MiB for these."""
+
+    def peak_mib() -> int:
+        return int(Path(f"/proc/{lake.processes[0].pid}/status").read_text().split("VmHWM:")[1].split()[0]) >> 10
+
+    row = {f"c{number}": number for number in range(4_500)}
+    encode = avro(lake, "wide", record(*((name, "int") for name in row)))
+    lake.ottla("table", "enable", "wide", "partition.by=none")
+    before = peak_mib()
+    for _ in range(8):
+        write(lake, "wide", [encode(row)])
+        lake.ottla("table", "flush", "wide")
+    print(f"compacting 4,500 columns: {peak_mib() - before} MiB more at the peak")
+    assert lake.report("wide")["files"] < 8 and peak_mib() - before < 64
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--records", type=int, default=200_000, help="for the conversion, or 0")
     parser.add_argument("--commits", type=int, default=2_000, help="or 0")
     options = parser.parse_args()
     with Lake() as lake:
-        lake.ottla("topic", "create", "big", "small", "often", "-n", "1")
+        lake.ottla("topic", "create", "big", "small", "often", "wide", "-n", "1")
+        wide_compaction(lake)
         if options.records:
             conversion(lake, options.records)
         if options.commits:

@@ -113,8 +113,8 @@ def whole_cluster(shop: Shop, lake: Lake) -> None:
     until(lambda: [lake.report(table)["state"] for table in shop.encoders] == ["waiting"] * 2, 60, "the tables wait")
     assert shop.files() == files
     lake.ottla("cluster", "confirm-original", "--yes")
+    until(lambda: all(lake.report(table)["state"] == "stopped" for table in shop.encoders), 60, "the tables find their later commits")
     for table in shop.encoders:
-        until(lambda table=table: lake.report(table)["state"] == "stopped", 60, "the table finds its later commits")
         lake.ottla("table", "resume", table)
     shop.check("restoring the whole cluster")
 

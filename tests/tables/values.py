@@ -147,7 +147,7 @@ def inferred_json(lake: Lake) -> None:
     lake.ottla("table", "flush", "inferred")
     write(lake, "inferred", [json.dumps(it).encode() for it in later])
     rows, nulls = lake.flushed_rows("inferred"), dict.fromkeys(["id", "price", "n", "tags", "user", "n_2", "items", "value"])
-    expected = [
+    expected: list[Row] = [
         {"id": 1, "price": 10.0, "n": 1, "tags": []},
         {"id": 2**62, "price": 10.5, "tags": ["a", None], "user": {"name": "x", "age": None}},
         {"n_2": 0.5, "user": {"name": None, "age": 7}, "items": [{"a": True, "b": None}, {"a": None, "b": 1}]},
@@ -233,8 +233,8 @@ def moved_directory(lake: Lake) -> None:
     shutil.rmtree(lake.log_dir(0))
     lake.config["log.dirs"] = moved
     lake.start()
+    until(lambda: all("/moved/" in lake.report(table)["location"] for table in before), 60, "the tables have moved")
     for table, rows in before.items():
-        until(lambda table=table: "/moved/" in lake.report(table)["location"], 60, "the table has moved")
         assert_same(lake.rows(table), rows, table)
 
 

@@ -241,8 +241,12 @@ impl KeyIndex {
                 None => self.keys.insert_tombstone(*hash, *stamp)?,
             }
         }
-        for ((key, group), is_latest) in keys_in(self.key_columns(rows)).zip(groups).zip(is_latest) {
-            group.take_if(|_| key.is_some() && !is_latest);
+        let [Some(hashes), ..] = self.key_columns(rows) else { return Ok(()) };
+        for (row, definition) in hashes.definitions.iter().enumerate() {
+            // An invalid record may have no key.
+            if *definition == hashes.defined && !is_latest[row] {
+                groups[row] = None;
+            }
         }
         Ok(())
     }
