@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use supervisor::spawn_restarting;
 use tokio::sync::Notify;
 
-use crate::host::Host;
+use crate::host::{Host, is_waiting};
 use crate::owner;
 use crate::runner::{Runner, Status};
 
@@ -140,12 +140,6 @@ fn start(host: &Arc<Host>, name: String, topic: Arc<str>, is_active: bool) -> Ar
         runner.cancel.clone().run_until_cancelled_owned(Box::pin(owner::run(runner)))
     });
     runner
-}
-
-/// Returns whether a broker must leave a table alone, because it may belong to the cluster that this one was copied from. This is the rule of
-/// [`node::Node::may_change_shared_state`], except that `ottla table resume` confirms a single table.
-pub(crate) fn is_waiting(image: &MetadataImage, broker: BrokerId, state: &TableState) -> bool {
-    state.is_shared() && image.restored_brokers().get(&broker).is_some_and(|since| state.resumed_at < since.0)
 }
 
 fn owner_of(image: &MetadataImage, name: &str, state: Option<&TableState>) -> Option<BrokerId> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use metadata::{LOCAL_TABLES_DIR, TableState};
+use metadata::{LOCAL_TABLES_DIR, MetadataImage, TableState};
 use model::{ApiError, BrokerId, ErrorCode, Offset};
 use network::file_work;
 use network::peer::PeerPool;
@@ -160,6 +160,12 @@ impl Host {
         let response = client.send(VERSION, &request(call)?).await;
         result(&response.map_err(|error| ApiError::new(ErrorCode::NetworkException, error.to_string()))?)
     }
+}
+
+/// Returns whether a broker must leave a table alone, because it may belong to the cluster that this one was copied from. This is the rule of
+/// [`node::Node::may_change_shared_state`], except that `ottla table resume` confirms a single table.
+pub(crate) fn is_waiting(image: &MetadataImage, broker: BrokerId, state: &TableState) -> bool {
+    state.is_shared() && image.restored_brokers().get(&broker).is_some_and(|since| state.resumed_at < since.0)
 }
 
 pub(crate) fn encode(value: &impl Serialize) -> Result<bytes::Bytes, ApiError> {

@@ -12,8 +12,8 @@ use remote_store::FileStore;
 use schema_formats::framing::SchemaId;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::directory::is_waiting;
 use crate::fault::Fault;
+use crate::host::is_waiting;
 use crate::relocation::new_location;
 use crate::round::{Cache, Round, Schedule};
 use crate::runner::Runner;

@@ -5,7 +5,7 @@ use hashbrown::HashMap;
 use crate::key_map::{KeyHash, Stamp};
 use crate::partition::Partition;
 use crate::rows::Rows;
-use crate::toast::Unavailable;
+use crate::toast::{Previous, Unavailable};
 
 /// Rows with one schema.
 #[derive(Debug)]
@@ -29,6 +29,15 @@ pub(crate) struct Upserts {
 }
 
 impl Upserts {
+    /// Notes the placeholders of the row that is being completed, before its key is [put](Self::put).
+    pub(crate) fn note_placeholders(&mut self, rows: &Rows, hash: KeyHash) {
+        let previous = || match self.keys.get(&hash) {
+            Some((_, row)) => row.map(Previous::InBatch),
+            None => (!self.truncates).then_some(Previous::Stored(hash)),
+        };
+        self.unavailable.extend(Unavailable::of_last_row(rows, previous));
+    }
+
     /// Notes a key's record, unless the batch has a later one from another partition.
     pub(crate) fn put(&mut self, hash: KeyHash, stamp: Stamp, row: Option<usize>) {
         let latest = self.keys.entry(hash).or_insert((stamp, row));

@@ -36,6 +36,7 @@ mod schema;
 mod shred;
 mod sink;
 mod source;
+mod stored_rows;
 #[cfg(test)]
 mod tests;
 mod toast;
@@ -53,4 +54,4 @@ pub use metadata::{Commit, Snapshot, TableMetadata};
 pub use reader::{FOOTER_TAIL_BYTES, ParquetFile, Span};
 pub use sink::{Piece, Sink};
 pub use source::Schemas;
-pub use toast::StoredRow;
+pub use stored_rows::StoredRow;

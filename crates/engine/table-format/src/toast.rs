@@ -1,16 +1,12 @@
 //! Keeps the stored value of a column that a change event leaves out.
 //!
 //! PostgreSQL does not log a large value that an update leaves unchanged, and Debezium sends a placeholder instead. The value is then in
-//! the key's previous row: earlier in the batch, or in a file, which the caller fetches.
+//! the key's previous row: earlier in the batch, or in a file, which `stored_rows` reads.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use crate::batch::{Batch, Upserts};
-use crate::index::KeyIndex;
 use crate::key_map::KeyHash;
-use crate::reader::{ParquetFile, Span};
-use crate::rows::{Cell, Column, Rows, field_id};
+use crate::rows::{Cell, Column, Rows};
 
 /// A batch is full with this many such rows, because their values are large, and their size is not known yet.
 pub(crate) const ROWS_MAX: usize = 128;
@@ -27,24 +23,15 @@ const SPELLINGS: [&[u8]; 4] = [
 #[derive(Debug)]
 pub(crate) struct Unavailable {
     row: usize,
-    previous: Previous,
+    pub(crate) previous: Previous,
     /// The position of each such column, with the entries of the stored row once they are read.
-    columns: BTreeMap<usize, Option<Column>>,
+    pub(crate) columns: BTreeMap<usize, Option<Column>>,
 }
 
 #[derive(Debug)]
-enum Previous {
+pub(crate) enum Previous {
     InBatch(usize),
     Stored(KeyHash),
-}
-
-/// A row in a file, whose values a batch needs.
-#[derive(Debug)]
-pub struct StoredRow {
-    pub url: Arc<str>,
-    pub position: u64,
-    /// The position in [`Upserts::unavailable`].
-    number: usize,
 }
 
 fn ends_with_placeholder(column: &Column) -> bool {
@@ -64,76 +51,17 @@ fn ends_with_placeholder(column: &Column) -> bool {
     }
 }
 
-impl Upserts {
-    /// Notes the placeholders of the row that is being completed, before its key is [put](Self::put).
-    pub(crate) fn note_placeholders(&mut self, rows: &Rows, hash: KeyHash) {
+impl Unavailable {
+    /// Describes the row that is being completed, if it has placeholders and its key may have a `previous` row.
+    pub(crate) fn of_last_row(rows: &Rows, previous: impl FnOnce() -> Option<Previous>) -> Option<Self> {
         let columns = rows.columns.iter().enumerate().filter(|(_, column)| ends_with_placeholder(column));
         let columns: BTreeMap<_, _> = columns.map(|(position, _)| (position, None)).collect();
-        let previous = match self.keys.get(&hash) {
-            _ if columns.is_empty() => None,
-            Some((_, row)) => row.map(Previous::InBatch),
-            None => (!self.truncates).then_some(Previous::Stored(hash)),
-        };
-        self.unavailable.extend(previous.map(|previous| Unavailable { row: rows.count, previous, columns }));
-    }
-}
-
-impl Batch {
-    #[must_use]
-    pub fn has_placeholders(&self) -> bool {
-        !self.upserts.unavailable.is_empty()
-    }
-
-    /// Returns the rows to pass to [`ParquetFile::read_stored`], in order. The earlier batches must have been written.
-    pub fn stored_rows(&self, index: &mut KeyIndex) -> Result<Vec<StoredRow>, String> {
-        let mut rows = Vec::new();
-        for (number, unavailable) in self.upserts.unavailable.iter().enumerate() {
-            if let Previous::Stored(hash) = &unavailable.previous {
-                rows.extend(index.locate(hash)?.map(|(url, position)| StoredRow { url, position, number }));
-            }
-        }
-        rows.sort_unstable_by(|left, right| (&left.url, left.position).cmp(&(&right.url, right.position)));
-        Ok(rows)
-    }
-}
-
-impl ParquetFile {
-    /// Gives a batch the values of these rows, which are in one row group. `span` is its [range](Self::range_to_copy).
-    pub fn read_stored(
-        &self,
-        group: usize,
-        span: Span,
-        rows: &[StoredRow],
-        batch: &mut Batch,
-    ) -> Result<(), String> {
-        let (span, first, unavailable) =
-            (Arc::new(span), self.first_row(group), &mut batch.upserts.unavailable);
-        let positions: BTreeSet<usize> =
-            rows.iter().flat_map(|it| unavailable[it.number].columns.keys()).copied().collect();
-        for position in positions {
-            let descriptor = batch.rows.schema.column(position);
-            let Some(stored) = self.column(group, &span, field_id(&descriptor).unwrap_or(-1))? else {
-                continue;
-            };
-            let empty = Column::new(&descriptor);
-            // The file may be from before the column was widened.
-            if (stored.defined, std::mem::discriminant(&stored.values))
-                != (empty.defined, std::mem::discriminant(&empty.values))
-            {
-                continue;
-            }
-            for row in rows {
-                if let Some(value) = unavailable[row.number].columns.get_mut(&position) {
-                    *value = Some(entries_of(&stored, (row.position - first) as usize, empty.clone()));
-                }
-            }
-        }
-        Ok(())
+        (!columns.is_empty()).then(previous)?.map(|previous| Self { row: rows.count, previous, columns })
     }
 }
 
 /// Adds the entries of one row to `into`.
-fn entries_of(column: &Column, row: usize, mut into: Column) -> Column {
+pub(crate) fn entries_of(column: &Column, row: usize, mut into: Column) -> Column {
     let entries = column.entries_by_row().skip_while(|(at, _)| *at < row).take_while(|(at, _)| *at == row);
     entries.for_each(|(_, (definition, repetition, cell))| _ = into.push(definition, repetition, cell));
     into
