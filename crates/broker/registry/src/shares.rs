@@ -18,7 +18,7 @@ pub(crate) struct Shares {
 
 #[derive(Debug, Default)]
 struct Ledger {
-    /// The users that have a [`Portion`].
+    /// The users that have a [`Lease`].
     users: HashMap<Arc<Principal>, Holding>,
     total_bytes: usize,
 }
@@ -26,17 +26,17 @@ struct Ledger {
 #[derive(Debug)]
 struct Holding {
     bytes: usize,
-    portions: usize,
+    leases: usize,
     turns: Arc<Semaphore>,
 }
 
 /// A call's part of its user's share, until it is dropped.
 #[derive(Debug)]
-pub(crate) struct Portion {
+pub(crate) struct Lease {
     shares: Arc<Shares>,
     user: Arc<Principal>,
     bytes: usize,
-    /// Shared by the user's portions.
+    /// Shared by the user's leases.
     pub(crate) turns: Arc<Semaphore>,
 }
 
@@ -49,19 +49,19 @@ impl Shares {
         self.user_bytes_max
     }
 
-    /// Returns an empty portion.
-    pub(crate) fn portion(self: &Arc<Self>, user: &Arc<Principal>) -> Portion {
+    /// Returns an empty lease.
+    pub(crate) fn lease(self: &Arc<Self>, user: &Arc<Principal>) -> Lease {
         let mut ledger = self.ledger.lock();
-        let new = || Holding { bytes: 0, portions: 0, turns: Arc::new(Semaphore::new(self.turns_per_user)) };
+        let new = || Holding { bytes: 0, leases: 0, turns: Arc::new(Semaphore::new(self.turns_per_user)) };
         let holding = ledger.users.entry(Arc::clone(user)).or_insert_with(new);
-        holding.portions += 1;
+        holding.leases += 1;
         let turns = Arc::clone(&holding.turns);
-        Portion { shares: Arc::clone(self), user: Arc::clone(user), bytes: 0, turns }
+        Lease { shares: Arc::clone(self), user: Arc::clone(user), bytes: 0, turns }
     }
 }
 
-impl Portion {
-    /// Grows the portion to `bytes`, or returns `false`. A portion may exceed a limit if nothing else counts against that limit.
+impl Lease {
+    /// Grows the lease to `bytes`, or returns `false`. A lease may exceed a limit if nothing else counts against that limit.
     pub(crate) fn try_grow(&mut self, bytes: usize) -> bool {
         let more = bytes.saturating_sub(self.bytes);
         let Ledger { users, total_bytes } = &mut *self.shares.ledger.lock();
@@ -78,25 +78,25 @@ impl Portion {
     }
 }
 
-impl Drop for Portion {
+impl Drop for Lease {
     fn drop(&mut self) {
         let mut ledger = self.shares.ledger.lock();
         ledger.total_bytes -= self.bytes;
         let Some(holding) = ledger.users.get_mut(&self.user) else { return };
         holding.bytes -= self.bytes;
-        holding.portions -= 1;
-        if holding.portions == 0 {
+        holding.leases -= 1;
+        if holding.leases == 0 {
             ledger.users.remove(&self.user);
         }
     }
 }
 
 #[test]
-fn a_user_gets_a_share_or_one_large_portion() {
+fn a_user_gets_a_share_or_one_large_lease() {
     let shares = Shares::new(10, 25, 1);
     let take = |name: &str, bytes| {
-        let mut portion = shares.portion(&Arc::new(Principal::new("User", name)));
-        portion.try_grow(bytes).then_some(portion)
+        let mut lease = shares.lease(&Arc::new(Principal::new("User", name)));
+        lease.try_grow(bytes).then_some(lease)
     };
     let held = [take("alice", 6), take("alice", 4), take("bob", 12)];
     assert!(held.iter().all(Option::is_some));

@@ -15,7 +15,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::access::{Access, Grant};
 use crate::call::Caller;
-use crate::shares::{Portion, Shares};
+use crate::shares::{Lease, Shares};
 
 /// Calls that use a thread at the same time, of reads and of changes each.
 const RUNNING_MAX: usize = 2;
@@ -49,22 +49,22 @@ type Turn = [OwnedSemaphorePermit; 2];
 /// The working memory of a running call.
 struct WorkingMemory {
     account: Arc<Account>,
-    held: RefCell<(Portion, Option<Reservation>)>,
+    held: RefCell<(Lease, Option<Reservation>)>,
 }
 
 impl WorkingMemory {
     fn new(node: &Node, job: &Job) -> Self {
-        let portion = job.working_memory.portion(&job.caller.principal);
-        Self { account: Account::new(node.connections.budget()), held: RefCell::new((portion, None)) }
+        let lease = job.working_memory.lease(&job.caller.principal);
+        Self { account: Account::new(node.connections.budget()), held: RefCell::new((lease, None)) }
     }
 }
 
 impl Memory for WorkingMemory {
     fn reserve(&self, bytes: usize) -> bool {
-        let (portion, reservation) = &mut *self.held.borrow_mut();
+        let (lease, reservation) = &mut *self.held.borrow_mut();
         // A reservation's final size cannot change, so a new one replaces it.
         *reservation = None;
-        portion.try_grow(bytes)
+        lease.try_grow(bytes)
             && reservation.insert(self.account.reservation(Kind::Handlers)).try_grow(bytes, bytes)
     }
 }
@@ -89,7 +89,7 @@ pub(crate) struct Job {
     /// The principal and address of the broker that forwarded the call.
     pub(crate) forwarded_by: Option<String>,
     request_bytes: usize,
-    admission: Mutex<Portion>,
+    admission: Mutex<Lease>,
     working_memory: Arc<Shares>,
 }
 
@@ -139,11 +139,11 @@ impl Workers {
     /// Too many calls are in progress.
     pub(crate) fn admit(&self, call: Call, caller: Caller, request_bytes: usize) -> Result<Job, Error> {
         let admitted = if call.is_write() { &self.changes.admitted } else { &self.reads.admitted };
-        let mut portion = admitted.portion(&caller.principal);
-        if !portion.try_grow(request_bytes.max(admitted.user_bytes_max() / USER_CALLS_MAX)) {
+        let mut lease = admitted.lease(&caller.principal);
+        if !lease.try_grow(request_bytes.max(admitted.user_bytes_max() / USER_CALLS_MAX)) {
             return Err(too_many_calls());
         }
-        let (admission, working_memory) = (Mutex::new(portion), Arc::clone(&self.working_memory));
+        let (admission, working_memory) = (Mutex::new(lease), Arc::clone(&self.working_memory));
         Ok(Job { call, caller, forwarded_by: None, request_bytes, admission, working_memory })
     }
 

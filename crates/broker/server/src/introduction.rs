@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A ticket is random, valid for one connection, and contains no address. So only a broker of this cluster can
-//! vouch for an address, and brokers need no shared secret. A ticket grants no permission: the connection still
+//! prove that an address is its own, and brokers need no shared secret. A ticket grants no permission: the connection still
 //! authenticates.
 
 use std::collections::HashMap;

@@ -9,7 +9,7 @@ mod rows;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use crate::expr::{Budget, Expr, Input, Remark, Remarks, remarks};
+use crate::expr::{Budget, Expr, Input, Warning, WarningCounts, warnings};
 use crate::plan::{AggregateKind, Plan};
 use crate::value::number_in;
 use crate::{Decoded, Value};
@@ -28,22 +28,22 @@ pub struct Execution {
     latest: Latest,
     groups: Groups,
     rows: Rows,
-    remarks: Remarks,
-    /// The remarks on the groups of the last result.
-    group_remarks: AtomicU8,
+    warning_counts: WarningCounts,
+    /// The warnings on the groups of the last result.
+    group_warnings: AtomicU8,
     keyless_records: u64,
 }
 
 impl Execution {
     pub(crate) fn new(plan: Arc<Plan>, memory_bytes_max: usize) -> Self {
         Self {
-            remarks: Remarks::new(&plan.fields),
+            warning_counts: WarningCounts::new(&plan.fields),
             plan,
             memory: Memory::new(memory_bytes_max),
             latest: Latest::default(),
             groups: Groups::default(),
             rows: Rows::default(),
-            group_remarks: AtomicU8::new(0),
+            group_warnings: AtomicU8::new(0),
             keyless_records: 0,
         }
     }
@@ -60,7 +60,7 @@ impl Execution {
         let is_deletion = plan.is_latest && record.value.is_none();
         let values = evaluate(plan.condition.as_ref(), &plan.inputs, &input)?.filter(|_| !is_deletion);
         values.iter().for_each(|values| check_inputs(plan, values, &input));
-        self.remarks.add(&input);
+        self.warning_counts.add(&input);
         let whole = plan.is_whole_records().then_some(record);
         match (values, &plan.grouping) {
             (_, _) if plan.is_latest && record.key.is_none() => self.keyless_records += 1,
@@ -80,9 +80,9 @@ impl Execution {
         self.plan.limit == 0 || (self.plan.is_streaming() && self.rows.count() >= self.plan.end())
     }
 
-    /// Returns remarks that explain a surprising result, such as a field that no record has.
+    /// Returns warnings that explain a surprising result, such as a field that no record has.
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.remarks.warnings(&self.plan.fields, |path| {
+        let mut warnings = self.warning_counts.warnings(&self.plan.fields, |path| {
             let name = path.to_string();
             let hint = match &*name.to_ascii_lowercase() {
                 "timestamp" => ": did you mean _time?".to_owned(),
@@ -95,7 +95,7 @@ impl Execution {
         });
         let keyless = (self.keyless_records > 0)
             .then(|| format!("latest() ignored the records without a key: {}", self.keyless_records));
-        warnings.extend(remarks::of_groups(self.group_remarks.load(Ordering::Relaxed)).chain(keyless));
+        warnings.extend(warnings::of_groups(self.group_warnings.load(Ordering::Relaxed)).chain(keyless));
         warnings
     }
 
@@ -114,7 +114,7 @@ impl Execution {
         }
         if let Some(grouping) = &plan.grouping {
             let groups = if plan.is_latest { &latest_groups } else { &self.groups };
-            let (mut budget, mut remarks) = (Budget::default(), 0);
+            let (mut budget, mut warnings) = (Budget::default(), 0);
             for columns in groups.results(grouping, plan.inputs.len()) {
                 let columns = columns?;
                 let bytes = columns.iter().map(|value| value.bytes().len()).sum();
@@ -123,10 +123,10 @@ impl Execution {
                     check_sort_keys(plan, &values, &input);
                     rows.add(plan, &values, None, &mut memory)?;
                 }
-                remarks |= input.remarks();
+                warnings |= input.warnings();
                 budget = input.budget;
             }
-            self.group_remarks.store(remarks, Ordering::Relaxed);
+            self.group_warnings.store(warnings, Ordering::Relaxed);
         }
         Ok(rows.finish(plan))
     }
@@ -153,7 +153,7 @@ fn check_inputs(plan: &Plan, values: &[Value<'_>], input: &Input<'_>) {
             AggregateKind::Sum | AggregateKind::Avg
                 if !value.is_null() && !value.is_number() && value.to_number().is_none() =>
             {
-                input.note(Remark::Unconvertible);
+                input.warn(Warning::Unconvertible);
             }
             _ => {}
         }
@@ -166,7 +166,7 @@ fn check_sort_keys(plan: &Plan, row: &[Value<'_>], input: &Input<'_>) {
 
 fn check_ordered(value: &Value<'_>, input: &Input<'_>) {
     if matches!(value, Value::Text(text) if number_in(text).is_some()) {
-        input.note(Remark::NumbersAsText);
+        input.warn(Warning::NumbersAsText);
     }
 }
 

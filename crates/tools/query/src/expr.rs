@@ -11,8 +11,8 @@ pub(crate) mod functions;
 mod input;
 mod paths;
 mod patterns;
-pub(crate) mod remarks;
 mod typed;
+pub(crate) mod warnings;
 
 use std::cmp::Ordering;
 
@@ -20,10 +20,10 @@ pub(crate) use arithmetic::Arithmetic;
 pub(crate) use budget::Budget;
 pub(crate) use functions::Function;
 pub use input::Decoded;
-pub(crate) use input::{Input, Part, Remark};
+pub(crate) use input::{Input, Part, Warning};
 pub(crate) use paths::{Path, Paths, Root, Step};
 pub(crate) use patterns::{Pattern, Patterns};
-pub(crate) use remarks::Remarks;
+pub(crate) use warnings::WarningCounts;
 
 use crate::Value;
 use crate::time::date_time_ns;
@@ -110,14 +110,14 @@ impl Comparison {
             (Value::Text(x), Value::Text(y)) if !self.is_equality() => {
                 let numeric = number_in(y).and_then(|y| number_in(x)?.compare(&y));
                 if numeric.is_some_and(|order| self.holds(order) != self.holds(x.cmp(y))) {
-                    input.note(Remark::NumbersAsText);
+                    input.warn(Warning::NumbersAsText);
                 }
             }
-            _ if a.is_unit_ambiguous(b) || b.is_unit_ambiguous(a) => input.note(Remark::AmbiguousUnit),
+            _ if a.is_unit_ambiguous(b) || b.is_unit_ambiguous(a) => input.warn(Warning::AmbiguousUnit),
             _ => {}
         }
         let Some(order) = a.compare(b) else {
-            input.note(Remark::Incomparable);
+            input.warn(Warning::Incomparable);
             return self.is_equality().then_some(self == Self::NotEqual);
         };
         Some(self.holds(order))
@@ -153,7 +153,7 @@ impl Expr {
             Self::Call(op, operands) => call(op, operands, input),
         };
         if matches!(value, Value::Float(number) if number.is_nan()) {
-            input.note(Remark::NotANumber);
+            input.warn(Warning::NotANumber);
             return Value::Null;
         }
         input.budget.charge(&value);
@@ -218,10 +218,10 @@ fn call<'a>(op: &'a Op, operands: &'a [Expr], input: &Input<'a>) -> Value<'a> {
     }
 }
 
-/// Returns the result of an operation. If it has none although no argument is null, that is noted.
+/// Returns the result of an operation. If it has none although no argument is null, the input gets a warning.
 fn or_null(result: Option<Value<'static>>, arguments: &[Value<'_>], input: &Input<'_>) -> Value<'static> {
     if result.is_none() && !arguments.iter().any(Value::is_null) {
-        input.note(Remark::Unconvertible);
+        input.warn(Warning::Unconvertible);
     }
     result.unwrap_or(Value::Null)
 }

@@ -13,7 +13,7 @@ mod token;
 
 use std::sync::Arc;
 
-use crate::expr::{Budget, Expr, Input, Path, Paths, Remarks, Root};
+use crate::expr::{Budget, Expr, Input, Path, Paths, Root, WarningCounts};
 use crate::{Bounds, Decoded};
 
 /// A condition that means the same as in SQL's `where`. It counts what it cannot read or compare, together with its clones.
@@ -21,7 +21,7 @@ use crate::{Bounds, Decoded};
 pub struct Filter {
     condition: Expr,
     fields: Paths,
-    remarks: Arc<Remarks>,
+    warning_counts: Arc<WarningCounts>,
 }
 
 impl Filter {
@@ -29,7 +29,7 @@ impl Filter {
     /// Fails with the position and cause of a syntax error.
     pub fn parse(text: &str) -> Result<Self, String> {
         let (condition, fields) = parser::parse(text)?;
-        Ok(Self { condition, remarks: Arc::new(Remarks::new(&fields)), fields })
+        Ok(Self { condition, warning_counts: Arc::new(WarningCounts::new(&fields)), fields })
     }
 
     pub fn is_true<'a>(&self, record: impl Into<Decoded<'a>>) -> bool {
@@ -46,14 +46,14 @@ impl Filter {
         let input = Input::of_record(decoded, &self.fields, budget);
         let is_true = self.condition.is_true(&input);
         (!input.budget.is_exhausted()).then(|| {
-            self.remarks.add(&input);
+            self.warning_counts.add(&input);
             is_true
         })
     }
 
-    /// Returns remarks on the records so far that explain a surprising result, such as a field that none has.
+    /// Returns warnings on the records so far that explain a surprising result, such as a field that none has.
     pub fn warnings(&self) -> Vec<String> {
-        self.remarks.warnings(&self.fields, |path| {
+        self.warning_counts.warnings(&self.fields, |path| {
             let below_key = Path { root: Root::Key, steps: path.steps.clone() }.to_string();
             let root = if path.root == Root::Key { "key" } else { "value" };
             format!("{:?}: names are case-sensitive", below_key.replacen("_key", root, 1))

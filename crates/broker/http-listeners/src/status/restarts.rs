@@ -22,7 +22,7 @@ use supervisor::Task;
 
 use peers::Peers;
 use shared::SharedCheck;
-use verdict::Remark;
+use verdict::Message;
 pub(super) use verdict::Verdict;
 use voters::Vote;
 
@@ -70,16 +70,16 @@ impl RestartChecks {
     }
 }
 
-async fn caught_up(node: &Arc<Node>) -> Result<Verdict, Remark> {
+async fn caught_up(node: &Arc<Node>) -> Result<Verdict, Message> {
     synchronize(node, SYNC_TIMEOUT).await.map_err(|error| unconfirmed(&error))?;
     applied_verdict(node).await
 }
 
 /// Returns whether the node is caught up according to the metadata that it has applied.
-async fn applied_verdict(node: &Arc<Node>) -> Result<Verdict, Remark> {
+async fn applied_verdict(node: &Arc<Node>) -> Result<Verdict, Message> {
     let (image, me) = (node.live.applied_image(), node.node_id);
     if image.broker(me).is_some_and(|broker| node.is_broker() && broker.in_controlled_shutdown) {
-        return Err(Remark::new("the broker is stopping"));
+        return Err(Message::new("the broker is stopping"));
     }
     let vote = vote(node, &image);
     let mut verdict = scan(move || partitions::caught_up(&image, me)).await?;
@@ -87,7 +87,7 @@ async fn applied_verdict(node: &Arc<Node>) -> Result<Verdict, Remark> {
     Ok(verdict)
 }
 
-async fn safe_to_stop(node: &Arc<Node>, peers: &Peers) -> Result<Verdict, Remark> {
+async fn safe_to_stop(node: &Arc<Node>, peers: &Peers) -> Result<Verdict, Message> {
     // The leader sends ten heartbeats per fetch timeout. Counting only the responses to the next four excludes a voter that has
     // just stopped, and that the leader has not missed yet.
     let fetch_timeout_ms = node.config.get_int(keys::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS).unsigned_abs();
@@ -115,16 +115,16 @@ async fn safe_to_stop(node: &Arc<Node>, peers: &Peers) -> Result<Verdict, Remark
     .await
 }
 
-fn unconfirmed(error: &model::ApiError) -> Remark {
-    Remark::new("failed to confirm with the active controller that the metadata is current")
+fn unconfirmed(error: &model::ApiError) -> Message {
+    Message::new("failed to confirm with the active controller that the metadata is current")
         .with_detail(error)
 }
 
 /// Runs a pass over all partitions on a blocking thread.
-async fn scan<T: Send + 'static>(pass: impl FnOnce() -> T + Send + 'static) -> Result<T, Remark> {
+async fn scan<T: Send + 'static>(pass: impl FnOnce() -> T + Send + 'static) -> Result<T, Message> {
     file_work::begin(Task::isolated("restart-check"), pass)
         .await
-        .map_err(|error| Remark::new("failed to check the partitions").with_detail(error))
+        .map_err(|error| Message::new("failed to check the partitions").with_detail(error))
 }
 
 fn vote(node: &Node, image: &MetadataImage) -> Vote {

@@ -150,24 +150,24 @@ async fn caught_up(State(state): State<Arc<HttpState>>, request: Request) -> Res
     let needs_quorum =
         !request.uri().query().unwrap_or_default().split('&').any(|it| it == "quorum=optional");
     unready.retain(|reason| needs_quorum || reason != health::NO_CONTROLLER);
-    let remarks = match state.shared_node().filter(|_| unready.is_empty()) {
+    let verdict = match state.shared_node().filter(|_| unready.is_empty()) {
         Some(node) if !needs_quorum => {
             state.restarts.caught_up_or_without_quorum(node).await.render(shows_names)
         }
         Some(node) => state.restarts.caught_up(node).await.render(shows_names),
         None => (unready, Vec::new()),
     };
-    outcome("caught_up", remarks)
+    outcome("caught_up", verdict)
 }
 
 async fn safe_to_stop(State(state): State<Arc<HttpState>>, request: Request) -> Response {
     let shows_names = check_access(&state, &request).is_ok();
-    let remarks = match state.shared_node() {
+    let verdict = match state.shared_node() {
         Some(node) => state.restarts.safe_to_stop(node).await.render(shows_names),
         // A node that cannot finish starting must be able to restart.
         None => (Vec::new(), vec!["the node is starting, and serves no partitions yet".to_owned()]),
     };
-    outcome("safe_to_stop", remarks)
+    outcome("safe_to_stop", verdict)
 }
 
 /// Builds the response of a check, which passes if there are no reasons. `field` names the result in the body.

@@ -193,25 +193,25 @@ impl Queue {
     }
 
     /// Returns what the user should know about the records that are still in the queue.
-    pub(super) fn remarks(&self) -> Vec<String> {
-        let (mut remarks, group) = (Vec::new(), &self.group);
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let (mut warnings, group) = (Vec::new(), &self.group);
         if self.held > 0 {
-            remarks
+            warnings
                 .push(format!("records released: {}; each has used one of its delivery attempts", self.held));
         }
         match self.lag.map(|lag| lag.saturating_sub(self.held)) {
             _ if !self.is_drained && self.are_locks_expiring() => {
-                remarks.push("stopped early, before the locks of the released records expired".to_owned());
+                warnings.push("stopped early, before the locks of the released records expired".to_owned());
             }
             _ if !self.is_drained => {}
-            Some(left @ 1..) => remarks.push(format!(
+            Some(left @ 1..) => warnings.push(format!(
                 "records left in the queue: {left}; they belong to other members, wait for a retry, or are beyond the in-flight window"
             )),
-            _ if !self.has_acquired => remarks.push(format!(
+            _ if !self.has_acquired => warnings.push(format!(
                 "share group {group} has no records; a new group starts at the end, unless its share.auto.offset.reset is earliest"
             )),
             _ => {}
         }
-        remarks
+        warnings
     }
 }

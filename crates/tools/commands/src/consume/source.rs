@@ -233,7 +233,7 @@ impl Source {
             Kind::Partitions(_) => Ok(()),
             Kind::Group { consumer, .. } => consumer.leave().await,
             Kind::Queue(queue) => {
-                queue.remarks().iter().for_each(|remark| warn(self.is_quiet, remark));
+                queue.warnings().iter().for_each(|warning| warn(self.is_quiet, warning));
                 queue.consumer.close().await
             }
         };

@@ -71,7 +71,7 @@ impl std::fmt::Debug for Decoded<'_> {
 
 /// A reason for a warning about a record.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Remark {
+pub(crate) enum Warning {
     Unreadable,
     NotANumber,
     Incomparable,
@@ -88,7 +88,7 @@ pub(crate) struct Input<'a> {
     /// The aggregates of a group, followed by its keys.
     pub(super) columns: &'a [Value<'a>],
     pub(crate) budget: Budget,
-    remarks: Cell<u8>,
+    warnings: Cell<u8>,
 }
 
 /// The value of each path that a key or value has, or `None` if it cannot be read.
@@ -100,25 +100,32 @@ impl<'a> Input<'a> {
     }
 
     pub(crate) fn of_columns(columns: &'a [Value<'a>], budget: Budget) -> Self {
-        Self { decoded: None, paths: &[], fields: Default::default(), columns, budget, remarks: Cell::new(0) }
+        Self {
+            decoded: None,
+            paths: &[],
+            fields: Default::default(),
+            columns,
+            budget,
+            warnings: Cell::new(0),
+        }
     }
 
     pub(super) fn record(&self) -> Option<&'a Record> {
         self.decoded.map(|decoded| decoded.record)
     }
 
-    pub(crate) fn note(&self, remark: Remark) {
-        self.remarks.set(self.remarks.get() | (1 << remark as u8));
+    pub(crate) fn warn(&self, warning: Warning) {
+        self.warnings.set(self.warnings.get() | (1 << warning as u8));
     }
 
-    /// Returns a bit for each [`Remark`] that was noted.
-    pub(crate) fn remarks(&self) -> u8 {
-        self.remarks.get()
+    /// Returns a bit for each [`Warning`] that applies.
+    pub(crate) fn warnings(&self) -> u8 {
+        self.warnings.get()
     }
 
     pub(super) fn field(&self, index: usize) -> Value<'a> {
         let Some(fields) = self.fields(index) else {
-            self.note(Remark::Unreadable);
+            self.warn(Warning::Unreadable);
             return Value::Null;
         };
         fields[index].clone().unwrap_or(Value::Null)

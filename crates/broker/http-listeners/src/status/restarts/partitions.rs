@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use metadata::{MetadataImage, PartitionImage, TopicImage};
 use model::BrokerId;
 
-use super::verdict::{Remark, Verdict};
+use super::verdict::{Message, Verdict};
 
-/// Number of partitions that a remark names.
+/// Number of partitions that a message names.
 const EXAMPLES_MAX: usize = 5;
 
 /// The partitions with one problem.
@@ -26,7 +26,7 @@ impl Tally {
     }
 
     /// `problem` follows the number of partitions.
-    fn remark(self, problem: &str) -> Vec<Remark> {
+    fn message(self, problem: &str) -> Vec<Message> {
         let noun = match self.count {
             0 => return Vec::new(),
             1 => "partition",
@@ -34,7 +34,7 @@ impl Tally {
         };
         let more = if self.count > self.examples.len() { ", …" } else { "" };
         vec![
-            Remark::new(format!("{} {noun} {problem}", self.count))
+            Message::new(format!("{} {noun} {problem}", self.count))
                 .with_detail(self.examples.join(", ") + more),
         ]
     }
@@ -58,8 +58,8 @@ pub(super) fn caught_up(image: &MetadataImage, me: BrokerId) -> Verdict {
         }
     }
     Verdict {
-        reasons: behind.remark("with an out-of-sync replica on this broker"),
-        warnings: leaderless.remark("of this broker without a leader"),
+        reasons: behind.message("with an out-of-sync replica on this broker"),
+        warnings: leaderless.message("of this broker without a leader"),
     }
 }
 
@@ -99,17 +99,17 @@ pub(super) fn safe_to_stop(
             }
         }
     }
-    let mut reasons = endangered.remark("would be below min.insync.replicas");
+    let mut reasons = endangered.message("would be below min.insync.replicas");
     if !reasons.is_empty() {
         reasons.extend(
             cut_off.iter().map(|id| {
-                Remark::new(format!("broker {id} does not respond, or cannot fetch from a leader"))
+                Message::new(format!("broker {id} does not respond, or cannot fetch from a leader"))
             }),
         );
     }
     Verdict {
         reasons,
-        warnings: unavoidable.remark("with too few replicas to stay available while this broker is down"),
+        warnings: unavoidable.message("with too few replicas to stay available while this broker is down"),
     }
 }
 

@@ -6,7 +6,7 @@ use metadata::MetadataImage;
 use model::BrokerId;
 use protocol::messages::describe_quorum::{ReplicaState, ResponsePartitionData};
 
-use super::verdict::{Remark, Verdict};
+use super::verdict::{Message, Verdict};
 
 /// A node's part in the metadata quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,9 +22,9 @@ pub(super) enum Vote {
 
 pub(super) fn caught_up(vote: Vote, verdict: &mut Verdict) {
     match vote {
-        Vote::Pending => verdict.reasons.push(Remark::new("this controller is not a voter yet")),
+        Vote::Pending => verdict.reasons.push(Message::new("this controller is not a voter yet")),
         Vote::Observer => {
-            verdict.warnings.push(Remark::new("this controller is an observer and does not vote"));
+            verdict.warnings.push(Message::new("this controller is an observer and does not vote"));
         }
         Vote::Held | Vote::NotNeeded => {}
     }
@@ -52,12 +52,12 @@ pub(super) fn safe_to_stop(
     let (remaining, total) = (others.clone().filter(counts).count(), voters.len());
     let majority = total / 2 + 1;
     if remaining < majority.min(others.count()) {
-        verdict.reasons.push(Remark::new(format!(
+        verdict.reasons.push(Message::new(format!(
             "the metadata quorum needs {majority} of its {total} voters, and would have {remaining} running and caught up"
         )));
     } else if remaining < majority {
         let text = "the metadata quorum has too few voters to stay available while this controller is down";
-        verdict.warnings.push(Remark::new(text));
+        verdict.warnings.push(Message::new(text));
     }
 }
 

@@ -9,7 +9,7 @@ use model::clamp;
 
 use super::{Input, Path, Paths};
 
-/// The warning of each [`Remark`](super::Remark), before and after the number of records.
+/// The text of each [`Warning`](super::Warning), before and after the number of records.
 const TEXTS: [(&str, &str); 6] = [
     ("the fields of", "were read as null, because the data is not JSON and was not decoded"),
     ("NaN in", "was read as null"),
@@ -19,23 +19,23 @@ const TEXTS: [(&str, &str); 6] = [
     ("times in", "were compared with a number whose unit is ambiguous: write it as ISO 8601 text"),
 ];
 
-/// The remarks on all records of a search, which may read several partitions at once.
+/// The warnings on all records of a search, which may read several partitions at once.
 #[derive(Debug)]
-pub(crate) struct Remarks {
-    /// For each [`Remark`](super::Remark), the number of records, and the position of the first.
+pub(crate) struct WarningCounts {
+    /// For each [`Warning`](super::Warning), the number of records, and the position of the first.
     counts: [(AtomicU64, OnceLock<String>); TEXTS.len()],
     /// Whether a record has had the path with this index.
     seen: Vec<AtomicBool>,
     has_records: AtomicBool,
 }
 
-impl Remarks {
+impl WarningCounts {
     pub(crate) fn new(paths: &Paths) -> Self {
         let seen = paths.0.iter().map(|_| AtomicBool::default()).collect();
         Self { counts: Default::default(), seen, has_records: AtomicBool::default() }
     }
 
-    /// Adds the remarks on an input that has been evaluated.
+    /// Adds the warnings on an input that has been evaluated.
     pub(crate) fn add(&self, input: &Input<'_>) {
         if let Some(record) = input.record() {
             self.has_records.store(true, Relaxed);
@@ -44,8 +44,8 @@ impl Remarks {
                     seen.store(true, Relaxed);
                 }
             }
-            for (remark, (count, first)) in self.counts.iter().enumerate() {
-                if input.remarks() & (1 << remark) != 0 {
+            for (warning, (count, first)) in self.counts.iter().enumerate() {
+                if input.warnings() & (1 << warning) != 0 {
                     count.fetch_add(1, Relaxed);
                     first.get_or_init(|| format!("{}-{}@{}", record.topic, record.partition, record.offset));
                 }
@@ -70,8 +70,8 @@ impl Remarks {
     }
 }
 
-/// Returns the warnings for the remarks on the groups of a result, given as by [`Input::remarks`].
-pub(crate) fn of_groups(remarks: u8) -> impl Iterator<Item = String> {
-    let noted = TEXTS.into_iter().enumerate().filter(move |(remark, _)| remarks & (1 << remark) != 0);
-    noted.map(|(_, (before, after))| format!("{before} some groups {after}"))
+/// Returns the texts of the warnings on the groups of a result, given as by [`Input::warnings`].
+pub(crate) fn of_groups(warnings: u8) -> impl Iterator<Item = String> {
+    let raised = TEXTS.into_iter().enumerate().filter(move |(warning, _)| warnings & (1 << warning) != 0);
+    raised.map(|(_, (before, after))| format!("{before} some groups {after}"))
 }
