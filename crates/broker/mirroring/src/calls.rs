@@ -11,13 +11,21 @@ use protocol::mirroring::{MirroringRequest, MirroringResponse, VERSION, operatio
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::reclaim::LogEnd;
 use crate::running::Running;
-use crate::update::{Change, LeadChange, Update, Updated};
+use crate::update::{Change, LeadChange, TopicRef, Update, Updated};
 
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(15);
 /// Longest wait for this broker to apply its own change.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The highest offset that a group may keep in a partition that this cluster takes over.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct LogEnd {
+    pub(crate) topic: TopicRef,
+    pub(crate) partition: i32,
+    /// After a truncation, the start of the oldest transaction that this has reopened, if there is one.
+    pub(crate) offset: i64,
+}
 
 #[derive(Serialize, Deserialize)]
 pub(crate) enum NodeCall {

@@ -11,20 +11,10 @@ use futures_util::future::try_join_all;
 use metadata::{MetadataImage, MirrorStep};
 use model::{BrokerId, Offset};
 use node::topics::CONSUMER_OFFSETS;
-use serde::{Deserialize, Serialize};
 use share::StartOffsets;
 
-use crate::calls::{self, NodeCall};
+use crate::calls::{self, LogEnd, NodeCall};
 use crate::running::Running;
-use crate::update::TopicRef;
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct LogEnd {
-    pub(crate) topic: TopicRef,
-    pub(crate) partition: i32,
-    /// After a truncation, the start of the oldest transaction that this has reopened, if there is one.
-    pub(crate) offset: i64,
-}
 
 /// Partitions of `__consumer_offsets`, each with its leader epoch.
 type Shards = BTreeSet<(i32, i32)>;

@@ -14,8 +14,9 @@ use schema_store::Record;
 use storage::log::{CopiedBatches, Writers};
 use tokio::time::timeout;
 
+use crate::calls::LogEnd;
 use crate::ownership::needs_id_gap;
-use crate::reclaim::{self, LogEnd};
+use crate::reclaim;
 use crate::running::{Led, Running};
 use crate::update::{Change, Done, StepReport};
 
