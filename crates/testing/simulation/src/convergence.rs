@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use client::admin::offsets::{self, OffsetSpec, Wanted};
-use client::{ClientError, Cluster, Partition, Target, Topics};
+use client::admin::partitions;
+use client::{ClientError, Cluster, Metadata, Partition, Target, Topics};
 use futures_util::future::join_all;
 use health::{Finding, Severity, Snapshot};
 use model::BrokerId;
 use protocol::diagnostics::DiagnosticsRequest;
 
-use crate::clients::{check_epoch, fetch};
+use crate::clients::{check_epoch, connect, fetch};
 use crate::ledger::{Fetched, Ledger, Policy};
 use crate::world::{World, eventually};
 
@@ -20,7 +21,7 @@ const SOCKETS_MAX: usize = 300;
 pub(crate) async fn cluster(world: &World) {
     let converged = async || {
         for broker in &world.plan.brokers {
-            let cluster = crate::clients::connect(&[*broker], Duration::from_secs(5));
+            let cluster = connect(&[*broker], Duration::from_secs(5));
             let metadata = cluster.metadata(Topics::All).await.map_err(|error| error.to_string())?;
             if metadata.brokers.len() < world.plan.brokers.len() {
                 return Err(format!("broker {broker} lists only {:?}", metadata.brokers));
@@ -48,6 +49,23 @@ pub(crate) async fn cluster_and_deleted_topics(world: &World) {
         };
         eventually("a restored topic", is_restored).await;
     }
+}
+
+/// Once every broker serves, makes unclean elections. Succeeds if none was needed.
+pub(crate) async fn elect_missing_leaders(world: &World) -> Result<(), String> {
+    let mut is_needed = false;
+    for broker in &world.plan.brokers {
+        let metadata = connect(&[*broker], Duration::from_secs(2)).metadata(Topics::All).await;
+        let Metadata { brokers, topics, .. } = metadata.map_err(|error| error.to_string())?;
+        if brokers.len() < world.plan.brokers.len() {
+            return Err(format!("broker {broker} lists only {brokers:?}"));
+        }
+        is_needed |= topics.iter().flat_map(|topic| &topic.partitions).any(|it| it.leader.is_none());
+    }
+    if !is_needed {
+        return Ok(());
+    }
+    Err(format!("{:?}", partitions::elect(&world.client().cluster(), None, true).await))
 }
 
 fn is_whole(partition: &Partition) -> bool {

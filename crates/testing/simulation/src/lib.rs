@@ -31,6 +31,7 @@ mod plan;
 mod random;
 mod reassignments;
 mod rehearsals;
+mod restore;
 mod runner;
 mod scenario;
 mod seeds;

@@ -20,6 +20,8 @@ pub(crate) struct ObjectStore {
     pub(crate) machine: Machine,
     /// Percentage of requests that fail. Half of those have taken effect.
     pub(crate) failures: AtomicU32,
+    /// Number of requests to write or delete that have been carried out.
+    changes: AtomicU32,
     objects: Mutex<BTreeMap<String, Bytes>>,
 }
 
@@ -28,6 +30,7 @@ impl ObjectStore {
         let store = Arc::new(Self {
             machine: Machine::new("store"),
             failures: AtomicU32::new(0),
+            changes: AtomicU32::new(0),
             objects: Mutex::default(),
         });
         let router = axum::Router::new().fallback(handle).with_state(Arc::clone(&store));
@@ -47,6 +50,10 @@ impl ObjectStore {
         self.objects.lock().get(url.strip_prefix("s3://bucket/")?).cloned()
     }
 
+    pub(crate) fn changes(&self) -> u32 {
+        self.changes.load(Ordering::Relaxed)
+    }
+
     fn apply(&self, method: &Method, uri: &Uri, headers: &HeaderMap, body: Bytes) -> Response {
         let key = decode(uri.path().strip_prefix(BUCKET).unwrap().trim_start_matches('/'));
         let parameter = |name: &str| {
@@ -56,6 +63,7 @@ impl ObjectStore {
                 .find(|pair| pair.0 == name)
                 .map(|pair| decode(pair.1))
         };
+        self.changes.fetch_add(u32::from(!method.is_safe()), Ordering::Relaxed);
         let mut objects = self.objects.lock();
         match (method.as_str(), key.as_str()) {
             ("GET", "") => {

@@ -16,7 +16,7 @@ use crate::plan::Plan;
 use crate::random::{one_in, pause, pick};
 use crate::world::{Phase, World};
 use crate::{
-    alarms, availability, clocks, convergence, faults, lookups, reassignments, rehearsals, workloads,
+    alarms, availability, clocks, convergence, faults, lookups, reassignments, rehearsals, restore, workloads,
 };
 
 /// Limit for each step that follows the faults, or precedes them.
@@ -70,6 +70,9 @@ async fn play(world: Rc<World>) {
     step("the final checks", join_all(final_checks)).await;
     step("the lookups", lookups::check(&world)).await;
     convergence::resources(&world).await;
+    if matches!(world.plan.focus, Focus::Tables | Focus::Tiering) {
+        step("the restore", Box::pin(restore::check(&world))).await;
+    }
 }
 
 async fn step<T>(name: &str, work: impl Future<Output = T>) -> T {

@@ -2,20 +2,18 @@
 
 use std::time::Duration;
 
-use client::admin::partitions;
-use client::{Metadata, Topics};
 use tokio::time::{sleep, timeout};
 use tracing::info;
 use virtual_os::{Link, elapsed};
 
 use super::disks::Loss;
-use crate::clients::connect;
+use crate::convergence::elect_missing_leaders;
 use crate::disk::Operation;
 use crate::focus::Focus;
 use crate::nodes::Node;
 use crate::random::{one_in, pause, pick, shuffled};
 use crate::world::{World, eventually};
-use crate::{alarms, convergence, history};
+use crate::{alarms, convergence, history, restore};
 
 /// Time in which a node must have exited after SIGTERM.
 const STOP_TIME_MAX: Duration = Duration::from_secs(120);
@@ -162,6 +160,10 @@ async fn return_with_copies(world: &World, nodes: &[&Node], duration: Duration) 
         elect_missing_leaders(world).await
     };
     eventually("unclean elections", is_settled).await;
+    // A broker with its own disk would show the others that this is the original cluster.
+    if nodes[..copies.start].iter().all(|node| !world.plan.brokers.contains(&node.id)) {
+        restore::confirm(world).await;
+    }
 }
 
 async fn churn(world: &World, nodes: &[&Node], duration: Duration) {
@@ -236,23 +238,6 @@ async fn cut_others_later(world: &World, nodes: &[&Node], duration: Duration) {
     sleep(duration).await;
     world.await_writes(10).await;
     cut_at_rare_moment(world, &nodes[nodes.len().min(2) - 1..], 3).await;
-}
-
-/// Once every broker serves, makes unclean elections. Succeeds if none was needed.
-async fn elect_missing_leaders(world: &World) -> Result<(), String> {
-    let mut is_needed = false;
-    for broker in &world.plan.brokers {
-        let metadata = connect(&[*broker], Duration::from_secs(2)).metadata(Topics::All).await;
-        let Metadata { brokers, topics, .. } = metadata.map_err(|error| error.to_string())?;
-        if brokers.len() < world.plan.brokers.len() {
-            return Err(format!("broker {broker} lists only {brokers:?}"));
-        }
-        is_needed |= topics.iter().flat_map(|topic| &topic.partitions).any(|it| it.leader.is_none());
-    }
-    if !is_needed {
-        return Ok(());
-    }
-    Err(format!("{:?}", partitions::elect(&world.client().cluster(), None, true).await))
 }
 
 async fn stop(node: &Node) {
