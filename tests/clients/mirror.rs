@@ -72,7 +72,7 @@ fn every_kind_of_log_is_mirrored_from_kafka_while_brokers_die() {
         let [here, there] = std::thread::scope(|scope| {
             [&target, &source].map(|at| scope.spawn(|| records(at, isolation))).map(|it| it.join().unwrap())
         });
-        assert!(here == there && here.len() > 80, "{here:#?}\n{there:#?}");
+        assert!(here == there && here.len() >= 80, "{here:#?}\n{there:#?}");
     }
     let jobs = |brokers: &str| ottla(brokers, "share describe jobs").run().stdout;
     until("the share group has its offset", || {

@@ -189,7 +189,7 @@ fn browser_edits_access_and_confirms_deletions() {
     browser.type_into("#quota-user", "carol");
     browser.type_into("#value", "1048576");
     browser.run("document.querySelector('#value').form.requestSubmit()");
-    browser.wait_for("document.querySelector('main').textContent.includes('writes 1.0 MB per second')");
+    browser.wait_for("document.querySelector('main').textContent.includes('writes 1.0 MiB per second')");
     assert!(!browser.run("document.documentElement.outerHTML").to_string().contains(PASSWORD));
     browser.screenshot_if_requested("users-changed");
     assert_ne!(browser.run("document.title"), "run");

@@ -159,7 +159,7 @@ fn show_a_root_cause_and_a_move(page: &mut Session) {
     let finding = |what: &str| json!({ "level": "bad", "what": what, "remedy": "Run `ottla doctor`.", "page": "/brokers" });
     let problem =
         json!({ "level": "bad", "causes": [finding("Broker 3 is down")], "consequences": [finding(SCRIPT)] });
-    let moving = json!({ "topic": "orders", "partition": 0, "from": [1], "to": [2], "bytes": 4000, "copied": 1000, "down": [] });
+    let moving = json!({ "topic": "orders", "partition": 0, "from": [1], "to": [2], "bytes": 4096, "copied": 1024, "down": [] });
     let added = json!({ "/api/": { "problems": [problem] }, "/api/moves": { "moves": [moving] } });
     page.browser.add_init_script(&format!(
         "const ask = window.fetch;
@@ -169,5 +169,5 @@ fn show_a_root_cause_and_a_move(page: &mut Session) {
     page.wait_for_text(".state", "Broker 3 is down.");
     page.wait_for_text(".findings .consequences", SCRIPT);
     page.open("/moves");
-    page.wait_for_text("tbody", "1.0 KB of 4.0 KB");
+    page.wait_for_text("tbody", "1.0 KiB of 4.0 KiB");
 }

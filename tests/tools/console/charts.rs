@@ -197,7 +197,7 @@ fn charts_show_gaps_and_the_values_at_a_selected_time() {
     }
     let text = browser.text();
     for words in
-        ["Broker 2 lacks history before", "peak 8.0 MB/s", "skewed", "from a sample", SCRIPT, "75.0 %"]
+        ["Broker 2 lacks history before", "peak 7.6 MiB/s", "skewed", "from a sample", SCRIPT, "75.0 %"]
     {
         assert!(text.contains(words), "{words}: {text}");
     }
@@ -214,9 +214,9 @@ fn charts_show_gaps_and_the_values_at_a_selected_time() {
     };
     let hovered =
         caption_after("new PointerEvent('pointermove', { clientX: box.left + box.width * 200 / 279 })");
-    assert!(hovered.contains("in 4.0 MB/s") && hovered.contains("out 8.0 MB/s"), "{hovered}");
+    assert!(hovered.contains("in 3.8 MiB/s") && hovered.contains("out 7.6 MiB/s"), "{hovered}");
     let first = caption_after("new KeyboardEvent('keydown', { key: 'Home' })");
-    assert!(first.contains("in 2.0 MB/s") && first.contains("incomplete"), "{first}");
+    assert!(first.contains("in 1.9 MiB/s") && first.contains("incomplete"), "{first}");
 
     browser.run("document.querySelector('.ranges button:last-child').click()");
     browser.wait_for("lastHistory.endsWith('range=24h') && document.querySelector('[aria-pressed=true]').textContent === '24 h'");
