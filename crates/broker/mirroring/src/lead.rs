@@ -1,6 +1,7 @@
 //! The work of the one broker that syncs a mirror's metadata: topics and partitions, their settings, and access rules.
 
 pub(crate) mod access;
+pub(crate) mod checkpoints;
 mod leftovers;
 pub(crate) mod promotion;
 

@@ -38,6 +38,7 @@ mod source;
 mod source_api;
 mod status;
 mod steps;
+mod stray_keys;
 mod topic_settings;
 mod update;
 mod verify;
@@ -93,7 +94,7 @@ fn start(running: &Arc<Running>) {
     spawn("mirror-alignment", running, align::run);
     spawn("mirror-groups", running, group_sync::run);
     spawn("mirror-metadata", running, lead::run);
-    spawn("mirror-checkpoint", running, checkpoint::run);
+    spawn("mirror-checkpoint", running, lead::checkpoints::run);
     spawn("mirror-first-copy", running, verify::check_first_copies);
     spawn("mirror-promotion", running, lead::promotion::run);
 }

@@ -10,7 +10,6 @@ use model::Uuid;
 use security::acl::Acl;
 use serde::{Deserialize, Serialize};
 
-use crate::ownership::Ownership;
 use crate::settings::Kind;
 
 pub(crate) const KINDS: [Kind; 4] = [Kind::Acls, Kind::Quotas, Kind::Users, Kind::GroupSettings];
@@ -207,13 +206,13 @@ pub(crate) struct Local {
 }
 
 impl Local {
-    pub(crate) fn new(ownership: &Ownership<'_>) -> Self {
-        let objects: Objects = KINDS.into_iter().flat_map(|kind| local(ownership.image, kind)).collect();
-        let marks = marks(ownership.image, ownership.name);
+    /// `narrow` restricts ACLs to the mirrored topics.
+    pub(crate) fn new(image: &MetadataImage, mirror: &str, narrow: impl FnOnce(Objects) -> Objects) -> Self {
+        let objects: Objects = KINDS.into_iter().flat_map(|kind| local(image, kind)).collect();
+        let marks = marks(image, mirror);
         let is_copy = |object| marks.get(object).is_some_and(|mark: &Mark| mark.relation == Relation::Copy);
         let own = objects.iter().filter(|(object, _)| object.kind() == Kind::Acls && !is_copy(object));
-        let mut implied =
-            ownership.narrow(own.map(|(a, b)| (a.clone(), b.clone())).collect()).unwrap_or_default();
+        let mut implied = narrow(own.map(|(a, b)| (a.clone(), b.clone())).collect());
         implied.retain(|object, _| !objects.contains_key(object));
         Self { objects, implied, marks }
     }

@@ -18,7 +18,7 @@ use metadata::{MetadataImage, Mirror, MirrorPhase, MirrorTopic};
 use node::topics::SCHEMAS;
 use security::acl::{PatternType, Permission, ResourceType};
 
-use crate::objects::{Content, Object, Objects};
+use crate::objects::{Content, Local, Object, Objects};
 use crate::settings::MirrorSettings;
 
 const WILDCARD: &str = "*";
@@ -74,6 +74,10 @@ impl Ownership<'_> {
             Object::GroupSetting { group, .. } if !self.settings.selects_group(group) => false,
             _ => state.map_or_else(|| self.follows_as_a_whole(), follows),
         }
+    }
+
+    pub(crate) fn local(&self) -> Local {
+        Local::new(self.image, self.name, |own| self.narrow(own).unwrap_or_default())
     }
 
     fn state(&self, topic: &str) -> Option<&MirrorTopic> {

@@ -1,6 +1,7 @@
 //! The state that the tasks of one mirror share on a broker.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
 use metadata::{MetadataImage, Mirror, MirrorKey, MirrorTopic, TopicImage};
 use model::{LeaderEpoch, Uuid};
+use network::memory::Reservation;
 use network::peer::PeerPool;
 use node::Node;
 use node::topic_writer::TopicWriter;
@@ -24,8 +26,8 @@ use crate::checkpoint::Extent;
 use crate::progress::Progress;
 use crate::settings::MirrorSettings;
 use crate::source::Source;
+use crate::stray_keys::StrayKeys;
 use crate::update::{Coverage, TopicRef};
-use crate::verify::Comparisons;
 
 const LOSSES_MAX: usize = 10;
 pub(crate) const NOTICES_MAX: usize = 50;
@@ -131,7 +133,7 @@ pub(crate) struct Running {
     pub(crate) notices: Mutex<BTreeMap<&'static str, Vec<Notice>>>,
     /// The latest ranges that the source has deleted before they were copied, until they are in the checkpoint.
     pub(crate) losses: Mutex<VecDeque<String>>,
-    pub(crate) comparisons: Comparisons,
+    pub(crate) comparisons: Mutex<Vec<Comparison>>,
     pub(crate) copied_bytes: AtomicU64,
 }
 
@@ -155,6 +157,16 @@ impl Led {
     pub(crate) fn topic(&self) -> TopicRef {
         TopicRef::of(&self.partition.id().topic, &self.state)
     }
+}
+
+/// An unfinished comparison of a compacted partition with the source's.
+#[derive(Debug)]
+pub(crate) struct Comparison {
+    pub(crate) partition: (Uuid, i32),
+    pub(crate) rest: Range<i64>,
+    pub(crate) keys: StrayKeys,
+    pub(crate) since: Instant,
+    pub(crate) _memory: Reservation,
 }
 
 impl Running {
@@ -264,7 +276,7 @@ impl RunningMirrors {
                 rounds: watch::Sender::new(None),
                 notices: Mutex::default(),
                 losses: Mutex::default(),
-                comparisons: Comparisons::default(),
+                comparisons: Mutex::default(),
                 copied_bytes: AtomicU64::new(0),
             });
             all.insert(Arc::clone(name), Arc::clone(&running));

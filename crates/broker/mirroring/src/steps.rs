@@ -38,6 +38,8 @@ pub(crate) async fn run(running: Arc<Running>) {
         };
         let pending: Vec<_> = running.led(&image).into_iter().filter_map(with_step).collect();
         if pending.is_empty() {
+            // Another leader may have completed the step that failed here.
+            running.report("steps", Ok(Vec::new()));
             pause = POLL_INTERVAL_MIN;
             changes.changed().await.ok();
             continue;

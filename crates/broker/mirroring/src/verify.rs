@@ -1,6 +1,5 @@
 //! Compares a mirror with its source, in parts that each take a few seconds at most.
 
-mod keys;
 mod records;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +10,7 @@ use client::admin::{Wait, groups};
 use model::{ApiError, ErrorCode};
 use node::Node;
 
-pub(crate) use records::{Comparisons, check_first_copies};
+pub(crate) use records::check_first_copies;
 
 use crate::decide::{refusal, unknown};
 use crate::discovery::discover;

@@ -12,7 +12,7 @@ use protocol::records::metadata::user_scram_credential_record::UserScramCredenti
 
 use super::Draft;
 use super::lead::config_change;
-use crate::objects::{self, Content, Local, Object};
+use crate::objects::{self, Content, Object};
 use crate::ownership::Ownership;
 use crate::settings::MirrorSettings;
 use crate::update::Adoption;
@@ -27,7 +27,7 @@ impl Draft<'_> {
         let ownership = self.ownership(&settings);
         // The source may have copied more than this mirror does. Such an ACL would be taken for deleted there.
         let all = adoptions.iter().map(|it| (it.object.clone(), Content::Acl)).collect();
-        let (local, selected) = (Local::new(&ownership), ownership.narrow(all).unwrap_or_default());
+        let (local, selected) = (ownership.local(), ownership.narrow(all).unwrap_or_default());
         let adoptions =
             adoptions.iter().filter(|it| ownership.follows(&it.object) && selected.contains_key(&it.object));
         let records: Vec<_> = adoptions
@@ -44,7 +44,7 @@ impl Draft<'_> {
         let ownership = self.ownership(&settings);
         // A topic may have been promoted since the source was read.
         let sources: Vec<_> = sources.iter().filter(|(object, _)| ownership.follows(object)).collect();
-        let (local, mut acl_ids) = (Local::new(&ownership), objects::acl_ids(self.image));
+        let (local, mut acl_ids) = (ownership.local(), objects::acl_ids(self.image));
         let mut quotas: BTreeMap<QuotaEntity, Vec<(Arc<str>, _)>> = BTreeMap::new();
         for (object, content) in sources {
             let mark = local.next_mark(object, content.as_ref());

@@ -179,7 +179,7 @@ impl Reading {
     ) -> Vec<T> {
         let image = running.node().image();
         let ownership = ownership(running, definition, &image, self.is_mutual);
-        let (local, mut results) = (Local::new(&ownership), Vec::new());
+        let (local, mut results) = (ownership.local(), Vec::new());
         for (kind, Listing { objects, unread }) in &self.listings {
             let is_read = |object: &Object| !matches!(object, Object::GroupSetting { group, .. } if unread.contains(group));
             let owned = local

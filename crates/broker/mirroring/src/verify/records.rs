@@ -7,18 +7,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::admin::mirrors::Verified;
 use client::copy::compare;
-use model::Uuid;
 use network::file_work;
-use network::memory::{Account, Kind, Reservation};
+use network::memory::{Account, Kind};
 use node::clock;
-use parking_lot::Mutex;
 use replication::PartitionOffsets;
 use tokio::time::{Instant, sleep};
 
-use super::keys::{Side, StrayKeys};
 use crate::local_log::{self, headers};
 use crate::progress::Deletions;
-use crate::running::{Led, Running};
+use crate::running::{Comparison, Led, Running};
+use crate::stray_keys::{Side, StrayKeys};
 
 const READ_BYTES: usize = 2 << 20;
 /// A request returns what it has compared after this long.
@@ -59,44 +57,30 @@ impl Part {
     }
 }
 
-#[derive(Debug)]
-struct Pending {
-    partition: (Uuid, i32),
-    rest: Range<i64>,
-    keys: StrayKeys,
-    since: Instant,
-    _memory: Reservation,
+fn resume(running: &Running, led: &Led, rest: &Range<i64>) -> Option<StrayKeys> {
+    let mut all = running.comparisons.lock();
+    let position = all.iter().position(|it| it.partition == led.id() && it.rest == *rest)?;
+    Some(all.swap_remove(position).keys)
 }
 
-/// The state of unfinished comparisons of compacted partitions.
-#[derive(Debug, Default)]
-pub(crate) struct Comparisons(Mutex<Vec<Pending>>);
-
-impl Comparisons {
-    fn take(&self, led: &Led, rest: &Range<i64>) -> Option<StrayKeys> {
-        let mut all = self.0.lock();
-        let position = all.iter().position(|it| it.partition == led.id() && it.rest == *rest)?;
-        Some(all.swap_remove(position).keys)
+/// Keeps the state of a comparison for its next request.
+fn suspend(running: &Running, led: &Led, rest: Range<i64>, keys: StrayKeys) -> Result<Part, String> {
+    let mut all = running.comparisons.lock();
+    if all.len() >= PENDING_MAX {
+        return Err(format!(
+            "this broker is already comparing {PENDING_MAX} compacted partitions; try again later"
+        ));
     }
-
-    fn keep(&self, running: &Running, led: &Led, rest: Range<i64>, keys: StrayKeys) -> Result<Part, String> {
-        let mut all = self.0.lock();
-        if all.len() >= PENDING_MAX {
-            return Err(format!(
-                "this broker is already comparing {PENDING_MAX} compacted partitions; try again later"
-            ));
-        }
-        let memory = Account::new(running.node().connections.budget()).reservation(Kind::RemoteReads);
-        let (partition, since) = (led.id(), Instant::now());
-        all.push(Pending {
-            partition,
-            rest: rest.clone(),
-            since,
-            _memory: memory.with_allocated(keys.bytes()),
-            keys,
-        });
-        Ok(Part::Unfinished(rest))
-    }
+    let memory = Account::new(running.node().connections.budget()).reservation(Kind::RemoteReads);
+    let (partition, since) = (led.id(), Instant::now());
+    all.push(Comparison {
+        partition,
+        rest: rest.clone(),
+        since,
+        _memory: memory.with_allocated(keys.bytes()),
+        keys,
+    });
+    Ok(Part::Unfinished(rest))
 }
 
 /// Waits until the local log spans `wanted`, as far as it should, or the time is up.
@@ -142,7 +126,7 @@ pub(super) async fn compare_part(
     until: Option<i64>,
 ) -> Result<Part, String> {
     let source = Arc::clone(&running.definition().source);
-    let pending = until.and_then(|until| running.comparisons.take(led, &(from..until)));
+    let pending = until.and_then(|until| resume(running, led, &(from..until)));
     let before = source.bounds(&led.state, led.index()).await?;
     let until = until.unwrap_or(before.end).min(before.end);
     let local = catch_up(led, &(before.start..until)).await?;
@@ -182,7 +166,7 @@ pub(super) async fn compare_part(
     }
     match (next < until, is_compacted) {
         (true, false) => Ok(Part::Unfinished(next..until)),
-        (true, true) => running.comparisons.keep(running, led, next..until, keys),
+        (true, true) => suspend(running, led, next..until, keys),
         (false, _) => end_pass(running, led, until, keys).await,
     }
 }
@@ -192,7 +176,7 @@ async fn end_pass(running: &Running, led: &Led, until: i64, mut keys: StrayKeys)
     if !keys.is_empty() && !std::mem::replace(&mut keys.is_extended, true) {
         let end = running.definition().source.bounds(&led.state, led.index()).await?.end;
         if end > until {
-            return running.comparisons.keep(running, led, until..end, keys);
+            return suspend(running, led, until..end, keys);
         }
     }
     for (side, offset) in keys.examples() {
@@ -204,7 +188,7 @@ async fn end_pass(running: &Running, led: &Led, until: i64, mut keys: StrayKeys)
         }
     }
     match keys.unchecked() {
-        Some(rest) => running.comparisons.keep(running, led, rest.clone(), StrayKeys::until(rest.end)),
+        Some(rest) => suspend(running, led, rest.clone(), StrayKeys::until(rest.end)),
         None => Ok(Part::Equal),
     }
 }
@@ -213,7 +197,7 @@ async fn end_pass(running: &Running, led: &Led, until: i64, mut keys: StrayKeys)
 pub(crate) async fn check_first_copies(running: Arc<Running>) {
     loop {
         sleep(FIRST_COPY_INTERVAL).await;
-        running.comparisons.0.lock().retain(|pending| pending.since.elapsed() < PENDING_TIME_MAX);
+        running.comparisons.lock().retain(|pending| pending.since.elapsed() < PENDING_TIME_MAX);
         let is_due = |progress: &crate::progress::Progress| {
             progress.deletions == Deletions::Uncertain && progress.has_caught_up && progress.is_current
         };

@@ -17,7 +17,7 @@ const CANDIDATE_BYTES: usize = 56;
 const EXAMPLES_MAX: usize = 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Side {
+pub(crate) enum Side {
     Here,
     Source,
 }
@@ -28,7 +28,7 @@ enum Entry {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct StrayKeys {
+pub(crate) struct StrayKeys {
     /// The offset of each record that is a stray so far, by its side and its key's hash.
     candidates: BTreeMap<(Side, u64), i64>,
     /// The candidates in open transactions: keys and offsets.
@@ -38,24 +38,24 @@ pub(super) struct StrayKeys {
     /// The first record for which there was no room.
     overflow: Option<i64>,
     /// The pass has been continued to a newer end.
-    pub(super) is_extended: bool,
+    pub(crate) is_extended: bool,
 }
 
 impl StrayKeys {
-    pub(super) fn until(end: i64) -> Self {
+    pub(crate) fn until(end: i64) -> Self {
         Self { end, ..Self::default() }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.candidates.is_empty()
     }
 
-    pub(super) fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         (self.candidates.len() + self.undecided.values().map(BTreeMap::len).sum::<usize>()) * CANDIDATE_BYTES
     }
 
     /// Takes this cluster's batches and the source's, which continue both logs at `offsets`.
-    pub(super) fn take(&mut self, both: &[Bytes; 2], offsets: &Range<i64>) -> Result<(), String> {
+    pub(crate) fn take(&mut self, both: &[Bytes; 2], offsets: &Range<i64>) -> Result<(), String> {
         let (here, there) = (entries(&both[0], offsets)?, entries(&both[1], offsets)?);
         for (side, own, other) in [(Side::Here, &here, &there), (Side::Source, &there, &here)] {
             let shared: BTreeSet<i64> = other.iter().map(|(offset, _)| *offset).collect();
@@ -96,12 +96,12 @@ impl StrayKeys {
     }
 
     /// Returns some of the strays, once the logs have been read to their ends.
-    pub(super) fn examples(&self) -> Vec<(Side, i64)> {
+    pub(crate) fn examples(&self) -> Vec<(Side, i64)> {
         self.candidates.iter().take(EXAMPLES_MAX).map(|((side, _), offset)| (*side, *offset)).collect()
     }
 
     /// Returns the offsets that need another pass.
-    pub(super) fn unchecked(&self) -> Option<Range<i64>> {
+    pub(crate) fn unchecked(&self) -> Option<Range<i64>> {
         self.overflow.map(|first| first..self.end)
     }
 }
