@@ -72,6 +72,8 @@ pub(crate) struct Member {
     instance_id: Option<Str>,
     /// 0 until it has joined.
     pub(crate) epoch: i32,
+    /// A classic member has given up its partitions. It must complete a join, even if a new coordinator still accepts its generation.
+    is_rejoining: bool,
     topic_id: Uuid,
     pub(crate) assigned: BTreeSet<i32>,
     /// When each partition was assigned. Includes those that are yet to be given up.
@@ -89,6 +91,7 @@ impl Member {
             id,
             instance_id,
             epoch: 0,
+            is_rejoining: false,
             topic_id: Uuid::ZERO,
             assigned: BTreeSet::new(),
             owned: BTreeMap::new(),
@@ -229,7 +232,7 @@ impl Member {
     }
 
     async fn classic_heartbeat(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
-        if self.epoch > 0 {
+        if self.epoch > 0 && !self.is_rejoining {
             let request = HeartbeatRequest {
                 group_id: self.group.into(),
                 generation_id: self.epoch,
@@ -248,7 +251,10 @@ impl Member {
         }
         self.assigned.clear();
         self.owned.clear();
-        self.join(cluster).await
+        self.is_rejoining = true;
+        self.join(cluster).await?;
+        self.is_rejoining = false;
+        Ok(())
     }
 
     /// An assignment is a byte for each partition.
