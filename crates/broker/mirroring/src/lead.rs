@@ -16,7 +16,6 @@ use metadata::{MirrorPhase, MirrorStep};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::checkpoint::{self, Checkpoint};
-use crate::decide::lead_of;
 use crate::discovery::{Discovery, discover};
 use crate::running::{Definition, Running};
 use crate::topic_settings::Rules;
@@ -33,10 +32,6 @@ const PARTITIONS_PER_CHANGE: usize = 5_000;
 const PARTS: [&str; 6] =
     ["topics", "first copy", "settings", "access", "promoted topics", access::UNMIRRORED_PART];
 
-pub(crate) fn is_lead(running: &Running) -> bool {
-    lead_of(&running.node().image(), running.id) == Some(running.node().node_id)
-}
-
 fn has_fence(running: &Running) -> bool {
     let image = running.node().image();
     image.topics_of_mirror(&running.name).any(|(_, state)| matches!(state.phase, MirrorPhase::Fenced { .. }))
@@ -49,7 +44,7 @@ pub(crate) async fn run(running: Arc<Running>) {
         changes.mark_unchanged();
         let (started, definition) = (Instant::now(), running.definition());
         // Only the lead can end a fence, so a pause must not stop that.
-        if !is_lead(&running) || definition.mirror.is_paused && !has_fence(&running) {
+        if !running.is_lead() || definition.mirror.is_paused && !has_fence(&running) {
             running.notices.lock().retain(|part, _| !PARTS.contains(part));
             changes.changed().await.ok();
             continue;
@@ -149,7 +144,7 @@ async fn sync_topics(running: &Running, definition: &Definition) -> Result<Vec<S
 /// Copies all metadata at once, if this broker is the lead. Returns what could not be copied.
 pub(crate) async fn sync_metadata(running: &Running) -> Result<Vec<String>, String> {
     let (definition, mut all) = (running.definition(), Vec::new());
-    if !is_lead(running) || definition.mirror.is_paused {
+    if !running.is_lead() || definition.mirror.is_paused {
         return Ok(all);
     }
     let mut note = |part, problems: Vec<String>| {

@@ -35,7 +35,7 @@ pub(crate) fn needs_id_gap(name: &str, state: &MirrorTopic) -> bool {
     name == SCHEMAS && state.phase == MirrorPhase::Stopping { is_planned: false }
 }
 
-/// Of a topic and its counterpart in the source that have both been a copy of the other, returns whether this one stopped last. Only
+/// Returns whether the local topic stopped mirroring after its counterpart in the source did. If each has been a copy of the other, only
 /// the later stop says how much the logs have in common.
 pub(crate) fn has_stopped_later(here: &MirrorTopic, there: &MirrorTopic) -> bool {
     let since_ms = |state: &MirrorTopic| match state.phase {

@@ -23,6 +23,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::checkpoint::Extent;
+use crate::decide::lead_of;
 use crate::progress::Progress;
 use crate::settings::MirrorSettings;
 use crate::source::Source;
@@ -194,6 +195,11 @@ impl Running {
                 notices.insert(0, Notice::Error(error));
             }
         }
+    }
+
+    /// Returns whether this is the one broker that syncs the mirror's metadata.
+    pub(crate) fn is_lead(&self) -> bool {
+        lead_of(&self.node().image(), self.id) == Some(self.node().node_id)
     }
 
     pub(crate) fn report_loss(&self, description: String) {

@@ -12,7 +12,6 @@ use tokio::time::Instant;
 
 use crate::calls::{self, NodeCall};
 use crate::checkpoint::{Checkpoint, Extent};
-use crate::decide::lead_of;
 use crate::forward;
 use crate::progress::Deletions;
 use crate::running::{Led, NOTICES_MAX, Notice, Running};
@@ -105,9 +104,8 @@ pub(crate) fn notices(running: &Running, has_errors: bool) -> Vec<String> {
     let mut all: Vec<String> =
         running.notices.lock().values().flatten().filter_map(text).take(NOTICES_MAX).collect();
     all.extend(running.losses.lock().iter().cloned());
-    let image = running.node().image();
-    if lead_of(&image, running.id) == Some(running.node().node_id) {
-        let Checkpoint { conflicts, losses, .. } = Checkpoint::of(&image, &running.name);
+    if running.is_lead() {
+        let Checkpoint { conflicts, losses, .. } = Checkpoint::of(&running.node().image(), &running.name);
         let is_shown = |at_ms: i64| has_errors || clock::now().0 - at_ms < LOSS_ALERT_MS;
         let stored = losses.into_iter().filter(|(at_ms, _)| is_shown(*at_ms)).map(|(_, text)| text);
         all.extend(stored.chain(conflicts).chain(forward::exposure(running)));

@@ -9,7 +9,6 @@ use model::clamp;
 use node::clock;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::is_lead;
 use crate::checkpoint::{Checkpoint, StoredPoint, TOPICS_MAX};
 use crate::running::Running;
 use crate::status::{self, Statuses};
@@ -39,7 +38,7 @@ pub(crate) async fn run(running: Arc<Running>) {
             () = running.checkpoint_wanted.notified() => {}
         }
         store_losses(&running).await;
-        if !is_lead(&running) || running.definition().mirror.is_ended {
+        if !running.is_lead() || running.definition().mirror.is_ended {
             continue;
         }
         let is_interrupted = rounds.borrow().as_ref().is_none_or(|(_, result)| result.is_err());
@@ -75,7 +74,8 @@ pub(crate) async fn run(running: Arc<Running>) {
     }
 }
 
-/// Returns the ends of the topics that lag, and whether one has news and is not being copied, or was not known to lag.
+/// Returns the source's end offsets for the topics that lag, and whether to store them at once. That is so if an end has grown while the
+/// source is unreachable, or if a slow copy has no stored end yet.
 fn source_ends(
     running: &Running,
     image: &MetadataImage,

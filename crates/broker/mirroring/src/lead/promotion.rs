@@ -77,7 +77,7 @@ pub(crate) async fn run(running: Arc<Running>) {
                 next_drain_at: Instant::now(),
             });
         }
-        if promotions.is_empty() || !super::is_lead(&running) {
+        if promotions.is_empty() || !running.is_lead() {
             changes.changed().await.ok();
             continue;
         }
