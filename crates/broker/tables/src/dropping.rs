@@ -15,7 +15,7 @@ impl Round<'_> {
         if self.state.is_external
             && host.external().await?.drop_table(&self.state.namespace, name, &self.state.id).await?
         {
-            // So that a retry knows that the files are garbage.
+            // Record that the catalog has dropped the table, so that a retry knows that its files are garbage.
             self.store_state(TableState { is_external: false, ..self.state.clone() }).await?;
         }
         let location = self.state.location.trim_end_matches('/');

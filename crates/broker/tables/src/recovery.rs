@@ -140,7 +140,7 @@ impl Round<'_> {
                 checkpoint.positions = self.state.offsets.iter().copied().map(Position::at).collect();
                 checkpoint.topic_id.clone_from(&self.state.topic_id);
             }
-            // As for a topic that was created again.
+            // Without a topic id, the table restarts as it does for a topic that was created again.
             Some(EARLIEST | LATEST) => checkpoint.topic_id.clear(),
             _ => {
                 return Err(Fault::Stop(format!(

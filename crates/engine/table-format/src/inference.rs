@@ -50,7 +50,7 @@ impl Inference {
     }
 }
 
-/// Of two columns for one field, the later counts.
+/// If a field has several columns, the latest one is used.
 fn members_of(columns: &Columns, fields: &[Field]) -> Vec<Member> {
     let mut members: Vec<Member> = Vec::new();
     for field in fields {

@@ -328,7 +328,7 @@ impl Payload<'_> {
                     if has_undeclared { extra::undeclared(binding, &json) } else { extra },
                 ));
             }
-            // As it is, so that its numbers keep their digits.
+            // The text is stored unchanged, so that its numbers keep their digits.
             Content::Bytes(text) if matches!(reader, Reader::JsonText) => {
                 serde_json::from_slice::<serde::de::IgnoredAny>(text)
                     .map_err(|error| format!("not valid JSON: {error}"))?;

@@ -22,7 +22,7 @@ pub struct MirrorEdits {
     /// Topics that are read-only from the start.
     pub new_topics: Vec<(NewTopic, MirrorTopic)>,
     pub new_partitions: Vec<MorePartitions>,
-    /// Of topics and groups.
+    /// Changes to the settings of topics and groups.
     pub configs: Vec<(ConfigResource, Vec<ConfigChange>)>,
     pub acls: Vec<AccessControlEntryRecord>,
     pub quotas: Vec<QuotaAlteration>,
