@@ -193,7 +193,7 @@ impl ConsumerGroupMember {
         let added: Vec<Key> = wanted.difference(&self.owned).cloned().collect();
         let starts = loop {
             match self.starts(&added).await {
-                // Retry here, because the coordinator sends each assignment only once.
+                // Retry here, because the heartbeat task reports each assignment only once.
                 Err(error) if error.is_of_network() => sleep(PAUSE).await,
                 starts => break starts?,
             }

@@ -68,7 +68,14 @@ impl Heartbeat {
             subscribed_topic_names: Some(topics),
             ..request(options, &member_id, JOINING)
         };
-        let beat = Beat { cluster: Arc::clone(cluster), all, epoch: Arc::clone(&epoch), owned: seen, sender };
+        let beat = Beat {
+            cluster: Arc::clone(cluster),
+            all,
+            epoch: Arc::clone(&epoch),
+            owned: seen,
+            sender,
+            assigned: None,
+        };
         Self { member_id, epoch, events, owned, task: tokio::spawn(beat.run()) }
     }
 
@@ -124,25 +131,21 @@ struct Beat {
     epoch: Arc<AtomicI32>,
     owned: watch::Receiver<Owned>,
     sender: mpsc::UnboundedSender<HeartbeatEvent>,
+    /// The assignment that the member was last sent.
+    assigned: Option<Vec<(Uuid, i32)>>,
 }
 
 impl Beat {
     async fn run(mut self) {
         let mut interval = INTERVAL;
-        // Send all fields at first and after a lost response, when the coordinator's state is unknown.
-        let mut says_all = true;
         loop {
-            let request = self.next_request(says_all);
-            let group = self.all.group_id.clone();
-            let answer = self.cluster.send_to_coordinator(CoordinatorKind::Group, &group, &request).await;
-            says_all = match answer {
-                Ok(answer) => match self.take(answer, &mut interval) {
-                    Some(says_all) => says_all,
-                    None => return,
-                },
-                Err(_) => true,
-            };
-            if self.epoch.load(Ordering::Relaxed) == JOINING && says_all {
+            let request = self.next_request();
+            let answer =
+                self.cluster.send_to_coordinator(CoordinatorKind::Group, &request.group_id, &request).await;
+            if answer.is_ok_and(|answer| self.take(answer, &mut interval).is_none()) {
+                return;
+            }
+            if self.epoch.load(Ordering::Relaxed) == JOINING {
                 tokio::time::sleep(INTERVAL / 10).await;
                 continue;
             }
@@ -153,9 +156,10 @@ impl Beat {
         }
     }
 
-    fn next_request(&mut self, says_all: bool) -> ConsumerGroupHeartbeatRequest {
+    /// Returns a heartbeat with all fields. A coordinator repeats an assignment only for such a heartbeat, and any heartbeat may be a retry
+    /// whose first response was lost.
+    fn next_request(&mut self) -> ConsumerGroupHeartbeatRequest {
         let epoch = self.epoch.load(Ordering::Relaxed);
-        let has_changed = self.owned.has_changed().unwrap_or(false);
         let owned = self.owned.borrow_and_update().clone();
         let topic = |(topic_id, partitions)| RequestTopicPartitions {
             topic_id,
@@ -163,47 +167,39 @@ impl Beat {
             ..RequestTopicPartitions::default()
         };
         let owned = owned.into_iter().filter(|(_, partitions)| epoch != JOINING && !partitions.is_empty());
-        let owned = (says_all || has_changed).then(|| owned.map(topic).collect());
-        if says_all {
-            return ConsumerGroupHeartbeatRequest {
-                member_epoch: epoch,
-                topic_partitions: owned,
-                ..self.all.clone()
-            };
-        }
         ConsumerGroupHeartbeatRequest {
-            group_id: self.all.group_id.clone(),
-            member_id: self.all.member_id.clone(),
             member_epoch: epoch,
-            topic_partitions: owned,
-            ..ConsumerGroupHeartbeatRequest::default()
+            topic_partitions: Some(owned.map(topic).collect()),
+            ..self.all.clone()
         }
     }
 
-    /// Handles a response. Returns whether the next heartbeat must send all fields, or `None` to stop.
-    fn take(&self, answer: ConsumerGroupHeartbeatResponse, interval: &mut Duration) -> Option<bool> {
+    /// Handles a response. Returns `None` to stop.
+    fn take(&mut self, answer: ConsumerGroupHeartbeatResponse, interval: &mut Duration) -> Option<()> {
         match ErrorCode::from_code(answer.error_code) {
             ErrorCode::None => {
                 self.epoch.store(answer.member_epoch, Ordering::Relaxed);
                 *interval = clamp::timeout(answer.heartbeat_interval_ms.max(1));
-                if let Some(assignment) = answer.assignment {
-                    let topics = assignment.topic_partitions.into_iter();
-                    let all = topics.flat_map(|topic| {
-                        topic.partitions.into_iter().map(move |partition| (topic.topic_id, partition))
-                    });
-                    self.sender.send(HeartbeatEvent::Assigned(all.collect())).ok()?;
+                let Some(assignment) = answer.assignment else { return Some(()) };
+                let all = assignment.topic_partitions.into_iter().flat_map(|topic| {
+                    topic.partitions.into_iter().map(move |partition| (topic.topic_id, partition))
+                });
+                let mut all: Vec<_> = all.collect();
+                all.sort_unstable();
+                if self.assigned.replace(all.clone()).is_some_and(|before| before == all) {
+                    return Some(());
                 }
-                Some(false)
+                self.sender.send(HeartbeatEvent::Assigned(all)).ok()
             }
             ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId => {
                 self.epoch.store(JOINING, Ordering::Relaxed);
-                self.sender.send(HeartbeatEvent::Lost).ok()?;
-                Some(true)
+                self.assigned = None;
+                self.sender.send(HeartbeatEvent::Lost).ok()
             }
             ErrorCode::CoordinatorLoadInProgress
             | ErrorCode::CoordinatorNotAvailable
             | ErrorCode::NotCoordinator
-            | ErrorCode::UnreleasedInstanceId => Some(true),
+            | ErrorCode::UnreleasedInstanceId => Some(()),
             code => {
                 let message = answer.error_message.as_deref();
                 let refused =
