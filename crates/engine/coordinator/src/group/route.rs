@@ -297,7 +297,10 @@ impl GroupShard {
                 let reply = (ticket, GroupResponse::DeleteOffsets(Ok(codes)));
                 self.write_in_batches(now, tombstones, Some(reply), effects);
             }
-            Err(error) => effects.push(Effect::Reply(ticket, GroupResponse::DeleteOffsets(Err(error)))),
+            // As for a group, see `delete_group`.
+            Err(error) => {
+                effects.push(Effect::ReplyWhenCommitted(ticket, GroupResponse::DeleteOffsets(Err(error))));
+            }
         }
     }
 
@@ -309,7 +312,8 @@ impl GroupShard {
             Some(_) => ErrorCode::NonEmptyGroup,
         };
         if error != ErrorCode::None {
-            return effects.push(Effect::Reply(ticket, GroupResponse::DeleteGroup(error)));
+            // A client that retries takes GROUP_ID_NOT_FOUND as success, so the deletion by its first attempt must be committed.
+            return effects.push(Effect::ReplyWhenCommitted(ticket, GroupResponse::DeleteGroup(error)));
         }
         if self.begin_to_delete_share_group((now, ticket), group_id, effects) {
             return;

@@ -101,3 +101,15 @@ fn a_member_joins_syncs_commits_and_fetches() {
     assert_eq!((fetched[0].offset, fetched[0].leader_epoch), (Offset(42), LeaderEpoch(3)));
     assert_eq!(fetched[0].metadata, "note");
 }
+
+/// The group may be missing because of a deletion that is not committed yet, and that a failover would undo.
+#[test]
+fn a_missing_group_is_reported_only_once_the_log_is_committed() {
+    use crate::shard::{Effect, Shard as _, Ticket};
+    let mut world = World::new(GroupConfig::default());
+    let offsets = GroupRequest::DeleteOffsets { group_id: "g".into(), partitions: Vec::new() };
+    for request in [GroupRequest::DeleteGroup { group_id: "g".into() }, offsets] {
+        let effects = world.shard.handle(world.clocks(), Ticket(0), request);
+        assert!(matches!(effects[..], [Effect::ReplyWhenCommitted(..)]), "{effects:?}");
+    }
+}
