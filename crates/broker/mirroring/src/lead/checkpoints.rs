@@ -14,6 +14,7 @@ use crate::running::Running;
 use crate::status::{self, Statuses};
 use crate::update::{Change, LeadChange};
 
+const PART: &str = "checkpoint";
 /// While the mirror works, the checkpoint is this far behind at most. Each change makes every broker check its mirror topics.
 const STORE_INTERVAL: Duration = Duration::from_secs(30);
 const CHECK_INTERVAL_MIN: Duration = Duration::from_millis(200);
@@ -38,6 +39,8 @@ pub(crate) async fn run(running: Arc<Running>) {
             () = running.checkpoint_wanted.notified() => {}
         }
         store_losses(&running).await;
+        // A failure is reported only until the next round, which repeats the update if it is still due.
+        running.report(PART, Ok(Vec::new()));
         if !running.is_lead() || running.definition().mirror.is_ended {
             continue;
         }
@@ -68,7 +71,7 @@ pub(crate) async fn run(running: Arc<Running>) {
         {
             let updated =
                 running.update_as_lead(LeadChange::Progress { recovery_point: point, source_ends }).await;
-            running.report("checkpoint", updated);
+            running.report(PART, updated);
             stored_at = Instant::now();
         }
     }
